@@ -1,8 +1,8 @@
 // Runs the gates and all tests on the given runtimes (default: all three), and ends with `N passed,
 // N failed`.
 //
-//   gates (check.mjs) → build → tests/** except program, clusters and interop, on each runtime → tests/program and
-//   tests/clusters with the command `consul` on each runtime → tests/interop with real peers
+//   gates (check.mjs) → build → tests/** except the following, on each runtime → tests/program and tests/clusters
+//   with the command `consul` on each runtime → tests/interop with real peers → tests/console in Chromium
 //
 // Two runtimes, or two test files on one runtime, run at the same time. This works because every
 // process has its own ports and addresses, and much of the time is spent waiting. A test whose
@@ -77,7 +77,7 @@ async function run(title, runtime, files, { env = {}, atOnce = 1 } = {}) {
     writeFileSync(log, output);
     failures.push(`${title}: the whole output is in ${log}\n${failed(output)}`);
   }
-  for (const reason of new Set(output.match(/SKIPPED: .*/g) ?? [])) console.log(`       ${reason}`);
+  for (const line of new Set(output.match(/(?:SKIPPED|MEASURED): .*/g) ?? [])) console.log(`       ${line}`);
 }
 
 /** Runs the acts in their order, two at a time. */
@@ -106,7 +106,7 @@ if (built.status !== 0) {
     .map((entry) => join(entry.parentPath ?? entry.path, entry.name))
     .sort();
   const of = (folder) => tests.filter((file) => file.startsWith(`.build/tests/${folder}/`));
-  const whole = [...of("program"), ...of("interop"), ...of("clusters")];
+  const whole = [...of("program"), ...of("interop"), ...of("clusters"), ...of("console")];
   const unit = tests.filter((file) => !whole.includes(file));
   // These tests measure how well the simulator finds planted errors. The simulated histories are
   // the same on every runtime, so one runtime is enough.
@@ -133,6 +133,8 @@ if (built.status !== 0) {
       { env: { CONSUL_RUNTIME: runtime }, atOnce: 2 },
     );
   await run("interop with real peers", "node", of("interop"), { atOnce: 2 });
+  // Every runtime serves the same bytes, so one is enough. A browser and its cluster fill two cores.
+  await run("the console in a browser", "node", of("console"), { env: { CONSUL_RUNTIME: runtimes[0] } });
 }
 
 for (const failure of failures) console.log(`\n--- ${failure}`);

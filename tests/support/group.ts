@@ -56,6 +56,8 @@ export interface GroupOptions {
   readonly raftMultiplier?: number;
   /** Added to the settings that make elections quick. */
   readonly hcl?: string;
+  /** Names to use instead of s0, s1 and s2. */
+  readonly names?: readonly string[];
   /** Data directories to use instead of new ones, by the server's number. */
   readonly folders?: readonly (string | undefined)[];
   /** The commands that start the servers instead of scripts/consul, by the server's number. */
@@ -84,17 +86,18 @@ export class Group {
     const first = ports[0] as Ports;
     await Promise.all(
       ports.map(async (own, at) => {
-        const folder = options.folders?.[at] ?? join(group.root, `s${at}`);
+        const name = options.names?.[at] ?? `s${at}`;
+        const folder = options.folders?.[at] ?? join(group.root, name);
         const command = options.commands?.[at];
         const extra = [`-bootstrap-expect=${size}`, `-retry-join=127.0.0.1:${first.serfLan}`, "-retry-interval=1s"];
         const agent = await group.run({
-          name: `s${at}`,
+          name,
           ports: own,
           folder,
           extra,
           command,
         });
-        group.servers[at] = { name: `s${at}`, ports: own, folder, command, agent, state: "running" };
+        group.servers[at] = { name, ports: own, folder, command, agent, state: "running" };
       }),
     );
     await group.fresh().catch((error: Error) => {

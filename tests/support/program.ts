@@ -31,9 +31,15 @@ if (process.env["CONSUL_AS_BUILT"] === undefined) {
  */
 export const needsDig: { readonly skip: string | false } = { skip: missingProgram("dig", "bind9-dnsutils") };
 
-function missingProgram(name: string, debianPackage: string): string | false {
-  const there = (process.env["PATH"] ?? "").split(delimiter).some((folder) => existsSync(join(folder, name)));
-  if (there) return false;
+/** The path of a program, as a shell finds it. */
+export function findProgram(name: string): string | undefined {
+  const folders = (process.env["PATH"] ?? "").split(delimiter);
+  return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
+}
+
+/** The reason to skip a test that needs this program, or false. */
+export function missingProgram(name: string, debianPackage: string): string | false {
+  if (findProgram(name) !== undefined) return false;
   const reason = `${name} is missing (Debian: ${debianPackage})`;
   if (process.env["CI"] === "true") throw new Error(reason);
   console.log(`SKIPPED: ${reason}`);
