@@ -23,12 +23,13 @@
  * The files of this folder: catalog (applying commands), nodes, services, checks, sessions, kv,
  * txn, coordinates, autopilot (the commands), evaluate* (the queries), filter* (filter
  * expressions), watch (waiting for changes), snapshot (the state as bytes), restoring (an
- * operator's snapshot that arrives through the log). Tests: tests/core/catalog,
- * tests/cases/catalog.
+ * operator's snapshot that arrives through the log), changes (the memory of the past). Tests:
+ * tests/core/catalog, tests/cases/catalog.
  */
 import { AgentError, assert, unreachable } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { setAutopilot } from "./autopilot.ts";
+import type { Retention } from "./changes.ts";
 import type { Command, CommandResult, RestoreCommand } from "./commands.ts";
 import { updateCoordinates } from "./coordinates.ts";
 import { evaluate } from "./evaluate.ts";
@@ -39,6 +40,7 @@ import { deregister, register } from "./nodes.ts";
 import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "./queries.ts";
 import type { AutopilotRecord } from "./records.ts";
 import { Refusal } from "./refusal.ts";
+import { remember, takeOffice } from "./remember.ts";
 import { preludeTo } from "./prelude.ts";
 import { createSession, endSession } from "./sessions.ts";
 import { Restoring } from "./restoring.ts";
@@ -93,6 +95,12 @@ export class Catalog {
     return this.#tables.autopilot.get("");
   }
 
+  /** How much of the past may be kept, and how much is. */
+  get past(): { readonly retention: Retention; readonly changes: number; readonly changesBytes: number; readonly versionsBytes: number } {
+    const { changes, history } = this.#tables;
+    return { retention: changes.retention, changes: changes.length, changesBytes: changes.bytes, versionsBytes: history.bytes };
+  }
+
   /** Number of records of each kind, for `consul info` and metrics. */
   get sizes(): {
     readonly nodes: number;
@@ -138,6 +146,7 @@ export class Catalog {
     assert(logIndex > this.#logIndex, "commands are applied in the order of the log");
     this.#logIndex = logIndex;
     if ("now" in command) this.#tables.lockDelays.prune(command.now);
+    this.#tables.advance(this.lastIndex, "now" in command ? command.now : 0);
     this.#tables.kv.sweep(sweptPerCommand);
     try {
       return this.#apply(logIndex + this.#offset, command, isAwaited);
@@ -145,6 +154,8 @@ export class Catalog {
       if (this.#tables.journal.open) this.#tables.journal.rollback();
       if (error instanceof Refusal) return { kind: "rejected", message: error.message };
       throw error;
+    } finally {
+      remember(this.#tables);
     }
   }
 
@@ -202,6 +213,7 @@ export class Catalog {
       case "restoreDiscard":
         return this.#restore(command);
       case "barrier":
+        takeOffice(tables, command);
         return done;
       default:
         return unreachable(command);
@@ -232,8 +244,10 @@ export class Catalog {
     if (command.kind === "restoreDiscard") return done;
     const outcome = restoring.finish(command.length);
     if ("fault" in outcome) throw new Refusal(outcome.fault);
-    this.#tables = outcome.tables;
     this.#offset = Math.max(this.#offset, outcome.lastIndex - this.#logIndex);
+    outcome.tables.lastIndex = this.lastIndex;
+    outcome.tables.changes.beginAt(this.lastIndex, this.#tables.changes);
+    this.#tables = outcome.tables;
     this.watches.abandon();
     return done;
   }
@@ -275,7 +289,8 @@ export class Catalog {
     }
     this.#snapshots++;
     const restoring = reader === "server" ? (this.#restoring?.rows() ?? []) : [];
-    return takeSnapshot(this.#tables, { lastIndex: this.lastIndex, offset: this.#offset, restoring }, () => {
+    const extras = { lastIndex: this.lastIndex, offset: this.#offset, restoring, withoutChanges: reader === "operator" };
+    return takeSnapshot(this.#tables, extras, () => {
       this.#snapshots--;
     });
   }

@@ -42,6 +42,8 @@ export function putCheck(tables: Tables, index: LogIndex, node: string, fields: 
   if (check.status === "critical") endSessionsOfCheck(tables, index, node, check.checkId, now);
   if (before !== undefined && sameCheck(before, check)) return;
   tables.checks.put(check);
+  const isOutput = before?.status === check.status && sameCheck({ ...before, output: check.output }, check);
+  tables.note({ kind: isOutput ? "output" : "check", before, after: check });
   // Also wake the readers whose answers contained the check until now. Consul 1.8 forgets them when
   // a check moves to another service.
   if (
@@ -57,6 +59,7 @@ export function putCheck(tables: Tables, index: LogIndex, node: string, fields: 
 export function deleteCheck(tables: Tables, index: LogIndex, node: string, checkId: string, now: LeaderTime): void {
   const check = tables.checks.delete(foldedKey(node, checkId));
   if (check === undefined) return;
+  tables.note({ kind: "check", before: check, after: undefined });
   markCheck(tables, check, index);
   endSessionsOfCheck(tables, index, node, checkId, now);
 }

@@ -7,6 +7,7 @@
  */
 import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
+import type { Leader, Retention } from "./changes.ts";
 import type {
   AutopilotSettings,
   CheckFields,
@@ -46,8 +47,14 @@ export type Command =
   | { readonly kind: "tombstonesReap"; readonly index: LogIndex }
   | AutopilotCommand
   | RestoreCommand
-  /** Changes nothing. A new leader proposes it to learn when everything before it is applied. */
-  | { readonly kind: "barrier" };
+  | BarrierCommand;
+
+/** Changes no record. A new leader proposes it to learn when everything before it is applied. */
+export interface BarrierCommand {
+  readonly kind: "barrier";
+  /** The leader names itself here, for the stream of changes. */
+  readonly office?: { readonly leader: Leader; readonly time: LeaderTime; readonly retention: Retention };
+}
 
 /** Replaces autopilot's settings. */
 export interface AutopilotCommand {

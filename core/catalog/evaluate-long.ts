@@ -10,6 +10,7 @@ import { atLeastOne } from "./at-least-one.ts";
 import { type Dump, dump, nodeInfo } from "./dumps.ts";
 import { evaluate, keyGroups } from "./evaluate.ts";
 import { checksInState, findNode, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./evaluate-catalog.ts";
+import { areChangesLong, kvHistory, longChanges } from "./evaluate-changes.ts";
 import { checkedInstances, serviceInstances } from "./evaluate-instances.ts";
 import { isCostly } from "./filter.ts";
 import type { FrozenKv } from "./kv-table.ts";
@@ -32,6 +33,10 @@ export function isLong(tables: Tables, query: Query): boolean {
       return tables.kv.exceeds(query.prefix, { rows: shortRowsMax, bytes: shortBytesMax });
     case "kvKeys":
       return tables.kv.exceeds(query.prefix, { rows: shortRowsMax, bytes: Number.POSITIVE_INFINITY });
+    case "kvHistory":
+      return kvHistory(tables, query).answer.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0) > shortBytesMax;
+    case "changes":
+      return areChangesLong(tables, query);
     case "nodes":
       return tables.nodes.size > shortRowsMax;
     case "services":
@@ -99,8 +104,11 @@ export function evaluateLong(tables: Tables, query: Query): LongEvaluation | und
       return selecting(serviceInstances(tables.frozen(), query));
     case "checkedInstances":
       return selecting(checkedInstances(tables.frozen(), query));
+    case "changes":
+      return longChanges(tables, query);
+    case "kvHistory":
     case "sessions": {
-      const { answer, ...evaluation } = evaluate<"sessions">(tables, query);
+      const { answer, ...evaluation } = evaluate<"kvHistory" | "sessions">(tables, query);
       return selecting({ ...evaluation, answer: done(answer) });
     }
     default:

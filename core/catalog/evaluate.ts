@@ -15,6 +15,7 @@ import type { KvRecord } from "./records.ts";
 import { Refusal } from "./refusal.ts";
 import { atLeastOne } from "./at-least-one.ts";
 import { checksInState, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./evaluate-catalog.ts";
+import { changes, kvHistory } from "./evaluate-changes.ts";
 import { byAddress, checkedInstances, serviceInstances } from "./evaluate-instances.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
@@ -48,6 +49,10 @@ function evaluateAny(tables: Tables, query: Query): Evaluation<Answers[QueryKind
       return kvList(tables, query.prefix);
     case "kvKeys":
       return kvKeys(tables, query.prefix, query.separator);
+    case "kvHistory":
+      return kvHistory(tables, query);
+    case "changes":
+      return changes(tables, query);
     case "nodes":
       return finished(nodes(tables, query));
     case "services":

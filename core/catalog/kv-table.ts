@@ -3,7 +3,7 @@
  * at memory speed.
  *
  *   #ids       B+ tree    key → row ID          changes only when a key is added or deleted
- *   #rows      slabs      row ID → indexes, value
+ *   #rows      slabs      row ID → indexes, time, value
  *   #extras    Map        row ID → flags, lock  only for keys that have any
  *   overlays   Map each   row ID → old record   the records that a running snapshot must still see
  *
@@ -299,6 +299,7 @@ export class KvTable {
       session,
       createIndex: this.#rows.firstOf(id),
       modifyIndex: this.#rows.secondOf(id),
+      time: this.#rows.thirdOf(id),
     };
   }
 
@@ -320,11 +321,11 @@ export class KvTable {
   }
 
   #write(key: string, id: RowId | undefined, record: KvRecord): void {
-    const { value, flags, lockIndex, session, createIndex, modifyIndex } = record;
+    const { value, flags, lockIndex, session, createIndex, modifyIndex, time = 0 } = record;
     if (id === undefined) {
-      this.#lastId = this.#rows.insert(createIndex, modifyIndex, value);
+      this.#lastId = this.#rows.insert(createIndex, modifyIndex, time, value);
       this.#ids.set(key, this.#lastId);
-    } else this.#rows.replace(id, createIndex, modifyIndex, value);
+    } else this.#rows.replace(id, createIndex, modifyIndex, time, value);
     if (flags !== 0 || lockIndex !== 0 || session !== undefined) {
       this.#extras.set(this.#lastId as RowId, { flags, lockIndex, session });
     } else if (id !== undefined && this.#extras.size > 0) this.#extras.delete(id);

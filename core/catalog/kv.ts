@@ -8,6 +8,7 @@
  *
  * A write that changes nothing is skipped: the index does not move, and nobody is woken.
  */
+import { hasOwnSlab } from "../structures/packed-rows.ts";
 import { equalBytes, type Bytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
@@ -96,7 +97,9 @@ export function dropLock(tables: Tables, index: LogIndex, key: string): void {
 }
 
 export function deleteKey(tables: Tables, index: LogIndex, key: string): void {
-  if (tables.kv.get(key) === undefined) return;
+  const before = tables.kv.get(key);
+  if (before === undefined) return;
+  tables.note({ kind: "key", before, after: undefined });
   bury(tables, key, index);
   tables.kv.delete(key);
   tables.keyChanged(key, index);
@@ -122,12 +125,30 @@ function bury(tables: Tables, key: string, index: LogIndex): void {
 
 /** Deletes all keys with `prefix`. A single tombstone, for the prefix, stands for all of them. */
 export function deleteTree(tables: Tables, index: LogIndex, prefix: string): void {
+  noteTree(tables, prefix);
   const deleted = tables.kv.deleteTree(prefix);
   if (deleted === undefined) return;
   // Without a prefix, everything is gone. Every listing then reports the index of the whole table,
   // which needs no tombstone.
   if (prefix !== "") bury(tables, prefix, index);
   tables.treeDeleted(prefix, deleted, index);
+}
+
+/** Notes each key of a tree that is about to be deleted, as long as the command has room. */
+function noteTree(tables: Tables, prefix: string): void {
+  const room = tables.roomForTrees;
+  if (tables.kv.exceeds(prefix, room)) {
+    tables.note({ kind: "tree", before: { prefix }, after: undefined });
+    tables.roomForTrees = { rows: 0, bytes: 0 };
+    return;
+  }
+  let { rows, bytes } = room;
+  tables.kv.scan(prefix, (before) => {
+    rows--;
+    bytes -= before.value.length;
+    tables.note({ kind: "key", before, after: undefined });
+  });
+  tables.roomForTrees = { rows, bytes };
 }
 
 /** Finds a session by its ID, however that is spelled. */
@@ -169,8 +190,11 @@ function store(
     session,
     createIndex: before?.createIndex ?? index,
     modifyIndex: index,
+    time: tables.now,
   };
   tables.kv.put(record);
+  // A large value is kept without a copy. So it must be the table's, and not a part of the log.
+  tables.note({ kind: "key", before, after: hasOwnSlab(write.value.length) ? tables.kv.get(write.key) : record });
   tables.keyChanged(write.key, index);
   return record;
 }

@@ -24,7 +24,7 @@ import { topics } from "./watch.ts";
 export type NodeFields = Omit<NodeRecord, "createIndex" | "modifyIndex">;
 
 /** ID of the check that Consul's leader keeps for each member of the gossip pool. */
-const serfHealth = "serfHealth";
+export const serfHealth = "serfHealth";
 
 /** Registers a node, a service and any number of checks together: all of them or none. */
 export function register(tables: Tables, index: LogIndex, command: RegisterCommand): void {
@@ -94,7 +94,9 @@ export function putNode(tables: Tables, index: LogIndex, node: NodeFields, now: 
   // Readers that found the node by the beginning of its old ID no longer find it. To them, the node
   // is gone.
   if (before !== undefined && before.id !== "" && before.id !== node.id) tables.bump(topics.nodeExtinctions, index);
-  tables.nodes.put({ ...node, createIndex: before?.createIndex ?? index, modifyIndex: index });
+  const after = { ...node, createIndex: before?.createIndex ?? index, modifyIndex: index };
+  tables.note({ kind: "node", before: tables.nodes.get(foldedKey(node.node)), after });
+  tables.nodes.put(after);
   markNode(tables, node.node, index);
 }
 
@@ -111,6 +113,7 @@ export function deleteNode(tables: Tables, index: LogIndex, name: string, now: L
     tables.touch(topics.coordinate(entry.node));
   }
   tables.nodes.delete(foldedKey(name));
+  tables.note({ kind: "node", before: node, after: undefined });
   tables.bump(topics.nodeExtinctions, index);
   markNode(tables, name, index);
   endSessionsOfNode(tables, index, name, now);

@@ -6,6 +6,7 @@
  */
 import type { LogIndex } from "../types/ids.ts";
 import type { Steps } from "../types/steps.ts";
+import type { Change, ChangeSelection, Cursor, Horizon } from "./changes.ts";
 import type { TxnOp, TxnResult } from "./commands.ts";
 import type {
   CheckedInstance,
@@ -41,6 +42,10 @@ export type Query =
   | { readonly kind: "kvList"; readonly prefix: string }
   /** With `separator` "", the answer lists whole keys. */
   | { readonly kind: "kvKeys"; readonly prefix: string; readonly separator: string }
+  /** The versions of a key, or only the one whose ModifyIndex is `version`. */
+  | { readonly kind: "kvHistory"; readonly key: string; readonly version?: LogIndex | undefined }
+  /** The changes after a cursor, or all that are remembered. `resets` asks for the state instead. */
+  | ({ readonly kind: "changes"; readonly after?: Cursor | undefined; readonly resets?: boolean | undefined } & ChangeSelection)
   | ({ readonly kind: "nodes" } & Selection)
   | ({ readonly kind: "services" } & Pick<Selection, "nodeMeta" | "filter">)
   | ({ readonly kind: "serviceInstances" } & ServiceSelection)
@@ -92,6 +97,9 @@ export interface Answers {
   readonly kvGet: KvRecord | undefined;
   readonly kvList: readonly KvRecord[];
   readonly kvKeys: readonly string[];
+  /** Newest first. A version with the CreateIndex 0 says that the key was deleted. */
+  readonly kvHistory: readonly KvRecord[];
+  readonly changes: readonly (Horizon | Change)[];
   readonly nodes: readonly NodeRecord[];
   /** Sorted by name. `tags` is the sorted union of all instances' tags. */
   readonly services: readonly { readonly service: string; readonly tags: readonly string[] }[];

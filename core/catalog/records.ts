@@ -105,6 +105,8 @@ export interface KvRecord extends Indexed {
   readonly lockIndex: number;
   /** The session that holds the lock; undefined when the key is unlocked. */
   readonly session: string | undefined;
+  /** When it was written. 0 or absent if unknown: Consul's wire and archives have no such field. */
+  readonly time?: LeaderTime;
 }
 
 export interface SessionRecord extends Indexed {

@@ -36,6 +36,7 @@ export function putService(tables: Tables, index: LogIndex, node: string, fields
     modifyIndex: index,
   };
   tables.services.put(service);
+  tables.note({ kind: "service", before, after: service });
   if (before !== undefined && before.service.toLowerCase() !== service.service.toLowerCase()) afterLoss(tables, before, index);
   // This also marks the mesh name that the instance has represented until now.
   if (before !== undefined) markService(tables, before, index);
@@ -56,6 +57,7 @@ export function deleteService(tables: Tables, index: LogIndex, node: string, id:
   // Consul 1.8 raises the index of the checks here even when there were none.
   tables.bump(topics.checks, index);
   tables.services.delete(foldedKey(node, id));
+  tables.note({ kind: "service", before: service, after: undefined });
   afterLoss(tables, service, index);
   markService(tables, service, index);
 }

@@ -37,6 +37,7 @@ export function createSession(tables: Tables, index: LogIndex, fields: NewSessio
   }
   const session: SessionRecord = { ...fields, createIndex: index, modifyIndex: index };
   tables.sessions.put(session);
+  tables.note({ kind: "session", before: undefined, after: session });
   for (const checkId of checkIds) tables.sessionChecks.put({ node: session.node, checkId, session: session.id });
   markSession(tables, session, index);
   setSessionChecks(tables, index, session, "passing", `Session '${session.id}' in force`);
@@ -60,6 +61,7 @@ function setSessionChecks(
   return before.map((old) => {
     const check = { ...old, status, output, modifyIndex: index };
     tables.checks.put(check);
+    tables.note({ kind: "check", before: old, after: check });
     markCheck(tables, old, index);
     markCheck(tables, check, index);
     return check;
@@ -86,6 +88,7 @@ export function endSession(
     return false;
   }
   tables.sessions.delete(idKey(session.id));
+  tables.note({ kind: "session", before: session, after: undefined });
   for (const checkId of checksOf(session)) tables.sessionChecks.delete(foldedKey(session.node, checkId, session.id));
   markSession(tables, session, index);
   releaseLocks(tables, index, session, held, now);

@@ -132,16 +132,22 @@ const objects: Readonly<Record<string, Shape>> = {
   autopilot: { ...autopilot, ...indexed },
 };
 
+/** The last millisecond of the year 9999, where RFC 3339 ends. */
+const timeMax = 253_402_300_799_999;
+const time: Test = (value) => typeof value === "number" && value >= 0 && value <= timeMax;
+const key: readonly Test[] = [text, bytes, wide, whole, optional(text), whole, whole, optional(time)];
+
 /** For each table whose rows are lists, the type of each item. */
 const lists: Readonly<Record<string, readonly Test[]>> = {
   indexes: [text, whole],
   lockDelays: [text, number],
   tombstones: [text, whole],
-  kv: [text, bytes, wide, whole, optional(text), whole, whole],
+  kv: key,
+  history: key,
 };
 
 /** For these tables, the items that are indexes of the log. */
-const indexItems: Readonly<Record<string, readonly number[]>> = { indexes: [1], tombstones: [1], kv: [5, 6] };
+const indexItems: Readonly<Record<string, readonly number[]>> = { indexes: [1], tombstones: [1], kv: [5, 6], history: [5, 6] };
 
 /**
  * A phrase that tells what is wrong with a row; undefined when nothing is. Rows of tables that are

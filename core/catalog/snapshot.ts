@@ -13,12 +13,18 @@
  * the keys that a session has locked.
  */
 import { decodeInPlace, encode } from "../codec/cbor.ts";
+import { hasOwnSlab } from "../structures/packed-rows.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
+import { versionsPerKeyMax } from "../types/work-limits.ts";
+import type { ChangeLogHead } from "./change-log.ts";
+import type { LoggedChange } from "./change-queue.ts";
+import type { Effect } from "./changes.ts";
 import type { CoordinateEntry } from "./queries.ts";
 import type { AutopilotRecord, CheckRecord, KvRecord, NodeRecord, ServiceRecord, SessionRecord } from "./records.ts";
 import { checksOf } from "./sessions.ts";
+import { sizeOf } from "./size.ts";
 import { faultOf } from "./snapshot-rows.ts";
 import type { Tables } from "./tables.ts";
 
@@ -61,7 +67,9 @@ type KvRow = readonly [
   session: string | undefined,
   create: LogIndex,
   modify: LogIndex,
+  time?: number,
 ];
+type ChangeRow = readonly [index: LogIndex, position: number, time: number, bytes: number, kind: string, before: unknown, after: unknown];
 
 /** The parts of a snapshot besides the tables. */
 export interface SnapshotExtras {
@@ -69,6 +77,8 @@ export interface SnapshotExtras {
   readonly offset: number;
   /** The parts of an operator's snapshot that is being restored. */
   readonly restoring: readonly RestoringRow[];
+  /** Leaves the latest changes out. They mean nothing to the cluster that restores an archive. */
+  readonly withoutChanges?: boolean;
 }
 export type RestoringRow = readonly [id: string, bytes: Bytes];
 
@@ -76,6 +86,8 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
   const { lastIndex, offset, restoring } = extras;
   const { kvIndex, indexes } = tables.freezeIndexes();
   const kv = tables.kv.freeze();
+  const history = tables.history.freeze();
+  const log = extras.withoutChanges === true ? undefined : tables.changes.freeze();
   const lockDelays = tables.lockDelays.entries();
   const plain = [
     ["nodes", tables.nodes.freeze()],
@@ -90,6 +102,8 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
     if (!open) return;
     open = false;
     kv.release();
+    history.release();
+    log?.release();
     onRelease();
   };
 
@@ -103,6 +117,9 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
         yield* batches("lockDelays", lockDelays.values());
         yield* batches("tombstones", kv.tombstones());
         yield* batches("kv", kvRows(kv.records()));
+        yield* batches("history", kvRows(history.records()));
+        yield* batches("changeLog", log === undefined ? [] : [log.head]);
+        yield* batches("changes", changeRows(log?.changes() ?? []));
         yield* batches("restoring", restoring);
       };
       for (const bytes of rows()) {
@@ -118,8 +135,17 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
 }
 
 function* kvRows(records: Iterable<KvRecord>): Generator<KvRow> {
-  for (const { key, value, flags, lockIndex, session, createIndex, modifyIndex } of records) {
-    yield [key, value, flags, lockIndex, session, createIndex, modifyIndex];
+  for (const record of records) yield kvRow(record);
+}
+
+function kvRow({ key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0 }: KvRecord): KvRow {
+  return [key, value, flags, lockIndex, session, createIndex, modifyIndex, time];
+}
+
+function* changeRows(changes: Iterable<LoggedChange>): Generator<ChangeRow> {
+  for (const [index, position, time, bytes, { kind, before, after }] of changes) {
+    if (kind === "key") yield [index, position, time, bytes, kind, before && kvRow(before), after && kvRow(after)];
+    else yield [index, position, time, bytes, kind, before, after];
   }
 }
 
@@ -138,17 +164,6 @@ function* batches(table: string, rows: Iterable<unknown>): Generator<Bytes> {
     size += rowSize;
   }
   if (batch.length > 0) yield frame([table, batch]);
-}
-
-/** The approximate size in bytes. */
-function sizeOf(value: unknown): number {
-  if (typeof value === "string") return value.length;
-  if (typeof value !== "object" || value === null) return 1;
-  if (value instanceof Uint8Array) return value.length;
-  let size = 1;
-  if (Array.isArray(value)) for (const item of value) size += sizeOf(item);
-  else for (const name of Object.keys(value)) size += name.length + sizeOf((value as Readonly<Record<string, unknown>>)[name]);
-  return size;
 }
 
 /** Encodes one frame. */
@@ -187,6 +202,7 @@ export class SnapshotReader {
   readonly #indexes: [string, LogIndex][] = [];
   /** Index of the last tombstone. Infinity once one was older than the one before it. */
   #buriedAt: LogIndex = 0;
+  #hasChanges = false;
   #ended = false;
 
   /**
@@ -236,6 +252,8 @@ export class SnapshotReader {
     // others may not.
     if (this.#buriedAt === Number.POSITIVE_INFINITY) this.#tables.kv.orderGraves();
     this.#tables.restoreIndexes(this.#kvIndex, this.#indexes);
+    this.#tables.lastIndex = this.#lastIndex;
+    if (!this.#hasChanges) this.#tables.changes.beginAt(this.#lastIndex);
     return { tables: this.#tables, lastIndex: this.#lastIndex, offset: this.#offset };
   }
 
@@ -311,6 +329,16 @@ export class SnapshotReader {
       case "kv":
         for (const row of value as KvRow[]) tables.kv.put(kvRecord(row));
         return;
+      case "history":
+        for (const row of value as KvRow[]) tables.history.add(keptRecord(row), versionsPerKeyMax, Number.POSITIVE_INFINITY);
+        return;
+      case "changeLog":
+        this.#hasChanges = this.#trusted;
+        if (this.#trusted) tables.changes.restoreHead(value[0] as ChangeLogHead);
+        return;
+      case "changes":
+        if (this.#trusted) for (const row of value as ChangeRow[]) tables.changes.restoreChange(loggedChange(row));
+        return;
       case "restoring":
         // The frame's bytes may be reused, and these rows are the only ones that would keep them.
         for (const [id, bytes] of value as RestoringRow[]) this.#restoring.push([id, bytes.slice()]);
@@ -321,9 +349,20 @@ export class SnapshotReader {
   }
 }
 
-function kvRecord([key, value, flags, lockIndex, session, createIndex, modifyIndex]: KvRow): KvRecord {
+function kvRecord([key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0]: KvRow): KvRecord {
   if (typeof key !== "string" || !(value instanceof Uint8Array)) throw corrupt("a key is malformed");
-  return { key, value, flags, lockIndex, session, createIndex: wholeNumber(createIndex), modifyIndex: wholeNumber(modifyIndex) };
+  return { key, value, flags, lockIndex, session, createIndex: wholeNumber(createIndex), modifyIndex: wholeNumber(modifyIndex), time };
+}
+
+/** Copies a value that kept-keys.ts would share, because the frame's bytes may be reused. */
+function keptRecord(row: KvRow): KvRecord {
+  const record = kvRecord(row);
+  return hasOwnSlab(record.value.length) ? { ...record, value: new Uint8Array(record.value) } : record;
+}
+
+function loggedChange([index, position, time, bytes, kind, before, after]: ChangeRow): LoggedChange {
+  const recordOf = (row: unknown): unknown => (kind === "key" && row !== undefined ? keptRecord(row as KvRow) : row);
+  return [index, position, time, bytes, { kind, before: recordOf(before), after: recordOf(after) } as Effect];
 }
 
 function wholeNumber(value: unknown): number {

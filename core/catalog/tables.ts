@@ -6,11 +6,15 @@
  */
 import { OrderedMap } from "../structures/ordered-map.ts";
 import type { LogIndex } from "../types/ids.ts";
+import { listedTreesMax, type TreeLimits } from "../types/work-limits.ts";
+import { ChangeLog } from "./change-log.ts";
+import type { Effect } from "./changes.ts";
 import { Journal } from "./journal.ts";
+import { KvHistory } from "./kv-history.ts";
 import { KvTable } from "./kv-table.ts";
 import { LockDelays } from "./lock-delays.ts";
 import type { CoordinateEntry, Topic } from "./queries.ts";
-import type { AutopilotRecord, CheckRecord, NodeRecord, ServiceRecord, SessionRecord } from "./records.ts";
+import type { AutopilotRecord, CheckRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "./records.ts";
 import { foldedKey, Table } from "./table.ts";
 import { idKey } from "./uuid.ts";
 import { type DeletedKeys, topics, type Watches } from "./watch.ts";
@@ -56,6 +60,16 @@ export class Tables {
   readonly autopilot = new Table<AutopilotRecord>(this.journal, () => "", {});
   readonly kv = new KvTable(this.journal);
   readonly lockDelays = new LockDelays(this.journal);
+  readonly history = new KvHistory();
+  readonly changes: ChangeLog;
+  /** The index of the command that is applied, or was applied last. */
+  lastIndex: LogIndex = 0;
+  /** The time of that command. */
+  now: LeaderTime = 0;
+  /** The records that the command has changed so far. */
+  effects: Effect[] = [];
+  /** How many more keys of deleted trees the command may list among its effects. */
+  roomForTrees: TreeLimits = listedTreesMax;
   #indexes = new OrderedMap<LogIndex>();
   /**
    * Index of the topic "kv". It is kept apart from the others because every write of a key raises
@@ -67,6 +81,21 @@ export class Tables {
 
   constructor(watches: Watches) {
     this.#watches = watches;
+    this.changes = new ChangeLog(watches);
+  }
+
+  /** Called before each command. */
+  advance(index: LogIndex, now: LeaderTime): void {
+    this.lastIndex = index;
+    this.now = now;
+    this.roomForTrees = listedTreesMax;
+    this.#watches.touch(topics.applied);
+  }
+
+  /** Notes that a record has changed. It is remembered if the command takes effect. */
+  note(effect: Effect): void {
+    this.effects.push(effect);
+    if (this.journal.open) this.journal.record(() => void this.effects.pop());
   }
 
   /** The index at which `topic` last changed; undefined if never. */

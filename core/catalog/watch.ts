@@ -36,6 +36,11 @@ export const topics = {
   extinctions: "extinctions",
   /** Changes when a node is removed. */
   nodeExtinctions: "node-extinctions",
+  /** Changes with every command. */
+  applied: "applied",
+  /** The log of changes has a new one of this kind, or has reached a milestone (change-log.ts). */
+  changes: (kind: string): Topic => `changes:${kind}`,
+  milestone: (kind: string): Topic => `milestone:${kind}`,
   node: (name: string): Topic => `node:${name.toLowerCase()}`,
   nodeServices: (name: string): Topic => `node-services:${name.toLowerCase()}`,
   nodeChecks: (name: string): Topic => `node-checks:${name.toLowerCase()}`,

@@ -1,15 +1,15 @@
 /**
- * Rows of two numbers and some bytes each, packed into a few large buffers instead of four objects
- * per row.
+ * Rows of three numbers and some bytes each, packed into a few large buffers instead of four
+ * objects per row.
  *
- *   slab     id │ length │ first │ second │ bytes, padded to 8 ┃ id │ length │ …            written once, front to back
+ *   slab     id │ length │ first │ second │ third │ bytes, padded to 8 ┃ id │ length │ …    written once, front to back
  *   #places  id → where its row is now
  *
  *   insert, replace   O(length): a copy to the end of the open slab; the old row stays where it is and counts as dead
  *   remove, read      O(1)
- *   memory            each row takes 24 bytes more than its content; dead rows take at most half as much as live ones
+ *   memory            each row takes 32 bytes more than its content; dead rows take at most half as much as live ones
  *
- * A row of 100 bytes takes 132. As an object with an array of bytes it would take about 450 on
+ * A row of 100 bytes takes 140. As an object with an array of bytes it would take about 450 on
  * every engine, and the garbage collector would visit it again and again.
  *
  * Bytes are never overwritten. So the result of `bytesOf` stays unchanged for as long as somebody
@@ -28,7 +28,7 @@ import { assert } from "../types/errors.ts";
 export type RowId = number;
 
 const wordBytes = 8;
-const headWords = 3;
+const headWords = 4;
 /**
  * The maximum number of words in a slab: 256 KiB, so that emptying one takes less than a
  * millisecond. It is a power of two, so that a place can be split into the slab's number and an
@@ -92,17 +92,17 @@ export class PackedRows {
   }
 
   /** `bytes` are copied. */
-  insert(first: number, second: number, bytes: Bytes): RowId {
+  insert(first: number, second: number, third: number, bytes: Bytes): RowId {
     const id = this.#takeId();
-    this.#places[id] = this.#write(id, first, second, bytes);
+    this.#places[id] = this.#write(id, first, second, third, bytes);
     this.#size++;
     return id;
   }
 
-  replace(id: RowId, first: number, second: number, bytes: Bytes): void {
+  replace(id: RowId, first: number, second: number, third: number, bytes: Bytes): void {
     // Write the new row before releasing the old one, because `bytes` may belong to the old one.
     // Writing can move the old row, so its place is read afterwards.
-    const place = this.#write(id, first, second, bytes);
+    const place = this.#write(id, first, second, third, bytes);
     this.#bury(id, this.#places[id] as number);
     this.#places[id] = place;
   }
@@ -122,6 +122,11 @@ export class PackedRows {
   secondOf(id: RowId): number {
     const place = this.#places[id] as number;
     return this.#slabOf(place).numbers[(place & offsetMask) + 2] as number;
+  }
+
+  thirdOf(id: RowId): number {
+    const place = this.#places[id] as number;
+    return this.#slabOf(place).numbers[(place & offsetMask) + 3] as number;
   }
 
   lengthOf(id: RowId): number {
@@ -166,7 +171,7 @@ export class PackedRows {
   }
 
   /** Writes a row and returns its place. */
-  #write(id: RowId, first: number, second: number, bytes: Bytes): number {
+  #write(id: RowId, first: number, second: number, third: number, bytes: Bytes): number {
     const words = wordsOf(bytes.length);
     const [slab, number] = words > sharedRowWordsMax ? this.#add(words) : this.#room(words);
     const at = slab.used;
@@ -174,6 +179,7 @@ export class PackedRows {
     slab.integers[2 * at + 1] = bytes.length;
     slab.numbers[at + 1] = first;
     slab.numbers[at + 2] = second;
+    slab.numbers[at + 3] = third;
     slab.bytes.set(bytes, (at + headWords) * wordBytes);
     this.#grow(slab, words);
     return number * slabWordsMax + at;
@@ -291,6 +297,11 @@ export class PackedRows {
     }
     return this.#ids++;
   }
+}
+
+/** True if a view of so many bytes keeps no other rows in memory. */
+export function hasOwnSlab(length: number): boolean {
+  return wordsOf(length) > sharedRowWordsMax;
 }
 
 function wordsOf(length: number): number {

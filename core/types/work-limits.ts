@@ -76,3 +76,11 @@ export const checksPerEntryMax = 1000;
 export const locksPerEntryMax = 500;
 /** Rows that are deleted with one entry, where a node or check has many. */
 export const rowsPerEntryMax = 100;
+/** Deleted trees whose keys are remembered one by one. A larger tree is a single change. */
+export const listedTreesMax: TreeLimits = { rows: 1000, bytes: 2 * 1024 * 1024 };
+/** Old changes, and old versions, that one entry forgets after their limit was lowered. */
+export const forgottenPerEntryMax = 10_000;
+/** A larger change is not remembered, because it must fit into one frame of a snapshot. */
+export const changeBytesMax = 16 * 1024 * 1024;
+/** The most versions that can be kept of one key. They are read in one turn. */
+export const versionsPerKeyMax = 1000;

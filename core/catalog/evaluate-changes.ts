@@ -1,0 +1,212 @@
+/**
+ * The queries about the past: `changes` and `kvHistory`.
+ *
+ *   cursor at or after the horizon    the selected changes after it, merged from their queues
+ *   cursor before the horizon         reset, the selected records of the state, ready
+ *
+ * The index of an answer is the reader's next cursor. It stays where it was if nothing was found,
+ * so that a blocking query goes on waiting. It is lower than the cursor if this server has not come
+ * that far.
+ */
+import { emptyBytes } from "../types/bytes.ts";
+import type { LogIndex } from "../types/ids.ts";
+import { rowsBetweenPauses } from "../types/steps.ts";
+import { shortBytesMax } from "../types/work-limits.ts";
+import { atLeastOne } from "./at-least-one.ts";
+import type { FrozenChanges, LoggedChange } from "./change-queue.ts";
+import { type Change, type ChangeSelection, type Effect, type LoggedKind, loggedKinds } from "./changes.ts";
+import { versionsMaxOf } from "./kv-history.ts";
+import { serfHealth } from "./nodes.ts";
+import type { Answers, Evaluation, ItemOf, LongEvaluation, QueryOf } from "./queries.ts";
+import type { Tables } from "./tables.ts";
+import { topics } from "./watch.ts";
+
+type Asked = QueryOf<"changes">;
+
+/** Changes from a frozen state, and `undefined` wherever other work may have its turn. */
+interface Source {
+  readonly changes: Iterable<Change | undefined>;
+  release(): void;
+}
+
+/** About a thousand small changes. */
+const shortChangesBytesMax = shortBytesMax / 4;
+
+export function areChangesLong(tables: Tables, query: Asked): boolean {
+  const kinds = kindsOf(query);
+  if (needsReset(tables, query, kinds)) return query.withoutState !== true;
+  if (query.after === undefined && query.last === 0) return false;
+  let left = shortChangesBytesMax;
+  for (const kind of kinds) left -= tables.changes.tracks[kind].queue.bytesAfter(query.after, left);
+  return left < 0;
+}
+
+export function changes(tables: Tables, query: Asked): Evaluation<Answers["changes"]> {
+  const { wakes, stales, items, release } = longChanges(tables, query);
+  const answer: ItemOf<"changes">[] = [];
+  const all = items();
+  let next = all.next();
+  for (; next.done !== true; next = all.next()) if (next.value !== undefined) answer.push(next.value as ItemOf<"changes">);
+  release();
+  return { index: next.value, answer, wakes, stales };
+}
+
+export function longChanges(tables: Tables, query: Asked): LongEvaluation {
+  const { after, prefix = "", withoutValues } = query;
+  const kinds = kindsOf(query);
+  const tracks = kinds.map((kind) => tables.changes.tracks[kind]);
+  const latest = atLeastOne(tables.lastIndex);
+  const time = Math.max(tables.changes.firstTime, ...tracks.map(({ queue }) => queue.horizonTime));
+  const source = needsReset(tables, query, kinds) ? state(tables, query, kinds, latest) : logged(tables, query, kinds);
+  const waits = after !== undefined && after.position === undefined && tracks.every(({ milestone }) => milestone <= after.index);
+  return {
+    wakes: [...tracks.flatMap((track) => [track.topic, track.milestoneTopic]), ...(kinds.includes("key") ? [topics.kvPrefix(prefix)] : [])],
+    stales: [topics.applied],
+    *items() {
+      let index = waits ? Math.min(atLeastOne(after.index), latest) : latest;
+      yield { kind: "horizon", time };
+      for (const change of source.changes) {
+        if (change !== undefined) index = latest;
+        yield withoutValues === true && change?.kind === "key" ? emptied(change) : change;
+      }
+      return index;
+    },
+    release: source.release,
+  };
+}
+
+function needsReset(tables: Tables, { after, resets }: Asked, kinds: readonly LoggedKind[]): boolean {
+  if (resets === true) return true;
+  if (after === undefined) return false;
+  const complete = after.position === undefined ? after.index : after.index - 1;
+  return kinds.some((kind) => tables.changes.tracks[kind].queue.horizon > complete);
+}
+
+function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[]): Source {
+  const last = query.after === undefined ? query.last : undefined;
+  const queues = last === 0 ? [] : kinds.map((kind) => tables.changes.tracks[kind].queue.freeze(query.after));
+  const matches = matcher(query);
+  function* selected(): Generator<Change | undefined> {
+    let silent = 0;
+    for (const [index, position, time, , effect] of merged(queues)) {
+      if (matches(effect)) yield { id: `${index}-${position}`, index, time, isState: false, ...effect };
+      else if (++silent % rowsBetweenPauses === 0) yield undefined;
+    }
+  }
+  return {
+    changes: last === undefined ? selected() : newest(selected(), last),
+    release() {
+      for (const queue of queues) queue.release();
+    },
+  };
+}
+
+/** The changes of all queues in the order in which they happened. */
+function* merged(queues: readonly FrozenChanges[]): Generator<LoggedChange> {
+  const heads = queues.filter(({ length }) => length > 0).map((queue) => ({ queue, place: 0, change: queue.at(0) }));
+  while (heads.length > 0) {
+    const head = heads.reduce((first, other) => (isBefore(other.change, first.change) ? other : first));
+    yield head.change;
+    if (++head.place < head.queue.length) head.change = head.queue.at(head.place);
+    else heads.splice(heads.indexOf(head), 1);
+  }
+}
+
+function isBefore([index, position]: LoggedChange, [otherIndex, otherPosition]: LoggedChange): boolean {
+  return index < otherIndex || (index === otherIndex && position < otherPosition);
+}
+
+function* newest(all: Iterable<Change | undefined>, count: number): Generator<Change | undefined> {
+  const found: Change[] = [];
+  for (const change of all) if (change === undefined || found.push(change) % rowsBetweenPauses === 0) yield undefined;
+  yield* found.slice(Math.max(0, found.length - count));
+}
+
+function state(tables: Tables, query: Asked, kinds: readonly LoggedKind[], index: LogIndex): Source {
+  const { leader, lastTime: time } = tables.changes;
+  const mark = { index, time, isState: false, before: undefined, after: undefined };
+  if (query.withoutState === true) return { changes: [{ id: String(index), kind: "reset", ...mark }], release: () => {} };
+  const keys = tables.kv.freeze();
+  const records: Readonly<Record<LoggedKind, Iterable<unknown>>> = {
+    leader: leader === undefined ? [] : [leader],
+    node: tables.nodes.freeze().values(),
+    service: tables.services.freeze().values(),
+    check: tables.checks.freeze().values(),
+    output: kinds.includes("check") ? [] : tables.checks.freeze().values(),
+    session: tables.sessions.freeze().values(),
+    key: keys.records(query.prefix),
+  };
+  const matches = matcher(query);
+  function* all(): Generator<Change | undefined> {
+    let silent = 0;
+    yield { id: undefined, kind: "reset", ...mark };
+    for (const kind of kinds) {
+      for (const after of records[kind]) {
+        const effect = { kind, before: undefined, after } as Effect;
+        if (matches(effect)) yield { id: undefined, index, time, isState: true, ...effect };
+        else if (++silent % rowsBetweenPauses === 0) yield undefined;
+      }
+    }
+    yield { id: String(index), kind: "ready", ...mark };
+  }
+  return { changes: all(), release: () => keys.release() };
+}
+
+/** The filters that can match a change of each kind. */
+const filtersOf: Readonly<Record<LoggedKind, readonly ("prefix" | "service" | "node")[]>> = {
+  leader: ["node"],
+  node: ["node"],
+  service: ["node", "service"],
+  check: ["node", "service"],
+  output: ["node", "service"],
+  session: ["node"],
+  key: ["prefix"],
+};
+
+/** The kinds that can be in the answer. The reader is not reset when other kinds are forgotten. */
+function kindsOf(selection: ChangeSelection): readonly LoggedKind[] {
+  const { kinds } = selection;
+  const isListed = (kind: LoggedKind): boolean =>
+    kinds === undefined || kinds.includes(kind) || (kinds.includes("member") && (kind === "node" || kind === "check"));
+  const canMatch = (kind: LoggedKind): boolean => filtersOf[kind].some((filter) => selection[filter] !== undefined);
+  return loggedKinds.filter((kind) => isListed(kind) && (!isFiltered(selection) || canMatch(kind)));
+}
+
+function isFiltered({ prefix, service, node }: ChangeSelection): boolean {
+  return prefix !== undefined || service !== undefined || node !== undefined;
+}
+
+/** Tests the effects of the kinds that {@link kindsOf} gives. */
+function matcher(selection: ChangeSelection): (effect: Effect) => boolean {
+  const { kinds, prefix = "" } = selection;
+  const [service, node] = [selection.service?.toLowerCase(), selection.node?.toLowerCase()];
+  const wantsAllChecks = kinds === undefined || kinds.includes("check");
+  const isNamed = (record: { readonly node: string; readonly service?: string; readonly serviceName?: string } | undefined) =>
+    record !== undefined &&
+    (record.node.toLowerCase() === node || (service !== undefined && (record.service ?? record.serviceName)?.toLowerCase() === service));
+  return ({ kind, before, after }) => {
+    if (kind === "key") return (after ?? before)?.key.startsWith(prefix) === true;
+    if (kind === "tree") return before !== undefined && (before.prefix.startsWith(prefix) || prefix.startsWith(before.prefix));
+    if (kind === "check" && !wantsAllChecks && (after ?? before)?.checkId !== serfHealth) return false;
+    return !isFiltered(selection) || isNamed(before) || isNamed(after);
+  };
+}
+
+function emptied(change: Change & Effect<"key">): Change {
+  const { before, after } = change;
+  return { ...change, before: before && { ...before, value: emptyBytes }, after: after && { ...after, value: emptyBytes } };
+}
+
+export function kvHistory(tables: Tables, { key, version }: QueryOf<"kvHistory">): Evaluation<Answers["kvHistory"]> {
+  const current = tables.kv.get(key);
+  // A limit that was lowered holds for readers at once, before the versions are forgotten.
+  const versionsMax = versionsMaxOf(tables.changes.retention, key);
+  const earlier = tables.history.of(key).slice(0, current === undefined ? versionsMax : Math.max(0, versionsMax - 1));
+  const all = current === undefined ? earlier : [current, ...earlier];
+  return {
+    index: current?.modifyIndex ?? atLeastOne(tables.kvIndex),
+    answer: version === undefined ? all : all.filter(({ modifyIndex }) => modifyIndex === version),
+    wakes: [topics.kvKey(key)],
+    stales: [topics.applied],
+  };
+}

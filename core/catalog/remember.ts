@@ -1,0 +1,43 @@
+/** Puts the effects of a command into the log of changes and the history of keys (changes.ts). */
+import { forgottenPerEntryMax } from "../types/work-limits.ts";
+import type { Effect } from "./changes.ts";
+import type { BarrierCommand } from "./commands.ts";
+import { deletion, versionsMaxOf } from "./kv-history.ts";
+import type { Tables } from "./tables.ts";
+
+/** Called after each command. A command that was undone has left no effects. */
+export function remember(tables: Tables): void {
+  const { effects, changes, history, lastIndex, now } = tables;
+  if (effects.length === 0) return;
+  for (let position = 0; position < effects.length; position++) {
+    const effect = effects[position] as Effect;
+    changes.add(lastIndex, position, now, effect);
+    if (effect.kind === "key") keepVersion(tables, effect, effects.length === 1);
+  }
+  const rowsMax = 2 * effects.length + forgottenPerEntryMax;
+  changes.trim(rowsMax);
+  history.trim(changes.retention.versionsBytesMax, rowsMax);
+  tables.effects = [];
+}
+
+function keepVersion(tables: Tables, { before, after }: Effect<"key">, isOnlyEffect: boolean): void {
+  const { history, lastIndex, now } = tables;
+  // A transaction may write a key several times. Nobody ever saw the versions in between.
+  if (before === undefined || before.modifyIndex === lastIndex) return;
+  const { retention } = tables.changes;
+  const versionsMax = versionsMaxOf(retention, before.key);
+  history.add(before, versionsMax - 1, retention.versionsBytesMax);
+  const current = isOnlyEffect ? after : tables.kv.get(before.key);
+  if (current === undefined) history.add(deletion(before.key, lastIndex, now), versionsMax, retention.versionsBytesMax);
+}
+
+/** Notes the leader, and how much of the past it wants to be kept. */
+export function takeOffice(tables: Tables, { office }: BarrierCommand): void {
+  if (office === undefined) return;
+  const { changes } = tables;
+  changes.retention = office.retention;
+  if (changes.leader?.term === office.leader.term) return;
+  tables.now = office.time;
+  tables.note({ kind: "leader", before: changes.leader, after: office.leader });
+  changes.leader = office.leader;
+}
