@@ -16,6 +16,8 @@ import type { Agent } from "../../core/agent/agent.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { ClusterApi } from "../../core/api/cluster.ts";
 import type { StoreApi } from "../../core/api/store.ts";
+import { isDeletion } from "../../core/catalog/kv-history.ts";
+import type { KvRecord } from "../../core/catalog/records.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { type Address, type Clock, formatAddress, type Host, type Runtime, type Timer } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -81,6 +83,10 @@ export interface AgentHandle {
     deregisterCheck(id: string): Promise<void>;
     updateTtl(checkId: string, status: "passing" | "warning" | "critical", output?: string): Promise<void>;
   };
+  /** `for await (const change of agent.changes({ prefix: "config/" }))`: each once, in order. */
+  readonly changes: AgentApi["changes"];
+  /** The versions of a key that are kept, newest first. Their number is their `modifyIndex`. */
+  history(key: string): Promise<readonly (KvRecord & { readonly isDeletion: boolean })[]>;
   /** The whole agent, as plugins see it. */
   readonly api: AgentApi;
   /**
@@ -156,6 +162,8 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
     joinAddress: gossip !== undefined && "host" in gossip ? formatAddress(gossip) : undefined,
     store: agent.store,
     cluster: agent.cluster,
+    changes: (selection) => agent.changes(selection),
+    history: (key) => historyOf(agent.store, key),
     api: agent,
     local: {
       registerService: (definition) =>
@@ -174,6 +182,11 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
     stop,
     [Symbol.asyncDispose]: stop,
   };
+}
+
+async function historyOf(store: StoreApi, key: string): ReturnType<AgentHandle["history"]> {
+  const { answer } = await store.read<"kvHistory">({ kind: "kvHistory", key }, { consistency: "default" });
+  return answer.map((version) => ({ ...version, isDeletion: isDeletion(version) }));
 }
 
 /**

@@ -53,6 +53,8 @@ import { createPersisted } from "./local/persisted.ts";
 import { Registrations } from "./local/registrations.ts";
 import { RemoteExec } from "./events/remote-exec.ts";
 import { Joins } from "./members/retry-join.ts";
+import { type ChangesOptions, iterateChanges } from "../api/changes.ts";
+import type { Change } from "../catalog/changes.ts";
 import type { Role, RoleCluster, RoleOptions } from "../api/role.ts";
 import { Server } from "./server/server.ts";
 import { agentStats } from "./stats.ts";
@@ -252,6 +254,11 @@ export class Agent implements AgentApi {
     setLogLevel?.(this.#config.logLevel);
     this.#configureMetrics();
     this.hooks.notify("configReloaded", this.#config);
+    await this.#role.reconfigure?.();
+  }
+
+  changes(options: ChangesOptions = {}): AsyncIterableIterator<Change> {
+    return iterateChanges(this.store, this.#dependencies.runtime.clock, options);
   }
 
   async leave(options: { readonly force?: boolean } = {}): Promise<void> {

@@ -5,13 +5,16 @@
  *   store.ts     queries and commands of the catalog, in any datacenter
  *   local.ts     this agent's own services and checks
  *   cluster.ts   members, joining, leaving, the leader
+ *   changes.ts   the stream of changes
  *   events.ts · archive.ts · keyring.ts · autopilot.ts
  *   role.ts      a server or a client, as the agent uses it
  */
 import type { StringMap } from "../types/json.ts";
+import type { Change } from "../catalog/changes.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import type { SnapshotApi } from "./archive.ts";
 import type { AutopilotApi } from "./autopilot.ts";
+import type { ChangesOptions } from "./changes.ts";
 import type { ClusterApi } from "./cluster.ts";
 import type { EventsApi } from "./events.ts";
 import type { KeyringApi } from "./keyring.ts";
@@ -38,6 +41,13 @@ export interface AgentApi {
   readonly keyring?: KeyringApi;
   /** Absent if this agent cannot reach the settings of autopilot. */
   readonly autopilot?: AutopilotApi;
+  /**
+   * Yields the changes of the catalog, each once and in order, until the agent stops. A reader that
+   * falls too far behind gets a `reset`, the state, and `ready` (docs/changes.md). Throws
+   * `bad-request` for a wrong option. The first `next` rejects as a read of the store does; after
+   * that, the iterator waits through failovers.
+   */
+  changes(options?: ChangesOptions): AsyncIterableIterator<Change>;
   /**
    * Reads the configuration sources again, and applies the changes that are allowed at run time.
    * Rejects with `config-invalid`.

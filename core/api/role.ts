@@ -32,6 +32,8 @@ export interface Role {
    * in line with the members of the pool by then.
    */
   ready(): Promise<void>;
+  /** Called after a reload. Never rejects. */
+  reconfigure?(): Promise<void>;
   /** The reason why this agent must not leave unless it is forced to. Undefined if it may leave. */
   leaveFault(): string | undefined;
   /** Tells the other members that this agent leaves. Resolves when they know. */

@@ -96,7 +96,12 @@ export class Catalog {
   }
 
   /** How much of the past may be kept, and how much is. */
-  get past(): { readonly retention: Retention; readonly changes: number; readonly changesBytes: number; readonly versionsBytes: number } {
+  get past(): {
+    readonly retention: Retention;
+    readonly changes: number;
+    readonly changesBytes: number;
+    readonly versionsBytes: number;
+  } {
     const { changes, history } = this.#tables;
     return { retention: changes.retention, changes: changes.length, changesBytes: changes.bytes, versionsBytes: history.bytes };
   }

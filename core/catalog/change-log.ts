@@ -99,7 +99,8 @@ export class ChangeLog {
     for (let left = rowsMax; left > 0 && (this.#length > changesMax || this.#bytes > changesBytesMax); left--) {
       const byBytes = this.#bytes > changesBytesMax;
       let largest = this.#queues[0] as ChangeQueue;
-      for (const queue of this.#queues) if (byBytes ? queue.bytes > largest.bytes : queue.length > largest.length) largest = queue;
+      for (const queue of this.#queues)
+        if (byBytes ? queue.bytes > largest.bytes : queue.length > largest.length) largest = queue;
       this.#bytes -= largest.shift();
       this.#length--;
     }
@@ -157,5 +158,8 @@ export class ChangeLog {
 function bytesOf(effect: Effect): number {
   if (effect.kind !== "key") return sizeOf(effect.before) + sizeOf(effect.after);
   const { before, after } = effect;
-  return (before === undefined ? 0 : before.key.length + before.value.length) + (after === undefined ? 0 : after.key.length + after.value.length);
+  return (
+    (before === undefined ? 0 : before.key.length + before.value.length) +
+    (after === undefined ? 0 : after.key.length + after.value.length)
+  );
 }

@@ -9,6 +9,8 @@
  *
  * Invariant: a reader gets every change after its cursor once and in order, or else a `reset`.
  */
+import { goQuote } from "../go/text.ts";
+import { AgentError } from "../types/errors.ts";
 import type { LogIndex, Term } from "../types/ids.ts";
 import type { CheckRecord, KvRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "./records.ts";
 
@@ -48,10 +50,10 @@ export type Effect<Kinds extends ChangeKind = Exclude<ChangeKind, "reset" | "rea
 
 export type Change = Effect<ChangeKind> & {
   /**
-   * A reader that has handled this change goes on after this ID. Undefined from a `reset` until its
-   * `ready`, because nobody can go on from half a state.
+   * A reader that has handled this change goes on after this ID. It is "state" from a `reset`
+   * until its `ready`, because a reader with half a state must get all of it again.
    */
-  readonly id: string | undefined;
+  readonly id: string;
   /** All changes of one command have the same index. */
   readonly index: LogIndex;
   /** Milliseconds since 1970, by the leader's clock. */
@@ -71,7 +73,7 @@ export const loggedKinds = ["leader", "node", "service", "check", "output", "ses
 export type LoggedKind = (typeof loggedKinds)[number];
 
 /** "member" selects nodes, and the check that says whether gossip finds a node alive. */
-export const selectableKinds = [...loggedKinds, "member"] as const;
+const selectableKinds = [...loggedKinds, "member"] as const;
 export type SelectableKind = (typeof selectableKinds)[number];
 
 /** A change must be of one of the `kinds`, and match at least one of the other filters given. */
@@ -98,11 +100,25 @@ export interface Cursor {
   readonly position?: number | undefined;
 }
 
-/** Reads the ID of a change ("418-2"), or an index ("418"). Undefined if the text is neither. */
-export function parseCursor(text: string): Cursor | undefined {
-  const [, index, position] = /^(\d{1,15})(?:-(\d{1,9}))?$/.exec(text) ?? [];
-  if (index === undefined) return undefined;
-  return position === undefined ? { index: Number(index) } : { index: Number(index), position: Number(position) };
+/** A reader begins at a cursor, at the oldest change, after the newest one, or with the state. */
+export type Start = Cursor | "oldest" | "now" | "state";
+
+/** Reads the ID of a change ("418-2"), an index ("418"), "now", "state" or "". Throws `bad-request`. */
+export function parseStart(text: string): Start {
+  if (text === "" || text === "0") return "oldest";
+  if (text === "now" || text === "state") return text;
+  const [, index, position] = /^([1-9]\d{0,14})(?:-(\d{1,9}))?$/.exec(text) ?? [];
+  if (index !== undefined) return { index: Number(index), position: position === undefined ? undefined : Number(position) };
+  const message = `Cannot read changes after ${goQuote(text)}: expected the ID of a change such as "418-0", an index, "now" or "state"`;
+  throw new AgentError("bad-request", { message });
+}
+
+/** Returns each kind once. Throws `bad-request` for an unknown one. */
+export function requireKinds(names: readonly string[]): readonly SelectableKind[] {
+  const unknown = names.find((name) => !selectableKinds.includes(name as SelectableKind));
+  if (unknown === undefined) return selectableKinds.filter((kind) => names.includes(kind));
+  const message = `Unknown kind of change ${goQuote(unknown)}: the kinds are ${selectableKinds.join(", ")}`;
+  throw new AgentError("bad-request", { message });
 }
 
 /** How much of the past is kept. Each new leader writes that of its configuration into the log. */

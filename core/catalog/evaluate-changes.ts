@@ -60,7 +60,10 @@ export function longChanges(tables: Tables, query: Asked): LongEvaluation {
   const source = needsReset(tables, query, kinds) ? state(tables, query, kinds, latest) : logged(tables, query, kinds);
   const waits = after !== undefined && after.position === undefined && tracks.every(({ milestone }) => milestone <= after.index);
   return {
-    wakes: [...tracks.flatMap((track) => [track.topic, track.milestoneTopic]), ...(kinds.includes("key") ? [topics.kvPrefix(prefix)] : [])],
+    wakes: [
+      ...tracks.flatMap((track) => [track.topic, track.milestoneTopic]),
+      ...(kinds.includes("key") ? [topics.kvPrefix(prefix)] : []),
+    ],
     stales: [topics.applied],
     *items() {
       let index = waits ? Math.min(atLeastOne(after.index), latest) : latest;
@@ -139,11 +142,11 @@ function state(tables: Tables, query: Asked, kinds: readonly LoggedKind[], index
   const matches = matcher(query);
   function* all(): Generator<Change | undefined> {
     let silent = 0;
-    yield { id: undefined, kind: "reset", ...mark };
+    yield { id: "state", kind: "reset", ...mark };
     for (const kind of kinds) {
       for (const after of records[kind]) {
         const effect = { kind, before: undefined, after } as Effect;
-        if (matches(effect)) yield { id: undefined, index, time, isState: true, ...effect };
+        if (matches(effect)) yield { id: "state", index, time, isState: true, ...effect };
         else if (++silent % rowsBetweenPauses === 0) yield undefined;
       }
     }
@@ -183,7 +186,8 @@ function matcher(selection: ChangeSelection): (effect: Effect) => boolean {
   const wantsAllChecks = kinds === undefined || kinds.includes("check");
   const isNamed = (record: { readonly node: string; readonly service?: string; readonly serviceName?: string } | undefined) =>
     record !== undefined &&
-    (record.node.toLowerCase() === node || (service !== undefined && (record.service ?? record.serviceName)?.toLowerCase() === service));
+    (record.node.toLowerCase() === node ||
+      (service !== undefined && (record.service ?? record.serviceName)?.toLowerCase() === service));
   return ({ kind, before, after }) => {
     if (kind === "key") return (after ?? before)?.key.startsWith(prefix) === true;
     if (kind === "tree") return before !== undefined && (before.prefix.startsWith(prefix) || prefix.startsWith(before.prefix));

@@ -34,7 +34,9 @@ export function isLong(tables: Tables, query: Query): boolean {
     case "kvKeys":
       return tables.kv.exceeds(query.prefix, { rows: shortRowsMax, bytes: Number.POSITIVE_INFINITY });
     case "kvHistory":
-      return kvHistory(tables, query).answer.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0) > shortBytesMax;
+      return (
+        kvHistory(tables, query).answer.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0) > shortBytesMax
+      );
     case "changes":
       return areChangesLong(tables, query);
     case "nodes":

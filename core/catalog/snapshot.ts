@@ -69,7 +69,15 @@ type KvRow = readonly [
   modify: LogIndex,
   time?: number,
 ];
-type ChangeRow = readonly [index: LogIndex, position: number, time: number, bytes: number, kind: string, before: unknown, after: unknown];
+type ChangeRow = readonly [
+  index: LogIndex,
+  position: number,
+  time: number,
+  bytes: number,
+  kind: string,
+  before: unknown,
+  after: unknown,
+];
 
 /** The parts of a snapshot besides the tables. */
 export interface SnapshotExtras {
@@ -351,7 +359,16 @@ export class SnapshotReader {
 
 function kvRecord([key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0]: KvRow): KvRecord {
   if (typeof key !== "string" || !(value instanceof Uint8Array)) throw corrupt("a key is malformed");
-  return { key, value, flags, lockIndex, session, createIndex: wholeNumber(createIndex), modifyIndex: wholeNumber(modifyIndex), time };
+  return {
+    key,
+    value,
+    flags,
+    lockIndex,
+    session,
+    createIndex: wholeNumber(createIndex),
+    modifyIndex: wholeNumber(modifyIndex),
+    time,
+  };
 }
 
 /** Copies a value that kept-keys.ts would share, because the frame's bytes may be reused. */

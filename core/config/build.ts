@@ -16,6 +16,7 @@ import type { Settings } from "./decode.ts";
 import { checkFromFile, serviceFromFile } from "./definitions.ts";
 import { addressesOf, portMax, portsOf } from "./network.ts";
 import { expandTemplate } from "./sockaddr.ts";
+import { retentionOf } from "./retention.ts";
 import { refuse, Values } from "./values.ts";
 
 export interface BuildOptions {
@@ -218,6 +219,7 @@ function raft(values: Values) {
     raftSnapshotThreshold: values.number("raft_snapshot_threshold") || raftSnapshotThresholdDefault,
     raftSnapshotInterval: values.millis("raft_snapshot_interval") || raftSnapshotIntervalDefault,
     raftTrailingLogs: values.number("raft_trailing_logs") || raftTrailingLogsDefault,
+    retention: retentionOf(values),
     autopilot: {
       cleanupDeadServers: values.flag("autopilot.cleanup_dead_servers"),
       lastContactThreshold: values.millis("autopilot.last_contact_threshold"),

@@ -3,6 +3,7 @@
  * checked. Each field is named after its key in the configuration file, in camelCase;
  * core/config/keys.ts lists all keys. Durations are in milliseconds.
  */
+import type { Retention } from "../catalog/changes.ts";
 import type { SocketAccess } from "../ports/http.ts";
 import type { StringMap } from "../types/json.ts";
 import type { Millis } from "../types/ids.ts";
@@ -142,6 +143,8 @@ export interface AgentConfig {
    */
   readonly rejoinAfterLeave: boolean;
   readonly autopilot: AutopilotConfig;
+  /** All servers keep as much of the past as the configuration of their leader says. */
+  readonly retention: Retention;
 
   readonly gossipLan: GossipConfig;
   readonly gossipWan: GossipConfig;

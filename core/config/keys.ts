@@ -7,6 +7,7 @@
  * name), defaults, reload, and the errors for features that are not built yet. The keys of a
  * service and of a check are in definition-keys.ts.
  */
+import { defaultRetention } from "../catalog/changes.ts";
 import { consulVersion } from "../version.ts";
 
 export type KeyType =
@@ -450,7 +451,15 @@ const laterRows: readonly Row[] = [
 ];
 
 /** Keys that Consul does not have. */
-const ownRows: readonly Row[] = [["reported_version", "string", consulVersion, "no", "built"]];
+const ownRows: readonly Row[] = [
+  ["changes.max_bytes", "int", defaultRetention.changesBytesMax, "yes", "built"],
+  ["changes.max_count", "int", defaultRetention.changesMax, "yes", "built"],
+  ["kv_history.max_bytes", "int", defaultRetention.versionsBytesMax, "yes", "built"],
+  ["kv_history.max_versions", "int", defaultRetention.versionsMax, "yes", "built"],
+  ["kv_history.prefixes[].max_versions", "int", none, "yes", "built"],
+  ["kv_history.prefixes[].prefix", "string", none, "yes", "built"],
+  ["reported_version", "string", consulVersion, "no", "built"],
+];
 
 // biome-ignore format: a table reads best with one row per line
 const renamed: readonly (readonly [later: string, known: string, flag?: string])[] = [

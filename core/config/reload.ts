@@ -39,6 +39,7 @@ export const reloadableFields: ReadonlyMap<string, string> = new Map([
   ["logLevel", "log_level"],
   ["nodeMeta", "node_meta"],
   ["recursors", "recursors"],
+  ["retention", "changes.max_count"],
   ["watches", "watches"],
   ["telemetry.prefixFilter", "telemetry.prefix_filter"],
 ]);

@@ -14,6 +14,7 @@
  *   read-method.ts  methods that read, and how a server answers them
  *   method.ts       methods that write, and what all methods have in common
  *   query-options.ts · selection.ts · wire-records.ts · wire-values.ts   structs that methods share
+ *   changes.ts      the stream of changes and the history of keys, which Consul lacks
  *   forwarding.ts   passes calls on to other datacenters
  *   unbuilt.ts      methods of features that are not built
  *
@@ -25,6 +26,7 @@ import type { Clock, Logger } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import { autopilotHandlers } from "./autopilot.ts";
 import { catalogHandlers } from "./catalog.ts";
+import { changes, kvHistory } from "./changes.ts";
 import { type CoordinateServer, coordinateHandlers } from "./coordinate.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
 import { healthHandlers } from "./health.ts";
@@ -69,7 +71,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...coordinateHandlers({ ...options, coordinates }),
     ...internalHandlers(options),
     ...operatorHandlers(cluster),
-    ...readHandlers(options, usage),
+    ...readHandlers(options, usage, changes, kvHistory),
     ...statusHandlers(options),
     ...(autopilot === undefined ? [] : autopilotHandlers(autopilot)),
     ...(keyring === undefined ? [] : keyringHandlers(keyring)),

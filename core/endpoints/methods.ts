@@ -5,6 +5,7 @@
 import type { Command, CommandResult } from "../catalog/commands.ts";
 import type { QueryKind } from "../catalog/queries.ts";
 import { deregisterCall, nodes, nodeServices, registerCall, serviceInstances, services } from "./catalog.ts";
+import { changes, kvHistory } from "./changes.ts";
 import { coordinate, coordinateCall, coordinates } from "./coordinate.ts";
 import { checkedInstances, checksInState, nodeChecks, serviceChecks } from "./health.ts";
 import { nodeDump, nodeInfo, serviceDump } from "./internal.ts";
@@ -22,6 +23,8 @@ export const readMethods: { readonly [Kind in Exclude<QueryKind, "byAddress">]: 
   kvGet,
   kvList,
   kvKeys,
+  kvHistory,
+  changes,
   nodes,
   services,
   serviceInstances,

@@ -111,6 +111,16 @@ export function* jsonPieces<Item>(
   return pieces.finish();
 }
 
+/** As {@link jsonPieces}, but with nothing around or between the items. */
+export function* textPieces<Item>(
+  items: Iterable<Item | undefined>,
+  write: (item: Item) => string,
+): Generator<undefined, Bytes[], undefined> {
+  const pieces = new Pieces();
+  for (const item of items) if (item === undefined || pieces.add(write(item))) yield;
+  return pieces.finish();
+}
+
 /** One object, encoded in pieces. Yields after each. */
 export function* jsonObjectPieces(parts: JsonParts, pretty: boolean): Generator<undefined, Bytes[], undefined> {
   const pieces = new Pieces();

@@ -13,6 +13,7 @@ export type { Hooks, HookTypes } from "./hooks.ts";
 export type * from "../api/agent.ts";
 export type * from "../api/archive.ts";
 export type * from "../api/autopilot.ts";
+export type { ChangesOptions } from "../api/changes.ts";
 export type * from "../api/cluster.ts";
 export type * from "../api/events.ts";
 export type * from "../api/keyring.ts";
@@ -21,6 +22,7 @@ export type * from "../api/store.ts";
 export type { AgentConfig } from "../config/config.ts";
 
 // Queries, commands and records of the catalog.
+export type { Change, ChangeKind, ChangeSelection } from "../catalog/changes.ts";
 export type * from "../catalog/commands.ts";
 export type { Command, CommandResult } from "../catalog/commands.ts"; // not those of the port ProcessRunner
 export type * from "../catalog/queries.ts";

@@ -2,6 +2,8 @@
  * Turns the type and the parameters of a watch into a query of the HTTP API, as Consul 1.8's
  * package api/watch does.
  */
+import { parseStart, requireKinds } from "../catalog/changes.ts";
+import { messageOf } from "../types/errors.ts";
 import { type ExactJson, isObject } from "../types/json.ts";
 import type { QueryParameters } from "../go/url.ts";
 import { invalid, type WatchParameters } from "./parameters.ts";
@@ -21,6 +23,8 @@ export interface WatchQuery {
    * not mean that the state was restored.
    */
   readonly newsSince?: (shown: ExactJson, seen: bigint) => ExactJson;
+  /** Each answer holds only the changes since the index, so the index must never be given up. */
+  readonly isStream?: boolean;
 }
 
 /**
@@ -61,6 +65,8 @@ export function watchQuery(type: string, parameters: WatchParameters): WatchQuer
       const query = name === "" ? {} : { name };
       return { path: "/v1/event/list", query, show: watchShapes.events, newsSince: eventsSince };
     }
+    case "changes":
+      return { path: "/v1/changes", query: changesQuery(parameters), show: (answer) => answer ?? [], isStream: true };
     case "connect_roots":
     case "connect_leaf":
     case "agent_service":
@@ -68,6 +74,19 @@ export function watchQuery(type: string, parameters: WatchParameters): WatchQuer
     default:
       throw invalid(`Unsupported watch type: ${type}`);
   }
+}
+
+function changesQuery(parameters: WatchParameters): QueryParameters {
+  const kind = parameters.texts("kind").flatMap((kinds) => kinds.split(","));
+  const given = ["prefix", "service", "node", "after"].filter((name) => parameters.has(name));
+  const query = Object.fromEntries(given.map((name) => [name, parameters.text(name)]));
+  try {
+    requireKinds(kind);
+    parseStart(query["after"] ?? "");
+  } catch (error) {
+    throw invalid(messageOf(error));
+  }
+  return { ...staleness(parameters), ...query, kind };
 }
 
 function staleness(parameters: WatchParameters): QueryParameters {

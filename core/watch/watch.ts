@@ -71,7 +71,7 @@ export async function* followState({ watch, ask, clock, cancel, onFailure }: Fol
     } catch (error) {
       if (cancel.aborted) return;
       failures++;
-      index = 0n;
+      if (watch.isStream !== true) index = 0n;
       const retry = Math.min(retryFirst * failures * failures, retryMax);
       onFailure(error, retry);
       await pause(clock, retry, cancel);
@@ -81,6 +81,11 @@ export async function* followState({ watch, ask, clock, cancel, onFailure }: Fol
     failures = 0;
     if (answer.index === index) await pause(clock, unchangedPause, cancel);
     const seen = index;
+    if (watch.isStream === true) {
+      index = answer.index;
+      if (seen === 0n || (Array.isArray(answer.shown) && answer.shown.length > 0)) yield answer;
+      continue;
+    }
     index = watch.newsSince === undefined && answer.index < index ? 0n : answer.index;
     const shown = watch.newsSince?.(answer.shown, seen) ?? answer.shown;
     const content = jsonInOrder(shown);

@@ -163,7 +163,7 @@ async function runEntry(context: CliContext, entry: Entry, args: readonly string
 }
 
 async function runCommand(context: CliContext, entry: Entry, command: LoadedCommand, args: readonly string[]): Promise<number> {
-  const parsed = parseFlags(command.flags, args);
+  const parsed = parseFlags(command.flags, args, command.flagsAnywhere);
   if (parsed.kind !== "parsed") {
     if (parsed.kind === "invalid") {
       complain(context, parsed.message);

@@ -13,6 +13,8 @@ export interface Command<Definitions extends Flags> {
   readonly description: string;
   readonly examples: readonly Example[];
   readonly flags: Definitions;
+  /** Flags may also follow the arguments. None of Consul's own commands allows that. */
+  readonly flagsAnywhere?: boolean;
   /**
    * Runs the command and resolves with the exit code. Rejects with {@link CommandError} for a
    * failure whose text should be printed.
@@ -42,6 +44,7 @@ export interface LoadedCommand {
   readonly description: string;
   readonly examples: readonly Example[];
   readonly flags: Flags;
+  readonly flagsAnywhere?: boolean;
   readonly run: (call: Call<Flags>) => Promise<number>;
 }
 

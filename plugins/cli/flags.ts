@@ -107,20 +107,25 @@ export interface FlagOccurrence {
 
 type FlagValue = boolean | string | number | bigint | string[] | Record<string, string>;
 
-/** Parses the flags in `args` up to the first word that is not a flag. */
+/** Parses the flags in `args` up to the first word that is not a flag, or else `anywhere`. */
 export function parseFlags<Definitions extends Flags>(
   definitions: Definitions,
   args: readonly string[],
+  anywhere = false,
 ): ParsedFlags<Definitions> {
   const values = new Map<string, FlagValue>();
   const occurrences: FlagOccurrence[] = [];
   for (const [name, flag] of Object.entries(definitions)) values.set(name, initialValue(flag));
 
+  const positional: string[] = [];
   let at = 0;
   while (at < args.length) {
-    const word = args[at] as string;
-    if (word.length < 2 || !word.startsWith("-")) break;
-    at++;
+    const word = args[at++] as string;
+    if (word.length < 2 || !word.startsWith("-")) {
+      positional.push(word);
+      if (anywhere) continue;
+      break;
+    }
     if (word === "--") break;
     const text = word.slice(word.startsWith("--") ? 2 : 1);
     if (text === "" || text.startsWith("-") || text.startsWith("="))
@@ -156,7 +161,7 @@ export function parseFlags<Definitions extends Flags>(
     values: Object.fromEntries(values) as FlagValues<Definitions>,
     given: new Set(occurrences.map(({ name }) => name)),
     occurrences,
-    positional: args.slice(at),
+    positional: [...positional, ...args.slice(at)],
   };
 }
 

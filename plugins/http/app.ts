@@ -165,7 +165,7 @@ export class HttpApp {
   async #handle(route: Route, incoming: Incoming, request: HttpRequest): Promise<HttpReply> {
     const { clock } = this.#context;
     const begun = clock.monotonic();
-    const streams = route.streams?.(incoming.method, incoming.rawQuery) === true;
+    const streams = route.streams?.(incoming.method, incoming.rawQuery, request.header("accept")) === true;
     try {
       const reply = await route.handle(request);
       return "arrayBuffer" in reply ? await fromResponse(reply, streams) : reply;

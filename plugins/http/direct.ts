@@ -193,7 +193,9 @@ export class DirectApi {
     const { method } = request;
     const found = this.#app.find(method, request.target);
     if (found.kind === "reply") return withoutBody(method, found.reply);
-    return found.route.streams?.(method, found.rawQuery) === true ? undefined : this.#serve(request, found);
+    return found.route.streams?.(method, found.rawQuery, request.header("accept")) === true
+      ? undefined
+      : this.#serve(request, found);
   }
 
   async #serve(request: DirectRequest, { route, path, rawQuery }: Extract<Found, { kind: "route" }>): Promise<DirectResponse> {

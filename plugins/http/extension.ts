@@ -76,7 +76,7 @@ export interface Route {
    * Returns true if the reply to this request is a stream. Streams are never compressed. By
    * default, no reply is a stream.
    */
-  readonly streams?: (method: string, rawQuery: string) => boolean;
+  readonly streams?: (method: string, rawQuery: string, accept: string | undefined) => boolean;
   /**
    * A thrown AgentError becomes the status of its code, with its message as the body. The body of a
    * `Response` must not be compressed, and `fetch` returns it that way.

@@ -79,7 +79,7 @@ export function serviceNodeJson({ node, service }: ServiceInstance): string {
   );
 }
 
-function nodeServiceJson(record: ServiceRecord, empty: EmptyLists = "empty"): string {
+export function nodeServiceJson(record: ServiceRecord, empty: EmptyLists = "empty"): string {
   const kind = record.kind === "" ? "" : `"Kind":${jsonString(record.kind)},`;
   return (
     `{${kind}"ID":${jsonString(record.id)},"Service":${jsonString(record.service)},"Tags":${listOr(record.tags, empty)},` +

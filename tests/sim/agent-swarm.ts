@@ -2,7 +2,7 @@
  * Whole agents under faults. Three clients write and read two keys at any of three servers, with
  * either consistency. Now and then a machine loses its power or its network. One disk may be far
  * slower than the network, so that a group decides before one of its servers knows. The answers to
- * the clients must be linearizable.
+ * the clients must be linearizable, and a reader of changes must see each write once.
  */
 import { History, type KeyOutput } from "../../adapters/sim/judges/history.ts";
 import type { SimHost } from "../../adapters/sim/host.ts";
@@ -16,6 +16,7 @@ import { text, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { configHost } from "../core/config/host.ts";
 import type { Catch } from "./mutants.ts";
+import { WanderingReader } from "./wandering-reader.ts";
 
 /** A server on a simulated machine, as `consul agent -server` starts it. */
 export async function startServer(
@@ -100,6 +101,7 @@ export async function runAgentSwarm(seed: number): Promise<History> {
   // The pauses of the clients differ: some hurry each other, others leave time for elections.
   const pauseMax = [30, 300, 1500][below(random, 3)] as Millis;
   let working = 3;
+  const reader = new WanderingReader(world, agents);
 
   const trouble = async (): Promise<void> => {
     while (working > 0 && world.now < 60_000) {
@@ -141,6 +143,7 @@ export async function runAgentSwarm(seed: number): Promise<History> {
       const lost = sleep(world, 20_000).then(() => undefined);
       const output = await Promise.race([act().catch(() => undefined), lost]);
       if (output !== undefined) answered(output, world.now);
+      if (output?.kind === "took") reader.expect(value);
     }
     working--;
   };
@@ -148,11 +151,12 @@ export async function runAgentSwarm(seed: number): Promise<History> {
   await world.run(
     (async () => {
       agents.push(...(await Promise.all(hosts.map((host) => startServer(host, addresses)))));
-      await Promise.all([trouble(), client(1), client(2), client(3)]);
+      await Promise.all([trouble(), client(1), client(2), client(3), reader.wander(() => working > 0)]);
       for (const agent of agents) {
         if (agent === undefined) throw new Error("an agent did not start again");
         await eventually(world, () => put(agent, "last", agent.nodeId));
       }
+      await reader.finish("last");
     })(),
     600_000,
   );

@@ -149,8 +149,32 @@ export const mutations: readonly Mutation[] = [
   one(
     "serve reads before the barrier",
     "core/agent/leader/leader.ts",
-    'await group.write({ kind: "barrier" });',
-    'group.write({ kind: "barrier" }).catch(() => undefined);',
+    "await group.write(this.#barrier());",
+    "group.write(this.#barrier()).catch(() => undefined);",
+  ),
+  one("repeat the change at the cursor", "core/catalog/change-queue.ts", "as number) <= position", "as number) < position"),
+  one("forget changes without a reset", "core/catalog/change-queue.ts", "if (index <= this.horizon) return;", "return;"),
+  one(
+    "resume within a command that is half forgotten",
+    "core/catalog/evaluate-changes.ts",
+    "after.position === undefined ? after.index : after.index - 1",
+    "after.index",
+  ),
+  one(
+    "resume after half a state",
+    "core/catalog/evaluate-changes.ts",
+    'id: "state", index, time',
+    "id: String(index), index, time",
+  ),
+  one("tell changes kind by kind", "core/catalog/evaluate-changes.ts", "isBefore(other.change, first.change)", "false"),
+  one("tell the changes of a failed transaction", "core/catalog/tables.ts", "void this.effects.pop()", "{}"),
+  one("leave the changes out of a snapshot", "core/catalog/snapshot.ts", "changeRows(log?.changes() ?? [])", "[]"),
+  one("leave the history out of a snapshot", "core/catalog/snapshot.ts", "kvRows(history.records())", "[]"),
+  one(
+    "save a change that was overwritten meanwhile",
+    "core/catalog/kept-keys.ts",
+    "overlay.get(id) ?? this.read(id)",
+    "this.read(id)",
   ),
   one(
     "tell a follower to commit what it may not hold",
@@ -446,6 +470,7 @@ export const agentMutations: readonly Mutation[] = [
     "await group.whenApplied(checkedInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);",
     "checkedInteger(index);",
   ),
+  one("a server that is behind resets its readers", "core/api/changes.ts", "answer = await ask(certain, { after: start });", ""),
 ];
 
 /** Returns the source with the error in it. Throws if the edit no longer fits. */

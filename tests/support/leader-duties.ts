@@ -3,6 +3,7 @@ import { LeaderDuties } from "../../core/agent/leader/leader.ts";
 import { Sessions } from "../../core/agent/leader/sessions.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import type { Catalog } from "../../core/catalog/catalog.ts";
+import { defaultRetention } from "../../core/catalog/changes.ts";
 import type { Command, CommandResult } from "../../core/catalog/commands.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { Clock } from "../../core/ports/clock.ts";
@@ -38,8 +39,8 @@ export function leaderDuties({ clock, catalog, write, members = () => [], announ
     catalog,
     logger: silent,
     config: { datacenter: "dc1", nodeName: "s1" },
-    currentConfig: () => ({ autopilot: settings }),
-    group: { write },
+    currentConfig: () => ({ autopilot: settings, retention: defaultRetention }),
+    group: { write, lastTerm: 1 },
     members: { members, announceLeader },
   };
   const sessions = new Sessions(given);

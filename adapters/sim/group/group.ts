@@ -33,6 +33,8 @@ const spares = 1;
  * client's read must pass.
  */
 const probeEvery: Millis = 25;
+/** Mean time between two reads of the stream of changes. */
+const changesEvery: Millis = 100;
 
 export class Group implements Surroundings {
   readonly faults: Faults;
@@ -82,6 +84,10 @@ export class Group implements Surroundings {
     this.#every(probeEvery, "probes", (random) => {
       const server = this.servers[below(random, this.servers.length)];
       server?.deliver(() => server.replica?.probe());
+    });
+    this.#every(changesEvery, "reads of changes", (random) => {
+      const catalog = this.servers[below(random, this.servers.length)]?.catalog;
+      if (catalog !== undefined) this.ledger.changes.read(catalog, below(random, 3) === 0 ? below(random, 4) : undefined);
     });
   }
 

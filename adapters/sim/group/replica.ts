@@ -12,6 +12,7 @@
 import { LeaderDuties } from "../../../core/agent/leader/leader.ts";
 import { Sessions } from "../../../core/agent/leader/sessions.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
+import { defaultRetention } from "../../../core/catalog/changes.ts";
 import type { Command, CommandResult } from "../../../core/catalog/commands.ts";
 import type { KvRecord } from "../../../core/catalog/records.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
@@ -54,12 +55,16 @@ const autopilotSettings: AgentConfig["autopilot"] = {
 const idle = { start() {}, look() {}, stop() {} };
 /** A leader's duties without gossip: the simulator itself changes the members of the group. */
 const withoutGossip = {
-  config: { datacenter: "dc1", nodeName: "" },
-  currentConfig: () => ({ autopilot: autopilotSettings }),
   members: { members: () => [], announceLeader() {} },
   autopilot: idle,
   health: idle,
 };
+
+/** Memories are short, so that readers fall behind. Each leader brings other limits. */
+function configOf({ id, number }: ReplicaOptions) {
+  const retention = { ...defaultRetention, changesMax: 4 * number, versionsMax: 1 + number };
+  return { config: { datacenter: "dc1", nodeName: id }, currentConfig: () => ({ autopilot: autopilotSettings, retention }) };
+}
 
 export interface ReplicaOptions {
   readonly group: Surroundings;
@@ -151,10 +156,15 @@ export class Replica {
       catalog,
       clock,
       logger: silent,
-      group: { write: async (command: Command) => (await this.#propose(command)).result as CommandResult },
+      group: {
+        write: async (command: Command) => (await this.#propose(command)).result as CommandResult,
+        get lastTerm() {
+          return machine.lastTerm;
+        },
+      },
     };
     this.#sessions = new Sessions(given);
-    this.#duties = new LeaderDuties({ ...given, ...withoutGossip, sessions: this.#sessions });
+    this.#duties = new LeaderDuties({ ...given, ...withoutGossip, ...configOf(options), sessions: this.#sessions });
   }
 
   /** Starts from the newest snapshot, if there is one, and the log. */

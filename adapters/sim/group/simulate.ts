@@ -312,6 +312,7 @@ class Run {
     for (const server of survivors)
       if (server.catalog !== undefined && server.machine?.appliedIndex === index)
         ledger.compare(server.id, index, server.catalog);
+    ledger.changes.read(catalog);
     const all = catalog.evaluate({ kind: "kvList", prefix: "" }).answer;
     this.#state = new Map(all.map(({ key, value }) => [key, text(value)]));
   }

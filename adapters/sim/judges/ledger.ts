@@ -28,6 +28,8 @@
  *   transactions are atomic        all of it or nothing, here and in what clients are told
  *   naive model                    the catalog answers what a few lines of Maps answer (naive-store.ts)
  *   snapshots hold the state       a snapshot's bytes give the state they were taken of
+ *   changes arrive once and in order  at a reader that goes from server to server (change-reader.ts)
+ *   history holds the latest versions  of each key, without a gap
  */
 import { decode } from "../../../core/codec/cbor.ts";
 import type { Catalog } from "../../../core/catalog/catalog.ts";
@@ -39,6 +41,7 @@ import { entryCommand, entryConfiguration, type RaftMessage } from "../../../cor
 import type { RaftMachine } from "../../../core/raft/raft.ts";
 import { equalBytes } from "../../../core/types/bytes.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../core/types/ids.ts";
+import { ChangeReader } from "./change-reader.ts";
 import { NaiveStore } from "./naive-store.ts";
 import { check } from "./violation.ts";
 
@@ -104,6 +107,7 @@ export class Ledger {
   readonly #promises = new Map<NodeId, Promises>();
   readonly #hashes = new Map<LogIndex, string>();
   readonly #naive = new NaiveStore();
+  readonly changes: ChangeReader = new ChangeReader(this.#naive);
   readonly #promisedUntil = new Map<string, Millis>();
   #voters: readonly NodeId[] | undefined;
   hashesCompared = 0;

@@ -62,6 +62,16 @@ export class NaiveStore {
     return equal(row, record);
   }
 
+  /** All keys that ever existed. */
+  keys(): Iterable<string> {
+    return this.#versions.keys();
+  }
+
+  /** The indexes at which a key was written or deleted, oldest first. */
+  indexesOf(key: string): readonly LogIndex[] {
+    return this.#versions.get(key)?.map(({ index }) => index) ?? [];
+  }
+
   #checkKey(key: string, index: LogIndex, command: Command, catalog: Catalog): void {
     const record = catalog.evaluate({ kind: "kvGet", key }).answer;
     const row = this.#rows.get(key);

@@ -17,11 +17,12 @@
  */
 import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { Command, CommandResult } from "../../catalog/commands.ts";
+import type { BarrierCommand, Command, CommandResult } from "../../catalog/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { type Clock, type Counter, type Logger, type Metrics, noMetrics, type Sample, type Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import { sameData } from "../../types/same.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import type { Autopilot } from "./autopilot.ts";
@@ -44,9 +45,9 @@ export interface LeaderDutiesOptions {
   readonly logger: Logger;
   readonly metrics?: Metrics;
   readonly config: Pick<AgentConfig, "datacenter" | "nodeName">;
-  readonly currentConfig: () => Pick<AgentConfig, "autopilot">;
+  readonly currentConfig: () => Pick<AgentConfig, "autopilot" | "retention">;
   readonly catalog: Catalog;
-  readonly group: Pick<LedGroup, "write">;
+  readonly group: Pick<LedGroup, "write" | "lastTerm">;
   readonly members: Pick<Members, "members" | "announceLeader">;
   readonly sessions: Sessions;
   readonly autopilot: Pick<Autopilot, "start" | "look" | "stop">;
@@ -107,7 +108,7 @@ export class LeaderDuties {
     const { group, members, clock } = this.#options;
     const begun = clock.monotonic();
     this.#barriers.add(1);
-    await group.write({ kind: "barrier" });
+    await group.write(this.#barrier());
     this.#barrierTime.observe(clock.monotonic() - begun);
     if (stage !== this.#stage) return;
     if (!this.#leading) {
@@ -120,6 +121,24 @@ export class LeaderDuties {
     if (stage !== this.#stage) return;
     members.announceLeader();
     this.#reconciliation.repeat();
+  }
+
+  /** The last entry of a leader's log is always one of its own term. */
+  #barrier(): BarrierCommand {
+    const { config, currentConfig, group, clock } = this.#options;
+    const leader = { node: config.nodeName, term: group.lastTerm };
+    return { kind: "barrier", office: { leader, time: clock.wall(), retention: currentConfig().retention } };
+  }
+
+  /** Called after a reload. Tells all servers if they are to keep more or less of the past. */
+  async reconfigure(): Promise<void> {
+    const { catalog, currentConfig, group, logger } = this.#options;
+    if (!this.#leading || sameData(catalog.past.retention, currentConfig().retention)) return;
+    await group
+      .write(this.#barrier())
+      .catch((error: unknown) =>
+        logger.log("warn", "failed to write the limits of changes and history", { error: messageOf(error) }),
+      );
   }
 
   #begin(): void {

@@ -18,7 +18,7 @@ export interface GaugesOptions {
   readonly sessions: Pick<Sessions, "size">;
   readonly shared: Pick<SharedReads, "counts">;
   readonly config: Pick<AgentConfig, "datacenter">;
-  readonly catalog: Pick<Catalog, "sizes" | "evaluate">;
+  readonly catalog: Pick<Catalog, "sizes" | "past" | "evaluate">;
   readonly members: Pick<Members, "members">;
 }
 
@@ -57,14 +57,20 @@ function usageGauges({ metrics, config, catalog, members }: GaugesOptions): () =
   const instances = metrics.gauge("state.service_instances", labels);
   const services = metrics.gauge("state.services", labels);
   const keys = metrics.gauge("state.kv_entries", labels);
+  const changes = metrics.gauge("state.changes", labels);
+  const changesBytes = metrics.gauge("state.changes_bytes", labels);
+  const versionsBytes = metrics.gauge("state.kv_history_bytes", labels);
   const servers = metrics.gauge("members.servers", labels);
   const clients = metrics.gauge("members.clients", labels);
   let calls = 0;
   return () => {
-    const { sizes } = catalog;
+    const { sizes, past } = catalog;
     nodes.set(sizes.nodes);
     instances.set(sizes.services);
     keys.set(sizes.keys);
+    changes.set(past.changes);
+    changesBytes.set(past.changesBytes);
+    versionsBytes.set(past.versionsBytes);
     if (calls++ % callsBetweenCounts !== 0) return;
     services.set(catalog.evaluate<"usage">({ kind: "usage" }).answer.services);
     const all = members.members("lan");

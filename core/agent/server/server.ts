@@ -145,6 +145,10 @@ export class Server implements Role {
     await members.leave();
   }
 
+  reconfigure(): Promise<void> {
+    return this.#parts.duties.reconfigure();
+  }
+
   quiesce(): void {
     const { founding, duties, endpoints, shared, datacenters } = this.#parts;
     founding.stop();

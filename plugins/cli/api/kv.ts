@@ -78,7 +78,7 @@ export async function deletePairs(api: Api, key: string, query: QueryParameters)
   return text(response.body).includes("true");
 }
 
-function pairOf(json: ExactJson): KvPair {
+export function pairOf(json: ExactJson): KvPair {
   const fields = isObject(json) ? json : {};
   const encoded = typeof fields["Value"] === "string" ? fromBase64(fields["Value"]) : { bytes: new Uint8Array(0) };
   if (!("bytes" in encoded)) throw new ApiError(`illegal base64 data at input byte ${encoded.badAt}`);

@@ -22,20 +22,31 @@ import type { CliContext } from "../context.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 
 const flags = {
+  after: {
+    kind: "string",
+    initial: "",
+    help: 'With -type=changes: begin after this ID or index, or "now", or with the "state". Default: with the oldest change.',
+  },
   filter: { kind: "string", initial: "", help: "With -type=services, nodes, service or checks: an expression to filter by." },
   key: { kind: "string", initial: "", help: "With -type=key: the key." },
+  kind: { kind: "list", help: "With -type=changes: only key, service, check, output, node, member, session or leader." },
   name: { kind: "string", initial: "", help: "With -type=event: only events of this name." },
+  node: { kind: "string", initial: "", help: "With -type=changes: the node." },
   passingonly: {
     kind: "string",
     initial: "",
     help: "With -type=service: true for only instances whose checks all pass. Consul wants the word, too.",
   },
-  prefix: { kind: "string", initial: "", help: "With -type=keyprefix: the prefix." },
-  service: { kind: "string", initial: "", help: "With -type=service or -type=checks: the service." },
+  prefix: { kind: "string", initial: "", help: "With -type=keyprefix or changes: the prefix." },
+  service: { kind: "string", initial: "", help: "With -type=service, checks or changes: the service." },
   shell: { kind: "bool", initial: true, help: "Run the child by a shell ($SHELL, or /bin/sh), so that it may be a pipeline." },
   state: { kind: "string", initial: "", help: "With -type=checks: only those in this state: passing, warning or critical." },
   tag: { kind: "list", help: "With -type=service: only instances with this tag. May be given several times." },
-  type: { kind: "string", initial: "", help: "What to watch: key, keyprefix, services, nodes, service, checks or event." },
+  type: {
+    kind: "string",
+    initial: "",
+    help: "What to watch: key, keyprefix, services, nodes, service, checks, event or changes.",
+  },
   ...clientAndServerFlags,
 } as const;
 
@@ -44,12 +55,19 @@ export const command = defineCommand({
   description: `
 Watches a part of the state. Without a child, prints it as JSON and ends. With one, runs the child now and after each
 change, with the JSON on its standard input and the index in CONSUL_INDEX, until interrupted or until the child fails. What
-the child prints is shown when it ends.`,
+the child prints is shown when it ends.
+
+With -type=changes, the child gets a list of changes, each with the record before and after. No change is left out or
+repeated, however slow the child is. If the servers have forgotten some, the list has a reset and the whole state.`,
   examples: [
     { purpose: "Print a key with its indexes", line: "consul watch -type=key -key=redis/config" },
     {
       purpose: "Reload a proxy whenever its backends change",
       line: "consul watch -type=service -service=web -passingonly=true ./reload.sh",
+    },
+    {
+      purpose: "Print every change below config/ as it happens",
+      line: "consul watch -type=changes -prefix=config/ -after=now cat",
     },
   ],
   flags,
@@ -73,6 +91,7 @@ async function run(call: WatchCall): Promise<number> {
   const api = await openApi(call);
   // This finds a wrong address at once, instead of retrying for ever.
   await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));
+  if (watch.isStream === true) await requireChanges(api);
 
   const stop = new CancelSource();
   for (const signal of ["SIGINT", "SIGTERM"] as const) context.host.onSignal(signal, () => stop.abort(), stop);
@@ -90,11 +109,17 @@ async function run(call: WatchCall): Promise<number> {
   }
 }
 
+async function requireChanges(api: Api): Promise<void> {
+  const { status } = await api.send({ method: "GET", path: "/v1/changes", query: { last: "0" } });
+  if (status === 404 || status === 501)
+    throw new CommandError("This cluster has no stream of changes. The agent and its servers must be Proconsul.");
+}
+
 /** Turns -type and the options that belong to it into a query. */
 function watchOf({ flags, given }: WatchCall): WatchQuery {
   if (flags.type === "")
     throw new CommandError('Watch type must be specified\n\nRun "consul watch -h" for its options and examples.');
-  const own = ["filter", "key", "name", "passingonly", "prefix", "service", "state", "tag"] as const;
+  const own = ["after", "filter", "key", "kind", "name", "node", "passingonly", "prefix", "service", "state", "tag"] as const;
   const read = (name: (typeof own)[number]) => (name === "passingonly" ? passingOnly(flags.passingonly) : flags[name]);
   const parameters = new WatchParameters(
     Object.fromEntries(own.filter((name) => given.has(name)).map((name) => [name, read(name)])),

@@ -7,6 +7,7 @@ import { agentLocalRoutes } from "./agent-local.ts";
 import { agentRegisterRoutes } from "./agent-register.ts";
 import { autopilotRoutes } from "./autopilot.ts";
 import { catalogRoutes } from "./catalog.ts";
+import { changesRoutes } from "./changes.ts";
 import { coordinateRoutes } from "./coordinate.ts";
 import { eventRoutes } from "./event.ts";
 import { healthRoutes } from "./health.ts";
@@ -29,6 +30,7 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...agentRegisterRoutes(context),
     ...autopilotRoutes(context),
     ...catalogRoutes(context),
+    ...changesRoutes(context),
     ...coordinateRoutes(context),
     ...eventRoutes(context),
     ...healthRoutes(context),

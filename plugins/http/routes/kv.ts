@@ -1,9 +1,12 @@
 /** /v1/kv/: the key-value store. */
 import type { KvOp } from "../../../core/catalog/commands.ts";
+import { isDeletion } from "../../../core/catalog/kv-history.ts";
 import type { KvRecord } from "../../../core/catalog/records.ts";
 import type { WriteOptions } from "../../../core/api/store.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { versionJson } from "../change-shapes.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64 } from "../../../core/go/numbers.ts";
@@ -25,6 +28,7 @@ export function kvRoutes(context: ApiContext): readonly Route[] {
         requireUtf8(request);
         if (request.method === "PUT") return put(context, request);
         if (request.method === "DELETE") return remove(context, request);
+        if (request.query.has("history") || request.query.has("version")) return history(context, request, parameters);
         if (request.query.has("keys")) return keys(context, request, parameters);
         return request.query.has("recurse") ? list(context, request, parameters) : get(context, request, parameters);
       },
@@ -66,6 +70,34 @@ function get(context: ApiContext, request: HttpRequest, parameters: Parameters):
       return rendered(200, jsonBody(`[${kvJson(record)}]`, pretty), meta, undefined);
     },
   });
+}
+
+/** All versions of a key that are kept, or the one that `version` names. */
+function history(context: ApiContext, request: HttpRequest, parameters: Parameters): Promise<HttpReply> {
+  const { query } = request;
+  refuseConflicts(query, [query.has("version") ? "version" : "history", "keys", "recurse"]);
+  const version = query.has("version") ? versionOf(query.get("version")) : undefined;
+  const raw = query.has("raw");
+  if (raw && version === undefined) throw new Refusal(400, "Only one version can be raw. Name it with ?version=.");
+  return serveShared<"kvHistory">(context, request, {
+    query: { kind: "kvHistory", key: requireKey(request), version },
+    layout: raw ? "raw" : "",
+    parameters,
+    showConsistency: false,
+    errorsCarryIndex: false,
+    render(versions, meta, pretty) {
+      const [newest] = versions;
+      if (newest === undefined || (raw && isDeletion(newest))) return rendered(404, emptyBytes, meta, undefined, []);
+      if (raw) return rendered(200, newest.value, meta, undefined, rawHeaders);
+      return rendered(200, jsonBody(jsonArray(versions, versionJson), pretty), meta, undefined);
+    },
+    ...(version === undefined && { list: { write: versionJson } }),
+  });
+}
+
+function versionOf(text: string): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  throw new Refusal(400, `Invalid version ${goQuote(text)}: expected one of the numbers that ?history lists`);
 }
 
 const kvWithValue = (record: KvRecord): string => kvJson(record);

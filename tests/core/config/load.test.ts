@@ -517,6 +517,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
     dogstatsdTags: [],
     prometheusRetentionTime: 0,
   },
+  retention: { changesMax: 10_000, changesBytesMax: 33_554_432, versionsMax: 20, versionsBytesMax: 16_777_216, prefixes: [] },
   autopilot: {
     cleanupDeadServers: true,
     lastContactThreshold: 200,

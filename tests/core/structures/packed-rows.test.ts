@@ -11,7 +11,7 @@ function filled(length: number, seed: number): Uint8Array {
 
 type Act = readonly [kind: "insert" | "replace" | "remove", which: number, length: number];
 
-const anyLength = fc.oneof(fc.nat(40), fc.nat(2000), fc.constantFrom(0, 1, 7, 8, 9, 65_000, 65_511, 65_512, 65_513, 300_000));
+const anyLength = fc.oneof(fc.nat(40), fc.nat(2000), fc.constantFrom(0, 1, 7, 8, 9, 65_000, 65_503, 65_504, 65_505, 300_000));
 const anyAct = fc.tuple(
   fc.constantFrom("insert", "insert", "replace", "replace", "remove"),
   fc.nat(),
@@ -30,11 +30,11 @@ describe("packed rows", () => {
           const ids = [...model.keys()];
           const id = ids[which % ids.length];
           if (kind === "insert" || id === undefined) {
-            const fresh = rows.insert(row.first, row.second, bytes);
+            const fresh = rows.insert(row.first, row.second, row.first + 0.5, bytes);
             assert.equal(model.has(fresh), false, "an ID in use is not given again");
             model.set(fresh, row);
           } else if (kind === "replace") {
-            rows.replace(id, row.first, row.second, bytes);
+            rows.replace(id, row.first, row.second, row.first + 0.5, bytes);
             model.set(id, row);
           } else {
             rows.remove(id);
@@ -46,6 +46,7 @@ describe("packed rows", () => {
         for (const [id, { first, second, bytes }] of model) {
           assert.equal(rows.firstOf(id), first);
           assert.equal(rows.secondOf(id), second);
+          assert.equal(rows.thirdOf(id), first + 0.5);
           assert.deepEqual([...rows.bytesOf(id)], [...bytes]);
         }
       }),
@@ -56,13 +57,13 @@ describe("packed rows", () => {
   it("hold no more than half as much again as they need, and a little, however often rows are replaced", () => {
     const rows = new PackedRows();
     const ids: number[] = [];
-    for (let at = 0; at < 20_000; at++) ids.push(rows.insert(at, at, filled(100, at)));
+    for (let at = 0; at < 20_000; at++) ids.push(rows.insert(at, at, 0, filled(100, at)));
     let random = 1;
     for (let write = 0; write < 200_000; write++) {
       random = (random * 48_271) % 2_147_483_647;
       // Sizes grow and shrink, and a few rows are written much more often than the others.
       const which = random % 3 === 0 ? random % 20_000 : random % 200;
-      rows.replace(ids[which] as number, write, write, filled(random % 300, which));
+      rows.replace(ids[which] as number, write, write, 0, filled(random % 300, which));
       const { allocated, live } = rows.memory;
       if (write % 1000 === 0) assert.ok(allocated <= 1.5 * live + 1024 * 1024, `${allocated} bytes are held for ${live}`);
     }
@@ -74,26 +75,26 @@ describe("packed rows", () => {
 
   it("leave bytes that were handed out as they were", () => {
     const rows = new PackedRows();
-    const kept = rows.insert(0, 0, filled(100, 7));
+    const kept = rows.insert(0, 0, 0, filled(100, 7));
     const view = rows.bytesOf(kept);
-    const others = Array.from({ length: 5000 }, (_, at) => rows.insert(at, at, filled(100, at)));
+    const others = Array.from({ length: 5000 }, (_, at) => rows.insert(at, at, 0, filled(100, at)));
     rows.remove(kept);
-    for (let round = 0; round < 5; round++) for (const id of others) rows.replace(id, round, round, filled(200, id));
+    for (let round = 0; round < 5; round++) for (const id of others) rows.replace(id, round, round, 0, filled(200, id));
     rows.validate();
     assert.deepEqual([...view], [...filled(100, 7)]);
   });
 
   it("take a row's own bytes for its new ones", () => {
     const rows = new PackedRows();
-    const ids = Array.from({ length: 3000 }, (_, at) => rows.insert(at, at, filled(120, at)));
-    for (let round = 1; round < 30; round++) for (const id of ids) rows.replace(id, round, round, rows.bytesOf(id));
+    const ids = Array.from({ length: 3000 }, (_, at) => rows.insert(at, at, 0, filled(120, at)));
+    for (let round = 1; round < 30; round++) for (const id of ids) rows.replace(id, round, round, 0, rows.bytesOf(id));
     rows.validate();
     for (const [at, id] of ids.entries()) assert.deepEqual([...rows.bytesOf(id)], [...filled(120, at)]);
   });
 
   it("cost little while they are few", () => {
     const rows = new PackedRows();
-    rows.insert(1, 2, filled(10, 0));
+    rows.insert(1, 2, 0, filled(10, 0));
     assert.ok(rows.memory.allocated <= 4096);
   });
 });

@@ -11,6 +11,7 @@ import { Archives, ArchiveFiles } from "../../../core/archive/archive.ts";
 import { Registrations } from "../../../core/agent/local/registrations.ts";
 import { RoutedArchives } from "../../../core/archive/remote.ts";
 import { SharedReads } from "../../../core/agent/server/shared-reads.ts";
+import { iterateChanges } from "../../../core/api/changes.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/commands.ts";
 import type { Answers, QueryKind, QueryOf } from "../../../core/catalog/queries.ts";
@@ -119,6 +120,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
         },
       },
     }),
+    changes: (options = {}) => iterateChanges(store, clock, options),
     reload: async () => {},
     leave: async () => {},
     stats: () => ({ consul: { server: "true" } }),

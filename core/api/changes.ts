@@ -1,0 +1,188 @@
+/**
+ * Reads the stream of changes (core/catalog/changes.ts) from a store. Each read may reach another
+ * server, and that server may be behind the reader.
+ *
+ *   read ──► news ─────────────────────────────────────────────► answer
+ *     ├────► nothing new ──► wait ─────────────────────────────► answer, perhaps an empty one
+ *     └────► server is behind the cursor ──► consistent read ──► still behind: the cursor is from
+ *                                                                another cluster, so reset
+ */
+import { type Change, type ChangeSelection, type Cursor, parseStart, requireKinds, type Start } from "../catalog/changes.ts";
+import type { ItemOf, QueryOf } from "../catalog/queries.ts";
+import { sizeOf } from "../catalog/size.ts";
+import { type Clock, pause } from "../ports/clock.ts";
+import { CancelSource } from "../time/cancel-source.ts";
+import { Turns } from "../time/turns.ts";
+import type { Cancel } from "../types/cancel.ts";
+import { AgentError, type ErrorCode } from "../types/errors.ts";
+import type { LogIndex, Millis } from "../types/ids.ts";
+import { finish, type Steps } from "../types/steps.ts";
+import { readKey } from "./read-key.ts";
+import type { ReadOptions, Shared, StoreApi } from "./store.ts";
+
+export interface ChangesOptions extends ChangeSelection, Partial<Omit<ReadOptions, "cancel">> {
+  /**
+   * The ID of the last change that was handled, or the index of any read. "now" skips the past, and
+   * "state" begins with all current records. Default: the oldest change that is remembered.
+   */
+  readonly after?: string | LogIndex | undefined;
+  /** Ends the iteration. An `AbortSignal` fits. */
+  readonly signal?: Cancel;
+}
+
+export interface ChangeReader<Rendered extends object> {
+  readonly store: Pick<StoreApi, "readShared">;
+  readonly selection: ChangeSelection;
+  readonly options: Omit<ReadOptions, "cancel">;
+  readonly cancel: Cancel;
+  /** Names `render`, as in {@link readKey}. */
+  readonly rendering: readonly (string | boolean)[];
+  /** Must yield at every undefined item. The result is shared by all readers at the same cursor. */
+  readonly render: (items: Iterable<ItemOf<"changes"> | undefined>) => Steps<Rendered>;
+}
+
+/** A reader that follows gets an answer at least this often, so that proxies keep its connection. */
+const heartbeat: Millis = 15_000;
+const retryFirst: Millis = 100;
+const retryMax: Millis = 2000;
+/** These errors do not pass with time. */
+const lasting: readonly ErrorCode[] = ["not-supported", "permission-denied", "bad-request"];
+
+/**
+ * Reads the changes after `start`. `meta.index` of the result is the next cursor. If there are none,
+ * waits for `wait` as a blocking query does, unless that is undefined. Rejects as the store does.
+ */
+export async function readChanges<Rendered extends object>(
+  reader: ChangeReader<Rendered>,
+  start: Start,
+  wait?: Millis,
+): Promise<Shared<Rendered>> {
+  if (start === "oldest") return ask(reader, {});
+  if (start === "now") return ask(reader, { last: 0 });
+  if (start === "state") return ask(reader, { resets: true });
+  let answer = await ask(reader, { after: start });
+  if (answer.meta.index < start.index) {
+    // A lease would not do: a follower may have applied an entry before the leader has.
+    const certain = { ...reader, options: { ...reader.options, consistency: "consistent" } } as const;
+    answer = await ask(certain, { after: start });
+    if (answer.meta.index < start.index) return ask(certain, { resets: true });
+  }
+  if (wait === undefined || answer.meta.index > start.index || start.position !== undefined) return answer;
+  const { meta, rendered } = await ask(reader, { after: start }, { minIndex: start.index, wait });
+  return { meta: { ...meta, index: Math.max(meta.index, start.index) }, rendered };
+}
+
+function ask<Rendered extends object>(
+  { store, selection, options, cancel, rendering, render }: ChangeReader<Rendered>,
+  from: Pick<QueryOf<"changes">, "after" | "last" | "resets">,
+  blocking = { minIndex: 0, wait: 0 },
+): Promise<Shared<Rendered>> {
+  const query = { kind: "changes", ...selection, ...from } as const;
+  const key = readKey(query, options, rendering);
+  return store.readShared<"changes", Rendered>(
+    { key, query, options, render: (items) => finish(render(items)), renderLong: render },
+    { ...blocking, cancel },
+  );
+}
+
+/**
+ * Waits for the answer after `cursor`, and tries again while the cluster has trouble. Undefined if
+ * the reader was cancelled or the agent has stopped.
+ */
+export async function nextChanges<Rendered extends object>(
+  reader: ChangeReader<Rendered>,
+  cursor: Cursor,
+  clock: Pick<Clock, "after">,
+): Promise<Shared<Rendered> | undefined> {
+  for (let delay = retryFirst; !reader.cancel.aborted; delay = Math.min(2 * delay, retryMax)) {
+    try {
+      return await readChanges(reader, cursor, heartbeat);
+    } catch (error) {
+      if (!(error instanceof AgentError) || lasting.includes(error.code)) throw error;
+      if (error.code === "closed") return undefined;
+    }
+    await pause(clock, delay, reader.cancel);
+  }
+  return undefined;
+}
+
+/** Implements `AgentApi.changes`. */
+export function iterateChanges(
+  store: Pick<StoreApi, "readShared">,
+  clock: Clock,
+  given: ChangesOptions,
+): AsyncIterableIterator<Change> {
+  const { kinds, prefix, service, node, last, withoutValues, withoutState } = given;
+  const { after, signal, consistency = "default", datacenter = "", token = "" } = given;
+  const selection = { kinds: kinds && requireKinds(kinds), prefix, service, node, last, withoutValues, withoutState };
+  const start = parseStart(String(after ?? ""));
+  const cancel = new CancelSource();
+  const end = (): void => {
+    signal?.removeEventListener("abort", end);
+    cancel.abort();
+  };
+  signal?.addEventListener("abort", end);
+  if (signal?.aborted === true) end();
+  const reader = {
+    store,
+    selection,
+    options: { consistency, datacenter, token },
+    cancel,
+    rendering: ["objects"],
+    render: collected,
+  };
+  // Read at once, so that "now" is the moment of the call and not that of the first `next`.
+  const first = readChanges(reader, start);
+  first.catch(() => undefined); // the first `next` reports it
+  const all = followed(reader, first, clock, end);
+  return {
+    next: () => all.next(),
+    // A generator would return only after the `next` that still waits.
+    return() {
+      end();
+      return all.return(undefined);
+    },
+    [Symbol.asyncIterator]() {
+      return this;
+    },
+  };
+}
+
+interface Collected {
+  readonly changes: readonly Change[];
+  readonly bytes: number;
+}
+
+function* collected(items: Iterable<ItemOf<"changes"> | undefined>): Steps<Collected> {
+  const changes: Change[] = [];
+  let bytes = 0;
+  for (const item of items) {
+    if (item !== undefined && item.kind !== "horizon") changes.push(item);
+    bytes += sizeOf(item);
+    yield;
+  }
+  return { changes, bytes };
+}
+
+async function* followed(
+  reader: ChangeReader<Collected>,
+  first: Promise<Shared<Collected>>,
+  clock: Clock,
+  end: () => void,
+): AsyncGenerator<Change, undefined> {
+  try {
+    let answer: Shared<Collected> | undefined = await first;
+    for (; answer !== undefined; answer = await nextChanges(reader, { index: answer.meta.index }, clock)) {
+      const turns = new Turns(clock);
+      for (const change of answer.rendered.changes) {
+        if (reader.cancel.aborted) return;
+        yield change;
+        if (turns.over) await turns.next();
+      }
+    }
+  } catch (error) {
+    if (!reader.cancel.aborted) throw error;
+  } finally {
+    end();
+  }
+}

@@ -1,0 +1,41 @@
+/** The sections `changes` and `kv_history`: how much of the past the servers keep. */
+import type { Retention } from "../catalog/changes.ts";
+import { goQuote } from "../go/text.ts";
+import { historyPrefixesMax, rememberedBytesMax, rememberedChangesMax, versionsPerKeyMax } from "../types/work-limits.ts";
+import { refuse, type Values } from "./values.ts";
+
+/** Throws `config-invalid`. */
+export function retentionOf(values: Values): Retention {
+  const bounded = (key: string, max: number): number => within(key, values.number(key), max);
+  return {
+    changesMax: bounded("changes.max_count", rememberedChangesMax),
+    changesBytesMax: bounded("changes.max_bytes", rememberedBytesMax),
+    versionsMax: bounded("kv_history.max_versions", versionsPerKeyMax),
+    versionsBytesMax: bounded("kv_history.max_bytes", rememberedBytesMax),
+    prefixes: prefixesOf(values),
+  };
+}
+
+/** A later source overrides an earlier one for the same prefix. */
+function prefixesOf(values: Values): Retention["prefixes"] {
+  const limits = new Map<string, number>();
+  for (const element of values.elements("kv_history.prefixes")) {
+    const [prefix, versionsMax] = [element.get("prefix"), element.get("max_versions")];
+    if (typeof prefix !== "string" || typeof versionsMax !== "number")
+      throw refuse(
+        'Each of kv_history.prefixes needs a prefix and max_versions, such as { prefix = "locks/", max_versions = 0 }',
+      );
+    if (prefix.startsWith("/"))
+      throw refuse(`kv_history.prefixes cannot have ${goQuote(prefix)}. Keys do not begin with a slash`);
+    limits.set(prefix, within(`kv_history.prefixes: max_versions of ${goQuote(prefix)}`, versionsMax, versionsPerKeyMax));
+  }
+  within("The number of kv_history.prefixes", limits.size, historyPrefixesMax);
+  return [...limits]
+    .map(([prefix, versionsMax]) => ({ prefix, versionsMax }))
+    .sort((one, other) => other.prefix.length - one.prefix.length);
+}
+
+function within(name: string, value: number, max: number): number {
+  if (value >= 0 && value <= max) return value;
+  throw refuse(`${name} cannot be ${value}. Must be between 0 and ${max}`);
+}

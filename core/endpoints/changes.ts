@@ -1,0 +1,129 @@
+/** Internal.Changes and KVS.History: the catalog's memory. Consul has neither of them. */
+import { type Change, type ChangedRecords, type ChangeKind, type Horizon, requireKinds } from "../catalog/changes.ts";
+import type { KvRecord } from "../catalog/records.ts";
+import type { Fields } from "../codec/fields.ts";
+import { refused } from "./method.ts";
+import { listAnswers, type ReadMethod } from "./read-method.ts";
+import {
+  decodeCheck,
+  decodeKv,
+  decodeNode,
+  decodeServiceRecord,
+  decodeSession,
+  encodeCheck,
+  encodeKv,
+  encodeNode,
+  encodeService,
+  encodeSession,
+} from "./wire-records.ts";
+import { exactText, pointer, type Struct } from "./wire-values.ts";
+
+export const changes: ReadMethod<"changes"> = {
+  method: "Internal.Changes",
+  kind: "changes",
+  encode: ({ after, resets, kinds, prefix, service, node, last, withoutValues, withoutState }) => ({
+    After: after === undefined ? null : { Index: after.index, Position: after.position ?? null },
+    Resets: resets === true,
+    Kinds: kinds ?? null,
+    Prefix: prefix ?? null,
+    Service: service ?? null,
+    Node: node ?? null,
+    Last: last ?? null,
+    WithoutValues: withoutValues === true,
+    WithoutState: withoutState === true,
+  }),
+  decode(fields) {
+    const after = pointer(fields, "After");
+    return {
+      kind: "changes",
+      after: after && { index: after.unsigned("Index"), position: optional(after, "Position", unsigned) },
+      resets: fields.flag("Resets"),
+      kinds: optional(fields, "Kinds", () => requireKinds(fields.texts("Kinds"))),
+      prefix: optional(fields, "Prefix", exactText),
+      service: optional(fields, "Service", exactText),
+      node: optional(fields, "Node", exactText),
+      last: optional(fields, "Last", unsigned),
+      withoutValues: fields.flag("WithoutValues"),
+      withoutState: fields.flag("WithoutState"),
+    };
+  },
+  ...listAnswers("Changes", encodeChange, decodeChange),
+};
+
+export const kvHistory: ReadMethod<"kvHistory"> = {
+  method: "KVS.History",
+  kind: "kvHistory",
+  encode: ({ key, version }) => ({ Key: key, Version: version ?? null }),
+  decode: (fields) => ({ kind: "kvHistory", key: exactText(fields, "Key"), version: optional(fields, "Version", unsigned) }),
+  ...listAnswers("Entries", encodeVersion, decodeVersion),
+};
+
+function optional<Value>(fields: Fields, name: string, read: (fields: Fields, name: string) => Value): Value | undefined {
+  return fields.value(name) === null ? undefined : read(fields, name);
+}
+
+function unsigned(fields: Fields, name: string): number {
+  return fields.unsigned(name);
+}
+
+function encodeVersion(record: KvRecord): Struct {
+  return { ...encodeKv(record), Time: Math.floor(record.time ?? 0) };
+}
+
+function decodeVersion(fields: Fields): KvRecord {
+  return { ...decodeKv(fields), time: fields.unsigned("Time") };
+}
+
+type Codec<Record> = readonly [encode: (record: Record) => Struct, decode: (fields: Fields) => Record | undefined];
+
+const noRecord: Codec<never> = [() => ({}), () => undefined];
+const codecs: { readonly [Kind in ChangeKind]: Codec<ChangedRecords[Kind]> } = {
+  node: [encodeNode, decodeNode],
+  service: [
+    (record) => ({ ...encodeService(record), Node: record.node }),
+    (fields) => decodeServiceRecord(fields, fields.text("Node")),
+  ],
+  check: [encodeCheck, decodeCheck],
+  output: [encodeCheck, decodeCheck],
+  session: [encodeSession, decodeSession],
+  key: [encodeVersion, decodeVersion],
+  tree: [({ prefix }) => ({ Prefix: prefix }), (fields) => ({ prefix: exactText(fields, "Prefix") })],
+  leader: [
+    ({ node, term }) => ({ Node: node, Term: term }),
+    (fields) => ({ node: fields.text("Node"), term: fields.unsigned("Term") }),
+  ],
+  reset: noRecord,
+  ready: noRecord,
+};
+
+function encodeChange(item: Horizon | Change): Struct {
+  const head = { Kind: item.kind, Time: Math.floor(item.time) };
+  if (item.kind === "horizon") return head;
+  const [encode] = codecs[item.kind] as Codec<object>;
+  const { id, index, isState, before, after } = item;
+  return {
+    ...head,
+    ID: id,
+    Index: index,
+    State: isState,
+    Before: before ? encode(before) : null,
+    After: after ? encode(after) : null,
+  };
+}
+
+function decodeChange(fields: Fields): Horizon | Change {
+  const [kind, time] = [fields.text("Kind"), fields.unsigned("Time")];
+  if (kind === "horizon") return { kind, time };
+  if (!Object.hasOwn(codecs, kind)) throw refused(`A server sent a change of the unknown kind "${kind}". Upgrade this agent.`);
+  const [, decode] = codecs[kind as ChangeKind];
+  const [before, after] = [pointer(fields, "Before"), pointer(fields, "After")].map((record) => record && decode(record));
+  return {
+    id: fields.text("ID"),
+    index: fields.unsigned("Index"),
+    time,
+    isState: fields.flag("State"),
+    kind,
+    before,
+    after,
+  } as Change;
+}

@@ -1,0 +1,45 @@
+/** `consul kv restore`: brings an earlier version of a key back. */
+import { openApi } from "../api/api.ts";
+import { readPairs, writePair } from "../api/kv.ts";
+import { findVersion, readVersions } from "../api/kv-history.ts";
+import { allSharedFlags } from "../client-flags.ts";
+import { type Call, CommandError, defineCommand, keyArgument, orFail, say } from "../command.ts";
+
+const flags = {
+  version: { kind: "uint", initial: 0n, help: "The version to bring back. For a deleted key, the default is its last value." },
+  ...allSharedFlags,
+} as const;
+
+export const command = defineCommand({
+  usage: "consul kv restore [options] KEY",
+  description: `
+Writes the value and the flags of an earlier version as a new version. Nothing is written if somebody else changes the key
+at the same time. "consul kv history" lists the versions.`,
+  examples: [
+    { purpose: "Go back to a version", line: "consul kv restore redis/config -version 418" },
+    { purpose: "Undo a deletion", line: "consul kv restore redis/config" },
+  ],
+  flags,
+  flagsAnywhere: true,
+  run,
+});
+
+async function run(call: Call<typeof flags>): Promise<number> {
+  const { context, flags, given, args } = call;
+  const key = keyArgument(args);
+  const api = await openApi(call);
+  const versions = await readVersions(api, key);
+  const [newest] = versions;
+  const lastValue = newest.isDeletion ? versions.find(({ isDeletion }) => !isDeletion) : undefined;
+  const chosen = given.has("version") ? findVersion(versions, String(flags.version)) : lastValue;
+  if (chosen === undefined) throw new CommandError(`Error! Missing -version. "consul kv history ${key}" lists the versions.`);
+  if (chosen.isDeletion) throw new CommandError(`Error! Version ${flags.version} has no value: it deleted ${key}`);
+  // The newest version is not always the current one: a very large tree is deleted without a trace
+  // in the history.
+  const [current] = await orFail("Error querying Consul agent", readPairs(api, key, {}));
+  const query = { cas: current === undefined ? "0" : String(newest.modifyIndex), flags: String(chosen.flags) };
+  if (!(await orFail("Error! Failed writing data", writePair(api, key, chosen.value, query))))
+    throw new CommandError(`Error! Nothing was written: somebody changed ${key} just now. Look at its history again.`);
+  say(context, `Success! Restored version ${chosen.modifyIndex} of: ${key}`);
+  return 0;
+}

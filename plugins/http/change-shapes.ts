@@ -1,0 +1,37 @@
+/** The JSON of changes and of versions of keys. Their records look as in the rest of the API. */
+import type { Change, ChangedRecords, ChangeKind } from "../../core/catalog/changes.ts";
+import { isDeletion } from "../../core/catalog/kv-history.ts";
+import type { KvRecord, LeaderTime } from "../../core/catalog/records.ts";
+import { jsonString } from "../../core/go/json-write.ts";
+import { localTime, utc } from "../../core/types/time-zone.ts";
+import { checkJson, kvJson, nodeJson, nodeServiceJson, sessionJson } from "./shapes.ts";
+
+const writers: { readonly [Kind in ChangeKind]: (record: ChangedRecords[Kind]) => string } = {
+  node: nodeJson,
+  service: (record) => `{"Node":${jsonString(record.node)},${nodeServiceJson(record).slice(1)}`,
+  check: checkJson,
+  output: checkJson,
+  session: sessionJson,
+  key: kvJson,
+  tree: ({ prefix }) => `{"Prefix":${jsonString(prefix)}}`,
+  leader: ({ node, term }) => `{"Node":${jsonString(node)},"Term":${term}}`,
+  reset: () => "null",
+  ready: () => "null",
+};
+
+export function changeJson({ id, index, time, kind, isState, before, after }: Change): string {
+  const write = writers[kind] as (record: object) => string;
+  return (
+    `{"ID":${jsonString(id)},"Index":${index},"Time":${timeJson(time)},"Kind":"${kind}",${isState ? '"State":true,' : ""}` +
+    `"Before":${before === undefined ? "null" : write(before)},"After":${after === undefined ? "null" : write(after)}}`
+  );
+}
+
+/** A version has all fields of a key, so that existing clients can decode it. */
+export function versionJson(record: KvRecord): string {
+  return `{"Version":${record.modifyIndex},"Time":${timeJson(record.time)},"Deleted":${isDeletion(record)},${kvJson(record).slice(1)}`;
+}
+
+function timeJson(time: LeaderTime = 0): string {
+  return time > 0 ? `"${localTime(time, utc)}"` : "null";
+}

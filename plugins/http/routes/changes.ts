@@ -1,0 +1,166 @@
+/** /v1/changes: the stream of changes, as a blocking query or as server-sent events. */
+import { type ChangeReader, nextChanges, readChanges } from "../../../core/api/changes.ts";
+import type { Shared } from "../../../core/api/store.ts";
+import { type Change, type ChangeSelection, parseStart, requireKinds, type Start } from "../../../core/catalog/changes.ts";
+import type { ItemOf } from "../../../core/catalog/queries.ts";
+import type { LeaderTime } from "../../../core/catalog/records.ts";
+import { textPieces } from "../../../core/go/json-write.ts";
+import { parseBool } from "../../../core/go/numbers.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
+import type { Steps } from "../../../core/types/steps.ts";
+import { localTime, utc } from "../../../core/types/time-zone.ts";
+import { changeJson } from "../change-shapes.ts";
+import type { ApiContext } from "../context.ts";
+import type { HttpReply, HttpRequest, Route } from "../extension.ts";
+import type { SharedBody } from "../gzip.ts";
+import { logError } from "../log.ts";
+import { isPretty, parseWait, readParameters, refuseNamespace } from "../query.ts";
+import { parseQueryString, type QueryValues } from "../query-string.ts";
+import { jsonHeaders, Refusal, type SharedReply } from "../reply.ts";
+import { joined, listBody, metaHeaders } from "../shared.ts";
+
+export function changesRoutes(context: ApiContext): readonly Route[] {
+  return [
+    {
+      path: "/v1/changes",
+      methods: ["GET"],
+      streams: (method, rawQuery, accept) => method === "GET" && wantsEvents(parseQueryString(rawQuery), accept),
+      handle(request) {
+        const { query, cancel } = request;
+        const { cancel: _, ...options } = readParameters(request, context.agent).options;
+        refuseNamespace(request);
+        // A client that comes back repeats its first address, so the later cursor has priority.
+        const index = query.get("index") === "0" ? "" : query.get("index");
+        const start = parseStart(request.header("last-event-id") || index || query.get("after"));
+        const asked = { store: context.agent.store, selection: readSelection(query), options, cancel };
+        return (wantsEvents(query, request.header("accept")) ? stream : list)(context, request, asked, start);
+      },
+    },
+  ];
+}
+
+function wantsEvents(query: QueryValues | undefined, accept = ""): boolean {
+  return query?.has("stream") === true || accept.includes("text/event-stream");
+}
+
+function readSelection(query: QueryValues): ChangeSelection {
+  if (query.has("filter"))
+    throw new Refusal(400, "Changes take no filter expression. Select them by kind, prefix, service or node.");
+  const single = (name: string): string | undefined => {
+    if (query.all(name).length > 1)
+      throw new Refusal(400, `Changes can be selected by one ${name} only. Make a request for each.`);
+    return query.all(name)[0];
+  };
+  const isOff = (name: string): boolean => {
+    const parsed = parseBool(query.get(name) || "true");
+    if ("error" in parsed) throw new Refusal(400, `Invalid ${name} ${goQuote(query.get(name))}: expected true or false`);
+    return !parsed.value;
+  };
+  const last = single("last");
+  if (last !== undefined && !/^\d{1,9}$/.test(last))
+    throw new Refusal(400, `Invalid last ${goQuote(last)}: expected a number of changes`);
+  return {
+    kinds: query.has("kind") ? requireKinds(query.all("kind").flatMap((kinds) => kinds.split(","))) : undefined,
+    prefix: single("prefix")?.replace(/^\//, ""),
+    service: single("service"),
+    node: single("node"),
+    last: last === undefined ? undefined : Number(last),
+    withoutValues: isOff("values"),
+    withoutState: isOff("state"),
+  };
+}
+
+/** The changes of one answer, written. */
+interface Batch extends SharedBody {
+  readonly bytes: number;
+  readonly horizon: LeaderTime;
+}
+type Asked = Omit<ChangeReader<Batch>, "rendering" | "render">;
+
+function* batchOf(
+  items: Iterable<ItemOf<"changes"> | undefined>,
+  write: (changes: Iterable<Change | undefined>) => Steps<Bytes>,
+): Steps<Batch> {
+  let horizon = 0;
+  function* changes(): Generator<Change | undefined> {
+    for (const item of items) {
+      if (item?.kind === "horizon") horizon = item.time;
+      else yield item;
+    }
+  }
+  const body = yield* write(changes());
+  return { body, gzip: undefined, bytes: 2 * body.length, horizon };
+}
+
+function headersOf({ meta, rendered: { horizon } }: Shared<Batch>): readonly string[] {
+  const since = horizon > 0 ? ["X-Consul-Changes-Since", localTime(horizon, utc)] : [];
+  return [...metaHeaders(meta), ...since, "Cache-Control", "no-store"];
+}
+
+async function list({ agent }: ApiContext, request: HttpRequest, asked: Asked, start: Start): Promise<SharedReply> {
+  const pretty = isPretty(request, agent);
+  const reader: ChangeReader<Batch> = {
+    ...asked,
+    rendering: ["http", "changes", pretty],
+    render: (items) => batchOf(items, (changes) => listBody(changes, { write: changeJson }, pretty)),
+  };
+  const blocks = request.query.has("index") || request.query.has("wait");
+  const answer = await readChanges(reader, start, blocks ? parseWait(request.query.get("wait")) : undefined);
+  const { rendered } = answer;
+  return {
+    status: 200,
+    headers: [...jsonHeaders, "Vary", "Accept-Encoding", ...headersOf(answer)],
+    body: rendered.body,
+    rendered,
+  };
+}
+
+/** The events have no names, so that `onmessage` of an EventSource gets them all. */
+function* events(changes: Iterable<Change | undefined>): Steps<Bytes> {
+  return yield* joined(yield* textPieces(changes, (change) => `id: ${change.id}\ndata: ${changeJson(change)}\n\n`));
+}
+
+/**
+ * The next batch is read only when the client has taken the last one. So nothing piles up for a
+ * slow client: it falls behind, and in the end gets a reset.
+ */
+async function stream(context: ApiContext, request: HttpRequest, asked: Asked, start: Start): Promise<HttpReply> {
+  const cancel = new CancelSource();
+  const reader: ChangeReader<Batch> = {
+    ...asked,
+    cancel,
+    rendering: ["http", "events"],
+    render: (items) => batchOf(items, events),
+  };
+  // The first read comes before the reply, so that its error can have a status.
+  let unsent: Shared<Batch> | undefined = await readChanges({ ...reader, cancel: request.cancel }, start);
+  const headers = ["Content-Type", "text/event-stream", "X-Accel-Buffering", "no", ...headersOf(unsent)];
+  let { index } = unsent.meta;
+  const end = (): void => {
+    request.cancel.removeEventListener("abort", end);
+    cancel.abort();
+  };
+  request.cancel.addEventListener("abort", end);
+  if (request.cancel.aborted) end();
+  const next = () =>
+    nextChanges(reader, { index }, context.clock).catch((error: unknown) => void logError(context, request, error));
+  const source = {
+    async pull(controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> {
+      const answer = unsent ?? (await next());
+      unsent = undefined;
+      if (answer === undefined) {
+        end();
+        controller.close();
+        return;
+      }
+      index = answer.meta.index;
+      if (answer.rendered.body.length > 0) controller.enqueue(answer.rendered.body);
+      // An ID without data moves the client's cursor past the changes that it has not selected.
+      controller.enqueue(utf8(`id: ${index}\n\n`));
+    },
+    cancel: end,
+  };
+  return { status: 200, headers, body: emptyBytes, stream: new ReadableStream<Uint8Array>(source, { highWaterMark: 0 }) };
+}
