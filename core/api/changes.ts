@@ -181,7 +181,7 @@ async function* followed(
       }
     }
   } catch (error) {
-    if (!reader.cancel.aborted) throw error;
+    if (!reader.cancel.aborted && !(error instanceof AgentError && error.code === "closed")) throw error;
   } finally {
     end();
   }

@@ -1,5 +1,5 @@
 /**
- * The catalog's memory of its past: the latest changes of all records, and earlier versions of keys.
+ * The catalog's memory: the latest changes of all records, and earlier versions of keys.
  *
  *   command ──► tables ──effects──► took effect? ──► change-log.ts ──► evaluate-changes.ts ──► readers
  *                                                └─► kv-history.ts
@@ -103,7 +103,7 @@ export interface Cursor {
 /** A reader begins at a cursor, at the oldest change, after the newest one, or with the state. */
 export type Start = Cursor | "oldest" | "now" | "state";
 
-/** Reads the ID of a change ("418-2"), an index ("418"), "now", "state" or "". Throws `bad-request`. */
+/** Reads an ID ("418-2"), an index ("418"), "now", "state" or "". Throws `bad-request`. */
 export function parseStart(text: string): Start {
   if (text === "" || text === "0") return "oldest";
   if (text === "now" || text === "state") return text;

@@ -44,7 +44,7 @@ export type Query =
   | { readonly kind: "kvKeys"; readonly prefix: string; readonly separator: string }
   /** The versions of a key, or only the one whose ModifyIndex is `version`. */
   | { readonly kind: "kvHistory"; readonly key: string; readonly version?: LogIndex | undefined }
-  /** The changes after a cursor, or all that are remembered. `resets` asks for the state instead. */
+  /** The changes after a cursor, or all that are remembered. `resets` asks for the state. */
   | ({ readonly kind: "changes"; readonly after?: Cursor | undefined; readonly resets?: boolean | undefined } & ChangeSelection)
   | ({ readonly kind: "nodes" } & Selection)
   | ({ readonly kind: "services" } & Pick<Selection, "nodeMeta" | "filter">)

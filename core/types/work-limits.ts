@@ -84,7 +84,7 @@ export const forgottenPerEntryMax = 10_000;
 export const changeBytesMax = 16 * 1024 * 1024;
 /** The most versions that can be kept of one key. They are read in one turn. */
 export const versionsPerKeyMax = 1000;
-/** The largest memory that can be configured. Each snapshot copies a pointer for each of its rows. */
+/** The largest memory that can be configured. Each snapshot copies a pointer for each row. */
 export const rememberedChangesMax = 1_000_000;
 export const rememberedBytesMax = 512 * 1024 * 1024;
 /** Each write of a key is compared with all prefixes that have their own number of versions. */

@@ -79,6 +79,9 @@ const attempts: readonly Attempt[] = [
   },
   get("/v1/kv/?recurse"),
   get("/v1/kv/?keys"),
+  get("/v1/changes"),
+  get("/v1/changes?after=state"),
+  get("/v1/changes?node=none&prefix=none"),
   get("/v1/kv/k/?keys&separator=/"),
   {
     name: "a transaction that reads a large tree twice",

@@ -1,0 +1,187 @@
+/** The catalog's memory: the log of changes, and the history of keys. */
+import { Catalog } from "../../../core/catalog/catalog.ts";
+import { type Change, defaultRetention, type Retention } from "../../../core/catalog/changes.ts";
+import type { Command, KvOp } from "../../../core/catalog/commands.ts";
+import { isDeletion } from "../../../core/catalog/kv-history.ts";
+import type { QueryOf } from "../../../core/catalog/queries.ts";
+import { text, utf8 } from "../../../core/types/bytes.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
+import { checkFields, registration, serviceFields } from "../../support/registration.ts";
+import { anyCommand } from "./random-commands.ts";
+
+type Asked = Omit<QueryOf<"changes">, "kind">;
+
+function remembering(limits: Partial<Retention> = {}) {
+  const catalog = new Catalog();
+  const apply = (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
+  const kv = (op: KvOp) => apply({ kind: "kv", op, now: 1000 });
+  const retain = (retention: Partial<Retention>) =>
+    apply({
+      kind: "barrier",
+      office: { leader: { node: "s1", term: 1 }, time: 1, retention: { ...defaultRetention, ...retention } },
+    });
+  retain(limits);
+  return {
+    catalog,
+    apply,
+    kv,
+    retain,
+    put: (key: string, value: unknown = "") => kv({ op: "set", key, value: utf8(String(value)), flags: 0 }),
+    told: (asked: Asked) => changesOf(catalog, asked).map(nameOf),
+    versions: (key: string) =>
+      catalog
+        .evaluate<"kvHistory">({ kind: "kvHistory", key })
+        .answer.map((version) => (isDeletion(version) ? "deleted" : text(version.value))),
+  };
+}
+
+function changesOf(catalog: Catalog, asked: Asked = {}): Change[] {
+  return catalog.evaluate<"changes">({ kind: "changes", ...asked }).answer.filter((item) => item.kind !== "horizon");
+}
+
+/** Names the record that a change is about. */
+function nameOf({ kind, before, after }: Change): string {
+  const { node, id, checkId, key, prefix } = (after ?? before ?? {}) as Record<string, string | undefined>;
+  const parts = [kind === "output" ? "check" : kind, node, kind === "node" ? undefined : id, checkId];
+  return [...parts.map((part) => part?.toLowerCase()), key, prefix].filter((part) => part !== undefined).join(" ");
+}
+
+const web = (node: string, status = "passing", output = "") =>
+  registration(node, {
+    service: serviceFields("web", { service: "web" }),
+    checks: [checkFields("serfHealth"), checkFields("ping", { serviceId: "web", status, output })],
+  });
+const commands = fc.array(anyCommand, { maxLength: 80, size: "max" });
+
+describe("the log of changes", () => {
+  it("leads to the state, whatever the commands are, and each change begins where the last one ended", () => {
+    fc.assert(
+      fc.property(commands, (all) => {
+        const { catalog, apply } = remembering();
+        for (const command of all) apply(command);
+        const mirror = new Map<string, unknown>();
+        for (const change of changesOf(catalog)) {
+          assert.deepEqual(change.before, mirror.get(nameOf(change)), nameOf(change));
+          if (change.after === undefined) mirror.delete(nameOf(change));
+          else mirror.set(nameOf(change), change.after);
+        }
+        const state = changesOf(catalog, { resets: true }).filter(({ isState }) => isState);
+        assert.deepEqual(mirror, new Map(state.map((change) => [nameOf(change), change.after])));
+      }),
+    );
+  });
+
+  it("forgets the same on a server that began at a snapshot", () => {
+    fc.assert(
+      fc.property(commands, commands, (early, late) => {
+        const { catalog, apply } = remembering({ changesMax: 12, changesBytesMax: 5000, versionsMax: 3, versionsBytesMax: 700 });
+        for (const command of early) apply(command);
+        const snapshot = catalog.snapshot();
+        for (const command of late) apply(command);
+        const other = new Catalog();
+        const restore = other.restore();
+        for (const chunk of snapshot) restore.push(chunk);
+        restore.finish();
+        for (const command of late) other.apply(other.lastIndex + 1, command);
+        assert.equal(other.hash(), catalog.hash());
+        assert.deepEqual(other.past, catalog.past);
+        assert.ok(other.past.changes <= 12 && other.past.changesBytes <= 5000 && other.past.versionsBytes <= 700);
+      }),
+    );
+  });
+
+  it("selects by kind, and by any of prefix, service and node", () => {
+    const { apply, put, told } = remembering();
+    apply(web("a"));
+    apply(registration("b"));
+    put("web/port");
+    put("db/port");
+    assert.deepEqual(told({ kinds: ["member"] }), ["node a", "check a serfhealth", "node b"]);
+    assert.deepEqual(told({ service: "WEB", prefix: "web/" }), ["service a web", "check a ping", "key web/port"]);
+    assert.deepEqual(told({ node: "b" }), ["node b"]);
+    assert.deepEqual(told({ kinds: ["leader", "key"], last: 2 }), ["key web/port", "key db/port"]);
+  });
+
+  it("tells a new output apart from a new status", () => {
+    const { catalog, apply } = remembering();
+    for (const command of [web("a"), web("a", "passing", "3 ms"), web("a", "critical", "refused")]) apply(command);
+    assert.deepEqual(
+      changesOf(catalog, { last: 2 }).map(({ kind }) => kind),
+      ["output", "check"],
+    );
+  });
+
+  it("keeps a failed check through a flood of keys, and resets only the readers of keys", () => {
+    const { apply, put, told } = remembering({ changesMax: 20 });
+    apply(web("a", "critical"));
+    for (let count = 0; count < 100; count++) put("counter", count);
+    const after = { index: 1 };
+    assert.deepEqual(told({ after, service: "web" }), ["service a web", "check a ping"]);
+    assert.deepEqual(told({ after, kinds: ["key"] }), ["reset", "key counter", "ready"]);
+    assert.deepEqual(told({ after, withoutState: true }), ["reset"]);
+  });
+
+  it("moves the cursor of a waiting reader before a flood of other keys overtakes it", () => {
+    const { catalog, put } = remembering({ changesMax: 160 });
+    const evaluate = (index: number) => catalog.evaluate<"changes">({ kind: "changes", prefix: "quiet/", after: { index } });
+    let { index, wakes } = evaluate(1);
+    let wakings = 0;
+    catalog.watches.watch(wakes, () => {
+      assert.deepEqual(changesOf(catalog, { prefix: "quiet/", after: { index } }), []);
+      index = evaluate(index).index;
+      wakings++;
+    });
+    for (let count = 0; count < 1000; count++) {
+      put("loud", count);
+      catalog.watches.flush();
+    }
+    assert.ok(index > 980 && wakings <= 100, `index ${index} after ${wakings} wakings`);
+  });
+
+  it("lists the keys of a small deleted tree, and names a large one by its prefix", () => {
+    const { catalog, kv, put, told } = remembering();
+    for (let count = 0; count <= 1000; count++) put(`large/${count}`);
+    put("small/a");
+    const after = { index: catalog.lastIndex };
+    for (const prefix of ["small/", "large/", "none/"]) kv({ op: "deleteTree", prefix });
+    assert.deepEqual(told({ after }), ["key small/a", "tree large/"]);
+    assert.deepEqual(told({ after, prefix: "large/7" }), ["tree large/"]);
+  });
+
+  it("resets its readers after a change that is too large to be kept", () => {
+    const { put, told } = remembering({ changesBytesMax: 1000 });
+    put("large", "x".repeat(1000));
+    assert.deepEqual(told({ after: { index: 1 }, kinds: ["key"] }), ["reset", "key large", "ready"]);
+    assert.deepEqual(told({ after: { index: 2 } }), []);
+  });
+});
+
+describe("the history of a key", () => {
+  it("has the newest versions, also after a deletion", () => {
+    const { kv, put, versions } = remembering({ versionsMax: 3 });
+    for (const value of [1, 2, 3, 3, 4]) put("k", value);
+    assert.deepEqual(versions("k"), ["4", "3", "2"]);
+    kv({ op: "delete", key: "k" });
+    assert.deepEqual(versions("k"), ["deleted", "4", "3"]);
+    put("k", 5);
+    assert.deepEqual(versions("k"), ["5", "deleted", "4"]);
+  });
+
+  it("follows the limit of its prefix, also when that is lowered later", () => {
+    const { put, retain, versions } = remembering({ prefixes: [{ prefix: "locks/", versionsMax: 0 }] });
+    for (const value of [1, 2, 3]) for (const key of ["locks/a", "b"]) put(key, value);
+    assert.deepEqual([versions("locks/a"), versions("b")], [["3"], ["3", "2", "1"]]);
+    retain({ versionsMax: 2 });
+    assert.deepEqual(versions("b"), ["3", "2"]);
+  });
+
+  it("outlives a key that is written all the time, and goes first when the bytes are used up", () => {
+    const { put, versions } = remembering({ versionsBytesMax: 4000 });
+    for (const value of [1, 2]) put("rare", value);
+    for (let count = 0; count < 1000; count++) put("busy", count);
+    assert.deepEqual(versions("rare"), ["2", "1"]);
+    for (const value of ["x".repeat(3000), ""]) put("large", value);
+    assert.deepEqual([versions("rare"), versions("large").length], [["2"], 2]);
+  });
+});

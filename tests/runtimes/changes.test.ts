@@ -1,0 +1,76 @@
+/** Changes and history through `createAgent`. */
+import type { AgentHandle } from "../../adapters/compose/embed.ts";
+import { text } from "../../core/types/bytes.ts";
+import { createAgent } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { take } from "../support/server-sent-events.ts";
+
+const put = (agent: AgentHandle, path: string, body = "") => agent.fetch(`/v1/${path}`, { method: "PUT", body });
+
+describe("agent.changes()", () => {
+  it("begins at the moment of the call, and resumes after an ID", async () => {
+    await using agent = await createAgent({ listen: "none" });
+    await put(agent, "kv/a", "past");
+    const changes = agent.changes({ after: "now", prefix: "a" });
+    for (const value of ["1", "2"]) await put(agent, "kv/a", value);
+    const [first, second] = await take(changes, 2);
+    assert.ok(first?.kind === "key" && first.before && first.after);
+    assert.deepEqual([text(first.before.value), text(first.after.value)], ["past", "1"]);
+    assert.deepEqual(await take(agent.changes({ after: first.id, prefix: "a" }), 1), [second]);
+    assert.deepEqual(
+      (await agent.history("a")).map(({ value }) => text(value)),
+      ["2", "1", "past"],
+    );
+  });
+
+  it("ends by its signal, by `return`, and with the agent", async () => {
+    await using agent = await createAgent({ listen: "none" });
+    const controller = new AbortController();
+    const all = [{ signal: controller.signal }, {}, {}].map((options) => agent.changes({ prefix: "none", ...options }));
+    const waiting = all.map((changes) => changes.next());
+    await put(agent, "kv/other");
+    for (const [at, end] of [() => controller.abort(), () => all[1]?.return?.(), () => agent.stop()].entries()) {
+      await end();
+      assert.equal((await waiting[at])?.done, true);
+    }
+  });
+
+  it("names a wrong option", async () => {
+    await using agent = await createAgent({ listen: "none" });
+    assert.throws(() => agent.changes({ after: "yesterday" }), /"yesterday": expected the ID of a change/);
+    assert.throws(() => agent.changes({ kinds: ["keys" as "key"] }), /"keys": the kinds are/);
+  });
+
+  it("tells the same at a client agent as at its server", async () => {
+    await using server = await createAgent({ config: { node_name: "s" } });
+    await using client = await createAgent({ config: { node_name: "c", server: false, retry_join: [server.joinAddress] } });
+    const changes = client.changes({ prefix: "k" });
+    const node = { Node: "s", Address: "127.0.0.1", SkipNodeUpdate: true };
+    await put(
+      server,
+      "catalog/register",
+      JSON.stringify({ ...node, Node: "n", Service: { Service: "web" }, Check: { Name: "up" } }),
+    );
+    await put(server, "session/create", '{"Node":"n","NodeChecks":[],"Checks":[]}');
+    await put(server, "kv/k?flags=18446744073709551615", "1");
+    await server.fetch("/v1/kv/k", { method: "DELETE" });
+    assert.deepEqual(
+      (await take(changes, 2)).map(({ after }) => after === undefined),
+      [false, true],
+    );
+    for (const path of [
+      "changes?node=n&prefix=k",
+      "changes?kind=leader",
+      "changes?prefix=&last=1&values=false",
+      "kv/k?history",
+    ]) {
+      const [own, passed] = await Promise.all([server, client].map(async (agent) => (await agent.fetch(`/v1/${path}`)).text()));
+      assert.match(own as string, /"Time":"20/);
+      assert.equal(passed, own, path);
+    }
+    const waiting = client.changes({ prefix: "none" }).next();
+    await put(client, "kv/other");
+    await client.stop();
+    assert.equal((await waiting).done, true);
+  });
+});
