@@ -323,6 +323,7 @@ export function decodeKv(fields: Fields): KvRecord {
     lockIndex: indexField(fields, "LockIndex"),
     session: fields.text("Session") || undefined,
     ...decodeIndexed(fields),
+    time: 0,
   };
 }
 

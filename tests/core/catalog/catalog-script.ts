@@ -70,7 +70,8 @@ class Script {
     const { watches } = this.#catalog;
     const { touch, touchKey, touchTree } = watches;
     watches.touch = (topic) => {
-      if (!topic.startsWith("kv:")) this.#touched.add(topic);
+      // changes.test.ts covers the topics of the log of changes.
+      if (!/^(kv:|changes:|applied$)/.test(topic)) this.#touched.add(topic);
       touch.call(watches, topic);
     };
     watches.touchTree = (prefix, deleted) => {

@@ -30,6 +30,8 @@ const samples: Readonly<Record<string, string>> = {
   "dns_config.service_ttl": '{ x = "1m" }',
   encrypt: '"AAAAAAAAAAAAAAAAAAAAAA=="',
   "http_config.allow_write_http_from": '["10.0.0.0/8"]',
+  "kv_history.prefixes[].max_versions": '1 prefix = "x"',
+  "kv_history.prefixes[].prefix": '"x" max_versions = 1',
   leave_on_terminate: "false",
   log_level: '"trace"',
   node_id: '"3d1219c7-c4c5-404a-aa1f-6d2a48adfda4"',
@@ -75,6 +77,7 @@ function sampleOf({ key, type, default: fallback }: KeyRow): string {
 /** `a.b = 1` as HCL: `a { b = 1 }`. */
 function asHcl(key: string, value: string): string {
   const [name, ...inner] = key.split(".") as [string, ...string[]];
+  if (name.endsWith("[]")) return `${name.slice(0, -2)} = [{ ${asHcl(inner.join("."), value)} }]`;
   return inner.length === 0 ? `${name} = ${value}` : `${name} { ${asHcl(inner.join("."), value)} }`;
 }
 

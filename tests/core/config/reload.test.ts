@@ -57,7 +57,7 @@ describe("a reload", () => {
 
   it("applies only fields whose keys are marked so, and all of those that are built", () => {
     const marked = configKeys.filter((row) => row.reloadable && row.status === "built").map((row) => row.key);
-    const singles = new Set(["check", "service", "dns_config.soa.retry", "dns_config.soa.expire", "dns_config.soa.min_ttl"]);
-    assert.deepEqual([...reloadableFields.values()].sort(), marked.filter((key) => !singles.has(key)).sort());
+    const sharesItsField = /^(check|service|dns_config\.soa\.(retry|expire|min_ttl)|changes\.max_bytes|kv_history\..*)$/;
+    assert.deepEqual([...reloadableFields.values()].sort(), marked.filter((key) => !sharesItsField.test(key)).sort());
   });
 });

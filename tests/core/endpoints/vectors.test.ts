@@ -58,7 +58,7 @@ function withoutSource(value: Value): Value {
 }
 
 const reads = [...Object.values(readMethods), nodeServiceList].filter(
-  ({ method }) => !["Coordinate.Node", "Txn.Read", "Operator.Usage"].includes(method),
+  ({ method }) => !["Coordinate.Node", "Txn.Read", "Operator.Usage", "KVS.History", "Internal.Changes"].includes(method),
 ) as unknown as readonly ReadMethod[];
 
 describe("recorded reads", () => {
