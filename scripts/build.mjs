@@ -5,6 +5,7 @@ import { existsSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync, 
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { embedPage } from "./build-page.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 process.chdir(root);
@@ -22,6 +23,7 @@ const common = {
   target: "es2023",
   outExtension: { ".js": ".mjs" },
   splitting: true,
+  plugins: [embedPage],
   logLevel: "warning",
   // A native library, which is installed and not bundled.
   external: ["koffi"],

@@ -18,10 +18,10 @@ const tool = (name) => join("node_modules", ".bin", name);
 const tsc = join("node_modules", "typescript-native", "bin", "tsc");
 const deno = ".toolchain/deno/node_modules/.bin/deno";
 /** Source files of the program. */
-const program = sources(["core", "adapters", "plugins"], /\.ts$/);
+const program = sources(["core", "adapters", "plugins"], /\.tsx?$/);
 const everything = [...program, ...sources(["tests", "scripts", ".ci"])];
 const documents = [...sources(["docs"]), ...["README.md", "STYLE.md"].map(read)];
-const prose = [...documents, ...everything.filter(({ file }) => /\.(?:ts|mjs|cjs)$|\/[a-z-]+$/.test(file))];
+const prose = [...documents, ...everything.filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file))];
 const examples = everything.filter(({ file }) => file.startsWith("tests/examples/"));
 
 /** Each returns its findings, or undefined if it cannot judge here. */

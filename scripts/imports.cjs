@@ -17,9 +17,9 @@ const floors = [
   ["core/api", "adapters/sim/gossip"],
   ["core/plugin", "core/endpoints", "core/agent/events", "core/agent/members"],
   ["core/archive", "core/agent/local", "core/agent/leader", "core/agent/founding", "plugins/dns"],
-  ["core/agent/client", "plugins/http", "plugins/cli", "adapters/sim/group"],
-  ["core/agent/server", "plugins/watches"],
-  ["core/agent"],
+  ["core/agent/client", "plugins/http", "adapters/sim/group"],
+  ["core/agent/server", "plugins/watches", "plugins/ui"],
+  ["core/agent", "plugins/cli"],
   ["adapters/compose"],
   ["adapters/node", "adapters/bun", "adapters/deno"],
 ];
@@ -43,6 +43,8 @@ const oneWay = floors.flatMap((folders, at) =>
   ),
 );
 
+const page = "^plugins/ui/page/";
+
 module.exports = {
   forbidden: [
     ...oneWay,
@@ -59,6 +61,10 @@ module.exports = {
       { path: "^adapters/(?!compose/|sim/)([^/]+)/(?!main\\.ts|embed\\.ts)" },
       { path: "^(core/(?!ports/|types/|codec/|time/|go/|dns/)|plugins/|adapters/(?!$1/|shared/|node-api/))" },
     ),
+    rule("the page's base looks down", { path: `${page}base/` }, { path: `${page}(?!base/)` }),
+    rule("the page's parts look down", { path: `${page}parts/` }, { path: `${page}(?!base/|parts/)` }),
+    rule("the page's catalog looks down", { path: `${page}catalog/` }, { path: `${page}(?!base/|parts/|catalog/)` }),
+    rule("only the browser runs the page", { pathNot: page }, { path: page }),
     rule("plugins never see runtimes", { path: "^plugins/" }, { path: "^adapters/" }),
     rule("plugins meet at extensions", { path: "^plugins/([^/]+)/" }, { path: "^plugins/(?!$1/)(?!.*/extension\\.ts$)" }),
     rule(

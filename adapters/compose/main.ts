@@ -18,13 +18,14 @@ export async function runConsul(runtime: FullRuntime): Promise<void> {
     crypto: runtime.crypto,
     processes: runtime.processes,
     runAgent: async ({ flags }) => {
-      const [{ runAgent }, { httpPlugin }, { dnsPlugin }, { watchesPlugin }] = await Promise.all([
+      const [{ runAgent }, { httpPlugin }, { dnsPlugin }, { uiPlugin }, { watchesPlugin }] = await Promise.all([
         import("./run-agent.ts"),
         import("../../plugins/http/plugin.ts"),
         import("../../plugins/dns/plugin.ts"),
+        import("../../plugins/ui/plugin.ts"),
         import("../../plugins/watches/plugin.ts"),
       ]);
-      return runAgent({ runtime, flags, plugins: [dnsPlugin, httpPlugin, watchesPlugin] });
+      return runAgent({ runtime, flags, plugins: [dnsPlugin, httpPlugin, uiPlugin, watchesPlugin] });
     },
   });
   runtime.host.exit(code);

@@ -1,6 +1,7 @@
 /** The library `proconsul` on Node. */
 import { dnsPlugin } from "../../plugins/dns/plugin.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
+import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { watchesPlugin } from "../../plugins/watches/plugin.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
 import { createRuntime } from "./runtime.ts";
@@ -9,5 +10,5 @@ export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
 
 /** Starts an agent in this process. Resolves when it is ready. */
 export function createAgent(options?: CreateAgentOptions): Promise<AgentHandle> {
-  return createEmbeddedAgent({ createRuntime, httpPlugin, dnsPlugin, watchesPlugin }, options);
+  return createEmbeddedAgent({ createRuntime, httpPlugin, dnsPlugin, uiPlugin, watchesPlugin }, options);
 }

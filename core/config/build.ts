@@ -184,6 +184,8 @@ function http(values: Values) {
       rpcMaxBurst: values.number("limits.rpc_max_burst"),
     },
     ui: values.flag("ui"),
+    uiDir: values.text("ui_dir"),
+    uiDashboards: values.map("ui_config.dashboard_url_templates"),
     uiContentPath: withSlashes(values.text("ui_content_path")),
   } satisfies Partial<AgentConfig>;
 }

@@ -86,6 +86,10 @@ export interface AgentConfig {
     readonly rpcMaxBurst: number;
   };
   readonly ui: boolean;
+  /** A directory that is served instead of the console, or "". */
+  readonly uiDir: string;
+  /** Templates of links to dashboards. The console shows the one named "service". */
+  readonly uiDashboards: Readonly<Record<string, string>>;
   readonly uiContentPath: string;
 
   readonly services: readonly ServiceDefinition[];

@@ -70,7 +70,7 @@ export const gaps: readonly Gap[] = [
     keys: ["enable_agent_tls_for_checks"],
     missing: "TLS certificates of the agent are not built yet; health checks present none",
   },
-  { keys: ["ui", "ui_dir", "ui_config.metrics_proxy.base_url"], missing: "the web UI is not built yet" },
+  { keys: ["ui_config.metrics_proxy.base_url"], missing: "charts of traffic, a feature of the service mesh, are not built yet" },
   {
     keys: ["config_entries.bootstrap", "enable_central_service_config"],
     missing: "configuration entries, which only the service mesh reads, are not built yet",

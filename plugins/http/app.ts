@@ -102,7 +102,7 @@ export class HttpApp {
         const { path, rawQuery } = parsed;
         if (path === "/") return { kind: "reply", reply: this.#root(method) };
         const route = this.match(path);
-        if (route === undefined) return { kind: "reply", reply: this.#unknown(path) };
+        if (route === undefined) return { kind: "reply", reply: emptyReply(404) };
         if (lacksSlash(path, route)) return { kind: "reply", reply: redirect(method, withSlash(parsed)) };
         return { kind: "route", route, path, rawQuery };
       }
@@ -119,15 +119,8 @@ export class HttpApp {
   }
 
   #root(method: string): HttpReply {
-    const { ui, uiContentPath } = this.#context.agent.config;
-    return ui ? redirect(method, uiContentPath) : textReply(200, "Consul Agent");
-  }
-
-  /** Consul redirects browsers to its web UI, so that page says what is missing. */
-  #unknown(path: string): HttpReply {
-    const { ui, uiContentPath } = this.#context.agent.config;
-    if (!ui || !path.startsWith(uiContentPath)) return emptyReply(404);
-    return textReply(501, "The web UI is not built yet. The HTTP API is under /v1/, for example /v1/catalog/services\n");
+    const { ui, uiDir, uiContentPath } = this.#context.agent.config;
+    return ui || uiDir !== "" ? redirect(method, uiContentPath) : textReply(200, "Consul Agent");
   }
 
   /** Returns the metrics of a route. Undefined if its requests are not counted. */

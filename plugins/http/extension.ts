@@ -17,6 +17,8 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import type { QueryValues } from "./query-string.ts";
 
+export { acceptsGzip } from "./gzip.ts";
+
 export type Method = "GET" | "PUT" | "POST" | "DELETE" | "PATCH";
 
 /** A request, from a socket or from inside the process. */

@@ -54,7 +54,7 @@ function* documentLines(text) {
 
 /** Comments without their marks. Those behind code are as wide as the code allows. */
 function* commentLines(file, text) {
-  const script = !/\.(?:ts|mjs|cjs)$/.test(file);
+  const script = !/\.(?:tsx?|mjs|cjs)$/.test(file);
   let inside = false;
   for (const [at, whole] of text.split("\n").entries()) {
     const line = at + 1;

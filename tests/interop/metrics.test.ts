@@ -17,6 +17,7 @@ import { AgentError } from "../../core/types/errors.ts";
 import type { RpcClient } from "../../core/rpc/client.ts";
 import { dnsPlugin } from "../../plugins/dns/plugin.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
+import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { watchesPlugin } from "../../plugins/watches/plugin.ts";
 import { CountedMetrics } from "../support/counted.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -212,6 +213,7 @@ async function askedFor(): Promise<ReadonlySet<string>> {
     createRuntime: (options) => ({ ...createRuntime(options), metrics }),
     httpPlugin,
     dnsPlugin,
+    uiPlugin,
     watchesPlugin,
   });
   await agent.stop();

@@ -55,10 +55,10 @@ describe("consul agent -dev", () => {
     assert.deepEqual([refused.code, refused.stdout], [1, ""]);
   });
 
-  it("a browser that looks for the web UI reads what is missing", async () => {
+  it("a browser is led from the root to the console", async () => {
     const page = await fetch(`http://127.0.0.1:${agent.ports.http}/`);
-    assert.deepEqual([page.status, new URL(page.url).pathname], [501, "/ui/"]);
-    assert.match(await page.text(), /^The web UI is not built yet/);
+    assert.deepEqual([page.status, new URL(page.url).pathname], [200, "/ui/"]);
+    assert.match(await page.text(), /<title>Proconsul/);
   });
 
   it("catalog nodes over HTTP and the command line name the node", async () => {

@@ -140,6 +140,7 @@ function surfaces(config: AgentConfig): JsonObject {
     KVMaxValueSize: limits.kvMaxValueSize,
     TxnMaxReqLen: limits.txnMaxReqLen,
     UIContentPath: config.uiContentPath,
+    UIDir: config.uiDir,
   };
 }
 
@@ -315,7 +316,6 @@ const switchedOff: JsonObject = {
   TLSCipherSuites: [],
   TLSMinVersion: "tls12",
   TLSPreferServerCipherSuites: false,
-  UIDir: "",
   UnixSocketGroup: "",
   UnixSocketMode: "",
   UnixSocketUser: "",

@@ -484,6 +484,8 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
     rpcMaxBurst: 1000,
   },
   ui: true,
+  uiDir: "",
+  uiDashboards: {},
   uiContentPath: "/ui/",
   enableScriptChecks: false,
   enableLocalScriptChecks: false,

@@ -1,0 +1,64 @@
+/**
+ * Serves the embedded page. Its files lie under "~VERSION/", which cannot be a datacenter's name, and
+ * may be cached for ever. Every other path gets the HTML document.
+ */
+import { type Bytes, fromBase64, utf8 } from "../../core/types/bytes.ts";
+import { acceptsGzip, type HttpReply } from "../http/extension.ts";
+import { type Bundle, bundle } from "./bundle.ts";
+import type { PageFacts } from "./facts.ts";
+import { fileReply, type PageRequest, refusal } from "./replies.ts";
+
+const policy = [
+  ...["default-src", "form-action", "frame-ancestors"].map((directive) => `${directive} 'none'`),
+  ...["script-src", "style-src", "img-src", "connect-src", "base-uri"].map((directive) => `${directive} 'self'`),
+].join("; ");
+const guards = ["Content-Security-Policy", policy, "X-Frame-Options", "DENY", "Referrer-Policy", "no-referrer"];
+const forEver = [...guards, "Cache-Control", "public, max-age=31536000, immutable", "Vary", "Accept-Encoding"];
+
+const files = new Map(
+  Object.entries(bundle?.files ?? {}).map(([name, encoded]) => [
+    `~${bundle?.version}/${name}`,
+    (fromBase64(encoded) as { bytes: Bytes }).bytes,
+  ]),
+);
+
+/** `path` is the path under which the page is served, such as "/ui/". */
+export async function serveBuiltIn(request: PageRequest, path: string, facts: PageFacts): Promise<HttpReply> {
+  if (bundle === undefined) return refusal(501, "The console needs a build. Start the agent with scripts/consul.");
+  const { rest, target } = request;
+  if (!rest.startsWith("~")) {
+    // The browser resolves against the path as it was sent, in which "%2F" is no slash.
+    const base = upwards(depth(target.split("?")[0] as string) - depth(path));
+    const html = documentOf(bundle, base, { ...facts, api: `${upwards(depth(path))}v1/` });
+    return fileReply("index.html", utf8(html), [...guards, "Cache-Control", "no-cache"]);
+  }
+  const zipped = files.get(rest);
+  if (zipped === undefined) return refusal(404, "This version of the console has no such file. Load the page again.");
+  if (acceptsGzip(request.header("accept-encoding"))) return fileReply(rest, zipped, [...forEver, "Content-Encoding", "gzip"]);
+  const plain = new Blob([zipped as Uint8Array<ArrayBuffer>]).stream().pipeThrough(new DecompressionStream("gzip"));
+  return fileReply(rest, new Uint8Array(await new Response(plain).arrayBuffer()), forEver);
+}
+
+const depth = (path: string): number => path.split("/").length - 2;
+const upwards = (levels: number): string => (levels > 0 ? "../".repeat(levels) : "./");
+
+/** Every address in it is relative, so a reverse proxy may put any path before it. */
+function documentOf({ version, sprite, preloads }: Bundle, base: string, facts: PageFacts & { api: string }): string {
+  const assets = `~${version}/`;
+  return `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<base href="${base}">
+<title>Proconsul</title>
+<link rel="icon" href="${assets}style/tab.svg">
+<link rel="stylesheet" href="${assets}style/style.css">
+<script type="application/json" id="facts">${JSON.stringify({ ...facts, assets }).replaceAll("<", "\\u003c")}</script>
+<script type="module" src="${assets}main.js"></script>
+${preloads.map((file) => `<link rel="modulepreload" href="${assets}${file}">`).join("\n")}
+<body>
+${sprite}
+<noscript>The console of this Consul agent needs JavaScript.</noscript>
+<div id="console"></div>
+`;
+}

@@ -1,0 +1,14 @@
+/** The built page. scripts/build-page.mjs replaces this module while the program is bundled. */
+export interface Bundle {
+  /** A hash of all files. */
+  readonly version: string;
+  /** The icons, as one SVG element. */
+  readonly sprite: string;
+  /** The files that main.js imports at once. */
+  readonly preloads: readonly string[];
+  /** The content of each file, compressed with gzip, in base64. */
+  readonly files: Readonly<Record<string, string>>;
+}
+
+/** Undefined in a program that runs straight from its sources. */
+export const bundle: Bundle | undefined = undefined;

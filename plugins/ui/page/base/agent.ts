@@ -1,0 +1,113 @@
+/** The agent behind the page: its name, its features, and whether it still answers. */
+import { computed, effect, signal } from "@preact/signals";
+import { call, request, statusOf } from "./api.ts";
+import { tabVisible } from "./connections.ts";
+import { datacenter, homeDatacenter, type Query } from "./router.ts";
+import { settings } from "./settings.ts";
+import { pause } from "./time.ts";
+
+interface Self {
+  readonly Config: { readonly Datacenter: string; readonly NodeName: string; readonly Version: string; readonly Server: boolean };
+  readonly DebugConfig?: { readonly DNSDomain?: string; readonly DNSPort?: number; readonly ACLsEnabled?: boolean };
+}
+
+/** /v1/agent/self. Undefined until it has answered, and if the token may not read it. */
+export const self = signal<Self | undefined>(undefined);
+
+/** The additions to Consul's API. Each is undefined until the agent has been asked. */
+export const features = signal<{ readonly changes?: boolean; readonly since?: boolean; readonly repair?: boolean }>({});
+
+/** True if the agent has refused the token, or the lack of one. */
+export const refused = signal(false);
+
+type Contact =
+  | { readonly kind: "live" | "leaderless" }
+  | { readonly kind: "stale"; readonly age: number }
+  | { readonly kind: "unreachable"; readonly reason: string }
+  | { readonly kind: "lost"; readonly answeredAt: number; readonly retryAt: number };
+
+const live: Contact = { kind: "live" };
+export const contact = signal<Contact>(live);
+export const agentLost = computed(() => contact.value.kind === "lost");
+
+/** Answers are valid within one scope: a datacenter, seen with a token. */
+export const scope = computed(() => `${datacenter.value} ${settings.token.value}`);
+
+const beatInterval = 2000;
+/** Longer than the 7 s for which an agent holds a request while it looks for a server. */
+const beatTimeMax = 10_000;
+const freshAgeMax = 5000;
+const retryDelayMax = 30_000;
+
+/** 1, 2, 4 … 30 s. */
+export const retryDelay = (failures: number): number => Math.min(1000 * 2 ** failures, retryDelayMax);
+
+const attempts = signal(0);
+let answeredAt = Date.now();
+
+export function tryNow(): void {
+  attempts.value++;
+}
+
+/** A blocking query cannot tell a quiet cluster from a frozen agent, so a small read is repeated. */
+export function watchAgent(): void {
+  effect(() => {
+    void [scope.value, attempts.value];
+    const stop = new AbortController();
+    if (tabVisible.value) void beat(stop.signal);
+    return () => stop.abort();
+  });
+}
+
+async function beat(stop: AbortSignal): Promise<void> {
+  let acquainted = false;
+  for (let failures = 0; !stop.aborted; ) {
+    const [found, known]: [Contact | undefined, boolean] = await Promise.all([sound(), acquainted || getAcquainted(stop)]);
+    if (stop.aborted) return;
+    // An agent that comes back may be of another version.
+    acquainted = known && found !== undefined;
+    const delay = found === undefined ? retryDelay(failures++) : beatInterval;
+    if (found !== undefined) [failures, answeredAt] = [0, Date.now()];
+    contact.value = found ?? { kind: "lost", answeredAt, retryAt: Date.now() + delay };
+    await pause(delay, stop);
+  }
+}
+
+/** Undefined if the agent is silent, or a proxy answers in its place. */
+async function sound(): Promise<Contact | undefined> {
+  try {
+    const options = { query: { stale: true }, accept: [403, 429], signal: AbortSignal.timeout(beatTimeMax) };
+    const response = await request("GET", "catalog/node/-", options);
+    await response.text();
+    if (response.headers.get("X-Consul-KnownLeader") === "false") return { kind: "leaderless" };
+    const age = Number(response.headers.get("X-Consul-LastContact"));
+    return age > freshAgeMax ? { kind: "stale", age } : live;
+  } catch (error) {
+    if (statusOf(error) !== 500) return undefined;
+    const reason = (error as Error).message;
+    return /leader/i.test(reason) ? { kind: "leaderless" } : { kind: "unreachable", reason };
+  }
+}
+
+/** Returns false if it has to be repeated. */
+async function getAcquainted(stop: AbortSignal): Promise<boolean> {
+  const signal = AbortSignal.any([stop, AbortSignal.timeout(beatTimeMax)]);
+  const has = async (path: string, query: Query) =>
+    (await request("GET", path, { query: { ...query, stale: true }, accept: [403, 404, 405, 501], signal })).ok;
+  try {
+    self.value = await call<Self>("GET", "agent/self", { signal }).catch((error) =>
+      statusOf(error) === 403 ? undefined : Promise.reject(error),
+    );
+    refused.value = self.value === undefined;
+    homeDatacenter.value ||= self.value?.Config.Datacenter ?? "";
+    const [changes, since, repair] = await Promise.all([
+      has("changes", { last: 0 }),
+      has("health/since", { node: "-" }),
+      has("agent/check/runs", {}),
+    ]);
+    features.value = { changes, since, repair };
+    return true;
+  } catch {
+    return false;
+  }
+}

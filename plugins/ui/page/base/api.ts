@@ -1,0 +1,53 @@
+/** Single requests to the HTTP API. Paths are relative to /v1/; the caller encodes names in them. */
+import { facts, root } from "./base.ts";
+import { datacenter, type Query, queryText } from "./router.ts";
+import { settings } from "./settings.ts";
+
+/** The message is the agent's own text. The status is 0 if the agent did not answer. */
+export interface ApiError extends Error {
+  readonly status: number;
+}
+
+/** Undefined for an error that no request has caused. */
+export const statusOf = (error: unknown): number | undefined => (error as Partial<ApiError> | undefined)?.status;
+
+interface RequestOptions {
+  readonly query?: Query;
+  /** Text, bytes and blobs are sent as they are, and everything else as JSON. */
+  readonly body?: unknown;
+  /** Replaces the time limit. */
+  readonly signal?: AbortSignal;
+  /** Statuses besides 2xx that are no error. */
+  readonly accept?: readonly number[];
+  /** Replaces the visitor's token. */
+  readonly token?: string;
+}
+
+const requestTimeMax = 60_000;
+
+/** The full address of a request, with the chosen datacenter. */
+export function apiUrl(path: string, query: Query = {}): string {
+  return new URL(facts.api, root).href + path + queryText({ dc: datacenter.peek() || undefined, ...query });
+}
+
+/** Rejects with an {@link ApiError}. */
+export async function request(method: string, path: string, options: RequestOptions = {}): Promise<Response> {
+  const { body = null, token = settings.token.peek(), signal = AbortSignal.timeout(requestTimeMax) } = options;
+  const raw = body === null || typeof body === "string" || body instanceof Blob || body instanceof Uint8Array;
+  const response = await fetch(apiUrl(path, options.query), {
+    method,
+    headers: token === "" ? {} : { "X-Consul-Token": token },
+    body: raw ? (body as BodyInit | null) : JSON.stringify(body),
+    cache: "no-store",
+    signal,
+  }).catch((cause: Error) => Promise.reject(apiError(0, cause.message)));
+  if (response.ok || options.accept?.includes(response.status)) return response;
+  throw apiError(response.status, (await response.text()).trim() || `HTTP ${response.status}`);
+}
+
+const apiError = (status: number, text: string): ApiError => Object.assign(new Error(text), { status });
+
+/** As {@link request}, and parses the answer as JSON. An empty answer is null. */
+export async function call<Answer>(method: string, path: string, options?: RequestOptions): Promise<Answer> {
+  return JSON.parse((await (await request(method, path, options)).text()) || "null");
+}

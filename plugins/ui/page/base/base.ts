@@ -1,0 +1,23 @@
+/**
+ * The ground under all pages. State lives in signals: a component that reads one is drawn again
+ * when it changes.
+ *
+ *   settings.ts  words.ts  time.ts   the visitor's choices, and text in their language
+ *   router.ts                        the address bar
+ *   api.ts  agent.ts                 single requests, and the agent that answers them
+ *   live.ts  connections.ts          blocking queries, within the browser's six connections
+ *   keyboard.ts  commands.ts         keys and palette entries, offered by mounted components
+ *
+ * This file knows where the page has come from.
+ */
+import type { PageFacts } from "../../facts.ts";
+
+export const facts: PageFacts & { api: string; assets: string } = JSON.parse(document.getElementById("facts")!.textContent);
+
+/** The address of the console, with a slash at its end. */
+export const root = new URL(document.baseURI);
+// A relative base would change its meaning with every step in the history.
+document.querySelector("base")!.href = root.href;
+
+/** The address of a built file, such as "kv/worker/worker.js". */
+export const assetUrl = (file: string): string => `${root.href}${facts.assets}${file}`;

@@ -1,0 +1,25 @@
+/** A command is described once, and serves a menu, the palette and the keyboard. */
+import { agentLost } from "./agent.ts";
+import { type Offers, useOffer } from "./offers.ts";
+import { settings } from "./settings.ts";
+
+export interface Command {
+  readonly label: string;
+  /** The ID of a symbol in style/sprite.svg. */
+  readonly icon: string;
+  readonly key?: string | undefined;
+  /** True if it changes the cluster. */
+  readonly writes?: boolean;
+  /** True if it destroys something. */
+  readonly risk?: boolean;
+  readonly run: () => unknown;
+}
+
+const offers: Offers<readonly Command[]> = [];
+
+export const isAllowed = ({ writes }: Command): boolean => !writes || !(settings.readOnly.value || agentLost.value);
+
+/** Puts commands into the palette, and binds their keys, while the component is mounted. */
+export const useCommands = (commands: readonly Command[]): void => useOffer(offers, commands);
+
+export const offeredCommands = (): Command[] => offers.flatMap(({ current }) => current).filter(isAllowed);

@@ -1,0 +1,81 @@
+/** The address bar is the state: ROOT/DATACENTER/PAGE/REST…?QUERY. Plain links navigate. */
+import { computed, signal } from "@preact/signals";
+import { facts, root } from "./base.ts";
+
+/** Parameters that are undefined or false are left out. True stands for a name without a value. */
+export type Query = Readonly<Record<string, string | number | boolean | undefined>>;
+
+/** `rest` holds decoded segments. Its last one is "" if the path ends in a slash. */
+export const route = signal(readAddress());
+
+/** The agent's own datacenter, or "" while it is unknown. */
+export const homeDatacenter = signal(facts.datacenter ?? "");
+export const datacenter = computed(() => route.value.datacenter || homeDatacenter.value);
+
+/** Stands in an address for the agent's own datacenter, while its name is unknown. */
+const unnamed = "-";
+
+function readAddress() {
+  const [first = "", page, ...rest] = location.pathname.slice(root.pathname.length).split("/").map(decoded);
+  const query = new URLSearchParams(location.search);
+  // Consul's own page has its settings outside of any datacenter.
+  if (first === "settings" && !page) return { datacenter: "", page: first, rest, query };
+  return { datacenter: /^\w[\w-]*$/.test(first) ? first : "", page: page || "overview", rest, query };
+}
+
+function decoded(segment: string): string {
+  try {
+    return decodeURIComponent(segment);
+  } catch {
+    return segment;
+  }
+}
+
+/** "?a=1&b", or "". */
+export function queryText(query: Query): string {
+  const pairs = Object.entries(query)
+    .filter(([, value]) => value !== undefined && value !== false)
+    .map(([name, value]) => (value === true ? name : `${name}=${encodeURIComponent(String(value)).replaceAll("%3A", ":")}`));
+  return pairs.length === 0 ? "" : `?${pairs.join("&")}`;
+}
+
+/** `href(["services", name])` is the address of a page. It encodes each segment. */
+export function href(segments: readonly string[], query: Query = {}, within = datacenter.value): string {
+  return root.pathname + [within || unnamed, ...segments].map(encodeURIComponent).join("/") + queryText(query);
+}
+
+export function navigate(address: string, { replace = false } = {}): void {
+  if (replace) history.replaceState(history.state, "", address);
+  else {
+    remember({ scroll: scrollY });
+    history.pushState({}, "", address);
+    scrollTo(0, 0);
+  }
+  route.value = readAddress();
+}
+
+/** Changes parameters without a new entry in the history. An empty value removes one. */
+export function setQuery(changes: Readonly<Record<string, string | undefined>>): void {
+  const merged = Object.entries({ ...Object.fromEntries(route.value.query), ...changes }).filter(([, value]) => value);
+  navigate(location.pathname + queryText(Object.fromEntries(merged)), { replace: true });
+}
+
+/** Adds fields to `history.state`, which Back restores. */
+export function remember(fields: object): void {
+  history.replaceState({ ...history.state, ...fields }, "");
+}
+
+export function followLinks(): void {
+  addEventListener("popstate", () => {
+    route.value = readAddress();
+    requestAnimationFrame(() => scrollTo(0, history.state?.scroll ?? 0));
+  });
+  addEventListener("click", (event) => {
+    const link = (event.target as Element).closest("a[href]:not([target], [download])");
+    if (link === null || event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
+    const address = new URL(link.getAttribute("href") as string, root).href;
+    if (!address.startsWith(root.href)) return;
+    event.preventDefault();
+    navigate(address, { replace: address === location.href });
+  });
+}

@@ -1,0 +1,25 @@
+/** Text in the visitor's language. Each folder has its own words, so they load with its page. */
+import { settings } from "./settings.ts";
+
+/** Returns an object whose fields are always in the current language. Types keep both complete. */
+export function words<Words extends object>(en: Words, zh: NoInfer<Words>): Words {
+  return new Proxy(en, { get: (_, name) => (settings.language.value === "zh" ? zh : en)[name as keyof Words] });
+}
+
+const grouped = new Intl.NumberFormat("en");
+
+/** "4,812", in both languages. */
+export const figure = (count: number): string => grouped.format(count);
+
+/** "1 check", "2 checks". */
+export const plural = (count: number, one: string, many = `${one}s`): string => `${figure(count)} ${count === 1 ? one : many}`;
+
+const nameLengthMax = 200;
+/** A joiner before a pictograph is part of an emoji. */
+const invisible = /(?!\u200d\p{Extended_Pictographic})[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\u115f\u1160\u3164\uffa0]/gu;
+
+/** Makes a stranger's name fit to show: marks invisible characters, and cuts an endless name. */
+export function visible(name: string): string {
+  const short = name.length > nameLengthMax ? `${name.slice(0, nameLengthMax)}…` : name;
+  return short.replace(invisible, (mark) => `‹U+${mark.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0")}›`);
+}

@@ -1,0 +1,22 @@
+/**
+ * The console in the browser. Imports point down:
+ *
+ *   shell/                         side bar, banners, palette, and the list of pages
+ *   overview/ services/ kv/ …      one folder for each page, loaded when it is first opened
+ *   catalog/                       nodes, services and their health, as several pages show them
+ *   parts/                         buttons, dialogs, tables
+ *   base/                          address, HTTP API, live queries, words, settings, keyboard
+ *   style/                         the design system
+ *
+ * Text from the cluster is never markup, and no request leaves the page's origin.
+ */
+import { render } from "preact";
+import { watchAgent } from "./base/agent.ts";
+import { listenToKeys } from "./base/keyboard.ts";
+import { followLinks } from "./base/router.ts";
+import { Shell } from "./shell/shell.tsx";
+
+followLinks();
+listenToKeys();
+watchAgent();
+render(<Shell />, document.getElementById("console") as HTMLElement);

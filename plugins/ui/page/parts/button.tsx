@@ -1,0 +1,62 @@
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { agentLost } from "../base/agent.ts";
+import type { Command } from "../base/commands.ts";
+import { settings } from "../base/settings.ts";
+import { Icon } from "./marks.tsx";
+import { attempt } from "./notices.tsx";
+import { t } from "./words.ts";
+
+interface ButtonProps {
+  /** Any of: main, risk, bare, tiny, icon, slim, no-phone. */
+  readonly class?: string;
+  readonly icon?: string | undefined;
+  /** The name of a button without text. */
+  readonly label?: string | undefined;
+  /** A button that writes is hidden in read-only mode, and off while the agent is lost. */
+  readonly writes?: boolean | undefined;
+  /** The reason why the button is off. */
+  readonly off?: string | undefined;
+  /** The text while `onClick` is at work. */
+  readonly busy?: string | undefined;
+  /** True if Enter in a field of its form presses it. */
+  readonly submits?: boolean;
+  /** A rejection is shown to the visitor. */
+  readonly onClick: () => unknown;
+  readonly children?: ComponentChildren;
+}
+
+export function Button({ class: look = "", icon, label, writes, off, busy, submits, onClick, children }: ButtonProps) {
+  const [busyWidth, setBusyWidth] = useState(0);
+  if (writes && settings.readOnly.value) return null;
+  const reason = writes && agentLost.value ? t.agentSilent : off;
+  const press = async (event: Event) => {
+    event.preventDefault();
+    if (busyWidth > 0) return;
+    setBusyWidth((event.currentTarget as HTMLElement).offsetWidth);
+    await attempt({ run: onClick, writes });
+    setBusyWidth(0);
+  };
+  return (
+    <button
+      type={submits ? "submit" : "button"}
+      class={`btn ${look}`}
+      style={busyWidth > 0 ? { minWidth: `${busyWidth}px` } : {}}
+      aria-label={label}
+      aria-busy={busyWidth > 0}
+      title={reason ?? label}
+      disabled={reason !== undefined}
+      onClick={press}
+    >
+      {icon && <Icon name={icon} />}
+      {(busyWidth > 0 && busy) || children}
+    </button>
+  );
+}
+
+/** Shows `children`, or the icon alone. Shows nothing without a command. */
+export function CommandButton({ command, ...rest }: { command: Command | undefined } & Partial<ButtonProps>) {
+  if (command === undefined) return null;
+  const { icon, label, writes, run } = command;
+  return <Button icon={icon} label={rest.children ? undefined : label} writes={writes} onClick={run} {...rest} />;
+}

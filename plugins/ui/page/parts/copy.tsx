@@ -1,0 +1,44 @@
+import { useState } from "preact/hooks";
+import { visible } from "../base/words.ts";
+import { Icon } from "./marks.tsx";
+import { attempt, notify } from "./notices.tsx";
+import { t } from "./words.ts";
+
+const checkTime = 2000;
+
+async function toClipboard(text: string): Promise<void> {
+  if (isSecureContext) return navigator.clipboard.writeText(text);
+  // Most agents speak plain HTTP, where browsers offer only the old way.
+  const fill = (event: ClipboardEvent) => {
+    event.clipboardData?.setData("text/plain", text);
+    event.preventDefault();
+  };
+  document.addEventListener("copy", fill);
+  document.execCommand("copy");
+  document.removeEventListener("copy", fill);
+}
+
+/** Copies, and says so. */
+export async function copyText(text: string): Promise<void> {
+  await toClipboard(text);
+  notify({ text: t.copied });
+}
+
+/** A line that copies itself. A `long` one wraps. */
+export function Copy({ text, long }: { text: string; long?: boolean }) {
+  const [copied, setCopied] = useState(false);
+  const run = async () => {
+    await toClipboard(text);
+    setCopied(true);
+    setTimeout(() => setCopied(false), checkTime);
+  };
+  return (
+    <button type="button" class={long ? "copy long" : "copy"} onClick={() => attempt({ run })}>
+      <span class="sr" aria-live="polite">
+        {copied ? t.copied : t.copy}
+      </span>
+      <span class="cut">{visible(text)}</span>
+      <Icon name={copied ? "check" : "copy"} />
+    </button>
+  );
+}

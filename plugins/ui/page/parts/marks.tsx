@@ -1,0 +1,39 @@
+import { timeText } from "../base/time.ts";
+import { words } from "../base/words.ts";
+
+/** The names are those of the style sheet's classes. */
+export type Health = "crit" | "warn" | "maint" | "lost" | "ok";
+
+export const healthWords = words<Record<Health, string>>(
+  { crit: "Critical", warn: "Warning", maint: "Maintenance", lost: "Unknown", ok: "Passing" },
+  { crit: "故障", warn: "警告", maint: "维护中", lost: "未知", ok: "正常" },
+);
+
+/** `name` is the ID of a symbol in style/sprite.svg. */
+export function Icon({ name, class: look = "i" }: { name: string; class?: string }) {
+  return (
+    <svg class={look} aria-hidden="true">
+      <use href={`#${name}`} />
+    </svg>
+  );
+}
+
+/** The shape of a state of health. Set `spoken` where its word does not stand beside it. */
+export function Mark({ health, spoken }: { health: Health; spoken?: boolean }) {
+  return (
+    <svg class={`h ${health}`} role="img" aria-label={healthWords[health]} aria-hidden={!spoken}>
+      <use href={`#h-${health}`} />
+    </svg>
+  );
+}
+
+export const Logo = () => <Icon name="logo" class="logo" />;
+
+/** A time, with the exact one on hover. `children` replace the usual text. */
+export function Time({ at, children }: { at: number; children?: string }) {
+  return (
+    <time dateTime={new Date(at).toISOString()} title={timeText(at, "exact")}>
+      {children ?? timeText(at)}
+    </time>
+  );
+}

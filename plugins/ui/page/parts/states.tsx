@@ -1,0 +1,76 @@
+/** The cards that stand in the place of data. */
+import type { ComponentChildren } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import type { Live } from "../base/live.ts";
+import { href } from "../base/router.ts";
+import { Copy } from "./copy.tsx";
+import { Icon } from "./marks.tsx";
+import { Details, explain } from "./notices.tsx";
+import { t } from "./words.ts";
+
+const loadingDelay = 300;
+
+export function Empty({ icon, title, children }: { icon: string; title: string; children?: ComponentChildren }) {
+  return (
+    <section class="card note-card">
+      <Icon name={icon} />
+      <h2>{title}</h2>
+      {children}
+    </section>
+  );
+}
+
+/** Grey lines. They come late, so that a quick answer does not flicker. */
+export function Loading() {
+  const [late, setLate] = useState(false);
+  useEffect(() => {
+    const timer = setTimeout(() => setLate(true), loadingDelay);
+    return () => clearTimeout(timer);
+  }, []);
+  if (!late) return null;
+  return (
+    <section class="card note-card" aria-busy="true">
+      <h2>{t.loading}</h2>
+      {["82%", "64%", "73%"].map((width) => (
+        <div key={width} class="bone" style={{ width }} />
+      ))}
+    </section>
+  );
+}
+
+interface Permission {
+  /** A plural in the visitor's language, such as "keys". */
+  readonly things: string;
+  /** The ACL rule that allows reading them. */
+  readonly rule: string;
+}
+
+export function NoPermission({ things, rule }: Permission) {
+  return (
+    <Empty icon="lock" title={t.mayNotRead(things)}>
+      <p class="dim">{t.askFor(things)}</p>
+      <Copy text={rule} long />
+      <p>
+        <a class="btn tiny" href={href(["sign-in"])}>
+          {t.signIn}
+        </a>
+      </p>
+    </Empty>
+  );
+}
+
+export function Failure({ error }: { error: unknown }) {
+  const explained = explain(error);
+  return (
+    <Empty icon="x" title={t.unreadable}>
+      <p class="dim">{explained.text}</p>
+      <Details {...explained} />
+    </Empty>
+  );
+}
+
+/** Says why a live query has no data. */
+export function Pending({ live: { error }, ...permission }: { live: Live<unknown> } & Permission) {
+  if (error === undefined) return <Loading />;
+  return error.status === 403 ? <NoPermission {...permission} /> : <Failure error={error} />;
+}

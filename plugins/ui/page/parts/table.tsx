@@ -1,0 +1,152 @@
+/** A table of any length. It scrolls with the page, and only the rows near the screen exist. */
+import type { Signal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { type Command, useCommands } from "../base/commands.ts";
+import { useKeys } from "../base/keyboard.ts";
+import { remember, route, setQuery } from "../base/router.ts";
+import { useSteady } from "./steady.ts";
+import { t } from "./words.ts";
+
+export interface Column {
+  readonly label: string;
+  readonly class?: string;
+  readonly span?: number;
+  /** A click on the head sets the address's `sort` to this name, or to "-name". The page sorts. */
+  readonly sort?: string;
+  /** True if only screen readers get the label. */
+  readonly unseen?: boolean;
+}
+
+interface TableProps<Row> {
+  readonly label: string;
+  readonly columns: readonly Column[];
+  readonly rows: readonly Row[];
+  readonly keyOf: (row: Row) => string;
+  /** The `td` elements of a row. Enter follows the first link in them. */
+  readonly cells: (row: Row) => ComponentChildren;
+  /** The commands of the row that the keyboard is on. */
+  readonly commands?: (row: Row) => readonly Command[];
+  /** The keys of the selected rows. Without it, rows cannot be selected. */
+  readonly selection?: Signal<ReadonlySet<string>>;
+}
+
+type Body = { readonly current: HTMLTableSectionElement | null };
+
+const rowsMax = 56;
+/** The drawn rows change in steps of this many, and begin at least as many above the screen. */
+const rowsAhead = 6;
+const phone = matchMedia("(max-width: 720px)");
+const rowHeight = (): number => (phone.matches ? 60 : 38);
+
+export function Table<Row>(props: TableProps<Row>) {
+  const { keyOf, selection } = props;
+  const body = useRef<HTMLTableSectionElement>(null);
+  const isHeld = () => Boolean(selection?.value.size || body.current?.matches(":hover, :focus-within"));
+  const { rows, moved, sortAnew } = useSteady(props.rows, keyOf, isHeld, String(route.value.query));
+  const first = Math.max(0, Math.min(useFirstRow(body), rows.length - rowsMax));
+  const [here, setHere] = useCursor({ ...props, rows }, body);
+  const gap = (count: number) => count > 0 && <tr class="gap" style={{ height: `${count * rowHeight()}px` }} />;
+  return (
+    <div class="list" onPointerLeave={() => moved > 0 && !isHeld() && sortAnew()}>
+      {moved > 0 && (
+        <button type="button" class="btn tiny moved" onClick={sortAnew}>
+          {t.moved(moved)}
+        </button>
+      )}
+      <table aria-label={props.label} aria-rowcount={rows.length + 1} class={rows.length > rowsMax ? "virtual" : ""}>
+        <thead>
+          <tr>
+            {props.columns.map((column) => (
+              <Head key={column.label} {...column} />
+            ))}
+          </tr>
+        </thead>
+        <tbody ref={body} onClickCapture={() => remember({ here, selected: [...(selection?.value ?? [])] })}>
+          {gap(first)}
+          {rows.slice(first, first + rowsMax).map((row, at) => {
+            const key = keyOf(row);
+            return (
+              <tr
+                key={key}
+                class={key === here ? "here" : ""}
+                aria-rowindex={first + at + 2}
+                aria-selected={selection?.value.has(key)}
+                onFocusIn={() => setHere(key)}
+              >
+                {props.cells(row)}
+              </tr>
+            );
+          })}
+          {gap(rows.length - first - rowsMax)}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+function Head({ label, class: look, span, sort, unseen }: Column) {
+  const chosen = route.value.query.get("sort");
+  const direction = chosen === sort ? "ascending" : chosen === `-${sort}` ? "descending" : undefined;
+  return (
+    <th class={look} colSpan={span ?? 1} aria-sort={direction}>
+      {sort ? (
+        <button type="button" onClick={() => setQuery({ sort: chosen === sort ? `-${sort}` : sort })}>
+          {label}
+        </button>
+      ) : (
+        <span class={unseen ? "sr" : ""}>{label}</span>
+      )}
+    </th>
+  );
+}
+
+function useFirstRow(body: Body): number {
+  const [first, setFirst] = useState(0);
+  useLayoutEffect(() => {
+    const stop = new AbortController();
+    const measure = () => {
+      const above = -(body.current?.getBoundingClientRect().top ?? 0) / rowHeight();
+      setFirst((Math.floor(above / rowsAhead) - 1) * rowsAhead);
+    };
+    for (const event of ["scroll", "resize"]) addEventListener(event, measure, { signal: stop.signal });
+    measure();
+    return () => stop.abort();
+  }, [body]);
+  return first;
+}
+
+/** Holds the key of the row that the keyboard is on. The focus follows it. */
+function useCursor<Row>({ rows, keyOf, commands, selection }: TableProps<Row>, body: Body) {
+  const [here, setHere] = useState<string | undefined>(history.state?.here);
+  const at = here === undefined ? -1 : rows.findIndex((row) => keyOf(row) === here);
+  const control = (row: Element | null | undefined) => row?.querySelector<HTMLElement>("a, button");
+  const move = (step: number) => () => {
+    const drawn = [...(body.current?.querySelectorAll("[aria-rowindex]") ?? [])];
+    const from = drawn.findIndex((row) => row.matches(".here"));
+    const row = from < 0 ? drawn.find((row) => row.getBoundingClientRect().top >= 0) : drawn[from + step];
+    control(row)?.focus({ preventScroll: true });
+    row?.scrollIntoView({ block: "nearest" });
+  };
+  const open = () => at >= 0 && body.current?.querySelector<HTMLElement>(".here a")?.click();
+  const select = (wide: boolean) => () => {
+    if (selection === undefined || here === undefined || at < 0) return;
+    const keys = new Set(selection.value);
+    const anchor = wide ? rows.map(keyOf).indexOf([...keys].at(-1) ?? here) : -1;
+    if (anchor >= 0) for (const row of rows.slice(Math.min(anchor, at), Math.max(anchor, at) + 1)) keys.add(keyOf(row));
+    else if (!keys.delete(here)) keys.add(here);
+    selection.value = keys;
+  };
+  useKeys({
+    j: move(1),
+    ArrowDown: move(1),
+    k: move(-1),
+    ArrowUp: move(-1),
+    Enter: open,
+    o: open,
+    x: select(false),
+    X: select(true),
+  });
+  useCommands(at < 0 || selection?.value.size ? [] : (commands?.(rows[at] as Row) ?? []));
+  return [here, setHere] as const;
+}

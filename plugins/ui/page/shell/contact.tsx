@@ -1,0 +1,90 @@
+import type { ComponentChildren } from "preact";
+import { contact, self, tryNow } from "../base/agent.ts";
+import { useLive } from "../base/live.ts";
+import { datacenter, homeDatacenter, href } from "../base/router.ts";
+import { settings } from "../base/settings.ts";
+import { durationText, now, timeText } from "../base/time.ts";
+import { visible } from "../base/words.ts";
+import { Button, type Health, Mark } from "../parts/parts.ts";
+import { t } from "./words.ts";
+
+export function LiveMark() {
+  const state = contact.value;
+  const paused = state.kind === "live" && !settings.live.value;
+  const look = state.kind === "lost" ? "gone" : state.kind !== "live" || paused ? "stale" : "";
+  const config = self.value?.Config;
+  return (
+    <div class="foot" role="status">
+      <div class="live">
+        <span class={`beat ${look}`} />
+        {state.kind === "stale" ? t.old(durationText(state.age)) : t[paused ? "paused" : state.kind]}
+      </div>
+      {config && <div class="faint cut">{`${t.agent} ${visible(config.NodeName)} · ${config.Version}`}</div>}
+    </div>
+  );
+}
+
+export function ContactBanner() {
+  const state = contact.value;
+  switch (state.kind) {
+    case "live":
+      return settings.live.value ? null : <div class="banner only-phone">{t.paused}</div>;
+    case "stale":
+      return <Banner health="warn" title={t.follower} text={t.unheard(durationText(state.age))} />;
+    case "unreachable":
+      return <Banner health="crit" title={t.noServer(datacenter.value)} text={state.reason} />;
+    case "leaderless":
+      return <Leaderless />;
+    case "lost":
+      return (
+        <Banner
+          health="crit"
+          title={t.silentSince(timeText(state.answeredAt, "seconds"))}
+          text={`${t.lastAnswer} ${t.nextAttempt(durationText(state.retryAt - now.value))}`}
+        >
+          <Button class="tiny" onClick={tryNow}>
+            {t.tryNow}
+          </Button>
+        </Banner>
+      );
+  }
+}
+
+/** The catalog stands still without a leader, so only gossip knows which servers are alive. */
+function Leaderless() {
+  const voters = useLive<string[]>("status/peers").data?.length;
+  const members = useLive<{ Status: number; Tags: { role?: string } }[]>(
+    datacenter.value === homeDatacenter.value ? "agent/members" : undefined,
+  ).data;
+  const alive = members?.filter(({ Status, Tags }) => Status === 1 && Tags.role === "consul").length;
+  const quorum = voters && alive ? t.quorum(alive, voters, Math.floor(voters / 2) + 1) : "";
+  return (
+    <Banner health="warn" title={t.noLeader} text={`${t.readingWorks} ${quorum}`}>
+      <a class="btn tiny" href={href(["cluster"])}>
+        {t.recover}
+      </a>
+    </Banner>
+  );
+}
+
+function Banner({
+  health,
+  title,
+  text,
+  children,
+}: {
+  health: Health;
+  title: string;
+  text: string;
+  children?: ComponentChildren;
+}) {
+  return (
+    <div class={`banner ${health}`}>
+      <Mark health={health} />
+      <div class="grow">
+        <b>{title}</b> {text}
+      </div>
+      {children}
+    </div>
+  );
+}

@@ -1,0 +1,27 @@
+/** The pages by their name in the address. The module of a page exports `Page`. */
+import type { ComponentType } from "preact";
+
+export interface PageEntry {
+  readonly load: () => Promise<{ readonly Page: ComponentType }>;
+  /** True if the page has a style sheet NAME/NAME.css. */
+  readonly styled?: boolean;
+  /** True if the page has no side bar, and draws its own `main`. */
+  readonly bare?: boolean;
+}
+
+export const pages = new Map<string, PageEntry>([
+  // The catalog
+  // Keys and the visitor
+  // The cluster
+]);
+
+/** The pages of the side bar, each with the key that follows "g". */
+export const sections = [
+  ["overview", "o"],
+  ["services", "s"],
+  ["nodes", "n"],
+  ["kv", "k"],
+  ["locks", "l"],
+  ["cluster", "c"],
+  ["events", "e"],
+] as const;

@@ -1,0 +1,108 @@
+/**
+ * The frame around every page.
+ *
+ *   pages.ts       the list of pages
+ *   side-bar.tsx   the side bar, and the dock of a phone
+ *   contact.tsx    the live mark, and banners about the agent and the leader
+ */
+import { signal, useSignalEffect } from "@preact/signals";
+import type { ComponentType } from "preact";
+import { useErrorBoundary, useLayoutEffect } from "preact/hooks";
+import { scope } from "../base/agent.ts";
+import { assetUrl } from "../base/base.ts";
+import { offeredCommands } from "../base/commands.ts";
+import { useKeys } from "../base/keyboard.ts";
+import { datacenter, href, navigate, route } from "../base/router.ts";
+import { settings } from "../base/settings.ts";
+import { attempt, Button, closeDialog, Failure, Loading, OpenDialog } from "../parts/parts.ts";
+import { ContactBanner } from "./contact.tsx";
+import { type PageEntry, pages, sections } from "./pages.ts";
+import { Dock, SideBar } from "./side-bar.tsx";
+import { t } from "./words.ts";
+
+export function Shell() {
+  const { page } = route.value;
+  useSignalEffect(applySettings);
+  useSignalEffect(completeAddress);
+  useLayoutEffect(closeDialog, [page, datacenter.value]);
+  useKeys({
+    ...Object.fromEntries(sections.map(([name, key]) => [`g ${key}`, () => navigate(href([name]))])),
+    ...Object.fromEntries(commandKeys.map((key) => [key, () => runCommand(key)])),
+  });
+  if (pages.get(page)?.bare)
+    return (
+      <>
+        <CurrentPage key={page} name={page} />
+        <OpenDialog />
+      </>
+    );
+  return (
+    <>
+      <SideBar />
+      <main id="main" tabIndex={-1}>
+        <ContactBanner />
+        <CurrentPage key={`${scope.value} ${page}`} name={page} />
+      </main>
+      <Dock />
+      <OpenDialog />
+    </>
+  );
+}
+
+const commandKeys = [..."abcdefhilmnpqrstuvwyz"];
+
+function runCommand(key: string): unknown {
+  const command = offeredCommands().find((command) => command.key === key);
+  return command !== undefined && attempt(command);
+}
+
+function applySettings(): void {
+  document.documentElement.lang = settings.language.value === "zh" ? "zh-CN" : "en";
+  document.documentElement.dataset["theme"] = settings.theme.value;
+}
+
+/** An address that is passed on must name its datacenter. */
+function completeAddress(): void {
+  const { datacenter: named, page, rest } = route.value;
+  if (named === "" && /^\w/.test(datacenter.value)) navigate(href([page, ...rest]) + location.search, { replace: true });
+}
+
+const loaded = signal<ReadonlyMap<string, ComponentType>>(new Map());
+
+async function load(name: string, entry: PageEntry): Promise<void> {
+  const Page = await Promise.all([entry.load(), entry.styled && loadStyle(name)]).then(
+    ([module]) => module.Page,
+    (error) => () => <Broken error={error} />,
+  );
+  loaded.value = new Map(loaded.value).set(name, Page);
+}
+
+function loadStyle(name: string): Promise<unknown> {
+  return new Promise((onload, onerror) => {
+    const href = assetUrl(`${name}/${name}.css`);
+    document.head.append(Object.assign(document.createElement("link"), { rel: "stylesheet", href, onload, onerror }));
+  });
+}
+
+function CurrentPage({ name }: { name: string }) {
+  const [error] = useErrorBoundary((error) => reportError(error));
+  const entry = pages.get(name);
+  const Page = loaded.value.get(name);
+  useLayoutEffect(() => {
+    if (entry !== undefined && Page === undefined) void load(name, entry);
+  }, [name]);
+  if (entry === undefined) return <h1>{t.noPage}</h1>;
+  if (error) return <Broken error={error} />;
+  return Page === undefined ? <Loading /> : <Page />;
+}
+
+function Broken({ error }: { error: unknown }) {
+  return (
+    <div class="stack">
+      <Failure error={error} />
+      <p>
+        <Button onClick={() => location.reload()}>{t.reload}</Button>
+      </p>
+    </div>
+  );
+}

@@ -1,0 +1,82 @@
+import { useLive } from "../base/live.ts";
+import { datacenter, href, navigate, route } from "../base/router.ts";
+import { minute } from "../base/time.ts";
+import { Icon, Logo, Menu } from "../parts/parts.ts";
+import { LiveMark } from "./contact.tsx";
+import { sections } from "./pages.ts";
+import { pageNames, t } from "./words.ts";
+
+const names = sections.map(([name]) => name);
+const dockedMax = 4;
+const linkTo = (page: string) => ({
+  href: href([page]),
+  "aria-current": route.value.page === page ? ("page" as const) : undefined,
+});
+
+export function SideBar() {
+  return (
+    <header class="side">
+      <button type="button" class="skip" onClick={() => document.getElementById("main")?.focus()}>
+        {t.skip}
+      </button>
+      <div class="brand">
+        <Logo />
+        <span>Proconsul</span>
+        <Datacenters />
+      </div>
+      <nav class="nav" aria-label={t.main}>
+        {names.map((page) => (
+          <a key={page} {...linkTo(page)}>
+            <Icon name={page} />
+            {pageNames[page]}
+          </a>
+        ))}
+      </nav>
+      <div class="gap" />
+      <nav class="nav" aria-label={t.more}>
+        <a {...linkTo("settings")}>
+          <Icon name="settings" />
+          {pageNames["settings"]}
+        </a>
+      </nav>
+      <LiveMark />
+    </header>
+  );
+}
+
+function Datacenters() {
+  const { data } = useLive<string[]>("catalog/datacenters", { every: minute });
+  const commands = (data ?? [datacenter.value]).map((name) => ({
+    label: name,
+    icon: name === datacenter.value ? "check" : "globe",
+    run: () => navigate(href([route.value.page], {}, name)),
+  }));
+  return (
+    <Menu class="dc" label={`${t.datacenter} ${datacenter.value}`} commands={commands}>
+      <span class="cut">{datacenter.value}</span>
+      <Icon name="down" />
+    </Menu>
+  );
+}
+
+export function Dock() {
+  const others = [...names.slice(dockedMax), "settings"].map((page) => ({
+    label: pageNames[page] as string,
+    icon: page,
+    run: () => navigate(href([page])),
+  }));
+  return (
+    <nav class="dock" aria-label={t.main}>
+      {names.slice(0, dockedMax).map((page) => (
+        <a key={page} {...linkTo(page)}>
+          <Icon name={page} />
+          {page === "kv" ? t.keys : pageNames[page]}
+        </a>
+      ))}
+      <Menu class="more" label={t.more} commands={others}>
+        <Icon name="menu" />
+        {t.more}
+      </Menu>
+    </nav>
+  );
+}

@@ -1,0 +1,50 @@
+// Builds the console's page in memory, as a step of build.mjs.
+import { createHash } from "node:crypto";
+import { readdirSync, readFileSync } from "node:fs";
+import { relative } from "node:path";
+import { gzipSync } from "node:zlib";
+import { build } from "esbuild";
+
+const page = "plugins/ui/page";
+/** The main script, the icons of the tab, workers, and each style sheet named after its folder. */
+const entry = /^main\.tsx$|^style\/tab.*\.svg$|\/worker\.ts$|^([\w-]+)\/\1\.css$/;
+
+/** An esbuild plugin that puts the built page in the place of plugins/ui/bundle.ts. */
+export const embedPage = {
+  name: "page",
+  setup(program) {
+    program.onLoad({ filter: /plugins.ui.bundle\.ts$/ }, async () => ({
+      contents: `export const bundle = ${JSON.stringify(await buildPage())};`,
+    }));
+  },
+};
+
+async function buildPage() {
+  const entries = readdirSync(page, { recursive: true }).filter((file) => entry.test(file));
+  const { outputFiles, metafile } = await build({
+    entryPoints: entries.sort().map((file) => `${page}/${file}`),
+    outbase: page,
+    outdir: "page",
+    chunkNames: "[hash]",
+    loader: { ".svg": "copy" },
+    bundle: true,
+    splitting: true,
+    minify: true,
+    format: "esm",
+    target: "es2023",
+    charset: "utf8",
+    write: false,
+    metafile: true,
+    logLevel: "warning",
+  });
+  const files = Object.fromEntries(
+    outputFiles.map(({ path, contents }) => [relative("page", path), gzipSync(contents, { level: 9 }).toString("base64")]),
+  );
+  const imported = metafile.outputs["page/main.js"].imports.filter(({ kind }) => kind === "import-statement");
+  return {
+    version: createHash("sha256").update(JSON.stringify(files)).digest("hex").slice(0, 10),
+    sprite: readFileSync(`${page}/style/sprite.svg`, "utf8"),
+    preloads: imported.map(({ path }) => relative("page", path)),
+    files,
+  };
+}
