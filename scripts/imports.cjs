@@ -16,7 +16,7 @@ const floors = [
   ["core/serf"],
   ["core/api", "adapters/sim/gossip"],
   ["core/plugin", "core/endpoints", "core/agent/events", "core/agent/members"],
-  ["core/archive", "core/agent/local", "core/agent/leader", "core/agent/founding", "plugins/dns"],
+  ["core/archive", "core/agent/local", "core/agent/leader", "core/agent/founding", "core/agent/repair", "plugins/dns"],
   ["core/agent/client", "plugins/http", "adapters/sim/group"],
   ["core/agent/server", "plugins/watches", "plugins/ui"],
   ["core/agent", "plugins/cli"],

@@ -17,7 +17,7 @@ import type { AgentApi } from "../../core/api/agent.ts";
 import type { ClusterApi } from "../../core/api/cluster.ts";
 import type { StoreApi } from "../../core/api/store.ts";
 import { isDeletion } from "../../core/catalog/kv-history.ts";
-import type { KvRecord } from "../../core/catalog/records.ts";
+import type { CheckSince, KvRecord } from "../../core/catalog/records.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { type Address, type Clock, formatAddress, type Host, type Runtime, type Timer } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -25,6 +25,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import { captureHttp } from "../shared/capture-http.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import { compose } from "./container.ts";
+import { type NodeHandle, nodeHandle } from "./repair.ts";
 
 /**
  * How long `createAgent` waits for other agents. After that it resolves, as `consul agent` does,
@@ -87,6 +88,10 @@ export interface AgentHandle {
   readonly changes: AgentApi["changes"];
   /** The versions of a key that are kept, newest first. Their number is their `modifyIndex`. */
   history(key: string): Promise<readonly (KvRecord & { readonly isDeletion: boolean })[]>;
+  /** The agent of any node: its checks, maintenance, and removing its services. */
+  on(node: string, where?: { readonly datacenter?: string }): NodeHandle;
+  /** Says since when each check in the catalog has had its status. */
+  since(of?: { readonly node?: string; readonly service?: string; readonly datacenter?: string }): Promise<readonly CheckSince[]>;
   /** The whole agent, as plugins see it. */
   readonly api: AgentApi;
   /**
@@ -177,6 +182,10 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
       deregisterCheck: (id) => agent.local.deregisterCheck(id),
       updateTtl: (checkId, status, output = "") => agent.local.updateTtl(checkId, status, output),
     },
+    on: (node, where) => nodeHandle(agent.repair, node, where),
+    since: async ({ node = "", service = "", ...where } = {}) =>
+      (await agent.store.read<"checksSince">({ kind: "checksSince", node, service }, { ...where, consistency: "default" }))
+        .answer,
     fetch: (input, init) =>
       http.fetch(typeof input === "string" ? new Request(new URL(input, base ?? "http://agent"), init) : input),
     ready: () => readyWithOthers(agent, runtime.clock),

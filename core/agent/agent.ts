@@ -11,6 +11,7 @@
  *
  *   local/    what was registered here        checks/    is it healthy        events/   small messages to all
  *   members/  gossip                          server/ or client/  the role    leader/, founding/  parts of a server
+ *   repair/   changes at another agent
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.
@@ -52,6 +53,7 @@ import { LocalState } from "./local/local.ts";
 import { createPersisted } from "./local/persisted.ts";
 import { Registrations } from "./local/registrations.ts";
 import { RemoteExec } from "./events/remote-exec.ts";
+import { Repairs } from "./repair/repair.ts";
 import { Joins } from "./members/retry-join.ts";
 import { type ChangesOptions, iterateChanges } from "../api/changes.ts";
 import type { Change } from "../catalog/changes.ts";
@@ -100,6 +102,7 @@ export class Agent implements AgentApi {
   readonly local: LocalApi;
   readonly cluster: RoleCluster;
   readonly events: EventsApi;
+  readonly repair: Repairs;
   readonly snapshots?: SnapshotApi;
   readonly keyring?: KeyringApi;
   readonly autopilot: AutopilotApi;
@@ -108,7 +111,7 @@ export class Agent implements AgentApi {
   readonly #dependencies: AgentDependencies;
   readonly #logger: Logger;
   readonly #role: Role;
-  readonly #localState = new LocalState();
+  readonly #localState: LocalState;
   readonly #registrations: Registrations;
   readonly #antiEntropy: AntiEntropy;
   readonly #coordinateSender: CoordinateSender;
@@ -130,6 +133,7 @@ export class Agent implements AgentApi {
     this.#dependencies = dependencies;
     this.#config = config;
     this.#logger = logger;
+    this.#localState = new LocalState(clock);
     this.#collectors = this.#createCollectors();
     this.#configureMetrics();
     this.nodeId = nodeId;
@@ -149,6 +153,7 @@ export class Agent implements AgentApi {
 
     this.#registrations = this.#createRegistrations();
     this.local = this.#registrations;
+    this.repair = new Repairs({ local: this.local, config: () => this.#config, logger, role: this.#role, store });
     this.#antiEntropy = new AntiEntropy({
       ...given,
       state: this.#localState,
@@ -355,6 +360,8 @@ export class Agent implements AgentApi {
       logger: this.#logger,
       onMember: (member) => this.#onMember(member),
       onUserEvent: (payload, time) => events.receive(payload, time),
+      onCall: (request, callerAddress) => this.repair.onCall(request, callerAddress),
+      onRepair: (repair) => this.repair.onForwarded(repair),
       onLeaderChanged: (leader) => this.hooks.notify("leaderChanged", { leader }),
       onCatalogDoubtful: () => this.#antiEntropy.syncFull(),
       onEnd: (code) => onEnd?.(code),

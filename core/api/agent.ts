@@ -6,7 +6,7 @@
  *   local.ts     this agent's own services and checks
  *   cluster.ts   members, joining, leaving, the leader
  *   changes.ts   the stream of changes
- *   events.ts · archive.ts · keyring.ts · autopilot.ts
+ *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts
  *   role.ts      a server or a client, as the agent uses it
  */
 import type { StringMap } from "../types/json.ts";
@@ -19,6 +19,7 @@ import type { ClusterApi } from "./cluster.ts";
 import type { EventsApi } from "./events.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LocalApi } from "./local.ts";
+import type { RepairApi } from "./repair.ts";
 import type { StoreApi } from "./store.ts";
 
 export interface AgentApi {
@@ -35,6 +36,7 @@ export interface AgentApi {
   readonly local: LocalApi;
   readonly cluster: ClusterApi;
   readonly events: EventsApi;
+  readonly repair: RepairApi;
   /** Absent if the runtime cannot compress. */
   readonly snapshots?: SnapshotApi;
   /** Absent on a client agent, because only servers manage the keys. */

@@ -1,6 +1,9 @@
 /** The services and checks that were registered with this agent. */
 import type { CheckFields, ServiceFields } from "../catalog/records.ts";
 import type { CheckDefinition, ServiceDefinition } from "../definitions/definitions.ts";
+import { goQuote } from "../go/text.ts";
+import { AgentError } from "../types/errors.ts";
+import type { EpochMillis, Millis } from "../types/ids.ts";
 
 /** A service that was registered with this agent, and what only the agent knows of it. */
 export interface LocalService {
@@ -13,6 +16,32 @@ export interface LocalCheck {
   readonly check: CheckFields & { readonly serviceName: string; readonly serviceTags: readonly string[] };
   readonly token: string;
   readonly inSync: boolean;
+}
+
+/** The past and the future of a check, as its agent knows them. Times are by that agent's clock. */
+export interface CheckRuns {
+  readonly checkId: string;
+  readonly status: string;
+  /** When the check took its status, or when the agent started. */
+  readonly since: EpochMillis;
+  /** Critical results in a row, counted since the check was last registered or reloaded. */
+  readonly failuresInARow: number;
+  /** When the last run ended. For a TTL check, when it was last updated. */
+  readonly lastRun: EpochMillis | undefined;
+  /** Undefined during a run, and for a check that does not run. */
+  readonly nextRun: EpochMillis | undefined;
+  /** The output of the run that was asked for. */
+  readonly output?: string;
+  /** Holds no secrets. Fields that do not apply are "" or 0. */
+  readonly definition: {
+    readonly type: string;
+    readonly target: string;
+    readonly method: string;
+    readonly interval: Millis;
+    readonly timeout: Millis;
+    readonly ttl: Millis;
+    readonly failuresBeforeCritical: number;
+  };
 }
 
 /**
@@ -41,4 +70,18 @@ export interface LocalApi {
   /** Returns false if there is no such service. */
   setServiceMaintenance(id: string, enable: boolean, reason: string): Promise<boolean>;
   setNodeMaintenance(enable: boolean, reason: string): Promise<void>;
+  /** Throws `not-found`. */
+  checkRuns(checkId: string): CheckRuns;
+  /**
+   * Runs a check now, or a second after its last run, and resolves with the result. A run that is
+   * under way takes the place of a new one. Rejects with `not-found`, with `bad-request` for a check
+   * that does not run, and with `timeout`.
+   */
+  runCheck(checkId: string): Promise<CheckRuns>;
+}
+
+/** Consul 1.8 ignores an unknown ID, or answers 500. Later versions answer as this does. */
+export function unknownId(kind: "service" | "check", id: string): AgentError {
+  const hint = `Ensure that the ${kind} ID is passed, not the ${kind} name.`;
+  return new AgentError("not-found", { message: `Unknown ${kind} ID ${goQuote(id)}. ${hint}` });
 }

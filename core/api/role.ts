@@ -8,7 +8,9 @@ import type { AutopilotApi } from "./autopilot.ts";
 import type { ClusterApi, Member } from "./cluster.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { SnapshotApi } from "./archive.ts";
-import type { StoreApi } from "./store.ts";
+import type { Repair, Repaired } from "./repair.ts";
+import type { StoreApi, WriteOptions } from "./store.ts";
+import type { CallOutcome } from "../serf/calls.ts";
 import type { Logger, Runtime, Storage } from "../ports/mod.ts";
 import type { Bytes } from "../types/bytes.ts";
 
@@ -26,6 +28,10 @@ export interface Role {
    * is too large.
    */
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void>;
+  /** Asks one member of the LAN pool, whose `onCall` answers. */
+  callMember(member: string, request: Bytes): Promise<CallOutcome>;
+  /** Passes a repair on to a server of another datacenter, whose `onRepair` takes it. */
+  forwardRepair(repair: Repair, where: WriteOptions & { readonly datacenter: string }): Promise<Repaired>;
   start(): Promise<void>;
   /**
    * Resolves when the catalog accepts writes. If this server leads, it has also brought the catalog
@@ -70,6 +76,8 @@ export interface RoleOptions {
   readonly onMember: (member: Member) => void;
   /** Called for a user event from the LAN pool. `time` is its Lamport time. */
   readonly onUserEvent: (payload: Bytes, time: number) => void;
+  readonly onCall: (request: Bytes, callerAddress: string) => Promise<Bytes>;
+  readonly onRepair: (repair: Repair) => Promise<Repaired>;
   /** Called when the leader changes. The leader is "ip:port", or undefined if there is none. */
   readonly onLeaderChanged: (leader: string | undefined) => void;
   /**

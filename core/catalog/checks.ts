@@ -19,11 +19,13 @@ export function putCheck(tables: Tables, index: LogIndex, node: string, fields: 
 
   if (fields.checkId === "") throw new Refusal("failed inserting check: object missing primary index");
   const before = tables.checks.get(foldedKey(node, fields.checkId));
+  const status = fields.status === "" ? "critical" : fields.status;
   const check: CheckRecord = {
     node,
     checkId: fields.checkId,
     name: fields.name,
-    status: fields.status === "" ? "critical" : fields.status,
+    status,
+    since: before?.status === status ? before.since : now,
     notes: fields.notes,
     output: fields.output,
     serviceId: fields.serviceId,

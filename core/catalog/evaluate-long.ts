@@ -16,6 +16,7 @@ import { isCostly } from "./filter.ts";
 import type { FrozenKv } from "./kv-table.ts";
 import { shortBytesMax, shortRowsMax } from "../types/work-limits.ts";
 import type { LongEvaluation, Query, QueryOf, Selecting } from "./queries.ts";
+import { checksSince, underlying } from "./since.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { isLongTxn, readLongTxn } from "./txn-read.ts";
@@ -49,6 +50,8 @@ export function isLong(tables: Tables, query: Query): boolean {
       return query.state === "any"
         ? tables.checks.size > shortRowsMax
         : tables.checks.exceeds(shortRowsMax, "status", query.state);
+    case "checksSince":
+      return isLong(tables, underlying(query));
     case "serviceChecks":
       return tables.checks.exceeds(shortRowsMax, "service", foldedKey(query.service));
     case "nodeChecks":
@@ -98,6 +101,8 @@ export function evaluateLong(tables: Tables, query: Query): LongEvaluation | und
       return selecting(services(tables.frozen(), query));
     case "checksInState":
       return selecting(checksInState(tables.frozen(), query));
+    case "checksSince":
+      return selecting(checksSince(tables.frozen(), query));
     case "serviceChecks":
       return selecting(serviceChecks(tables.frozen(), query));
     case "nodeChecks":

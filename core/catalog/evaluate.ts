@@ -17,6 +17,7 @@ import { atLeastOne } from "./at-least-one.ts";
 import { checksInState, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./evaluate-catalog.ts";
 import { changes, kvHistory } from "./evaluate-changes.ts";
 import { byAddress, checkedInstances, serviceInstances } from "./evaluate-instances.ts";
+import { checksSince } from "./since.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { readTxn } from "./txn-read.ts";
@@ -69,6 +70,8 @@ function evaluateAny(tables: Tables, query: Query): Evaluation<Answers[QueryKind
       return finished(checksInState(tables, query));
     case "checkedInstances":
       return finished(checkedInstances(tables, query));
+    case "checksSince":
+      return finished(checksSince(tables, query));
     case "nodeInfo":
       return nodeInfo(tables, query);
     case "nodeDump":

@@ -11,6 +11,7 @@ import type { TxnOp, TxnResult } from "./commands.ts";
 import type {
   CheckedInstance,
   CheckRecord,
+  CheckSince,
   Coordinate,
   KvRecord,
   NodeInfo,
@@ -55,6 +56,8 @@ export type Query =
   | ({ readonly kind: "serviceChecks"; readonly service: string } & Selection)
   | ({ readonly kind: "checksInState"; readonly state: string } & Selection)
   | ({ readonly kind: "checkedInstances"; readonly passingOnly: boolean } & ServiceSelection)
+  /** "" selects every node or service. The checks of a service include those of its nodes. */
+  | { readonly kind: "checksSince"; readonly node: string; readonly service: string }
   /** One node with its services and checks, by its exact name. */
   | { readonly kind: "nodeInfo"; readonly node: string }
   /** Every node with its services and checks. */
@@ -109,6 +112,7 @@ export interface Answers {
   readonly serviceChecks: readonly CheckRecord[];
   readonly checksInState: readonly CheckRecord[];
   readonly checkedInstances: readonly CheckedInstance[];
+  readonly checksSince: readonly CheckSince[];
   readonly nodeInfo: NodeInfo | undefined;
   readonly nodeDump: readonly NodeInfo[];
   readonly serviceDump: readonly CheckedInstance[];

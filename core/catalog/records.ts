@@ -95,7 +95,14 @@ export interface CheckRecord extends CheckFields, Indexed {
   /** The catalog copies these two fields from the service. */
   readonly serviceName: string;
   readonly serviceTags: readonly string[];
+  /**
+   * When the check took its status. Unknown if it came from a snapshot without such times. Client
+   * agents get it only through the query `checksSince`, because Consul's replies lack it.
+   */
+  readonly since?: LeaderTime | undefined;
 }
+
+export type CheckSince = Pick<CheckRecord, "node" | "checkId" | "serviceId" | "serviceName" | "status" | "since">;
 
 export interface KvRecord extends Indexed {
   readonly key: string;

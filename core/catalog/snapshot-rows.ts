@@ -80,6 +80,7 @@ const check: Shape = {
   definition: object,
   serviceName: text,
   serviceTags: texts,
+  since: optional(number),
 };
 
 const session: Shape = {

@@ -377,6 +377,7 @@ function switches(values: Values) {
     enableDebug: values.flag("enable_debug"),
     disableUpdateCheck: values.flag("disable_update_check"),
     disableRemoteExec: values.flag("disable_remote_exec"),
+    disableRemoteRepair: values.flag("disable_remote_repair"),
     disableCoordinates: values.flag("disable_coordinates"),
     disableHostNodeId: values.flag("disable_host_node_id"),
   } satisfies Partial<AgentConfig>;

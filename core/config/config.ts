@@ -194,6 +194,8 @@ export interface AgentConfig {
   readonly disableUpdateCheck: boolean;
   /** When false, this agent runs the commands that `consul exec` sends. */
   readonly disableRemoteExec: boolean;
+  /** When true, this agent refuses the repairs that other agents pass on. */
+  readonly disableRemoteRepair: boolean;
   readonly disableCoordinates: boolean;
   readonly disableHostNodeId: boolean;
 

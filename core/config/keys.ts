@@ -190,6 +190,7 @@ const rows: readonly Row[] = [
   ["disable_http_unprintable_char_filter", "bool", false, "no", "built"],
   ["disable_keyring_file", "bool", false, "no", "built", "disable-keyring-file"],
   ["disable_remote_exec", "bool", true, "no", "built"],
+  ["disable_remote_repair", "bool", false, "yes", "built"], // Consul does not have it
   ["disable_update_check", "bool", false, "no", "idle"],
   ["discard_check_output", "bool", false, "yes", "built"],
   ["discovery_max_stale", "duration", "0s", "no", "built"],

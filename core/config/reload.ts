@@ -18,6 +18,7 @@ export interface ReloadPlan {
 export const reloadableFields: ReadonlyMap<string, string> = new Map([
   ["checks", "checks"],
   ["services", "services"],
+  ["disableRemoteRepair", "disable_remote_repair"],
   ["discardCheckOutput", "discard_check_output"],
   ["dns.aRecordLimit", "dns_config.a_record_limit"],
   ["dns.allowStale", "dns_config.allow_stale"],

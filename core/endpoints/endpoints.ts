@@ -8,7 +8,7 @@
  * decodes requests and encodes replies, and a client does the reverse. The two stand side by side,
  * so that nobody adds a field to only one of them. Two large features have their own files:
  * keyring.ts (Internal.KeyringOperation) and autopilot.ts (Operator.Autopilot…). usage.ts has a
- * method of later versions.
+ * method of later versions, and repair.ts one of our own.
  *
  *   methods.ts      the methods that a client calls for a query or a command
  *   read-method.ts  methods that read, and how a server answers them
@@ -22,6 +22,7 @@
  */
 import type { AutopilotApi } from "../api/autopilot.ts";
 import type { KeyringApi } from "../api/keyring.ts";
+import type { RoleOptions } from "../api/role.ts";
 import type { Clock, Logger } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import { autopilotHandlers } from "./autopilot.ts";
@@ -35,6 +36,7 @@ import { keyringHandlers } from "./keyring.ts";
 import { kvHandlers } from "./kvs.ts";
 import { operatorHandlers } from "./operator.ts";
 import { readHandlers } from "./read-method.ts";
+import { repairHandler } from "./repair.ts";
 import { type SessionServer, sessionHandlers } from "./session.ts";
 import { type StatusServer, statusHandlers } from "./status.ts";
 import { txnHandlers } from "./txn.ts";
@@ -46,6 +48,8 @@ export interface RpcEndpointsOptions extends SessionServer, StatusServer, Intern
   readonly autopilot?: AutopilotApi;
   /** If absent, Internal.KeyringOperation is refused. */
   readonly keyring?: KeyringApi;
+  /** Absent if repairs are not served. */
+  readonly onRepair?: RoleOptions["onRepair"];
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -75,6 +79,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...statusHandlers(options),
     ...(autopilot === undefined ? [] : autopilotHandlers(autopilot)),
     ...(keyring === undefined ? [] : keyringHandlers(keyring)),
+    ...(options.onRepair === undefined ? [] : [repairHandler(options.onRepair)]),
   ]);
   return { handlers, stop: () => coordinates.stop() };
 }

@@ -1,12 +1,13 @@
 /** Health.…: checks, and the instances of services with their checks. */
 import { passingInstances } from "../catalog/evaluate-instances.ts";
+import type { CheckSince } from "../catalog/records.ts";
 import type { NamedHandler, Served } from "./method.ts";
 import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
 import { decodeFilter, decodeSelection, decodeServiceSelection, encodeSelection, encodeServiceSelection } from "./selection.ts";
 import { decodeCheck, decodeCheckedInstance, encodeCheck, encodeCheckedInstance } from "./wire-records.ts";
 
 export function healthHandlers(served: Served): readonly NamedHandler[] {
-  return readHandlers(served, nodeChecks, serviceChecks, checksInState, checkedInstances);
+  return readHandlers(served, nodeChecks, serviceChecks, checksInState, checkedInstances, checksSince);
 }
 
 export const nodeChecks: ReadMethod<"nodeChecks"> = {
@@ -39,6 +40,33 @@ export const checksInState: ReadMethod<"checksInState"> = {
     ...decodeSelection(fields, datacenter),
   }),
   ...listAnswers("HealthChecks", encodeCheck, decodeCheck),
+};
+
+/** Consul does not have this method. */
+export const checksSince: ReadMethod<"checksSince"> = {
+  method: "Health.ChecksSince",
+  kind: "checksSince",
+  encode: ({ node, service }) => ({ Node: node, ServiceName: service }),
+  decode: (fields) => ({ kind: "checksSince", node: fields.text("Node"), service: fields.text("ServiceName") }),
+  ...listAnswers<CheckSince>(
+    "Checks",
+    ({ node, checkId, serviceId, serviceName, status, since = 0 }) => ({
+      Node: node,
+      CheckID: checkId,
+      ServiceID: serviceId,
+      ServiceName: serviceName,
+      Status: status,
+      Since: since,
+    }),
+    (fields) => ({
+      node: fields.text("Node"),
+      checkId: fields.text("CheckID"),
+      serviceId: fields.text("ServiceID"),
+      serviceName: fields.text("ServiceName"),
+      status: fields.text("Status"),
+      since: fields.float("Since") || undefined,
+    }),
+  ),
 };
 
 const all = listAnswers("Nodes", encodeCheckedInstance, decodeCheckedInstance);

@@ -7,7 +7,7 @@ import type { QueryKind } from "../catalog/queries.ts";
 import { deregisterCall, nodes, nodeServices, registerCall, serviceInstances, services } from "./catalog.ts";
 import { changes, kvHistory } from "./changes.ts";
 import { coordinate, coordinateCall, coordinates } from "./coordinate.ts";
-import { checkedInstances, checksInState, nodeChecks, serviceChecks } from "./health.ts";
+import { checkedInstances, checksInState, checksSince, nodeChecks, serviceChecks } from "./health.ts";
 import { nodeDump, nodeInfo, serviceDump } from "./internal.ts";
 import { kvCall, kvGet, kvKeys, kvList } from "./kvs.ts";
 import type { Call } from "./method.ts";
@@ -32,6 +32,7 @@ export const readMethods: { readonly [Kind in Exclude<QueryKind, "byAddress">]: 
   nodeChecks,
   serviceChecks,
   checksInState,
+  checksSince,
   checkedInstances,
   nodeInfo,
   nodeDump,

@@ -5,9 +5,20 @@ import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
 import type { MemberEventKind } from "./members.ts";
 
+/** A datagram of a call (calls.ts). An input goes to `partner`; an event came from there. */
+export interface CallSlip {
+  readonly kind: "slip";
+  /** Only members that do not know calls send "ack". */
+  readonly way: "ask" | "answer" | "ack";
+  readonly partner: string;
+  readonly id: number;
+  readonly payload: Bytes;
+}
+
 /** The inputs of a Serf machine: those of SWIM, and some more. */
 export type SerfInput =
   | SwimInput
+  | CallSlip
   /** Sends an event to everyone. The caller has checked its encoded size. */
   | { readonly kind: "userEvent"; readonly name: string; readonly payload: Bytes; readonly coalesce: boolean }
   /** Given after a join, so that nobody takes an older leave intent of this member for news. */
@@ -35,6 +46,7 @@ export type SerfInput =
 
 /** Reports from the machine to its owner, in the order in which things happened. */
 export type SerfEvent =
+  | CallSlip
   | { readonly kind: MemberEventKind; readonly member: Member }
   | { readonly kind: "user"; readonly name: string; readonly payload: Bytes; readonly time: number; readonly coalesce: boolean }
   /** A query that Serf does not answer itself. */

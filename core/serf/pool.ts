@@ -21,6 +21,7 @@ import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { abreast } from "../time/abreast.ts";
+import { type CallOutcome, Calls } from "./calls.ts";
 import { consulVersion, serfDefaults, type SerfConfig } from "./config.ts";
 import { encodeKeyRequest, type KeyOperation, keyQueries, type KeySummary, summarise } from "./keys.ts";
 import type { SerfEvent, SerfInput } from "./inputs.ts";
@@ -72,11 +73,13 @@ export interface PoolOptions {
    * asked for the change get its answer. If this rejects, the answer contains the error.
    */
   readonly storeKeys?: ((keys: readonly string[]) => Promise<void>) | undefined;
+  /** Answers the calls of other members (calls.ts). Without it, they get no answer. */
+  readonly onCall?: ((request: Bytes, callerAddress: string) => Promise<Bytes>) | undefined;
   /** Called after each turn, for each event in the order in which they happened. */
   readonly onEvent: (event: PoolEvent) => void;
 }
 
-export type PoolEvent = Exclude<SerfEvent, { readonly kind: "log" | "answer" | "answered" }>;
+export type PoolEvent = Exclude<SerfEvent, { readonly kind: "log" | "answer" | "answered" | "slip" }>;
 
 export interface Pool {
   /**
@@ -111,6 +114,8 @@ export interface Pool {
   /** Sends an event to all members; each receives it once. Rejects with `too-large`. */
   userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void>;
   setTags(tags: Readonly<Record<string, string>>): void;
+  /** Asks one member. Never rejects. */
+  call(member: string, request: Bytes): Promise<CallOutcome>;
   /** Asks all members. Resolves to their answers when the time is up, or when all have answered. */
   query(name: string, payload: Bytes | undefined, options?: QueryOptions): Promise<readonly PoolAnswer[]>;
   /**
@@ -187,6 +192,7 @@ class GossipPool implements Pool {
   #stopped = false;
   readonly #waiters = new Set<() => void>();
   readonly #questions = new Map<number, Question>();
+  readonly #calls: Calls;
   #nextToken = 1;
   #snapshot: SnapshotFile | undefined;
   #rejoining: Promise<void> = Promise.resolve();
@@ -209,6 +215,13 @@ class GossipPool implements Pool {
     this.#swimLogger = options.logger.child(`memberlist.${options.kind}`);
     this.#swimMetrics = new SwimMetrics(options.metrics);
     this.#serfMetrics = new SerfMetrics(options.metrics);
+    const { onCall } = options;
+    this.#calls = new Calls({
+      ...options,
+      random: options.random.fork(`calls ${options.kind}`),
+      send: (slip) => this.#feed(slip),
+      serve: onCall && ((request, caller) => onCall(request, this.#running().members.get(caller)?.address ?? "")),
+    });
     this.#driver = new GossipDriver(
       {
         clock: options.clock,
@@ -402,6 +415,10 @@ class GossipPool implements Pool {
     });
   }
 
+  call(member: string, request: Bytes): Promise<CallOutcome> {
+    return this.#stopped ? Promise.resolve({ kind: "unreached" }) : this.#calls.call(member, request);
+  }
+
   async keys(operation: KeyOperation, key: Bytes = emptyBytes, options: QueryOptions = {}): Promise<KeySummary> {
     const nodes = this.#running().members.count("alive");
     const name = [...keyQueries].find(([, known]) => known === operation)?.[0] as string;
@@ -460,6 +477,7 @@ class GossipPool implements Pool {
 
   async stop(): Promise<void> {
     this.#stopped = true;
+    this.#calls.stop();
     for (const check of [...this.#waiters]) check();
     for (const token of [...this.#questions.keys()]) this.#settle(token);
     await Promise.all([this.#driver.close(), this.#snapshot?.close()]);
@@ -499,6 +517,7 @@ class GossipPool implements Pool {
       if (event.kind === "keys") void this.#storeKeys(event.change);
       if (event.kind === "answer") this.#answered(event.token, event);
       else if (event.kind === "answered") this.#settle(event.token);
+      else if (event.kind === "slip") this.#calls.receive(event);
       else if (event.kind !== "log") this.#options.onEvent(event);
       else {
         const logger = event.message.startsWith("memberlist:") ? this.#swimLogger : this.#serfLogger;

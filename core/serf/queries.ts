@@ -5,6 +5,9 @@
  *
  * A query is identified by its Lamport time and a random number. Every member passes it on once,
  * even if the query's filters exclude that member.
+ *
+ * The slips of calls (calls.ts) look like queries and answers, but concern two members only. They
+ * leave the clock alone: if it ran ahead at those two, they would drop the others' queries as old.
  */
 import type { Address } from "../ports/net.ts";
 import { below, type Random, shuffle } from "../ports/random.ts";
@@ -15,8 +18,9 @@ import { formatIp } from "../go/ip.ts";
 import type { Keyring } from "../swim/keyring.ts";
 import { type Bytes, emptyBytes, text } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
+import { callIdMin } from "./calls.ts";
 import type { SerfConfig } from "./config.ts";
-import type { SerfEvent, SerfInput } from "./inputs.ts";
+import type { CallSlip, SerfEvent, SerfInput } from "./inputs.ts";
 import { applyKeyRequest, encodeKeyResponse, type KeyOperation, type KeyResponse, keyQueries, refusedKeys } from "./keys.ts";
 import type { LamportClock } from "./lamport.ts";
 import type { SerfMembers } from "./members.ts";
@@ -28,6 +32,7 @@ import { encodeConflict, encodeSerf } from "./wire.ts";
  * The maximum number of bytes of an encoded query, of an encoded answer, and of a relayed answer.
  */
 const queryBytesMax = 1024;
+const callQuery = "proconsul:call";
 const nanosPerMilli = 1_000_000;
 /**
  * The maximum number of key changes that are being stored at the same time. Only members that have
@@ -94,13 +99,8 @@ export class Queries {
   ask(now: Millis, question: SerfInput & { readonly kind: "query" }): void {
     const { token, name, payload, timeout = this.#timeout(), relayFactor = 0 } = question;
     const query: Query = {
-      kind: "query",
-      time: this.#parts.clock.time,
-      id: below(this.#parts.random, 0x7fffffff),
-      address: this.#parts.address,
-      port: this.#parts.port,
-      sourceNode: this.#parts.config.name,
-      filters: undefined,
+      ...this.#origin(),
+      id: below(this.#parts.random, callIdMin - 1),
       flags: 0,
       relayFactor,
       timeout: timeout * nanosPerMilli,
@@ -118,8 +118,30 @@ export class Queries {
     this.receive(query, content);
   }
 
+  /** Drops a slip for a member that is not known. */
+  sendSlip({ way, partner, id, payload }: CallSlip): void {
+    const to = this.#parts.members.get(partner);
+    if (to === undefined) return;
+    const flags = queryFlags.ack | queryFlags.noBroadcast;
+    const query: Query = { ...this.#origin(), id, flags, relayFactor: 0, timeout: 0, name: callQuery, payload };
+    this.#parts.send({ host: to.address, port: to.port }, way === "ask" ? encodeSerf(query) : this.#response(query, payload, 0));
+  }
+
+  #origin(): Pick<Query, "kind" | "time" | "address" | "port" | "sourceNode" | "filters"> {
+    const { clock, address, port, config } = this.#parts;
+    return { kind: "query", time: clock.time, address, port, sourceNode: config.name, filters: undefined };
+  }
+
+  #onSlip(way: CallSlip["way"], partner: string, { id, payload = emptyBytes }: Query | QueryResponse): void {
+    if (this.#parts.members.get(partner) !== undefined) this.#parts.tell({ kind: "slip", way, partner, id, payload });
+  }
+
   /** `content` is the query as it arrived. It is passed on unchanged. */
   receive(query: Query, content: Bytes): void {
+    if (query.name === callQuery) {
+      this.#onSlip("ask", query.sourceNode, query);
+      return;
+    }
     if (!this.#parts.clock.witness(query.time) || !this.#ring.admit(query, this.#parts.clock.time)) return;
     if (!(query.flags & queryFlags.noBroadcast)) this.#parts.broadcast(content);
     const { name } = this.#parts.config;
@@ -231,6 +253,10 @@ export class Queries {
   }
 
   answered(response: QueryResponse): void {
+    if (response.id >= callIdMin) {
+      this.#onSlip(response.flags & responseFlags.ack ? "ack" : "answer", response.from, response);
+      return;
+    }
     const asked = this.#ring.answered(response, answersMin + 2 * this.#parts.members.size);
     if (asked === undefined || response.flags & responseFlags.ack) return;
     const token = this.#tokens.get(`${asked.time} ${asked.id}`);

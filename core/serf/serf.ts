@@ -217,6 +217,9 @@ export class SerfMachine implements GossipMachine {
       case "query":
         this.#queries.ask(now, input);
         break;
+      case "slip":
+        this.#queries.sendSlip(input);
+        break;
       case "keysStored":
         this.#queries.keysStored(input.change, input.problem);
         break;

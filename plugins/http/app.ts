@@ -14,7 +14,7 @@ import { METHOD_NAME_ALL } from "hono/router";
 import { RegExpRouter } from "hono/router/reg-exp-router";
 import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
-import { isBlocked, mayWrite } from "./access.ts";
+import { isBlocked, mayWrite } from "../../core/config/http-access.ts";
 import type { ApiContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./extension.ts";
 import { FetchRequest } from "./fetch-request.ts";
@@ -22,7 +22,7 @@ import { acceptsGzip, gzip, gzipRendered } from "./gzip.ts";
 import { logError, logFinished } from "./log.ts";
 import { RouteMetrics } from "./request-metrics.ts";
 import { parseQueryString, type QueryValues } from "./query-string.ts";
-import { emptyReply, errorReply, textReply, type SharedReply } from "./reply.ts";
+import { blockedReply, emptyReply, errorReply, textReply, type SharedReply } from "./reply.ts";
 import { escapePath, parseTarget } from "./target.ts";
 
 interface Bindings {
@@ -145,7 +145,7 @@ export class HttpApp {
     const query = parseQueryString(incoming.rawQuery);
     if (route.kind === "page") return this.#handle(route, incoming, incoming.withQuery(query ?? noQuery));
     if (query === undefined) return emptyReply(500);
-    if (isBlocked(config, path)) return textReply(403, "Endpoint is blocked by agent configuration");
+    if (isBlocked(config, path)) return blockedReply;
     if (route.methods.length > 0) {
       const allow = ["Allow", `OPTIONS,${route.methods.join(",")}`];
       if (method === "OPTIONS") return emptyReply(200, allow);

@@ -8,6 +8,7 @@ import type { Clock } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { LogFollow, Logger, Metrics } from "../../core/ports/telemetry.ts";
+import { AgentError } from "../../core/types/errors.ts";
 import type { HttpReply, HttpRequest } from "./extension.ts";
 import { type HotReads, splitBlocking } from "./hot-reads.ts";
 import type { JsonList, JsonParts } from "../../core/go/json-write.ts";
@@ -72,6 +73,8 @@ export interface SharedOptions<Kind extends QueryKind> {
   readonly errorsCarryIndex: boolean;
   /** Whether the route supports `?cached`, and then answers with X-Cache. */
   readonly cacheable?: boolean;
+  /** Whether any server may answer if the wait for a leader was in vain. */
+  readonly staleWithoutLeader?: boolean;
 }
 
 /**
@@ -91,11 +94,12 @@ export async function serveShared<Kind extends QueryKind>(
   const read = sharedRead(context, request, options, consistency, parameters.consistency);
   const blocking = parameters.blocking ?? notBlocking(request);
   const hit = showCache && agent.store.sharedNow(read.key, consistency) !== undefined;
+  const mayFallBack = options.staleWithoutLeader === true && consistency !== "stale";
   try {
     let shared = await read.read(blocking);
     if (parameters.maxStale > 0 && shared.meta.lastContact > parameters.maxStale) {
       shared = await sharedRead(context, request, options, "default", "default").read(blocking);
-    } else if (parameters.maxStale === 0 && !showCache && parameters.options.token === undefined)
+    } else if (parameters.maxStale === 0 && !showCache && parameters.options.token === undefined && !mayFallBack)
       remember(context, request, read);
     const { status, body } = shared.rendered;
     const headers = currentHeaders(shared);
@@ -107,6 +111,8 @@ export async function serveShared<Kind extends QueryKind>(
       rendered: shared.rendered,
     } as SharedReply;
   } catch (error) {
+    if (mayFallBack && error instanceof AgentError && error.code === "no-leader")
+      return serveShared(context, request, { ...options, parameters: { ...parameters, consistency: "stale", maxStale: 0 } });
     if (!options.errorsCarryIndex) throw error;
     logError(context, request, error);
     return errorReply(error, unknownMeta);

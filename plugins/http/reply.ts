@@ -22,6 +22,8 @@ export function textReply(status: number, body: string, headers: readonly string
   return { status, headers: [...textHeaders, ...headers], body: utf8(body) };
 }
 
+export const blockedReply: HttpReply = textReply(403, "Endpoint is blocked by agent configuration");
+
 export function emptyReply(status = 200, headers: readonly string[] = []): HttpReply {
   return { status, headers, body: emptyBytes };
 }

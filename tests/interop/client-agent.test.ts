@@ -124,6 +124,18 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     }
   });
 
+  it("a repair at one of their agents is refused by name, and one at ours needs none of them", async () => {
+    const refused = await insist(
+      () => client.request("PUT", "/v1/agent/on/s1/maintenance?enable=true"),
+      ({ body }) => !body.includes("does not answer"),
+    );
+    assert.equal(refused.status, 501);
+    assert.match(refused.body, /"s1" is an original Consul/);
+    assert.equal((await client.request("GET", "/v1/health/since")).status, 501);
+    assert.equal((await client.request("PUT", "/v1/agent/on/ours/maintenance?enable=false")).status, 200);
+    assert.match((await server().consul(["checks", "list"])).stderr, /this agent does not know the request/);
+  });
+
   it("keys, sessions, locks and transactions go through us", async () => {
     assert.equal((await theirs("kv", "put", "a", "1")).stdout, "Success! Data written to: a\n");
     assert.equal((await server().request("GET", "/v1/kv/a?raw")).body, "1");

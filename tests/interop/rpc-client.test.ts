@@ -286,7 +286,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
     });
     const cluster = new ClientCluster({ ...ports, config, members, servers });
     const { store } = servers;
-    const state = new LocalState();
+    const state = new LocalState({ wall: () => 0 });
     const sync = new AntiEntropy({
       ...ports,
       state,

@@ -7,6 +7,7 @@
  *
  *   TTL:     update ──► takeResults, and the time runs again;  no update ──► critical, "TTL expired"
  *   a run that does not end in time, and cannot be ended ──overdue──► critical, as long as it lasts
+ *   demand:  due at once, but no sooner than a second after the last run; demands.ts: who waits for it
  *   alias:   due at once when a local check changed, and every minute
  *   reaping: every 30 s, services whose check has been critical for too long ──► takeReaps
  *
@@ -27,13 +28,15 @@ import { Heap, type HeapItem } from "../../structures/heap.ts";
 import { assert, unreachable } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { expiredOutput } from "./output.ts";
-import type { CheckPlan } from "./plan.ts";
+import { type CheckPlan, intervalMin } from "./plan.ts";
 
 export type CheckInput =
   | { readonly kind: "wake" }
   /** Replaces a check with the same ID. */
   | { readonly kind: "add"; readonly plan: CheckPlan }
   | { readonly kind: "remove"; readonly id: string }
+  /** Somebody wants a result now. Does nothing while the check runs or waits for its turn. */
+  | { readonly kind: "demand"; readonly id: string }
   | { readonly kind: "finished"; readonly run: number; readonly outcome: CheckOutcome }
   /**
    * The run's time is over, and it cannot be ended. `outcome` counts as its result. The check does
@@ -75,6 +78,13 @@ export interface CheckResult {
   readonly cause: "run" | "update" | "missed";
 }
 
+/** `lastRun` is undefined before the first result, and `nextRun` while no run is planned. */
+export interface CheckProgress<Time> {
+  readonly failuresInARow: number;
+  readonly lastRun: Time | undefined;
+  readonly nextRun: Time | undefined;
+}
+
 export interface CheckReap {
   readonly serviceId: string;
   readonly checkId: string;
@@ -97,6 +107,10 @@ interface Entry extends HeapItem {
   run: number;
   successes: number;
   failures: number;
+  /** Counts every critical result. `failures` is for thresholds, and does not begin at 0. */
+  failuresInARow: number;
+  /** When the last run ended, or the last update came. */
+  lastRun: Millis | undefined;
   /** Runs in a row that this machine could not carry out. */
   excuses: number;
   /** The output of a TTL check. */
@@ -149,6 +163,13 @@ export class ChecksMachine implements Machine<CheckInput> {
     return this.#entries.get(id)?.plan.kind === "ttl";
   }
 
+  progress(id: string): CheckProgress<Millis> | undefined {
+    const entry = this.#entries.get(id);
+    if (entry === undefined) return undefined;
+    const { failuresInARow, lastRun, plan, run, at } = entry;
+    return { failuresInARow, lastRun, nextRun: plan.kind === "ttl" || run !== 0 ? undefined : at };
+  }
+
   step(now: Millis, input: CheckInput): void {
     switch (input.kind) {
       case "wake":
@@ -160,6 +181,9 @@ export class ChecksMachine implements Machine<CheckInput> {
         break;
       case "remove":
         this.#remove(input.id);
+        break;
+      case "demand":
+        this.#demand(now, input.id);
         break;
       case "finished":
         this.#finished(now, input.run, input.outcome);
@@ -224,6 +248,8 @@ export class ChecksMachine implements Machine<CheckInput> {
       at: now,
       run: 0,
       ...countersOf(plan),
+      failuresInARow: 0,
+      lastRun: undefined,
       excuses: 0,
       lastOutput: "",
       criticalSince: undefined,
@@ -250,6 +276,13 @@ export class ChecksMachine implements Machine<CheckInput> {
     }
   }
 
+  #demand(now: Millis, id: string): void {
+    const entry = this.#entries.get(id);
+    if (entry === undefined || entry.plan.kind === "ttl" || entry.run !== 0) return;
+    const earliest = entry.lastRun === undefined ? now : Math.max(now, entry.lastRun + intervalMin);
+    this.#schedule(entry, Math.min(entry.at, earliest));
+  }
+
   #wake(now: Millis): void {
     for (let entry = this.#due.peek(); entry !== undefined && entry.at <= now; entry = this.#due.peek()) {
       this.#due.remove(entry);
@@ -273,11 +306,13 @@ export class ChecksMachine implements Machine<CheckInput> {
     if (entry === undefined) return;
     this.#byRun.delete(run);
     entry.run = 0;
+    entry.lastRun = now;
     const { plan } = entry;
     assert(plan.kind !== "ttl", "a TTL check does not run");
     this.#schedule(entry, now + (plan.kind === "alias" ? aliasInterval : plan.interval));
     entry.excuses = outcome.isExcused === true ? entry.excuses + 1 : 0;
     if (entry.excuses > 0 && entry.excuses < excusesMax) return;
+    count(entry, outcome.status);
     const status = plan.kind === "alias" || outcome.certain ? outcome.status : this.#judge(entry, plan, outcome.status);
     if (status !== undefined) this.#report(now, entry, "run", { ...outcome, status });
   }
@@ -305,6 +340,7 @@ export class ChecksMachine implements Machine<CheckInput> {
     const entry = this.#entries.get(id);
     if (entry === undefined || entry.plan.kind !== "ttl") return;
     entry.lastOutput = output;
+    entry.lastRun = now;
     this.#schedule(entry, now + entry.plan.ttl);
     this.#report(now, entry, "update", { status, output });
   }
@@ -315,6 +351,8 @@ export class ChecksMachine implements Machine<CheckInput> {
     cause: CheckResult["cause"],
     { status, output }: Pick<CheckResult, "status" | "output">,
   ): void {
+    // A run is counted when it ends, because thresholds may keep it from being reported.
+    if (cause !== "run") count(entry, status);
     entry.criticalSince = status === "critical" ? (entry.criticalSince ?? now) : undefined;
     this.#results.push({ id: entry.plan.id, status, output, cause });
   }
@@ -337,6 +375,10 @@ export class ChecksMachine implements Machine<CheckInput> {
     entry.at = at;
     this.#due.push(entry);
   }
+}
+
+function count(entry: Entry, status: CheckStatus): void {
+  entry.failuresInARow = status === "critical" ? entry.failuresInARow + 1 : 0;
 }
 
 /** Returns whether a check of this kind starts a process. */

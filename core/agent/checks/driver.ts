@@ -8,15 +8,23 @@ import type { CheckDefinition } from "../../definitions/definitions.ts";
 import type { Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
-import type { Millis } from "../../types/ids.ts";
+import type { EpochMillis, Millis } from "../../types/ids.ts";
 import { aliasOutcome, type AliasTarget, type AliasView, type LocalView } from "./alias.ts";
 import { keepFront, timedOutOutput } from "./output.ts";
 import { intervalMin, outputLimit, planCheck } from "./plan.ts";
 import { runGrpc, runHttp2Ping, runSecureTcp, runUdp } from "./connections.ts";
+import { Demands } from "./demands.ts";
 import { runDocker } from "./docker.ts";
 import { runOsService } from "./os-service.ts";
 import { runHttp, type RunLimits, type RunPorts, runScript, runTcp } from "./runs.ts";
-import { type CheckInput, type CheckOutcome, type CheckResult, type CheckRun, ChecksMachine } from "./checks.ts";
+import {
+  type CheckInput,
+  type CheckOutcome,
+  type CheckProgress,
+  type CheckResult,
+  type CheckRun,
+  ChecksMachine,
+} from "./checks.ts";
 
 export interface ChecksDriverOptions extends RunPorts {
   readonly random: Random;
@@ -57,6 +65,7 @@ const runners: Readonly<Record<Exclude<CheckRun["kind"], "alias">, Runner>> = {
 export class ChecksDriver {
   readonly #options: ChecksDriverOptions;
   readonly #machine: ChecksMachine;
+  readonly #demands: Demands;
   readonly #definitions = new Map<string, CheckDefinition>();
   /** Ends a run. The key is the run's number. */
   readonly #cancels = new Map<number, { readonly id: string; readonly cancel: CancelSource }>();
@@ -71,6 +80,7 @@ export class ChecksDriver {
   constructor(options: ChecksDriverOptions) {
     this.#options = options;
     this.#machine = new ChecksMachine(options.random);
+    this.#demands = new Demands(options.clock);
     this.#waiting = options.metrics?.gauge("checks.waiting");
   }
 
@@ -113,6 +123,29 @@ export class ChecksDriver {
     return true;
   }
 
+  definitionOf(id: string): CheckDefinition | undefined {
+    return this.#definitions.get(id);
+  }
+
+  progress(id: string): CheckProgress<EpochMillis> | undefined {
+    const { clock } = this.#options;
+    const progress = this.#machine.progress(id);
+    const offset = clock.wall() - clock.monotonic();
+    const wall = (at: Millis | undefined): EpochMillis | undefined => (at === undefined ? undefined : Math.round(at + offset));
+    return progress && { ...progress, lastRun: wall(progress.lastRun), nextRun: wall(progress.nextRun) };
+  }
+
+  /**
+   * Brings the next run forward, and resolves with its output after its result was reported. Returns
+   * undefined for a check that does not run.
+   */
+  demand(id: string): Promise<string> | undefined {
+    if (!this.#definitions.has(id) || this.#machine.hasTtl(id)) return undefined;
+    const output = this.#demands.wait(id);
+    this.#feed({ kind: "demand", id });
+    return output;
+  }
+
   /** Ends every run. Nothing is reported any more. */
   stop(): void {
     this.#stopped = true;
@@ -120,6 +153,7 @@ export class ChecksDriver {
     this.#poll?.cancel();
     for (const { cancel } of this.#cancels.values()) cancel.abort(removed());
     this.#cancels.clear();
+    this.#demands.endAll(removed());
     this.#definitions.clear();
   }
 
@@ -204,6 +238,7 @@ export class ChecksDriver {
     if (run.kind === "alias") {
       const outcome = aliasOutcome(run.id, aliasTarget(definition), this.#aliasView);
       this.#machine.step(this.#options.clock.monotonic(), { kind: "finished", run: run.run, outcome });
+      this.#demands.end(run.id, outcome.output);
       return;
     }
     const cancel = new CancelSource();
@@ -218,6 +253,7 @@ export class ChecksDriver {
       overdue.cancel();
       this.#cancels.delete(run.run);
       this.#feed({ kind: "finished", run: run.run, outcome });
+      if (!cancel.aborted) this.#demands.end(run.id, outcome.output);
     });
   }
 
@@ -237,6 +273,7 @@ export class ChecksDriver {
   };
 
   #cancel(id: string): void {
+    if (this.#demands.has(id)) this.#demands.end(id, removed());
     for (const running of this.#cancels.values()) if (running.id === id) running.cancel.abort(removed());
   }
 }

@@ -7,10 +7,12 @@
  */
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
+import type { Repair, Repaired } from "../../api/repair.ts";
 import type { Role, RoleOptions } from "../../api/role.ts";
-import type { StoreApi } from "../../api/store.ts";
+import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import { RemoteArchives } from "../../archive/remote.ts";
 import type { Logger } from "../../ports/mod.ts";
+import type { CallOutcome } from "../../serf/calls.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
@@ -70,6 +72,14 @@ export class Client implements Role {
 
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
     return this.#servers.store.fireEvent(name, payload, where);
+  }
+
+  callMember(member: string, request: Bytes): Promise<CallOutcome> {
+    return this.#members.call(member, request);
+  }
+
+  async forwardRepair(repair: Repair, where: WriteOptions): Promise<Repaired> {
+    return this.#servers.store.repair(repair, where);
   }
 
   start(): Promise<void> {

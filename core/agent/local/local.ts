@@ -8,6 +8,8 @@
  */
 import type { CheckFields, ServiceFields } from "../../catalog/records.ts";
 import type { LocalCheck, LocalService } from "../../api/local.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { EpochMillis } from "../../types/ids.ts";
 
 export class LocalState {
   readonly #services = new Map<string, LocalService>();
@@ -29,6 +31,14 @@ export class LocalState {
   readonly #followers = new Set<() => void>();
   #onChange: () => void = () => {};
 
+  readonly #clock: Pick<Clock, "wall">;
+  /** The status of each check, and when it took it. */
+  readonly #since = new Map<string, { readonly status: string; readonly at: EpochMillis }>();
+
+  constructor(clock: Pick<Clock, "wall">) {
+    this.#clock = clock;
+  }
+
   get services(): ReadonlyMap<string, LocalService> {
     return this.#services;
   }
@@ -49,6 +59,21 @@ export class LocalState {
   /** Returns the current checks of a service. */
   checksOf(serviceId: string): readonly LocalCheck[] {
     return [...(this.#checkIds.get(serviceId) ?? [])].map((id) => this.#checks.get(id) as LocalCheck);
+  }
+
+  /** When a check took its status. */
+  since(id: string): EpochMillis | undefined {
+    return this.#since.get(id)?.at;
+  }
+
+  /** Does `replace`. A check that has the same status afterwards keeps its {@link since}. */
+  keepingSince<Result>(replace: () => Result): Result {
+    const before = [...this.#since];
+    try {
+      return replace();
+    } finally {
+      for (const [id, since] of before) if (this.#since.get(id)?.status === since.status) this.#since.set(id, since);
+    }
   }
 
   /** Grows with every change that a reader could notice. */
@@ -100,6 +125,7 @@ export class LocalState {
     const entry = this.#checks.get(id);
     if (entry === undefined) return false;
     this.#checks.delete(id);
+    this.#since.delete(id);
     this.#fileCheck(id, entry.check.serviceId, undefined);
     this.#owedChecks.delete(id);
     this.deferredOutputs.delete(id);
@@ -165,7 +191,8 @@ export class LocalState {
   }
 
   #putCheck(entry: LocalCheck): void {
-    const { checkId: id, serviceId } = entry.check;
+    const { checkId: id, serviceId, status } = entry.check;
+    if (this.#since.get(id)?.status !== status) this.#since.set(id, { status, at: this.#clock.wall() });
     this.#fileCheck(id, this.#checks.get(id)?.check.serviceId, serviceId);
     this.#checks.set(id, entry);
     if (entry.inSync) this.#owedChecks.delete(id);

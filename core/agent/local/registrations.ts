@@ -8,7 +8,7 @@
  *
  * Consul 1.8: agent.AddService, AddCheck, loadServices, loadChecks.
  */
-import type { LocalApi, LocalCheck, LocalService } from "../../api/local.ts";
+import { type CheckRuns, type LocalApi, type LocalCheck, type LocalService, unknownId } from "../../api/local.ts";
 import type { CheckFields, ServiceFields } from "../../catalog/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
@@ -23,6 +23,7 @@ import type { ChecksDriver } from "../checks/driver.ts";
 import { checkFields, checksOf, requireAllowed, serviceFields } from "./definition.ts";
 import type { LocalState } from "./local.ts";
 import type { Persisted, TtlState } from "./persisted.ts";
+import { shownDefinition } from "./shown-definition.ts";
 
 const nodeMaintenanceId = "_node_maintenance";
 const serviceMaintenanceId = (serviceId: string): string => `_service_maintenance:${serviceId}`;
@@ -205,6 +206,25 @@ export class Registrations implements LocalApi {
     throw new AgentError("rejected", { message: `CheckID ${JSON.stringify(checkId)} does not have associated TTL` });
   }
 
+  checkRuns(checkId: string): CheckRuns {
+    const check = this.#state.checks.get(checkId)?.check;
+    const since = this.#state.since(checkId);
+    if (check === undefined || since === undefined) throw unknownId("check", checkId);
+    const { failuresInARow = 0, lastRun, nextRun } = this.#runner?.progress(checkId) ?? {};
+    const definition = shownDefinition(check.type, this.#runner?.definitionOf(checkId));
+    return { checkId, status: check.status, since, failuresInARow, lastRun, nextRun, definition };
+  }
+
+  async runCheck(checkId: string): Promise<CheckRuns> {
+    if (!this.#state.checks.has(checkId)) throw unknownId("check", checkId);
+    const output = await this.#runner?.demand(checkId);
+    if (output === undefined) {
+      const message = `The check ${JSON.stringify(checkId)} has nothing to run: its status is set from outside.`;
+      throw new AgentError("bad-request", { message });
+    }
+    return { ...this.checkRuns(checkId), output: this.#options.config().discardCheckOutput ? "" : output };
+  }
+
   setServiceMaintenance(id: string, enable: boolean, reason: string): Promise<boolean> {
     return this.#inTurn(() => this.#setServiceMaintenance(id, enable, reason));
   }
@@ -287,7 +307,7 @@ export class Registrations implements LocalApi {
   reloadAll(): Promise<void> {
     return this.#inTurn(async () => {
       const kept = await this.#readKept();
-      await this.#forget(this.#replace(kept));
+      await this.#forget(this.#state.keepingSince(() => this.#replace(kept)));
     });
   }
 

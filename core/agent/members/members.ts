@@ -20,7 +20,8 @@ import type { AgentConfig, ListenAddress } from "../../config/config.ts";
 import { errorList } from "../../go/text.ts";
 import { type Address, type FileStore, formatAddress, type Logger, type Runtime, type Storage } from "../../ports/mod.ts";
 import type { MemberEventKind } from "../../serf/members.ts";
-import type { Pool, PoolEvent } from "../../serf/pool.ts";
+import type { CallOutcome } from "../../serf/calls.ts";
+import type { Pool, PoolEvent, PoolOptions } from "../../serf/pool.ts";
 import { type Bytes, text, utf8 } from "../../types/bytes.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
@@ -47,6 +48,8 @@ export interface MembersOptions {
   readonly logger: Logger;
   /** For lines that Consul logs under the agent's own name. */
   readonly agentLogger: Logger;
+  /** Answers the calls of other members of the LAN pool. */
+  readonly onCall?: PoolOptions["onCall"];
 }
 
 export interface MemberEvents {
@@ -229,6 +232,11 @@ export class Members {
       const message = errorList([`error broadcasting event to segment "": ${messageOf(error)}`]);
       throw new AgentError("rejected", { message, cause: error });
     }
+  }
+
+  /** Asks one member of the LAN pool. */
+  async call(member: string, request: Bytes): Promise<CallOutcome> {
+    return this.#lan?.call(member, request) ?? { kind: "unreached" };
   }
 
   tellMetrics(): void {

@@ -21,6 +21,7 @@ export interface GossipPoolOptions {
   readonly logger: Logger;
   readonly tags: StringMap;
   readonly keys: PoolKeys | undefined;
+  readonly onCall?: PoolOptions["onCall"];
   readonly onEvent: (event: PoolEvent) => void;
 }
 
@@ -57,6 +58,7 @@ export function createGossipPool(options: GossipPoolOptions): Pool {
       refuse: kind === "lan" ? (members) => refuseInLan(members, self) : refuseInWan,
     },
     onEvent,
+    onCall: kind === "lan" ? options.onCall : undefined,
   });
 }
 

@@ -12,13 +12,16 @@ import { listeningClock } from "../../ports/clock.ts";
 import { fromBindAddress } from "../client/source-address.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { Member } from "../../api/cluster.ts";
+import type { Repair, Repaired } from "../../api/repair.ts";
 import type { Role, RoleOptions } from "../../api/role.ts";
+import type { WriteOptions } from "../../api/store.ts";
 import { Archives, ArchiveFiles } from "../../archive/archive.ts";
 import { RoutedArchives } from "../../archive/remote.ts";
 import { Catalog } from "../../catalog/catalog.ts";
 import { rpcEndpoints } from "../../endpoints/endpoints.ts";
 import { Peers } from "../../peers/peers.ts";
 import { type Address, formatAddress, type Logger, uuid } from "../../ports/mod.ts";
+import type { CallOutcome } from "../../serf/calls.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
@@ -114,6 +117,14 @@ export class Server implements Role {
     const { datacenter = "" } = where;
     if (datacenter === "" || datacenter === this.#options.config.datacenter) await members.fireEvent(name, payload);
     else await datacenters.store(datacenter).fireEvent(name, payload, where);
+  }
+
+  callMember(member: string, request: Bytes): Promise<CallOutcome> {
+    return this.#parts.members.call(member, request);
+  }
+
+  async forwardRepair(repair: Repair, where: WriteOptions & { readonly datacenter: string }): Promise<Repaired> {
+    return this.#parts.datacenters.store(where.datacenter).repair(repair, where);
   }
 
   /** Resolves when the catalog accepts writes, and the leader's first duties are done. */

@@ -3,8 +3,9 @@
  * discovery, or ends that mode.
  */
 import { goQuote } from "../../../core/go/text.ts";
-import { openApi } from "../api/api.ts";
-import { clientFlags } from "../client-flags.ts";
+import { type Api, openApi } from "../api/api.ts";
+import { agentPath, field, nodeFlag, orExplain } from "../api/repair.ts";
+import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 
@@ -18,7 +19,9 @@ const flags = {
     placeholder: "id",
     help: "This service of the agent, by ID, instead of the whole node.",
   },
+  ...nodeFlag,
   ...clientFlags,
+  datacenter: clientAndServerFlags.datacenter,
 } as const;
 
 export const command = defineCommand({
@@ -29,6 +32,7 @@ restart of the agent. Without options, lists what is in maintenance here.`,
   examples: [
     { purpose: "Take the node out", line: 'consul maint -enable -reason="replacing a disk"' },
     { purpose: "Take one service out", line: "consul maint -enable -service=redis1" },
+    { purpose: "Take another node out", line: "consul maint -enable -node=api-03" },
     { purpose: "See what is in maintenance", line: "consul maint" },
     { purpose: "Put the node back", line: "consul maint -disable" },
   ],
@@ -42,34 +46,48 @@ async function run(call: Call<typeof flags>): Promise<number> {
   if (!flags.enable && flags.reason !== "") throw new CommandError("Reason may only be provided with -enable");
   if (!flags.enable && !flags.disable && flags.service !== "")
     throw new CommandError("Service requires either -enable or -disable");
+  if (flags.datacenter !== "" && flags.node === "") throw new CommandError("Datacenter may only be provided with -node");
   const api = await openApi(call);
 
   if (!flags.enable && !flags.disable) {
-    const self = await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));
-    const checks = await orFail("Error querying Consul agent", api.getJson("/v1/agent/checks"));
-    for (const line of inMaintenance(self, checks)) say(context, line);
+    for (const line of await orFail("Error querying Consul agent", listed(api, flags.node))) say(context, line);
     return 0;
   }
   const doing = flags.enable ? "enabling" : "disabling";
   const query = { enable: String(flags.enable), ...(flags.enable && { reason: flags.reason }) };
   const done = flags.enable ? "enabled" : "disabled";
   if (flags.service !== "") {
-    await orFail(`Error ${doing} service maintenance`, api.put(`/v1/agent/service/maintenance/${flags.service}`, query));
+    await orExplain(
+      `Error ${doing} service maintenance`,
+      api.put(agentPath(flags.node, `service/maintenance/${flags.service}`), query),
+    );
     say(context, `Service maintenance is now ${done} for ${goQuote(flags.service)}`);
   } else {
-    await orFail(`Error ${doing} node maintenance`, api.put("/v1/agent/maintenance", query));
+    await orExplain(`Error ${doing} node maintenance`, api.put(agentPath(flags.node, "maintenance"), query));
     say(context, `Node maintenance is now ${done}`);
   }
   return 0;
 }
 
-function inMaintenance(self: ExactJson, checks: ExactJson): readonly string[] {
-  const config = isObject(self) && isObject(self["Config"]) ? self["Config"] : {};
-  const all = isObject(checks) ? Object.entries(checks).sort(([left], [right]) => (left < right ? -1 : 1)) : [];
+/** The local agent speaks for itself, and the catalog for the others. */
+async function listed(api: Api, node: string): Promise<readonly string[]> {
+  if (node !== "") {
+    const checks = await api.getJson(`/v1/health/node/${node}`);
+    return inMaintenance(node, Array.isArray(checks) ? checks.map((check) => [field(check, "CheckID"), check]) : []);
+  }
+  const self = await api.getJson("/v1/agent/self");
+  const checks = await api.getJson("/v1/agent/checks");
+  return inMaintenance(
+    field(isObject(self) ? self["Config"] : undefined, "NodeName"),
+    isObject(checks) ? Object.entries(checks) : [],
+  );
+}
+
+function inMaintenance(node: string, checks: (readonly [id: string, check: ExactJson])[]): readonly string[] {
+  const all = checks.sort(([left], [right]) => (left < right ? -1 : 1));
   return all.flatMap(([id, check]) => {
     if (!isObject(check)) return [];
-    if (id === "_node_maintenance")
-      return ["Node:", `  Name:   ${config["NodeName"] ?? ""}`, `  Reason: ${check["Notes"] ?? ""}`, ""];
+    if (id === "_node_maintenance") return ["Node:", `  Name:   ${node}`, `  Reason: ${check["Notes"] ?? ""}`, ""];
     if (id.startsWith("_service_maintenance:"))
       return ["Service:", `  ID:     ${check["ServiceID"] ?? ""}`, `  Reason: ${check["Notes"] ?? ""}`, ""];
     return [];

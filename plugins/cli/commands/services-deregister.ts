@@ -1,15 +1,17 @@
 /**
- * `consul services deregister`: removes services from the local agent. They are given by ID, or by
+ * `consul services deregister`: removes services from an agent. They are given by ID, or by
  * the files that they were registered with.
  */
 import { goQuote } from "../../../core/go/text.ts";
-import { openApi } from "../api/api.ts";
+import { openApi, readBody } from "../api/api.ts";
+import { agentPath, field, nodeFlag, orExplain } from "../api/repair.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { type Call, CommandError, defineCommand, say } from "../command.ts";
 import { readServiceFiles } from "../service-files.ts";
 
 const flags = {
   id: { kind: "string", initial: "", help: "The service's ID on the agent." },
+  ...nodeFlag,
   ...allSharedFlags,
 } as const;
 
@@ -22,6 +24,7 @@ the next reload.`,
   examples: [
     { purpose: "Remove a service", line: "consul services deregister -id=web" },
     { purpose: "Remove what a file describes", line: "consul services deregister web.hcl" },
+    { purpose: "Remove a service of another node", line: "consul services deregister -node=api-03 -id=web" },
   ],
   flags,
   run,
@@ -38,8 +41,12 @@ async function run(call: Call<typeof flags>): Promise<number> {
   for (const { id, name } of services) {
     const known = id !== "" ? id : name;
     // The word "registering" is a mistake in Consul's own command, and is kept.
-    await orFail(`Error registering service ${goQuote(name)}`, api.put(`/v1/agent/service/deregister/${known}`));
+    const what =
+      flags.node === "" ? `Error registering service ${goQuote(name)}` : `Error deregistering service ${goQuote(known)}`;
+    const answer = await orExplain(what, api.put(agentPath(flags.node, `service/deregister/${known}`)));
     say(context, `Deregistered service: ${known}`);
+    if (flags.node !== "" && field(readBody(answer), "At") === "catalog")
+      say(context, "No live agent had it, so only the catalog has changed. An agent that returns with it registers it again.");
   }
   return 0;
 }

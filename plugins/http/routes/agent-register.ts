@@ -1,4 +1,5 @@
 /** /v1/agent/: registering services and checks with this agent, TTL updates and maintenance. */
+import { unknownId } from "../../../core/api/local.ts";
 import { parseCheckRegistration, parseServiceRegistration } from "../../../core/definitions/parse.ts";
 import { validateCheckDefinition, validateServiceDefinition } from "../../../core/definitions/validate.ts";
 import { tenancy } from "../../../core/definitions/later-fields.ts";
@@ -55,12 +56,6 @@ function requireCheck({ agent }: ApiContext, id: string): void {
   if (!agent.local.checks.has(id)) throw unknownId("check", id);
 }
 
-/** Consul 1.8 ignores an unknown ID, or answers 500. Later versions answer as this does. */
-function unknownId(kind: "service" | "check", id: string): Refusal {
-  const hint = `Ensure that the ${kind} ID is passed, not the ${kind} name.`;
-  return new Refusal(404, `Unknown ${kind} ID ${goQuote(id)}. ${hint}`);
-}
-
 const statusOf = { pass: "passing", warn: "warning", fail: "critical" } as const;
 
 async function registerService(context: ApiContext, request: HttpRequest): Promise<void> {
@@ -97,7 +92,7 @@ async function serviceMaintenance(context: ApiContext, request: HttpRequest): Pr
   if (!known) throw new Refusal(404, `No service registered with ID ${goQuote(id)}`);
 }
 
-function readEnable(request: HttpRequest): boolean {
+export function readEnable(request: HttpRequest): boolean {
   const { query } = request;
   if (!query.has("enable")) throw new Refusal(400, "Missing value for enable");
   const enable = parseBool(query.get("enable"));

@@ -15,7 +15,9 @@ import { internalUiRoutes } from "./internal-ui.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
 import { operatorRoutes } from "./operator.ts";
+import { repairRoutes } from "./repair.ts";
 import { sessionRoutes } from "./session.ts";
+import { sinceRoutes } from "./since.ts";
 import { snapshotRoutes } from "./snapshot.ts";
 import { statusRoutes } from "./status.ts";
 import { txnRoutes } from "./txn.ts";
@@ -38,7 +40,9 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...keyringRoutes(context),
     ...kvRoutes(context),
     ...operatorRoutes(context),
+    ...repairRoutes(context),
     ...sessionRoutes(context),
+    ...sinceRoutes(context),
     ...snapshotRoutes(context),
     ...statusRoutes(context),
     ...txnRoutes(context),

@@ -558,6 +558,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   enableDebug: true,
   disableUpdateCheck: false,
   disableRemoteExec: true,
+  disableRemoteRepair: false,
   disableCoordinates: false,
   disableHostNodeId: true,
 };

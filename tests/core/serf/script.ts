@@ -285,6 +285,9 @@ export class SerfScript {
       case "keys":
         this.#print("keys changed");
         return;
+      case "slip":
+        this.#print(`slip ${event.way} ${event.partner}`);
+        return;
       default:
         this.#print(`${event.kind} ${event.member.name}`);
     }

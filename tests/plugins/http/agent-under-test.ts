@@ -99,6 +99,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     local,
     cluster: createCluster(),
     addresses: () => [],
+    repair: { carryOut: () => Promise.reject(new Error("repairs need a pool: see repair.test.ts")) },
     events,
     snapshots: new RoutedArchives({
       here: new ArchiveFiles(
@@ -188,7 +189,7 @@ function createStore({ catalog, shared, clock, apply, isLeading }: StoreParts): 
  * later.
  */
 function createLocal(config: AgentConfig, clock: VirtualClock, logger: Logger, apply: (command: Command) => CommandResult) {
-  const state = new LocalState();
+  const state = new LocalState({ wall: () => 0 });
   const random = { uint32: () => 0, fork: () => random };
   const registrations = new Registrations({
     state,

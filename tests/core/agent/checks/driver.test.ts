@@ -406,3 +406,42 @@ describe("the runner", () => {
     assert.equal(bench.clock.pending, 0);
   });
 });
+
+describe("a run on demand", () => {
+  const hourly = { id: "c", http: "http://web/", interval: 3_600_000 };
+
+  it("serves all who ask, comes at most once a second, and begins the interval anew", async () => {
+    const bench = new Bench();
+    bench.add(hourly);
+    const asked = [bench.runner.demand("c"), bench.runner.demand("c")];
+    await bench.clock.advance(0);
+    for (const output of await Promise.all(asked)) assert.match(output ?? "", /200 OK/);
+    void bench.runner.demand("c");
+    await bench.clock.advance(999);
+    assert.equal(bench.requests.length, 1);
+    await bench.clock.advance(1);
+    const now = bench.clock.wall();
+    assert.deepEqual(bench.runner.progress("c"), { failuresInARow: 0, lastRun: now, nextRun: now + hourly.interval });
+  });
+
+  it("counts failures in a row, until a run does not fail", async () => {
+    const bench = new Bench();
+    bench.add(hourly);
+    const counts = [];
+    for (const status of [500, 500, 200, 500]) {
+      bench.http = async () => response(status, "", "");
+      await Promise.all([bench.runner.demand("c"), bench.clock.advance(1000)]);
+      counts.push(bench.runner.progress("c")?.failuresInARow);
+    }
+    assert.deepEqual(counts, [1, 2, 0, 1]);
+  });
+
+  it("is not awaited for ever, nor after the check was removed", async () => {
+    const bench = new Bench();
+    bench.http = () => new Promise(() => {});
+    bench.add({ ...hourly, timeout: 600_000 });
+    const demand = async () => bench.runner.demand("c");
+    await Promise.all([assert.rejects(demand, /has not ended within 40s/), bench.clock.advance(40_000)]);
+    await Promise.all([assert.rejects(demand, /removed/), bench.runner.remove("c")]);
+  });
+});

@@ -73,7 +73,7 @@ class FakeCatalog {
 
 async function running(seed: (state: LocalState, catalog: FakeCatalog) => void = () => {}, clusterSize = 1) {
   const clock = new VirtualClock();
-  const state = new LocalState();
+  const state = new LocalState({ wall: () => 0 });
   const catalog = new FakeCatalog();
   seed(state, catalog);
   const sync = new AntiEntropy({

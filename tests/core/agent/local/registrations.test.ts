@@ -44,7 +44,7 @@ async function run(clock: VirtualClock, acts: readonly Promise<unknown>[], look:
 }
 
 function registrationsOver(clock: VirtualClock, persisted: Partial<Persisted>, config: () => Partial<AgentConfig>) {
-  const state = new LocalState();
+  const state = new LocalState({ wall: () => 0 });
   const registrations = new Registrations({
     state,
     config: () => ({ nodeName: "n1", services: [], checks: [], ...config() }) as AgentConfig,

@@ -1,0 +1,34 @@
+/** Repairs as an embedding application asks for them: `agent.on("web-3").runCheck("disk")`. */
+import type { CheckRuns } from "../../core/api/local.ts";
+import type { Repair, RepairApi, Repaired } from "../../core/api/repair.ts";
+import type { WriteOptions } from "../../core/api/store.ts";
+import { AgentError } from "../../core/types/errors.ts";
+
+/** An agent anywhere in the cluster. Each method rejects as {@link RepairApi.carryOut} does. */
+export interface NodeHandle {
+  /** Says since when a check has had its status, how often it has failed, and when it runs next. */
+  checkRuns(checkId: string): Promise<CheckRuns>;
+  /** Runs a check now, and resolves with its result. */
+  runCheck(checkId: string): Promise<CheckRuns>;
+  /** Begins or ends the maintenance of one service or, without `serviceId`, of the whole node. */
+  setMaintenance(enable: boolean, options?: { readonly serviceId?: string; readonly reason?: string }): Promise<void>;
+  /** Resolves with the place from which the service was removed. */
+  deregisterService(serviceId: string): Promise<Repaired["at"]>;
+}
+
+export function nodeHandle(repair: RepairApi, node: string, where?: WriteOptions): NodeHandle {
+  const runsOf = async (kind: Repair["kind"], id: string): Promise<CheckRuns> => {
+    const { runs } = await repair.carryOut({ kind, node, id }, where);
+    if (runs === undefined) throw new AgentError("rejected", { message: `The answer of ${node} says nothing about the check` });
+    return runs;
+  };
+  return {
+    checkRuns: (id) => runsOf("check/runs", id),
+    runCheck: (id) => runsOf("check/run", id),
+    async setMaintenance(enable, { serviceId, reason = "" } = {}) {
+      const kind = serviceId === undefined ? "maintenance" : "service/maintenance";
+      await repair.carryOut({ kind, node, id: serviceId ?? "", enable, reason }, where);
+    },
+    deregisterService: async (id) => (await repair.carryOut({ kind: "service/deregister", node, id }, where)).at,
+  };
+}

@@ -1,0 +1,45 @@
+/** A check's definition as anybody may see it. */
+import type { CheckRuns } from "../../api/local.ts";
+import type { CheckDefinition } from "../../definitions/definitions.ts";
+import { unreachable } from "../../types/errors.ts";
+import { type CheckPlan, planCheck } from "../checks/plan.ts";
+
+/** `definition` is undefined for a check that nothing triggers, such as that of maintenance. */
+export function shownDefinition(type: string, definition: CheckDefinition | undefined): CheckRuns["definition"] {
+  const none = { type, target: "", method: "", interval: 0, timeout: 0, ttl: 0, failuresBeforeCritical: 0 };
+  const plan = definition && planCheck(definition);
+  if (definition === undefined || plan === undefined) return none;
+  return {
+    ...none,
+    type: plan.kind,
+    target: targetOf(plan.kind, definition),
+    ...(plan.kind === "http" && { method: definition.method || "GET" }),
+    ...(plan.kind === "ttl" && { ttl: plan.ttl }),
+    ...("interval" in plan && { interval: plan.interval, timeout: plan.timeout, failuresBeforeCritical: plan.failuresNeeded }),
+  };
+}
+
+/** Leaves out the places where people put secrets: a URL's user and query, a program's arguments. */
+function targetOf(kind: CheckPlan["kind"], definition: CheckDefinition): string {
+  switch (kind) {
+    case "http":
+      return definition.http.replace(/[?#].*/s, "").replace(/^([^/]*\/\/)?[^/]*@/, "$1");
+    case "tcp":
+    case "udp":
+    case "grpc":
+    case "h2ping":
+      return definition[kind];
+    case "script":
+      return definition.args[0] ?? "";
+    case "docker":
+      return definition.dockerContainerId;
+    case "os_service":
+      return definition.osService;
+    case "alias":
+      return definition.aliasService || definition.aliasNode;
+    case "ttl":
+      return "";
+    default:
+      return unreachable(kind);
+  }
+}

@@ -1,0 +1,47 @@
+/** Repairs at the agent that owns a service or a check, asked for at any other agent. */
+import type { CheckRuns } from "./local.ts";
+import type { WriteOptions } from "./store.ts";
+
+/**
+ * All that one agent can ask of another. Nothing here registers or defines anything. Each name is
+ * the path below /v1/agent/ that does the same at the owner itself.
+ */
+export const repairKinds = ["check/runs", "check/run", "service/maintenance", "service/deregister", "maintenance"] as const;
+
+export interface Repair {
+  readonly kind: (typeof repairKinds)[number];
+  readonly node: string;
+  /** The ID of the check or the service. "" for the maintenance of a node. */
+  readonly id: string;
+  /** These two are for maintenance. */
+  readonly enable?: boolean;
+  readonly reason?: string;
+  /**
+   * The IP addresses that the request has come from and through. The owner's
+   * `allow_write_http_from` must allow each of them.
+   */
+  readonly via?: readonly string[];
+  /** Forbids removing a service from the catalog if no live agent has it. */
+  readonly sparesCatalog?: boolean;
+}
+
+export interface Repaired {
+  /** "catalog": no live agent had the service. An agent that returns with it registers it again. */
+  readonly at: "agent" | "catalog";
+  /** Present if the repair was about a check. */
+  readonly runs?: CheckRuns;
+}
+
+export interface RepairApi {
+  /**
+   * Resolves when the owner has made the change; the catalog follows a moment later. Rejects with
+   * `not-found`, with `permission-denied` if the owner refuses, with `not-supported` if it is an
+   * original Consul, with `rejected` if it is not alive, and with `timeout` if it does not answer.
+   */
+  carryOut(repair: Repair, options?: WriteOptions): Promise<Repaired>;
+}
+
+/** The request that does the same at the owner's HTTP API. The same restrictions apply to both. */
+export function ownRequest({ kind, id }: Pick<Repair, "kind" | "id">): { readonly method: "GET" | "PUT"; readonly path: string } {
+  return { method: kind === "check/runs" ? "GET" : "PUT", path: `/v1/agent/${kind}${kind === "maintenance" ? "" : `/${id}`}` };
+}

@@ -1,0 +1,110 @@
+/**
+ * Repair.CarryOut, which Consul does not have. It takes a repair to a server of the owner's
+ * datacenter. The same request and reply then travel between that server and the owner.
+ */
+import type { CheckRuns } from "../api/local.ts";
+import { type Repair, type Repaired, repairKinds } from "../api/repair.ts";
+import { Fields } from "../codec/fields.ts";
+import { Float, Malformed, type Value } from "../codec/msgpack.ts";
+import { AgentError, type ErrorCode, messageOf } from "../types/errors.ts";
+import { type Call, type NamedHandler, writeCall } from "./method.ts";
+import type { Struct } from "./wire-values.ts";
+
+const method = "Repair.CarryOut";
+/** Errors are part of the reply, because those of Consul's protocol lose their code on the way. */
+const keptCodes: readonly ErrorCode[] = [
+  "bad-request",
+  "permission-denied",
+  "not-found",
+  "too-large",
+  "not-supported",
+  "timeout",
+];
+
+export function repairHandler(carryOut: (repair: Repair) => Promise<Repaired>): NamedHandler {
+  return [method, (args) => replyTo(() => carryOut(decodeRepair(args)))];
+}
+
+export function repairCall(repair: Repair): Call<Repaired> {
+  const { kind, node, id, enable = false, reason = "", via = [], sparesCatalog = false } = repair;
+  const args = { Kind: kind, Node: node, ID: id, Enable: enable, Reason: reason, Via: via, SparesCatalog: sparesCatalog };
+  return writeCall(method, args, decodeReply);
+}
+
+/** Throws `Malformed`. */
+export function decodeRepair(fields: Fields): Repair {
+  const kind = repairKinds.find((known) => known === fields.text("Kind"));
+  if (kind === undefined) throw new Malformed(`Kind is not one of ${repairKinds.join(", ")}`);
+  return {
+    kind,
+    node: fields.text("Node"),
+    id: fields.text("ID"),
+    enable: fields.flag("Enable"),
+    reason: fields.text("Reason"),
+    via: fields.texts("Via"),
+    sparesCatalog: fields.flag("SparesCatalog"),
+  };
+}
+
+/** Never rejects. */
+export async function replyTo(act: () => Promise<Repaired>): Promise<Struct> {
+  try {
+    const { at, runs } = await act();
+    return { At: at, Runs: runs === undefined ? null : encodeRuns(runs) };
+  } catch (error) {
+    return errorReply(error);
+  }
+}
+
+export function errorReply(error: unknown): Struct {
+  return { Code: error instanceof AgentError ? error.code : "rejected", Error: messageOf(error) };
+}
+
+/** Throws the error that the reply holds, or `Malformed`. */
+function decodeReply(reply: Value): Repaired {
+  const fields = new Fields(reply);
+  const code = fields.text("Code");
+  if (code !== "") throw new AgentError(keptCodes.find((kept) => kept === code) ?? "rejected", { message: fields.text("Error") });
+  const at = fields.text("At") === "catalog" ? "catalog" : "agent";
+  return fields.value("Runs") === null ? { at } : { at, runs: decodeRuns(fields.fields("Runs")) };
+}
+
+function encodeRuns({ definition, ...runs }: CheckRuns): Struct {
+  return {
+    CheckID: runs.checkId,
+    Status: runs.status,
+    Since: runs.since,
+    FailuresInARow: runs.failuresInARow,
+    LastRun: runs.lastRun ?? 0,
+    NextRun: runs.nextRun ?? 0,
+    Output: runs.output ?? null,
+    Type: definition.type,
+    Target: definition.target,
+    Method: definition.method,
+    Interval: new Float(definition.interval),
+    Timeout: new Float(definition.timeout),
+    TTL: new Float(definition.ttl),
+    FailuresBeforeCritical: definition.failuresBeforeCritical,
+  };
+}
+
+function decodeRuns(fields: Fields): CheckRuns {
+  return {
+    checkId: fields.text("CheckID"),
+    status: fields.text("Status"),
+    since: fields.unsigned("Since"),
+    failuresInARow: fields.unsigned("FailuresInARow"),
+    lastRun: fields.unsigned("LastRun") || undefined,
+    nextRun: fields.unsigned("NextRun") || undefined,
+    ...(fields.value("Output") !== null && { output: fields.text("Output") }),
+    definition: {
+      type: fields.text("Type"),
+      target: fields.text("Target"),
+      method: fields.text("Method"),
+      interval: fields.float("Interval"),
+      timeout: fields.float("Timeout"),
+      ttl: fields.float("TTL"),
+      failuresBeforeCritical: fields.signed("FailuresBeforeCritical"),
+    },
+  };
+}

@@ -1,0 +1,27 @@
+/** The flag -node of commands that can be carried out by another agent, and their requests. */
+import { type ExactJson, isObject } from "../../../core/types/json.ts";
+import { CommandError, orFail } from "../command.ts";
+import { ApiError } from "./api.ts";
+
+export const nodeFlag = {
+  node: { kind: "string", initial: "", placeholder: "name", help: "Ask the agent of this node, instead of the local one." },
+} as const;
+
+/** `path` is below /v1/agent/. `node` is "" for the agent that receives the request. */
+export function agentPath(node: string, path: string): string {
+  return node === "" ? `/v1/agent/${path}` : `/v1/agent/on/${node}/${path}`;
+}
+
+/** Like `orFail`, and explains the bare 404 with which an original Consul answers our own paths. */
+export function orExplain<Result>(what: string, work: Promise<Result>): Promise<Result> {
+  const explained = work.catch((error: unknown) => {
+    if (!(error instanceof ApiError && error.status === 404 && error.message.endsWith("()"))) throw error;
+    throw new CommandError(`${what}: this agent does not know the request. Name an agent of Proconsul with -http-addr.`);
+  });
+  return orFail(what, explained);
+}
+
+/** A field of an answer as text. "" if it is missing or null. */
+export function field(answer: ExactJson | undefined, name: string): string {
+  return answer !== undefined && isObject(answer) ? String(answer[name] ?? "") : "";
+}

@@ -1,0 +1,57 @@
+/** /v1/internal/ui/catalog-overview: how many nodes, instances and checks have each status. */
+import type { NodeInfo } from "../../../core/catalog/records.ts";
+import { jsonInOrder, type JsonParts, listParts } from "../../../core/go/json-write.ts";
+import { compareAsUtf8 } from "../../../core/types/bytes.ts";
+import { rowsBetweenPauses, sorted, type Steps } from "../../../core/types/steps.ts";
+
+type Tally = { readonly Name: string } & Record<"Total" | "Passing" | "Warning" | "Critical", number>;
+
+/** As in Consul, only its own checks decide the status of an instance, and not those of its node. */
+export function* catalogOverview(dump: Iterable<NodeInfo | undefined>): Steps<JsonParts> {
+  const [nodes, services, checks] = [new Tallies(), new Tallies(), new Tallies()];
+  let seen = 0;
+  for (const info of dump) {
+    if (info === undefined || ++seen % rowsBetweenPauses === 0) yield;
+    if (info === undefined) continue;
+    /** By the ID of the service. The node itself has "". */
+    const worst = new Map<string, string>();
+    for (const { name, serviceId, status } of info.checks) {
+      if (++seen % rowsBetweenPauses === 0) yield;
+      checks.add({ name, status });
+      if (status === "critical" || (status === "warning" && !worst.has(serviceId))) worst.set(serviceId, status);
+    }
+    for (const { id, service } of info.services) {
+      if (++seen % rowsBetweenPauses === 0) yield;
+      services.add({ name: service, status: worst.get(id) ?? "passing" });
+    }
+    nodes.add({ name: "", status: worst.get("") ?? "passing" });
+  }
+  return parts({ Nodes: yield* nodes.sorted(), Services: yield* services.sorted(), Checks: yield* checks.sorted() });
+}
+
+class Tallies {
+  readonly #byName = new Map<string, Tally>();
+
+  add({ name, status }: { readonly name: string; readonly status: string }): void {
+    const tally = this.#byName.get(name) ?? { Name: name, Total: 0, Passing: 0, Warning: 0, Critical: 0 };
+    this.#byName.set(name, tally);
+    tally.Total++;
+    if (status === "passing") tally.Passing++;
+    if (status === "warning") tally.Warning++;
+    if (status === "critical") tally.Critical++;
+  }
+
+  sorted(): Steps<Tally[]> {
+    return sorted([...this.#byName.values()], (left, right) => compareAsUtf8(left.Name, right.Name));
+  }
+}
+
+function* parts(lists: Readonly<Record<string, readonly Tally[]>>): JsonParts {
+  const write = ({ Name, ...counts }: Tally): string => jsonInOrder(Name === "" ? counts : { Name, ...counts });
+  let text = "";
+  for (const [field, list] of Object.entries(lists)) {
+    const head = `${text}${text === "" ? "{" : ","}"${field}":`;
+    text = list.length === 0 ? `${head}null` : `${yield* listParts(`${head}[`, list, write)}]`;
+  }
+  yield `${text}}`;
+}

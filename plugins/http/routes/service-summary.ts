@@ -1,0 +1,76 @@
+/** Sums up the instances of each service, for the lists of /v1/internal/ui/. */
+import type { CheckedInstance, ServiceRecord } from "../../../core/catalog/records.ts";
+import { compareAsUtf8 } from "../../../core/types/bytes.ts";
+import type { JsonObject } from "../../../core/types/json.ts";
+import { rowsBetweenPauses, sorted } from "../../../core/types/steps.ts";
+
+/** One service in the list of services. */
+export interface Summary {
+  readonly name: string;
+  /** The kind of the last instance. */
+  kind: string;
+  readonly tags: Set<string>;
+  /** The node of each instance. A node occurs several times if it has several instances. */
+  readonly nodes: string[];
+  /** The destinations of the service's instances that are proxies. */
+  readonly proxyFor: Set<string>;
+  /** The systems that registered instances, such as "nomad" or "kubernetes". */
+  readonly sources: Set<string>;
+  /** The number of checks by status. The checks of a node count once for each instance on it. */
+  readonly checks: Map<string, number>;
+}
+
+/**
+ * Returns the services sorted by name. Yields undefined wherever an instance is undefined, and after
+ * many instances, so that other work can go on.
+ */
+export function* summaries(instances: Iterable<CheckedInstance | undefined>): Generator<Summary | undefined, void, undefined> {
+  const byName = new Map<string, Summary>();
+  let seen = 0;
+  for (const instance of instances) {
+    if (instance === undefined || ++seen % rowsBetweenPauses === 0) yield undefined;
+    if (instance === undefined) continue;
+    const name = instance.service.service;
+    let summary = byName.get(name);
+    if (summary === undefined) {
+      summary = { name, kind: "", tags: new Set(), nodes: [], proxyFor: new Set(), sources: new Set(), checks: new Map() };
+      byName.set(name, summary);
+    }
+    addTo(summary, instance);
+  }
+  yield* yield* sorted([...byName.values()], (left, right) => compareAsUtf8(left.name, right.name));
+}
+
+function addTo(summary: Summary, { node: { node: name }, service, checks }: CheckedInstance): void {
+  summary.kind = service.kind;
+  summary.nodes.push(name);
+  for (const tag of service.tags) summary.tags.add(tag);
+  const target = destinationOf(service);
+  if (target !== undefined) summary.proxyFor.add(target);
+  const source = service.meta?.["external-source"] ?? "";
+  if (source !== "") summary.sources.add(source);
+  for (const { status } of checks) summary.checks.set(status, (summary.checks.get(status) ?? 0) + 1);
+}
+
+/** The fields of a summary, in the order of Consul 1.8. */
+export function summaryFields({ name, kind, tags, nodes, proxyFor, sources, checks }: Summary): JsonObject {
+  return {
+    ...(kind !== "" && { Kind: kind }),
+    Name: name,
+    Tags: tags.size === 0 ? null : [...tags].sort(compareAsUtf8),
+    Nodes: nodes,
+    InstanceCount: nodes.length,
+    ...(proxyFor.size > 0 && { ProxyFor: [...proxyFor] }),
+    ChecksPassing: checks.get("passing") ?? 0,
+    ChecksWarning: checks.get("warning") ?? 0,
+    ChecksCritical: checks.get("critical") ?? 0,
+    ExternalSources: sources.size === 0 ? null : [...sources],
+    GatewayConfig: {},
+  };
+}
+
+/** The name of the service for which an instance is a proxy. Undefined for other instances. */
+export function destinationOf({ kind, proxy }: ServiceRecord): string | undefined {
+  const name = proxy?.["DestinationServiceName"];
+  return kind === "connect-proxy" && typeof name === "string" ? name : undefined;
+}

@@ -1,0 +1,103 @@
+/**
+ * /v1/internal/ui/service-topology/: the services that a service calls, and those that call it.
+ *
+ * The registrations of proxies are the only source. The answer is that of a Consul without
+ * intentions and configuration entries: the protocol is TCP, and every call is allowed.
+ */
+import type { CheckedInstance, ServiceRecord } from "../../../core/catalog/records.ts";
+import { jsonInOrder, type JsonParts, listParts } from "../../../core/go/json-write.ts";
+import { isObject } from "../../../core/types/json.ts";
+import { rowsBetweenPauses, type Steps } from "../../../core/types/steps.ts";
+import { destinationOf, summaries, summaryFields } from "./service-summary.ts";
+
+const allowed = { DefaultAllow: true, Allowed: true, HasPermissions: false, ExternalSource: "", HasExact: false };
+
+export function* serviceTopology(
+  dump: Iterable<CheckedInstance | undefined>,
+  { name, datacenter }: { readonly name: string; readonly datacenter: string },
+): Steps<JsonParts> {
+  const instances: CheckedInstance[] = [];
+  const [upstreams, downstreams] = [new Set<string>(), new Set<string>()];
+  for (const instance of dump) {
+    if (instance === undefined || instances.push(instance) % rowsBetweenPauses === 0) yield;
+    const caller = instance && destinationOf(instance.service);
+    if (instance === undefined || caller === undefined) continue;
+    for (const called of calledBy(instance.service, datacenter)) {
+      if (caller === name) upstreams.add(called);
+      if (called === name) downstreams.add(caller);
+    }
+    yield;
+  }
+  return parts({
+    up: yield* entries(instances, upstreams, datacenter),
+    down: yield* entries(instances, downstreams, datacenter),
+  });
+}
+
+/** Leaves out prepared queries, and services of other datacenters. */
+function calledBy({ proxy }: ServiceRecord, datacenter: string): readonly string[] {
+  const listed = proxy?.["Upstreams"];
+  return (Array.isArray(listed) ? listed : [])
+    .filter(isObject)
+    .filter(
+      (upstream) => upstream["DestinationType"] !== "prepared_query" && (upstream["Datacenter"] || datacenter) === datacenter,
+    )
+    .map((upstream) => String(upstream["DestinationName"]));
+}
+
+/** The JSON of each named service that has instances, sorted by name. */
+function* entries(all: readonly CheckedInstance[], names: ReadonlySet<string>, datacenter: string): Steps<string[]> {
+  const own: CheckedInstance[] = [];
+  const native = new Set<string>();
+  const health = new Health();
+  for (const [at, instance] of all.entries()) {
+    if (at % rowsBetweenPauses === 0) yield;
+    const { service } = instance;
+    const name = destinationOf(service) ?? service.service;
+    if (!names.has(name)) continue;
+    if (service.kind !== "connect-proxy") own.push(instance);
+    if (service.connectNative) native.add(name);
+    health.add(name, instance);
+    yield;
+  }
+  const written: string[] = [];
+  for (const summary of summaries(own)) {
+    yield;
+    if (summary === undefined) continue;
+    const mesh = {
+      TransparentProxy: false,
+      ConnectNative: native.has(summary.name),
+      Source: "proxy-registration",
+      Intention: allowed,
+    };
+    written.push(
+      jsonInOrder({ ...summaryFields({ ...summary, checks: health.of(summary.name) }), Datacenter: datacenter, ...mesh }),
+    );
+  }
+  return written;
+}
+
+/** Counts the checks of services and of their proxies by status. A check of a node counts once. */
+class Health {
+  readonly #seen = new Set<string>();
+  readonly #counts = new Map<string, Map<string, number>>();
+
+  add(name: string, { checks }: CheckedInstance): void {
+    const counts = this.of(name);
+    this.#counts.set(name, counts);
+    for (const { node, checkId, status } of checks) {
+      const key = JSON.stringify([name, node, checkId]);
+      if (!this.#seen.has(key)) counts.set(status, (counts.get(status) ?? 0) + 1);
+      this.#seen.add(key);
+    }
+  }
+
+  of(name: string): Map<string, number> {
+    return this.#counts.get(name) ?? new Map();
+  }
+}
+
+function* parts({ up, down }: Readonly<Record<"up" | "down", readonly string[]>>): JsonParts {
+  const head = yield* listParts('{"Protocol":"tcp","TransparentProxy":false,"Upstreams":[', up, String);
+  yield `${yield* listParts(`${head}],"Downstreams":[`, down, String)}],"FilteredByACLs":false}`;
+}

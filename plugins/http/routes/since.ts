@@ -1,0 +1,89 @@
+/** Since when checks have had their status, how their runs went, and running one now. */
+import type { CheckRuns } from "../../../core/api/local.ts";
+import type { CheckSince } from "../../../core/catalog/records.ts";
+import { formatDuration } from "../../../core/go/duration.ts";
+import { jsonArray, jsonInOrder, jsonString } from "../../../core/go/json-write.ts";
+import { compareAsUtf8 } from "../../../core/types/bytes.ts";
+import type { EpochMillis, Millis } from "../../../core/types/ids.ts";
+import { type ApiContext, serveShared } from "../context.ts";
+import type { HttpReply, HttpRequest, Method, Route } from "../extension.ts";
+import { isPretty, readDatacenter, readParameters, refuseNamespace } from "../query.ts";
+import { jsonBody, jsonReply, Refusal } from "../reply.ts";
+import { rendered } from "../shared.ts";
+import { requiredName } from "./selection.ts";
+
+export function sinceRoutes(context: ApiContext): readonly Route[] {
+  const { agent } = context;
+  const own = (method: Method, path: string, json: (request: HttpRequest) => string | Promise<string>): Route => ({
+    path: `/v1/agent/check/${path}`,
+    methods: [method],
+    async handle(request) {
+      refuseNamespace(request);
+      if (readDatacenter(request, agent) !== undefined)
+        throw new Refusal(400, "These are the checks of this agent. For another datacenter, use /v1/agent/on/NODE/check/.");
+      return jsonReply(await json(request), isPretty(request, agent));
+    },
+  });
+  const idIn = (request: HttpRequest): string => requiredName(request, "Missing check ID");
+  const entry = (id: string): string => `${jsonString(id)}:${runsJson(agent.local.checkRuns(id))}`;
+  return [
+    { path: "/v1/health/since", methods: ["GET"], handle: (request) => since(context, request) },
+    own("GET", "runs", () => `{${[...agent.local.checks.keys()].sort(compareAsUtf8).map(entry).join(",")}}`),
+    own("GET", "runs/", (request) => runsJson(agent.local.checkRuns(idIn(request)))),
+    own("PUT", "run/", async (request) => runsJson(await agent.local.runCheck(idIn(request)))),
+  ];
+}
+
+function since(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const parameters = readParameters(request, context.agent, "discovery");
+  refuseNamespace(request);
+  return serveShared<"checksSince">(context, request, {
+    query: { kind: "checksSince", node: request.query.get("node"), service: request.query.get("service") },
+    parameters,
+    showConsistency: true,
+    errorsCarryIndex: true,
+    render: (found, meta, pretty, consistency) => rendered(200, jsonBody(jsonArray(found, sinceJson), pretty), meta, consistency),
+    list: { write: sinceJson },
+  });
+}
+
+function sinceJson({ node, checkId, serviceId, serviceName, status, since }: CheckSince): string {
+  return jsonInOrder({
+    Node: node,
+    CheckID: checkId,
+    ServiceID: serviceId,
+    ServiceName: serviceName,
+    Status: status,
+    Since: time(since),
+  });
+}
+
+export function runsJson({ definition, ...runs }: CheckRuns): string {
+  return jsonInOrder({
+    CheckID: runs.checkId,
+    Status: runs.status,
+    Since: time(runs.since),
+    FailuresInARow: runs.failuresInARow,
+    LastRun: time(runs.lastRun),
+    NextRun: time(runs.nextRun),
+    ...(runs.output !== undefined && { Output: runs.output }),
+    Definition: {
+      Type: definition.type,
+      Target: definition.target,
+      Method: definition.method,
+      Interval: duration(definition.interval),
+      Timeout: duration(definition.timeout),
+      TTL: duration(definition.ttl),
+      FailuresBeforeCritical: definition.failuresBeforeCritical,
+    },
+  });
+}
+
+/** Null for a time that is unknown, or that no calendar has. */
+function time(at: EpochMillis | undefined): string | null {
+  return at === undefined ? null : new Date(at).toJSON();
+}
+
+function duration(length: Millis): string {
+  return length === 0 ? "" : formatDuration(length);
+}

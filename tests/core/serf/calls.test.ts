@@ -1,0 +1,103 @@
+/** Calls between two members, over a network that loses, doubles and delays their slips. */
+import { webcrypto } from "node:crypto";
+import type { Crypto } from "../../../core/ports/mod.ts";
+import { type CallOutcome, Calls, callBytesMax } from "../../../core/serf/calls.ts";
+import type { CallSlip } from "../../../core/serf/inputs.ts";
+import { type Bytes, utf8 } from "../../../core/types/bytes.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { constantRandom, VirtualClock } from "../../support/virtual-clock.ts";
+
+class Pair {
+  readonly clock = new VirtualClock();
+  readonly served: Bytes[] = [];
+  readonly sent: CallSlip[] = [];
+  /** One delay for each copy that arrives of the slip with this number. */
+  delays: (count: number) => readonly number[] = () => [1];
+  workTime = 0;
+  readonly caller = this.member("caller");
+  callee = this.member("callee");
+
+  member(name: string): Calls {
+    return new Calls({
+      clock: this.clock,
+      random: constantRandom(0.3),
+      crypto: { randomBytes: (length: number) => webcrypto.getRandomValues(new Uint8Array(length)) } as unknown as Crypto,
+      send: (slip) => {
+        const arriving = { ...slip, partner: name };
+        for (const delay of this.delays(this.sent.push(arriving)))
+          this.clock.after(delay, () => (name === "caller" ? this.callee : this.caller).receive(arriving));
+      },
+      serve: (request) => {
+        this.served.push(request);
+        return new Promise((resolve) => this.clock.after(this.workTime, () => resolve(request.slice().reverse())));
+      },
+    });
+  }
+
+  async call(request = utf8("ab")): Promise<CallOutcome> {
+    const outcome = this.caller.call("callee", request);
+    await this.clock.advance(60_000);
+    return outcome;
+  }
+}
+
+describe("a call", () => {
+  it("of the largest size is carried out once, although slips are lost, doubled and overtaken", async () => {
+    const pair = new Pair();
+    pair.delays = (count) => (count % 5 === 0 ? [] : count % 3 === 0 ? [2, 400] : [count % 40]);
+    const request = Uint8Array.from({ length: callBytesMax }, (_, at) => at % 251);
+    assert.deepEqual(await pair.call(request), { kind: "answered", answer: request.slice().reverse() });
+    assert.deepEqual(pair.served, [request]);
+    assert.equal(pair.clock.pending, 0);
+  });
+
+  for (const [workTime, kind] of [
+    [40_000, "answered"],
+    [55_000, "lost"],
+  ] as const) {
+    it(`whose work takes ${workTime} ms is ${kind}`, async () => {
+      assert.equal((await Object.assign(new Pair(), { workTime }).call()).kind, kind);
+    });
+  }
+
+  for (const [arrived, kind, served] of [
+    [1, "unreached", 0],
+    [3, "lost", 1],
+  ] as const) {
+    it(`is ${kind} if the network fails after ${arrived} slips`, async () => {
+      const pair = new Pair();
+      pair.delays = (count) => (count <= arrived ? [1] : []);
+      assert.deepEqual([(await pair.call()).kind, pair.served.length], [kind, served]);
+    });
+  }
+
+  it("is not carried out if its request arrives after the caller has given up", async () => {
+    const pair = new Pair();
+    pair.delays = (count) => [count <= 2 ? 1 : 10_000];
+    assert.deepEqual([(await pair.call()).kind, pair.served.length], ["lost", 0]);
+  });
+
+  it("cannot be replayed, not even to a callee that has restarted", async () => {
+    const pair = new Pair();
+    await pair.call();
+    const recorded = pair.sent.filter(({ way }) => way === "ask");
+    for (const callee of [pair.callee, pair.member("callee")]) for (const slip of recorded) callee.receive(slip);
+    assert.equal(pair.served.length, 1);
+  });
+
+  it("gets no answer to a slip that was cut off", async () => {
+    const pair = new Pair();
+    await pair.call();
+    const [first] = pair.sent.splice(0) as [CallSlip];
+    for (const length of first.payload.keys())
+      pair.member("callee").receive({ ...first, payload: first.payload.slice(0, length) });
+    assert.deepEqual(pair.sent, []);
+  });
+
+  it("is refused while too many are open, and ends when its member stops", async () => {
+    const { caller } = new Pair();
+    const outcomes = Promise.all(Array.from({ length: 257 }, () => caller.call("callee", utf8("a"))));
+    caller.stop();
+    assert.deepEqual((await outcomes).slice(-2), [{ kind: "unreached" }, { kind: "busy" }]);
+  });
+});

@@ -1,0 +1,121 @@
+/** Repairs between embedded agents, through HTTP and through the handle of `createAgent`. */
+import { after, before } from "node:test";
+import type { AgentHandle } from "../../../adapters/compose/embed.ts";
+import type { JsonObject } from "../../../core/types/json.ts";
+import { createAgent } from "../../support/embedded.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { insist } from "../../support/patience.ts";
+
+const encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+const agents: AgentHandle[] = [];
+let server: AgentHandle;
+let owner: AgentHandle;
+
+/** A client agent with the service "web". */
+async function client(node_name: string, config: JsonObject = {}): Promise<AgentHandle> {
+  const agent = await createAgent({
+    config: { node_name, encrypt, server: false, retry_join: [server.joinAddress ?? ""], ...config },
+  });
+  agents.unshift(agent);
+  await agent.local.registerService({ name: "web" });
+  return agent;
+}
+
+async function ask(method: string, path: string, at = server): Promise<string> {
+  const answer = await fetch(`${at.url}/v1/agent/${path}`, { method });
+  return `${answer.status} ${await answer.text()}`;
+}
+
+describe("a repair", () => {
+  before(async () => {
+    server = await createAgent({ config: { node_name: "server", encrypt } });
+    agents.push(server);
+    owner = await client("Owner");
+  });
+  after(async () => {
+    for (const agent of agents) await agent.stop();
+  });
+
+  it("begins and ends maintenance at the owner, with a reason of many datagrams", async () => {
+    const reason = "磁盘 ".repeat(1000);
+    await server.on("owner").setMaintenance(true, { serviceId: "web", reason });
+    assert.equal(owner.api.local.checks.get("_service_maintenance:web")?.check.notes, reason);
+    assert.match(await ask("PUT", "on/Owner/service/maintenance/web?enable=false"), /^200/);
+    assert.equal(owner.api.local.checks.size, 0);
+    await assert.rejects(server.on("Owner").setMaintenance(true, { reason: reason.repeat(10) }), { code: "too-large" });
+  });
+
+  it("runs a check, and shows no secret of its definition", async () => {
+    const target = `${server.url}/v1/kv/missing`;
+    const http = `${target.replace("//", "//me:secret@")}?key=a@secret`;
+    await owner.local.registerCheck({ name: "a/b", http, interval: 1e10, header: { Key: ["secret"] }, body: "secret" });
+    const { failuresInARow, output = "", definition } = await server.on("Owner").runCheck("a/b");
+    assert.deepEqual([failuresInARow, definition.target], [1, target]);
+    assert.equal(output, owner.api.local.checks.get("a/b")?.check.output);
+    for (const shown of [await ask("GET", "on/Owner/check/runs/a/b"), await ask("GET", "check/runs", owner)]) {
+      assert.match(shown, /"FailuresInARow": ?1/);
+      assert.doesNotMatch(shown, /secret/);
+    }
+  });
+
+  it("removes a service at its owner, or from the catalog if it has none", async () => {
+    await owner.local.registerService({ name: "old" });
+    assert.equal(await server.on("Owner").deregisterService("old"), "agent");
+    assert.deepEqual([...owner.api.local.services.keys()], ["web"]);
+    const body = JSON.stringify({ Node: "external", Address: "10.0.0.1", Service: { Service: "old" } });
+    await server.fetch("/v1/catalog/register", { method: "PUT", body });
+    const guarded = await client("guarded", { http_config: { block_endpoints: ["/v1/catalog/deregister"] } });
+    assert.match(await ask("PUT", "on/external/service/deregister/old", guarded), /^404 No agent/);
+    assert.equal(await owner.on("external").deregisterService("old"), "catalog");
+    await assert.rejects(owner.on("external").deregisterService("old"), /has no service with the ID "old"/);
+  });
+
+  it("that is mistaken gets an answer that names the mistake", async () => {
+    await owner.local.registerCheck({ name: "ttl", ttl: 3_600_000 });
+    assert.match(await ask("PUT", "on/Owner/check/run/ttl"), /^400 .*nothing to run/);
+    assert.match(await ask("PUT", "on/Owner/check/run/none"), /^404 Unknown check ID "none"/);
+    assert.match(await ask("PUT", "on/Owner/maintenance"), /^400 Missing value for enable/);
+    assert.match(await ask("GET", "on/Owner/maintenance?enable=true"), /^405/);
+    assert.match(await ask("PUT", "on/Owner/service/register"), /^404 After \/v1\/agent\/on\/NODE\/ comes/);
+    assert.match(await ask("PUT", "on/server/service/deregister/consul"), /^400 .*stands for the server itself/);
+  });
+
+  const restrictions = {
+    disable_remote_repair: { disable_remote_repair: true },
+    block_endpoints: { http_config: { block_endpoints: ["/v1/agent/service/deregister"] } },
+    allow_write_http_from: { http_config: { allow_write_http_from: ["10.0.0.0/8"] } },
+  };
+  for (const [key, config] of Object.entries(restrictions)) {
+    it(`does not get past ${key}`, async () => {
+      const name = key.replaceAll("_", "-");
+      const strict = await client(name, config);
+      assert.match(await ask("PUT", `on/${name}/service/deregister/web`), new RegExp(`^403 .*${key}`));
+      if ("http_config" in config)
+        for (const node of [name, "Owner"]) assert.match(await ask("PUT", `on/${node}/service/deregister/web`, strict), /^403/);
+      assert.ok(strict.api.local.services.has("web") && owner.api.local.services.has("web"));
+    });
+  }
+
+  it("from a forbidden address is refused, even through an agent that is allowed", async () => {
+    await client("near", { http_config: { allow_write_http_from: ["127.0.0.0/8"] } });
+    const repair = { kind: "service/deregister", node: "near", id: "web" } as const;
+    await assert.rejects(server.api.repair.carryOut({ ...repair, via: ["192.0.2.7"] }), /does not include 192.0.2.7/);
+    assert.deepEqual(await server.api.repair.carryOut(repair), { at: "agent" });
+  });
+
+  it("moves the time of a check only with its status, and Consul's own lists do not show it", async () => {
+    const write = async (Status: string, Output: string): Promise<number> => {
+      const body = JSON.stringify({ Node: "timed", Address: "10.0.0.2", Check: { Name: "c", Status, Output } });
+      await server.fetch("/v1/catalog/register", { method: "PUT", body });
+      return (await owner.since({ node: "timed" }))[0]?.since ?? assert.fail("the check has no time");
+    };
+    const first = await write("critical", "a");
+    await insist(
+      async () => Date.now(),
+      (now) => now > first,
+    );
+    assert.equal(await write("critical", "b"), first);
+    assert.ok((await write("passing", "b")) > first);
+    assert.doesNotMatch(await (await server.fetch("/v1/health/node/timed")).text(), /since/i);
+  });
+});

@@ -1,0 +1,102 @@
+/** An operator looks at the checks of another agent, and repairs it from the command line. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before } from "node:test";
+import { Group, until } from "../support/group.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist } from "../support/patience.ts";
+import { RunningAgent, temporaryFolder } from "../support/program.ts";
+
+describe("repairs from the command line", () => {
+  const folder = temporaryFolder();
+  const [mended, file] = [join(folder, "mended"), join(folder, "owner.json")];
+  const config = { services: [{ name: "web", check: { args: ["grep", "well", mended], interval: "10000h" } }, { name: "old" }] };
+  let server: RunningAgent;
+  let owner: RunningAgent;
+  let far: RunningAgent;
+
+  const start = (name: string, ...flags: readonly string[]) =>
+    RunningAgent.start({
+      args: ["-bind=127.0.0.1", `-node=${name}`, `-data-dir=${join(folder, name)}`, ...flags],
+      ready: /Consul agent running!/,
+    });
+  const type = async (line: string, at = server): Promise<string> => {
+    const { code, stdout, stderr } = await at.consul(line.split(" "));
+    return `${code} ${stdout}${stderr}`;
+  };
+  const shows = (line: string, wanted: RegExp, at = server) =>
+    insist(
+      () => type(line, at),
+      (said) => wanted.test(said),
+    );
+
+  before(async () => {
+    writeFileSync(file, JSON.stringify(config));
+    server = await start("server", "-server", "-bootstrap");
+    [owner, far] = await Promise.all([
+      start("owner", `-config-file=${file}`, "-enable-local-script-checks", `-retry-join=127.0.0.1:${server.ports.serfLan}`),
+      start("far", "-server", "-bootstrap", "-datacenter=dc2", `-retry-join-wan=127.0.0.1:${server.ports.serfWan}`),
+    ]);
+  });
+  after(() => Promise.all([server, owner, far].map((agent) => agent?.stop())));
+
+  it("a failing check is listed, run, and run again when it is mended", async () => {
+    await shows("checks list -failing -service=web", /Since\nowner +service:web +web +critical +20\S+Z\n$/);
+    assert.match(await type("checks run -node=owner service:web"), /^2 .*FailuresInARow +1\n.*Target +grep\n/s);
+    writeFileSync(mended, "all is well");
+    assert.match(await type("checks run service:web", owner), /^0 .*passing.*FailuresInARow +0\n.*all is well/s);
+  });
+
+  it("maintenance and removal reach the owner from another datacenter", async () => {
+    await shows("catalog nodes -datacenter=dc1", /owner/, far);
+    assert.equal(
+      await type("maint -enable -reason=disks -node=owner -datacenter=dc1", far),
+      "0 Node maintenance is now enabled\n",
+    );
+    assert.match(await type("maint", owner), /Reason: disks/);
+    await shows("maint -node=owner", /Reason: disks/);
+    assert.equal(await type("services deregister -node=owner -id=old -datacenter=dc1", far), "0 Deregistered service: old\n");
+    assert.deepEqual(Object.keys((await owner.json("/v1/agent/services")) as object), ["web"]);
+  });
+
+  it("a reload switches repairs off, and keeps the time of a check", async () => {
+    const since = async () =>
+      /Since.*/.exec(await type("checks read service:web", owner))?.[0] ?? assert.fail("no time is shown");
+    const before = await since();
+    writeFileSync(file, JSON.stringify({ ...config, disable_remote_repair: true }));
+    assert.match(await type("reload", owner), /^0/);
+    assert.match(await type("maint -disable -node=owner"), /^1 .*disable_remote_repair is set/);
+    assert.equal(await since(), before);
+  });
+
+  it("a dead owner is named as such, and its service is removed from the catalog alone", async () => {
+    await owner.stop();
+    await shows("maint -disable -node=owner", /^1 .*its status is "failed"/);
+    assert.match(await type("services deregister -node=owner -id=web"), /^0 .*only the catalog has changed/s);
+    assert.deepEqual(await server.json("/v1/catalog/service/web"), []);
+  });
+
+  it("the times of checks survive a snapshot", async () => {
+    const before = await type("checks list -service=consul");
+    assert.match(before, /passing +20/);
+    for (const verb of ["save", "restore"]) assert.match(await type(`snapshot ${verb} ${join(folder, "snap")}`), /^0/);
+    assert.equal(await type("checks list -service=consul"), before);
+  });
+
+  it("a server without a leader is repaired, and still gives the lists of the console", async () => {
+    const group = await Group.start();
+    try {
+      const last = await group.follower();
+      await until<unknown[]>(last.ports.http, "/v1/catalog/nodes?stale", (nodes) => nodes.length === 3);
+      for (const other of group.others(last)) await group.kill(other);
+      await insist(
+        () => last.agent.json("/v1/status/leader"),
+        (leader) => leader === "",
+      );
+      assert.match(await type(`maint -enable -node=${last.name}`, last.agent), /^0/);
+      assert.equal(((await last.agent.json("/v1/internal/ui/nodes")) as unknown[]).length, 3);
+    } finally {
+      await group.stop();
+    }
+  });
+});
