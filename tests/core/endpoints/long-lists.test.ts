@@ -157,6 +157,14 @@ function addServices(apply: (command: Command) => unknown): void {
   }
 }
 
+/** Consul's replies have no field for the time of a check. */
+function withoutSince(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutSince);
+  if (value?.constructor !== Object) return value;
+  const { since: _, ...fields } = value as Record<string, unknown>;
+  return Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, withoutSince(field)]));
+}
+
 describe("a long list that a client agent takes from a server", () => {
   it("is the server's, whether it is rendered as it comes or needed whole", async () => {
     const served = await servedCatalog();
@@ -168,10 +176,10 @@ describe("a long list that a client agent takes from a server", () => {
       const expected = served.catalog.evaluate<QueryKind>(query);
       const options = { consistency: "default" } as const;
       const { answer, meta: said } = await served.world.settle(store.read(query, options));
-      assert.deepEqual(answer, expected.answer, JSON.stringify(query));
+      assert.deepEqual(answer, withoutSince(expected.answer), JSON.stringify(query));
       assert.equal(said.index, expected.index);
       const shared = await served.world.settle(store.readShared(collecting(query)));
-      assert.deepEqual(shared.rendered.items, itemsOf(expected.answer), JSON.stringify(query));
+      assert.deepEqual(shared.rendered.items, withoutSince(itemsOf(expected.answer)), JSON.stringify(query));
       assert.deepEqual([shared.meta.index, shared.rendered.index], [expected.index, expected.index]);
     }
   });

@@ -57,8 +57,9 @@ function withoutSource(value: Value): Value {
   return map;
 }
 
+const unrecorded = ["Coordinate.Node", "Txn.Read", "Operator.Usage", "KVS.History", "Internal.Changes", "Health.ChecksSince"];
 const reads = [...Object.values(readMethods), nodeServiceList].filter(
-  ({ method }) => !["Coordinate.Node", "Txn.Read", "Operator.Usage", "KVS.History", "Internal.Changes"].includes(method),
+  ({ method }) => !unrecorded.includes(method),
 ) as unknown as readonly ReadMethod[];
 
 describe("recorded reads", () => {
