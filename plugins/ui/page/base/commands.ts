@@ -22,4 +22,16 @@ export const isAllowed = ({ writes }: Command): boolean => !writes || !(settings
 /** Puts commands into the palette, and binds their keys, while the component is mounted. */
 export const useCommands = (commands: readonly Command[]): void => useOffer(offers, commands);
 
-export const offeredCommands = (): Command[] => offers.flatMap(({ current }) => current).filter(isAllowed);
+const rowOffers: Offers<readonly Command[]> = [];
+
+/** As {@link useCommands}, for the row that the keyboard is on. Its keys replace the page's. */
+export const useRowCommands = (commands: readonly Command[]): void => useOffer(rowOffers, commands);
+
+export function offeredCommands(): Command[] {
+  const ofRow = rowOffers.flatMap(({ current }) => current);
+  // If a row cannot be removed, its "d" must not remove the subject of the whole page.
+  const ofPage = offers
+    .flatMap(({ current }) => current)
+    .map((one) => (ofRow.length > 0 && one.writes ? { ...one, key: undefined } : one));
+  return [...ofRow, ...ofPage].filter(isAllowed);
+}

@@ -11,6 +11,7 @@ export const route = signal(readAddress());
 /** The agent's own datacenter, or "" while it is unknown. */
 export const homeDatacenter = signal(facts.datacenter ?? "");
 export const datacenter = computed(() => route.value.datacenter || homeDatacenter.value);
+export const atHome = computed(() => datacenter.value === homeDatacenter.value);
 
 /** Stands in an address for the agent's own datacenter, while its name is unknown. */
 const unnamed = "-";

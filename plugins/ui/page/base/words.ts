@@ -23,3 +23,6 @@ export function visible(name: string): string {
   const short = name.length > nameLengthMax ? `${name.slice(0, nameLengthMax)}…` : name;
   return short.replace(invisible, (mark) => `‹U+${mark.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0")}›`);
 }
+
+/** Quotes a stranger's text, so that a copied command runs nothing else. */
+export const shellWord = (text: string): string => (/^[\w./:%-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);

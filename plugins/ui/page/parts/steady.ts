@@ -1,4 +1,5 @@
 import { useMemo, useRef, useState } from "preact/hooks";
+import { useKeys } from "../base/keyboard.ts";
 
 /**
  * Keeps the order of rows while `isHeld()`, so that none moves away under a hand. New rows go to
@@ -19,4 +20,18 @@ export function useSteady<Row>(sorted: readonly Row[], keyOf: (row: Row) => stri
   }, [sorted, epoch]);
   last.current = { epoch, rows: steady.rows };
   return { ...steady, sortAnew: () => setSortings(sortings + 1) };
+}
+
+export const isTouched = (list: Element | null): boolean => list?.matches(":hover, :focus-within") === true;
+
+/** Gives a short list the keys of a table. `selector` matches one link in each row. */
+export function useStepping(selector: string): void {
+  const step = (by: number) => () => {
+    const links = [...document.querySelectorAll<HTMLElement>(selector)];
+    const next = links[links.indexOf(document.activeElement as HTMLElement) + by];
+    next?.focus();
+    return next !== undefined;
+  };
+  const open = () => document.querySelector<HTMLElement>(`${selector}:focus`)?.click();
+  useKeys({ j: step(1), ArrowDown: step(1), k: step(-1), ArrowUp: step(-1), o: open });
 }

@@ -2,10 +2,10 @@
 import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { type Command, useCommands } from "../base/commands.ts";
+import { type Command, useRowCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { remember, route, setQuery } from "../base/router.ts";
-import { useSteady } from "./steady.ts";
+import { isTouched, useSteady } from "./steady.ts";
 import { t } from "./words.ts";
 
 export interface Column {
@@ -42,7 +42,7 @@ const rowHeight = (): number => (phone.matches ? 60 : 38);
 export function Table<Row>(props: TableProps<Row>) {
   const { keyOf, selection } = props;
   const body = useRef<HTMLTableSectionElement>(null);
-  const isHeld = () => Boolean(selection?.value.size || body.current?.matches(":hover, :focus-within"));
+  const isHeld = () => Boolean(selection?.value.size || isTouched(body.current));
   const { rows, moved, sortAnew } = useSteady(props.rows, keyOf, isHeld, String(route.value.query));
   const first = Math.max(0, Math.min(useFirstRow(body), rows.length - rowsMax));
   const [here, setHere] = useCursor({ ...props, rows }, body);
@@ -147,6 +147,6 @@ function useCursor<Row>({ rows, keyOf, commands, selection }: TableProps<Row>, b
     x: select(false),
     X: select(true),
   });
-  useCommands(at < 0 || selection?.value.size ? [] : (commands?.(rows[at] as Row) ?? []));
+  useRowCommands(at < 0 || selection?.value.size ? [] : (commands?.(rows[at] as Row) ?? []));
   return [here, setHere] as const;
 }

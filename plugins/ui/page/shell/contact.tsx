@@ -1,12 +1,12 @@
 import type { ComponentChildren } from "preact";
 import { contact, self, tryNow } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
-import { datacenter, homeDatacenter, href } from "../base/router.ts";
+import { atHome, datacenter, href } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { durationText, now, timeText } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { Button, type Health, Mark } from "../parts/parts.ts";
-import { t } from "./words.ts";
+import { switchLanguage, t } from "./words.ts";
 
 export function LiveMark() {
   const state = contact.value;
@@ -18,6 +18,9 @@ export function LiveMark() {
       <div class="live">
         <span class={`beat ${look}`} />
         {state.kind === "stale" ? t.old(durationText(state.age)) : t[paused ? "paused" : state.kind]}
+        <button type="button" class="faint" lang={t.other.code} onClick={switchLanguage}>
+          {t.other.name}
+        </button>
       </div>
       {config && <div class="faint cut">{`${t.agent} ${visible(config.NodeName)} · ${config.Version}`}</div>}
     </div>
@@ -53,9 +56,7 @@ export function ContactBanner() {
 /** The catalog stands still without a leader, so only gossip knows which servers are alive. */
 function Leaderless() {
   const voters = useLive<string[]>("status/peers").data?.length;
-  const members = useLive<{ Status: number; Tags: { role?: string } }[]>(
-    datacenter.value === homeDatacenter.value ? "agent/members" : undefined,
-  ).data;
+  const members = useLive<{ Status: number; Tags: { role?: string } }[]>(atHome.value ? "agent/members" : undefined).data;
   const alive = members?.filter(({ Status, Tags }) => Status === 1 && Tags.role === "consul").length;
   const quorum = voters && alive ? t.quorum(alive, voters, Math.floor(voters / 2) + 1) : "";
   return (

@@ -11,6 +11,9 @@ export interface PageEntry {
 
 export const pages = new Map<string, PageEntry>([
   // The catalog
+  ["overview", { load: () => import("../overview/overview.tsx"), styled: true }],
+  ["services", { load: () => import("../services/services.tsx"), styled: true }],
+  ["nodes", { load: () => import("../nodes/nodes.tsx") }],
   // Keys and the visitor
   // The cluster
 ]);

@@ -4,28 +4,37 @@
  *   pages.ts       the list of pages
  *   side-bar.tsx   the side bar, and the dock of a phone
  *   contact.tsx    the live mark, and banners about the agent and the leader
+ *   palette.tsx    Ctrl-K; all-keys.tsx answers "?"
+ *   tab.tsx        title and icon of the browser's tab
  */
 import { signal, useSignalEffect } from "@preact/signals";
 import type { ComponentType } from "preact";
 import { useErrorBoundary, useLayoutEffect } from "preact/hooks";
-import { scope } from "../base/agent.ts";
+import { refused, scope } from "../base/agent.ts";
 import { assetUrl } from "../base/base.ts";
 import { offeredCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { datacenter, href, navigate, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
-import { attempt, Button, closeDialog, Failure, Loading, OpenDialog } from "../parts/parts.ts";
+import { useCatalog } from "../catalog/catalog.ts";
+import { attempt, Button, closeDialog, Failure, Loading, OpenDialog, openDialog } from "../parts/parts.ts";
+import { AllKeys } from "./all-keys.tsx";
 import { ContactBanner } from "./contact.tsx";
 import { type PageEntry, pages, sections } from "./pages.ts";
+import { openPalette } from "./palette.tsx";
 import { Dock, SideBar } from "./side-bar.tsx";
+import { Tab } from "./tab.tsx";
 import { t } from "./words.ts";
 
 export function Shell() {
   const { page } = route.value;
   useSignalEffect(applySettings);
   useSignalEffect(completeAddress);
+  useSignInWhenLockedOut();
   useLayoutEffect(closeDialog, [page, datacenter.value]);
   useKeys({
+    "Mod+k": openPalette,
+    "?": () => openDialog(<AllKeys />),
     ...Object.fromEntries(sections.map(([name, key]) => [`g ${key}`, () => navigate(href([name]))])),
     ...Object.fromEntries(commandKeys.map((key) => [key, () => runCommand(key)])),
   });
@@ -44,9 +53,19 @@ export function Shell() {
         <CurrentPage key={`${scope.value} ${page}`} name={page} />
       </main>
       <Dock />
+      <Tab />
       <OpenDialog />
     </>
   );
+}
+
+/** Leads there once, so that a visitor who may read only keys can still go and read them. */
+function useSignInWhenLockedOut(): void {
+  const { data, error } = useCatalog();
+  const lockedOut = refused.value && settings.token.value === "" && (data?.nodes.length === 0 || error?.status === 403);
+  useLayoutEffect(() => {
+    if (lockedOut && route.value.page !== "sign-in") navigate(href(["sign-in"]));
+  }, [lockedOut]);
 }
 
 const commandKeys = [..."abcdefhilmnpqrstuvwyz"];

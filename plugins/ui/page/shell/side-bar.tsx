@@ -1,9 +1,12 @@
 import { useLive } from "../base/live.ts";
 import { datacenter, href, navigate, route } from "../base/router.ts";
 import { minute } from "../base/time.ts";
-import { Icon, Logo, Menu } from "../parts/parts.ts";
+import { useCatalog } from "../catalog/catalog.ts";
+import { countOf } from "../catalog/model.ts";
+import { Icon, Logo, Mark, Menu } from "../parts/parts.ts";
 import { LiveMark } from "./contact.tsx";
 import { sections } from "./pages.ts";
+import { openPalette } from "./palette.tsx";
 import { pageNames, t } from "./words.ts";
 
 const names = sections.map(([name]) => name);
@@ -13,7 +16,13 @@ const linkTo = (page: string) => ({
   "aria-current": route.value.page === page ? ("page" as const) : undefined,
 });
 
+function useFailing(): (page: string) => number {
+  const { data } = useCatalog();
+  return (page) => (data && (page === "services" || page === "nodes") ? countOf(data[page], "crit") : 0);
+}
+
 export function SideBar() {
+  const failing = useFailing();
   return (
     <header class="side">
       <button type="button" class="skip" onClick={() => document.getElementById("main")?.focus()}>
@@ -24,11 +33,22 @@ export function SideBar() {
         <span>Proconsul</span>
         <Datacenters />
       </div>
+      <button type="button" class="find" onClick={openPalette}>
+        <Icon name="search" />
+        <span>{t.find}</span>
+        <kbd>{/Mac/.test(navigator.userAgent) ? "⌘ K" : "Ctrl K"}</kbd>
+      </button>
       <nav class="nav" aria-label={t.main}>
         {names.map((page) => (
           <a key={page} {...linkTo(page)}>
             <Icon name={page} />
             {pageNames[page]}
+            {failing(page) > 0 && (
+              <span class="n crit">
+                <Mark health="crit" spoken />
+                {failing(page)}
+              </span>
+            )}
           </a>
         ))}
       </nav>
@@ -60,6 +80,7 @@ function Datacenters() {
 }
 
 export function Dock() {
+  const failing = useFailing();
   const others = [...names.slice(dockedMax), "settings"].map((page) => ({
     label: pageNames[page] as string,
     icon: page,
@@ -71,6 +92,7 @@ export function Dock() {
         <a key={page} {...linkTo(page)}>
           <Icon name={page} />
           {page === "kv" ? t.keys : pageNames[page]}
+          {failing(page) > 0 && <Mark health="crit" spoken />}
         </a>
       ))}
       <Menu class="more" label={t.more} commands={others}>

@@ -1,3 +1,4 @@
+import { settings } from "../base/settings.ts";
 import { words } from "../base/words.ts";
 
 export const pageNames = words<Record<string, string>>(
@@ -25,6 +26,8 @@ export const pageNames = words<Record<string, string>>(
 
 export const t = words(
   {
+    other: { code: "zh", name: "中文" },
+    nowFailing: (names: string) => `Now failing: ${names}`,
     skip: "Skip to content",
     datacenter: "Datacenter",
     find: "Search or do…",
@@ -54,6 +57,8 @@ export const t = words(
     reload: "Load the page again",
   },
   {
+    other: { code: "en", name: "English" },
+    nowFailing: (names) => `新故障：${names}`,
     skip: "跳到正文",
     datacenter: "数据中心",
     find: "搜索或执行…",
@@ -82,3 +87,46 @@ export const t = words(
     reload: "重新加载页面",
   },
 );
+
+export const paletteWords = words(
+  {
+    title: "Search or run a command",
+    deeds: "Do",
+    places: "Go to",
+    choose: "choose",
+    go: "go",
+    newTab: "new tab",
+    nodes: "nodes",
+    keys: "keys",
+    actions: "actions",
+    file: "key",
+    folder: "folder",
+    nothing: (text: string) => `Nothing matches “${text}”`,
+    eventsAbout: (name: string) => `Events about ${name}`,
+    note: (kind: string, state: string, since: string) => `${kind}, ${state} `.toLowerCase() + since,
+    looks: { light: "Look: light", dark: "Look: dark", system: "Look: as the system" },
+    otherLanguage: "Language: Chinese",
+  },
+  {
+    title: "搜索或执行命令",
+    deeds: "操作",
+    places: "前往",
+    choose: "选择",
+    go: "执行",
+    newTab: "新标签页",
+    nodes: "节点",
+    keys: "键",
+    actions: "操作",
+    file: "键",
+    folder: "文件夹",
+    nothing: (text) => `没有匹配“${text}”的内容`,
+    eventsAbout: (name) => `${name} 的事件`,
+    note: (kind, state, since) => `${kind}，${since}${state}`,
+    looks: { light: "外观：浅色", dark: "外观：深色", system: "外观：跟随系统" },
+    otherLanguage: "语言：英语",
+  },
+);
+
+export function switchLanguage(): void {
+  settings.language.value = settings.language.value === "en" ? "zh" : "en";
+}

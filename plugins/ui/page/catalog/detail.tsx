@@ -1,0 +1,154 @@
+/** The parts that the pages of one service and of one node share. */
+import { type ComponentChildren, Fragment } from "preact";
+import { refused, self } from "../base/agent.ts";
+import { useCommands } from "../base/commands.ts";
+import { useKeys } from "../base/keyboard.ts";
+import { href, navigate } from "../base/router.ts";
+import { visible } from "../base/words.ts";
+import { CommandButton, Empty, Icon, Mark, Menu, NoPermission, Pending } from "../parts/parts.ts";
+import { hrefOf, useCatalog } from "./catalog.ts";
+import type { Catalog, Meta, Node, Service } from "./model.ts";
+import { commandsOf, maintenance } from "./repairs.tsx";
+import { nearest } from "./search.ts";
+import { t } from "./words.ts";
+
+type Listed = Node | Service;
+
+const rule = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
+
+export const CatalogForbidden = () => <NoPermission things={t.things} rule={rule} />;
+
+/** Draws its children once the catalog is there. */
+export function WithCatalog({ children }: { children: (catalog: Catalog) => ComponentChildren }) {
+  const live = useCatalog();
+  if (live.data?.nodes.length) return children(live.data);
+  // Every leader registers itself. So an empty catalog has never had one, or ACLs hide all of it.
+  const hidden = live.data && (live.filtered || refused.value || self.value?.DebugConfig?.ACLsEnabled);
+  return (
+    <>
+      <h1 class="sr">{t.things}</h1>
+      {hidden ? <CatalogForbidden /> : <Pending live={live} things={t.things} rule={rule} />}
+    </>
+  );
+}
+
+/** Each list as it was last searched and sorted. "[" and "]" step through it. */
+export const lastListed: Record<Listed["kind"], readonly Listed[]> = { node: [], service: [] };
+
+export function DetailHead(props: {
+  subject: Listed;
+  among: readonly Listed[];
+  children: ComponentChildren;
+  last?: ComponentChildren;
+}) {
+  const { subject, among } = props;
+  const list = href([`${subject.kind}s`]);
+  const isIt = ({ name }: Listed) => name === subject.name;
+  const step = (by: number) => () => {
+    const rows = lastListed[subject.kind].some(isIt) ? lastListed[subject.kind] : among;
+    const next = rows[rows.findIndex(isIt) + by];
+    if (next) navigate(hrefOf(next));
+  };
+  const commands = commandsOf(subject);
+  const maintain = maintenance([subject]);
+  useCommands(commands);
+  useKeys({ "[": step(-1), "]": step(1), Escape: () => navigate(list) });
+  return (
+    <>
+      <div class="crumb">
+        <a href={list}>{t.title[subject.kind]}</a>
+        <Icon name="right" />
+        <span class="cut">{visible(subject.name)}</span>
+      </div>
+      <div class="head detail">
+        <Mark health={subject.health} spoken />
+        <h1>{visible(subject.name)}</h1>
+        {props.children}
+        <CommandButton class="slim" command={maintain}>
+          {maintain?.short}
+        </CommandButton>
+        {props.last}
+        <Menu label={t.actions} commands={commands} />
+      </div>
+    </>
+  );
+}
+
+export function Suggestion({ typed, among }: { typed: string; among: readonly Listed[] }) {
+  const name = nearest(
+    typed,
+    among.map(({ name }) => name),
+  );
+  const meant = among.find((one) => one.name === name);
+  return meant ? (
+    <p class="dim">
+      {t.meant[0]}
+      <a class="link" href={hrefOf(meant)}>
+        {visible(meant.name)}
+      </a>
+      {t.meant[1]}
+    </p>
+  ) : null;
+}
+
+export function Absent({ kind, name, among }: { kind: Listed["kind"]; name: string; among: readonly Listed[] }) {
+  return (
+    <>
+      <h1 class="head">
+        <a href={href([`${kind}s`])}>{t.title[kind]}</a>
+      </h1>
+      <Empty icon="search" title={t.absent(kind, visible(name))}>
+        <p class="dim">{t.appears}</p>
+        <Suggestion typed={name} among={among} />
+      </Empty>
+    </>
+  );
+}
+
+/** `beside` follows the title in the card's head. */
+export function Card({ title, beside, children }: { title: string; beside?: ComponentChildren; children: ComponentChildren }) {
+  return (
+    <section class="card">
+      <header>
+        <h2 class="cut">{title}</h2>
+        {beside}
+      </header>
+      {children}
+    </section>
+  );
+}
+
+export type Fact = readonly [name: string, value: ComponentChildren];
+
+/** Leaves out facts without a value. */
+export function Facts({ facts }: { facts: readonly Fact[] }) {
+  return (
+    <dl class="kv pad">
+      {facts.map(([name, value]) =>
+        value ? (
+          <Fragment key={name}>
+            <dt class="cut brief" title={name}>
+              {name}
+            </dt>
+            <dd>{value}</dd>
+          </Fragment>
+        ) : null,
+      )}
+    </dl>
+  );
+}
+
+export const isWebAddress = (text: string): boolean => /^https?:\/\/\S+$/i.test(text);
+
+export function metaFacts(meta: Meta): Fact[] {
+  return Object.entries(meta ?? {}).map(([name, value]) => [
+    visible(name),
+    isWebAddress(value) ? (
+      <a key={name} class="link" href={value} target="_blank" rel="noreferrer">
+        {visible(value.replace(/^https:\/\//, ""))}
+      </a>
+    ) : (
+      visible(value)
+    ),
+  ]);
+}

@@ -1,0 +1,108 @@
+/** Small pictures and phrases for the health of one subject. */
+import { day, timeText } from "../base/time.ts";
+import { visible } from "../base/words.ts";
+import { type Health, healthWords, Icon, Mark, Time } from "../parts/parts.ts";
+import { hrefOf } from "./catalog.ts";
+import { causesOf, countOf, type Instance, isTroubled, type Service, type Subject, worst } from "./model.ts";
+import { type Past, useSince } from "./past.ts";
+import { joined } from "./spans.ts";
+import { t } from "./words.ts";
+
+const pipsMax = 12;
+const tagsMax = 6;
+
+export function NameCell({ subject, text = subject.name }: { subject: Subject; text?: string }) {
+  return (
+    <td class="max">
+      <a class="name" href={hrefOf(subject)}>
+        <Mark health={subject.health} />
+        <span class="cut" title={visible(text)}>
+          {visible(text)}
+        </span>
+      </a>
+    </td>
+  );
+}
+
+export const Since = ({ at }: { at: number | undefined }) =>
+  at === undefined ? null : <Time at={at}>{t.since(timeText(at))}</Time>;
+
+/** "Critical since 02:14". */
+export function State({ subject }: { subject: Subject }) {
+  const since = useSince()(causesOf(subject));
+  const lost = subject.kind === "node" && subject.agent === "lost";
+  return (
+    <>
+      <b class="medium">{lost ? t.lost : healthWords[subject.health]}</b>{" "}
+      <span class="faint">
+        <Since at={since} />
+      </span>
+    </>
+  );
+}
+
+export function StateCell({ subject }: { subject: Subject }) {
+  if (subject.health === "ok") return <td class="fit no-phone faint">{healthWords.ok}</td>;
+  return (
+    <td class="fit under">
+      <State subject={subject} />
+    </td>
+  );
+}
+
+export function Tags({ tags }: { tags: readonly string[] }) {
+  const shown = [...tags.slice(0, tagsMax), ...(tags.length > tagsMax ? [`+${tags.length - tagsMax}`] : [])];
+  return (
+    <div class="cut no-phone">
+      {shown.map((tag) => [
+        <span key={tag} class="tag">
+          {visible(tag)}
+        </span>,
+        " ",
+      ])}
+    </div>
+  );
+}
+
+export function Pips({ service: { instances, health } }: { service: Service }) {
+  const share = (state: Health) => t.share(countOf(instances, state), instances.length, healthWords[state]);
+  if (instances.length > pipsMax) return <span class="small dim cut">{share(health)}</span>;
+  return (
+    <span class="pips" role="img" aria-label={share("ok")}>
+      {instances.map(({ key, health }) => (
+        <Icon key={key} class="pip" name={`p-${health}`} />
+      ))}
+    </span>
+  );
+}
+
+const steps = 48;
+const stepTime = day / steps;
+const stepWidth = 3;
+/** The class of a stroke, and the height of its middle. */
+const strokes = { ok: ["p0", 15], warn: ["p1", 12], crit: ["p2", 8], maint: ["pm", 15], lost: ["pu", 15] } as const;
+
+/** The worst state of each half hour. The time before the servers' memory begins is grey. */
+export function Pulse({ subject, past }: { subject: Service | Instance; past: Past }) {
+  const spans = past.of(subject);
+  const timeAt = (step: number) => past.start + step * stepTime;
+  const runs: { health: Health; from: number; to: number }[] = [];
+  for (let step = 0; step < steps; step++) {
+    // The last step is open, because the servers' clocks may be ahead of the browser's.
+    const end = step === steps - 1 ? Infinity : timeAt(step + 1);
+    const within = spans.filter(({ from, to }) => from < end && to > timeAt(step));
+    const health = end <= past.knownFrom ? "lost" : worst(within.map((span) => span.health));
+    const last = runs.at(-1);
+    if (last?.health === health) last.to++;
+    else runs.push({ health, from: step, to: step + 1 });
+  }
+  return (
+    <svg class="pulse" role="img" aria-label={t.outages(joined(spans.filter(isTroubled)).length)} viewBox="0 0 144 16">
+      {runs.map(({ health, from, to }) => (
+        <path key={from} class={strokes[health][0]} d={`M${from * stepWidth} ${strokes[health][1]}H${to * stepWidth}`}>
+          <title>{`${healthWords[health]} ${timeText(timeAt(from), "clock")}–${timeText(timeAt(to), "clock")}`}</title>
+        </path>
+      ))}
+    </svg>
+  );
+}

@@ -1,0 +1,52 @@
+import { visible } from "../base/words.ts";
+import { CommandButton, Table } from "../parts/parts.ts";
+import { NameCell, Pulse, StateCell } from "./health.tsx";
+import { endpointOf, type Instance } from "./model.ts";
+import type { Past } from "./past.ts";
+import { commandsOf, maintenance, removal } from "./repairs.tsx";
+import { t } from "./words.ts";
+
+export function InstanceButtons({ instance }: { instance: Instance }) {
+  return (
+    <div class="row to-end">
+      <CommandButton class="icon tiny bare" command={maintenance([instance])} />
+      <CommandButton class="icon tiny bare" command={removal([instance])} />
+    </div>
+  );
+}
+
+/** The instances of a node, named by their service, or those of a service, named by their node. */
+export function InstanceTable({
+  instances,
+  by,
+  past,
+}: {
+  instances: readonly Instance[];
+  by: "service" | "node";
+  past: Past | undefined;
+}) {
+  const labels = [t[by], t.address, t.health, ...(past ? [t.lastDay] : []), t.actions];
+  const cells = (instance: Instance) => (
+    <>
+      <NameCell subject={instance} text={by === "node" ? instance.node.name : instance.name} />
+      <td class="fit mono faint">
+        <div class="cut brief">
+          {by === "node" ? visible(endpointOf(instance)) : instance.record.Port ? `:${instance.record.Port}` : ""}
+        </div>
+      </td>
+      <StateCell subject={instance} />
+      {past && (
+        <td class="fit no-phone roomy">
+          <Pulse subject={instance} past={past} />
+        </td>
+      )}
+      <td class="fit no-phone">
+        <InstanceButtons instance={instance} />
+      </td>
+    </>
+  );
+  const columns = labels.map((label) => ({ label, unseen: true, class: label === t.lastDay ? "flat roomy" : "flat" }));
+  return (
+    <Table label={t.instances} columns={columns} rows={instances} keyOf={({ key }) => key} cells={cells} commands={commandsOf} />
+  );
+}

@@ -1,0 +1,183 @@
+/** The list of all services, or of all nodes. The address holds `q`, `state` and `sort`. */
+import { type Signal, useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { useMemo } from "preact/hooks";
+import { useCommands } from "../base/commands.ts";
+import { useKeys } from "../base/keyboard.ts";
+import { useLive } from "../base/live.ts";
+import { route, setQuery } from "../base/router.ts";
+import { figure, visible } from "../base/words.ts";
+import { Button, Choice, type Column, CommandButton, Empty, Loading, Mark, SearchField, Table } from "../parts/parts.ts";
+import { CatalogForbidden, lastListed, Suggestion } from "./detail.tsx";
+import { compareNames, countOf, type Node, type Service, severity } from "./model.ts";
+import { commandsOf, maintenance, namesOf, removal } from "./repairs.tsx";
+import { isExpression, leadingTokens, matcher, stateNames } from "./search.ts";
+import { t } from "./words.ts";
+
+type Listed = Node | Service;
+
+interface ListingProps<Row extends Listed> {
+  readonly kind: Row["kind"];
+  readonly all: readonly Row[];
+  readonly search: { readonly label: string; readonly placeholder: string };
+  /** The columns and cells begin with name and health. */
+  readonly columns: readonly Column[];
+  readonly cells: (row: Row) => ComponentChildren;
+  /** Stands at the right of the heading. */
+  readonly children: ComponentChildren;
+}
+
+const orders = new Map<string, (a: Listed, b: Listed) => number>([
+  ["name", (a, b) => compareNames(a.name, b.name)],
+  ["health", (a, b) => severity[b.health] - severity[a.health]],
+  ["instances", (a, b) => a.instances.length - b.instances.length],
+  ["checks", (a, b) => a.checks.length - b.checks.length],
+]);
+
+async function readNames(response: Response): Promise<Set<unknown>> {
+  const rows: { Name?: string; Node?: string }[] | null = await response.json();
+  return new Set(rows?.map((row) => row.Name ?? row.Node));
+}
+
+export function Listing<Row extends Listed>({ kind, all, search, columns, cells, children }: ListingProps<Row>) {
+  const [text = "", state = "", sort = ""] = ["q", "state", "sort"].map((name) => route.value.query.get(name) ?? "");
+  const selection = useSignal<ReadonlySet<string>>(new Set(history.state?.selected));
+  const asks = isExpression(text);
+  const filter = useLive(asks ? `internal/ui/${kind}s` : undefined, { query: { filter: text }, read: readNames });
+  const found = useMemo(() => all.filter(asks ? ({ name }) => filter.data?.has(name) : matcher(text)), [all, text, filter.data]);
+  const rows = useMemo(() => {
+    const kept = found.filter(({ health }) => state === "" || stateNames[health] === state);
+    const order = orders.get(sort.replace(/^-/, ""));
+    return order ? kept.sort(sort.startsWith("-") ? (a, b) => order(b, a) : order) : kept;
+  }, [found, state, sort]);
+  lastListed[kind] = rows;
+  const states = (["crit", "warn", "maint", "ok"] as const).map(
+    (health) => [stateNames[health], [<Mark key={health} health={health} spoken />, figure(countOf(found, health))]] as const,
+  );
+  const nothing = () => {
+    if (all.length === 0) return <CatalogForbidden />;
+    if (filter.error) return <Mistake text={text} message={filter.error.message} />;
+    return asks && !filter.data ? (
+      <Loading />
+    ) : (
+      <NoMatch kind={kind} all={all} text={`${text} ${state && `state:${state}`}`.trim()} />
+    );
+  };
+  return (
+    <>
+      <div class="head">
+        <h1>{t.title[kind]}</h1>
+        <span class="faint">{figure(all.length)}</span>
+        <span class="grow" />
+        {children}
+      </div>
+      <div class="row wrap filters">
+        <SearchField {...search} value={text} tokens={leadingTokens} onInput={(q) => setQuery({ q })} />
+        <Choice
+          label={t.health}
+          value={state}
+          options={[["", `${t.all} ${figure(found.length)}`], ...states]}
+          onChange={(state) => setQuery({ state })}
+        />
+      </div>
+      {rows.length === 0 ? (
+        nothing()
+      ) : (
+        <section class="card">
+          <Table
+            label={t.title[kind]}
+            columns={columns}
+            rows={rows}
+            keyOf={({ name }) => name}
+            cells={cells}
+            commands={commandsOf}
+            selection={selection}
+          />
+        </section>
+      )}
+      {selection.value.size > 0 ? <Selected kind={kind} rows={rows} selection={selection} /> : <Hints />}
+    </>
+  );
+}
+
+function Hints() {
+  return (
+    <div class="hint no-phone">
+      {Object.entries(t.hints).map(([keys, meaning]) => (
+        <span key={keys}>
+          {keys.split(" ").map((key) => (
+            <kbd key={key}>{key}</kbd>
+          ))}
+          {meaning}
+        </span>
+      ))}
+    </div>
+  );
+}
+
+function NoMatch({ kind, all, text }: { kind: string; all: readonly Listed[]; text: string }) {
+  return (
+    <Empty icon="search" title={t.noMatch(kind, visible(text))}>
+      <Suggestion typed={text} among={all} />
+      <p>
+        <Button class="tiny" onClick={() => setQuery({ q: "", state: "" })}>
+          {t.clear}
+        </Button>
+      </p>
+    </Empty>
+  );
+}
+
+/** The agent names the place of a mistake as "line:column (offset)", or quotes a wrong selector. */
+function Mistake({ text, message }: { text: string; message: string }) {
+  const column = /1:(\d+) \(\d+\)/.exec(message)?.[1];
+  const place = column ? Number(column) - 1 : text.indexOf(/"([^"]+)"/.exec(message)?.[1] ?? "");
+  const from = Math.max(0, Math.min(place, text.trimEnd().length - 1));
+  const to = `${text} `.indexOf(" ", from + 1);
+  return (
+    <Empty icon="search" title={t.badFilter}>
+      <pre class="term">
+        {text.slice(0, from)}
+        <u>{text.slice(from, to)}</u>
+        {text.slice(to)}
+      </pre>
+      <p class="small dim">{message}</p>
+    </Empty>
+  );
+}
+
+/** Acts only on selected rows that the search shows. */
+function Selected({
+  kind,
+  rows,
+  selection,
+}: {
+  kind: Listed["kind"];
+  rows: readonly Listed[];
+  selection: Signal<ReadonlySet<string>>;
+}) {
+  const chosen = rows.filter(({ name }) => selection.value.has(name));
+  const select = (some: readonly Listed[]) => () => {
+    selection.value = new Set(some.map(({ name }) => name));
+  };
+  const [maintain, remove] = [maintenance(chosen), removal(chosen)];
+  useCommands([maintain, remove].filter((command) => command !== undefined));
+  useKeys({ Escape: select([]) });
+  if (chosen.length === 0) select([])();
+  return (
+    <div class="card pad row wrap selected">
+      <b role="status">{t.selected(t.count[kind](chosen.length))}</b>
+      <span class="dim cut grow">{namesOf(chosen)}</span>
+      {chosen.length < rows.length && (
+        <Button class="bare" onClick={select(rows)}>
+          {t.selectAll(rows.length)}
+        </Button>
+      )}
+      <CommandButton command={maintain}>{maintain?.short}</CommandButton>
+      <CommandButton class="risk" command={remove}>
+        {t.remove}
+      </CommandButton>
+      <Button class="icon bare" icon="x" label={t.cancel} onClick={select([])} />
+    </div>
+  );
+}

@@ -1,0 +1,142 @@
+/** The commands on services, instances and nodes. One that cannot work is undefined. */
+import { useRef } from "preact/hooks";
+import { scope, self } from "../base/agent.ts";
+import { call } from "../base/api.ts";
+import type { Command } from "../base/commands.ts";
+import { atHome, datacenter } from "../base/router.ts";
+import { visible } from "../base/words.ts";
+import { Button, closeDialog, confirm, copyText, Dialog, notify, openDialog } from "../parts/parts.ts";
+import { type Check, healthOf, isTroubled, type Node, type Subject } from "./model.ts";
+import * as owner from "./owner.ts";
+import { t } from "./words.ts";
+
+/** "payments", or "payments on api-03". */
+export function titleOf(subject: Subject): string {
+  return subject.kind === "instance" ? t.on(visible(subject.name), visible(subject.node.name)) : visible(subject.name);
+}
+
+function titleOfAll(subjects: readonly Subject[]): string {
+  const first = subjects[0] as Subject;
+  return subjects.length === 1 ? titleOf(first) : t.count[first.kind](subjects.length);
+}
+
+const targetsOf = (subjects: readonly Subject[]) =>
+  subjects.flatMap<owner.Target>((one) => (one.kind === "service" ? one.instances : one));
+
+export function dnsName({ kind, name }: Pick<Subject, "kind" | "name">): string {
+  const domain = self.value?.DebugConfig?.DNSDomain?.replace(/\.$/, "") ?? "consul";
+  return [name, kind === "node" ? "node" : "service", ...(atHome.value ? [] : [datacenter.value]), domain].join(".");
+}
+
+export function commandsOf(subject: Subject): Command[] {
+  const copy = { label: t.copy(visible(subject.name)), icon: "copy", key: "c", run: () => copyText(subject.name) };
+  return [rerun(subject), maintenance([subject]), copy, removal([subject])].filter((command) => command !== undefined);
+}
+
+/** Works on one target after the other. Stops at the first failure, and says how far it got. */
+async function inTurn(targets: readonly owner.Target[], deed: (target: owner.Target) => Promise<unknown>): Promise<void> {
+  const begunIn = scope.value;
+  for (const [done, target] of targets.entries()) {
+    const progress = t.stoppedAt(titleOf(target), done, targets.length);
+    // The rest must not hit namesakes in another datacenter.
+    if (scope.value !== begunIn) throw new Error(progress);
+    await deed(target).catch((error: Error) => {
+      if (targets.length > 1) error.message += `\n${progress}`;
+      throw error;
+    });
+  }
+}
+
+/** Runs the first failing check that can be run. */
+export function rerun(subject: Subject): Command | undefined {
+  for (const target of targetsOf([subject]).filter(isTroubled))
+    for (const check of target.checks) {
+      const command = check.Status !== "passing" && runCheck(target.kind === "node" ? target : target.node, check);
+      if (command) return { ...command, key: "r", label: t.runFailing(titleOf(subject)) };
+    }
+  return undefined;
+}
+
+export function runCheck(node: Node, check: Check): Command | undefined {
+  const path = owner.checkPath("run", node, check);
+  if (path === undefined) return undefined;
+  const run = async () => {
+    const result = await call<Check>("PUT", path);
+    const health = healthOf(result);
+    notify({ health, text: health === "ok" ? t.passesAgain : t.stillFails, details: result.Output });
+  };
+  return { label: t.runNow, icon: "play", writes: true, run };
+}
+
+/** Ends the maintenance if any of the subjects is in it, and begins it otherwise. */
+export function maintenance(subjects: readonly Subject[]): (Command & { readonly short: string }) | undefined {
+  const all = targetsOf(subjects);
+  const targets = all.filter(owner.canMaintain);
+  if (targets.length === 0) return undefined;
+  const title = titleOfAll(subjects);
+  const resting = targets.filter(owner.inMaintenance);
+  const common = { key: "m", writes: true };
+  if (resting.length === 0) {
+    const run = () => openDialog(<MaintenanceDialog title={title} targets={targets} beyond={all.length - targets.length} />);
+    return { ...common, label: t.maintain(title), short: t.maintenance, icon: "pause", run };
+  }
+  const label = t.resume(title);
+  const end = () => inTurn(resting, (target) => owner.setMaintenance(target, false));
+  const ask = () => confirm({ title: label, icon: "play", body: namesOf(resting), deed: t.endMaintenance, run: end });
+  return { ...common, label, short: t.endMaintenance, icon: "play", run: resting.length === 1 ? end : ask };
+}
+
+const namedMax = 3;
+export const namesOf = (all: readonly Subject[]): string => t.list(all.slice(0, namedMax).map(titleOf), all.length - namedMax);
+
+function MaintenanceDialog({ title, targets, beyond }: { title: string; targets: readonly owner.Target[]; beyond: number }) {
+  const reason = useRef<HTMLInputElement>(null);
+  const instances = targets.flatMap((target) => (target.kind === "node" ? target.instances : target));
+  const begin = () => {
+    const text = reason.current?.value;
+    return inTurn(targets, (target) => owner.setMaintenance(target, true, text)).then(closeDialog);
+  };
+  return (
+    <Dialog title={t.maintain(title)} icon="pause">
+      <p class="dim">
+        {t.leftOut(instances.length)} {beyond > 0 && t.beyond(beyond)}
+      </p>
+      <label>
+        <span class="small dim">{t.reason}</span>
+        <span class="field">
+          <input ref={reason} />
+        </span>
+      </label>
+      <div class="row wrap">
+        <Button class="main" writes submits busy={t.running} onClick={begin}>
+          {t.startMaintenance}
+        </Button>
+        <Button onClick={closeDialog}>{t.cancel}</Button>
+      </div>
+    </Dialog>
+  );
+}
+
+export function removal(subjects: readonly Subject[]): Command | undefined {
+  const all = targetsOf(subjects);
+  const targets = all.filter(owner.canRemove);
+  if (targets.length === 0) return undefined;
+  const beyond = all.length - targets.length;
+  const title = titleOfAll(beyond > 0 ? targets : subjects);
+  const run = async () => {
+    await inTurn(targets, owner.remove);
+    notify({ text: t.removed(title), undo: targets.every(owner.canRestore) ? () => inTurn(targets, owner.restore) : undefined });
+  };
+  const ask = () => {
+    const nodes = targets.filter((target) => target.kind === "node");
+    const carried =
+      nodes.length > 0 ? t.count.service(nodes.flatMap((node) => node.instances).length) : t.count.instance(targets.length);
+    const sentences = [
+      t.goWith(carried, targets.flatMap(owner.ownChecks).length),
+      nodes.some(({ agent }) => agent === "lost") && t.comesBack,
+      beyond > 0 && t.beyond(beyond),
+    ];
+    confirm({ title: t.askRemove(title), body: sentences.filter(Boolean).join(" "), deed: t.removeIt(title), run });
+  };
+  return { label: t.removeIt(title), icon: "trash", key: "d", writes: true, risk: true, run: ask };
+}

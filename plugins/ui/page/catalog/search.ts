@@ -1,0 +1,83 @@
+/** The language of the search field: words, tokens such as `tag:pci`, or a filter for the agent. */
+import type { Instance, Subject } from "./model.ts";
+
+export const stateNames = { crit: "critical", warn: "warning", maint: "maintenance", lost: "unknown", ok: "passing" };
+export const leadingTokens = /^(?:(?:state|tag|node|service):\S+ )+/;
+export const isExpression = (text: string): boolean => /[=!]=|\s(?:in|contains|matches|is)\s/.test(text);
+
+const instancesOf = (subject: Subject): readonly Instance[] => (subject.kind === "instance" ? [subject] : subject.instances);
+
+const fields = new Map<string, (subject: Subject) => readonly string[]>([
+  ["state", ({ health }) => [stateNames[health]]],
+  ["tag", (subject) => instancesOf(subject).flatMap(({ record }) => record.Tags ?? [])],
+  ["node", (subject) => (subject.kind === "node" ? [subject.name] : instancesOf(subject).map(({ node }) => node.name))],
+  ["service", (subject) => instancesOf(subject).map(({ name }) => name)],
+]);
+
+const texts = new WeakMap<Subject, string>();
+
+function textOf(subject: Subject): string {
+  let text = texts.get(subject);
+  if (text === undefined) {
+    const parts = instancesOf(subject).map(({ name, node, address, record }) => [
+      name,
+      record.ID,
+      node.name,
+      address,
+      record.Tags,
+    ]);
+    text = [subject.name, subject.kind === "node" ? subject.record.Address : "", parts].join().toLowerCase();
+    texts.set(subject, text);
+  }
+  return text;
+}
+
+/** All terms must match. In a token, "*" stands for any text. */
+export function matcher(search: string): (subject: Subject) => boolean {
+  const tests = (search.toLowerCase().match(/\S+/g) ?? []).map((term) => {
+    const [name = "", ...rest] = term.split(":");
+    const field = rest.length > 0 && fields.get(name);
+    if (!field) return (subject: Subject) => textOf(subject).includes(term);
+    const pieces = (rest.join(":") || "*").split("*");
+    return (subject: Subject) => field(subject).some((value) => fits(value.toLowerCase(), pieces));
+  });
+  return (subject) => tests.every((test) => test(subject));
+}
+
+/** Uses no regular expression, since a link with many stars could make one run for ever. */
+function fits(value: string, [first = "", ...pieces]: readonly string[]): boolean {
+  const last = pieces.pop();
+  if (last === undefined) return value === first;
+  let at = first.length;
+  for (const piece of pieces) {
+    const found = value.indexOf(piece, at);
+    if (found < 0) return false;
+    at = found + piece.length;
+  }
+  return value.startsWith(first) && value.slice(at).endsWith(last);
+}
+
+const slipsMax = 2;
+const typedLengthMax = 40;
+
+/** The name that the fewest slips of the finger turn into `typed`, if any is near. */
+export function nearest(typed: string, names: readonly string[]): string | undefined {
+  if (typed.length > typedLengthMax || typed.length <= slipsMax) return undefined;
+  let best: string | undefined;
+  let least = slipsMax + 1;
+  for (const name of names) {
+    const slips = Math.abs(name.length - typed.length) < least ? editDistance(typed.toLowerCase(), name.toLowerCase()) : least;
+    if (slips < least) [best, least] = [name, slips];
+  }
+  return best;
+}
+
+function editDistance(from: string, to: string): number {
+  let above = Array.from({ length: to.length + 1 }, (_, at) => at);
+  for (let i = 0; i < from.length; i++) {
+    const row = [i + 1];
+    for (let j = 0; j < to.length; j++) row.push(Math.min(row[j]! + 1, above[j + 1]! + 1, above[j]! + Number(from[i] !== to[j])));
+    above = row;
+  }
+  return above[to.length]!;
+}

@@ -1,0 +1,130 @@
+import { figure, visible } from "../base/words.ts";
+import { Card, DetailHead, type Fact, Facts, metaFacts } from "../catalog/detail.tsx";
+import { Since } from "../catalog/health.tsx";
+import { InstanceTable } from "../catalog/instances.tsx";
+import { roleOf, useLeader, useVersions } from "../catalog/members.ts";
+import { type Catalog, type Check, causesOf, gossipCheck, healthOf, type Node, rate } from "../catalog/model.ts";
+import { usePast, useSince } from "../catalog/past.ts";
+import { dnsName, removal, runCheck } from "../catalog/repairs.tsx";
+import { t as common } from "../catalog/words.ts";
+import { CommandButton, Mark } from "../parts/parts.ts";
+import { RoundTrips } from "./round-trips.tsx";
+import { t } from "./words.ts";
+
+const namedMax = 3;
+
+export function NodePage({ node, catalog }: { node: Node; catalog: Catalog }) {
+  const { record, instances, machineChecks } = node;
+  const past = usePast(catalog);
+  const about: Fact[] = [
+    [t.role, t.roles[roleOf(node, useLeader(catalog))]],
+    [t.version, useVersions()(node)],
+    ...metaFacts(record.Meta),
+    ["DNS", <code key="dns">{visible(dnsName(node))}</code>],
+    ["ID", record.ID && <code key="id">{record.ID}</code>],
+  ];
+  const remove = (
+    <CommandButton class="risk no-phone" command={removal([node])}>
+      {common.remove}
+    </CommandButton>
+  );
+  return (
+    <>
+      <DetailHead subject={node} among={catalog.nodes} last={remove}>
+        <span class="mono faint cut grow">{visible(record.Address)}</span>
+      </DetailHead>
+      <Verdict node={node} />
+      <div class="cols two">
+        <div class="stack">
+          <Card title={t.servicesHere} beside={<span class="faint small">{figure(instances.length)}</span>}>
+            {instances.length > 0 ? (
+              <InstanceTable instances={instances} by="service" past={past} />
+            ) : (
+              <p class="pad dim">{t.allPass(0)}</p>
+            )}
+          </Card>
+          <RoundTrips node={node} catalog={catalog} />
+        </div>
+        <div class="stack">
+          {machineChecks.length > 0 && (
+            <Card title={t.machineChecks}>
+              <div class="pad stack">
+                {machineChecks.map((check) => (
+                  <MachineCheck key={check.CheckID} node={node} check={check} />
+                ))}
+              </div>
+            </Card>
+          )}
+          <Card title={common.about}>
+            <Facts facts={about} />
+          </Card>
+        </div>
+      </div>
+    </>
+  );
+}
+
+function Verdict({ node }: { node: Node }) {
+  const { health, agent, instances } = node;
+  const since = useSince()(causesOf(node));
+  const dated = since !== undefined;
+  const end = (
+    <>
+      {dated && t.beforeTime}
+      <Since at={since} />
+      {t.stop}
+    </>
+  );
+  if (agent === "lost")
+    return (
+      <p class="dim verdict">
+        {t.silent}
+        {end}
+      </p>
+    );
+  if (health === "ok" || health === "lost")
+    return (
+      <p class="dim verdict">
+        {t.agent[agent]}
+        {t.allPass(instances.length)}
+      </p>
+    );
+  if (rate(node.machineChecks) === health)
+    return (
+      <p class="dim verdict">
+        {t.machine}
+        {t.state(health, 1, dated)}
+        {end}
+      </p>
+    );
+  const names = instances.filter((instance) => instance.health === health).map(({ name }) => visible(name));
+  const [before, after] = t.someOf(names.length, instances.length);
+  return (
+    <p class="dim verdict">
+      {t.agent[agent]}
+      {before}
+      <b>{common.list(names.slice(0, namedMax), names.length - namedMax)}</b>
+      {after}
+      {t.state(health, names.length, dated)}
+      {end}
+    </p>
+  );
+}
+
+function MachineCheck({ node, check }: { node: Node; check: Check }) {
+  const health = healthOf(check);
+  return (
+    <div>
+      <div class="row">
+        <span class={`state grow ${health}`}>
+          <Mark health={health} spoken />
+          <span class="cut">{check.CheckID === gossipCheck ? t.gossip : visible(check.Name)}</span>
+        </span>
+        {health !== "ok" && <CommandButton class="tiny icon" command={runCheck(node, check)} />}
+      </div>
+      <p class="small faint" style={{ marginLeft: "22px", overflowWrap: "anywhere" }}>
+        {check.Output || check.Notes}
+      </p>
+    </div>
+  );
+}

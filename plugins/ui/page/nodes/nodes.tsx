@@ -1,0 +1,127 @@
+/** The list of nodes. node.tsx is the page of one, and round-trips.tsx its chart. */
+import { self } from "../base/agent.ts";
+import { atHome, href, navigate, route } from "../base/router.ts";
+import { figure, visible } from "../base/words.ts";
+import { Absent, WithCatalog } from "../catalog/detail.tsx";
+import { NameCell, StateCell } from "../catalog/health.tsx";
+import { Listing } from "../catalog/listing.tsx";
+import { onScale, roleOf, useLeader, useRoundTrips, useVersions } from "../catalog/members.ts";
+import { type Catalog, compareNames, type Node } from "../catalog/model.ts";
+import { commandsOf, removal } from "../catalog/repairs.tsx";
+import { t as common } from "../catalog/words.ts";
+import { Choice, CommandButton, Icon, Menu } from "../parts/parts.ts";
+import { NodePage } from "./node.tsx";
+import { t } from "./words.ts";
+
+export function Page() {
+  const [name] = route.value.rest;
+  const draw = (catalog: Catalog) => {
+    if (!name) return <Nodes catalog={catalog} />;
+    const node = catalog.nodes.find((node) => node.name === name);
+    return node ? (
+      <NodePage key={name} node={node} catalog={catalog} />
+    ) : (
+      <Absent kind="node" name={name} among={catalog.nodes} />
+    );
+  };
+  return <WithCatalog>{draw}</WithCatalog>;
+}
+
+const columns = () => [
+  { label: common.node, sort: "name" },
+  { label: common.health, sort: "health" },
+  { label: common.address },
+  { label: t.role, class: "roomy" },
+  { label: common.title.service, sort: "instances", class: "num roomy" },
+  { label: t.checks, sort: "checks", class: "num roomy" },
+  { label: t.fromHere, class: "roomy" },
+  { label: t.version, class: "roomy" },
+  { label: common.actions, unseen: true },
+];
+
+function Nodes({ catalog }: { catalog: Catalog }) {
+  const here = atHome.value ? self.value?.Config.NodeName : undefined;
+  const leader = useLeader(catalog);
+  const versionOf = useVersions();
+  const roundTrip = useRoundTrips(here);
+  const cells = (node: Node) => {
+    const passing = node.checks.filter(({ Status }) => Status === "passing").length;
+    const lost = node.agent === "lost";
+    return (
+      <>
+        <NameCell subject={node} />
+        <StateCell subject={node} />
+        <td class="fit mono dim">
+          <div class="cut brief">{visible(node.record.Address)}</div>
+        </td>
+        <td class="fit roomy">
+          <Role role={roleOf(node, leader)} />
+        </td>
+        <td class="fit num roomy">{figure(node.instances.length)}</td>
+        <td class="fit num roomy">
+          {passing < node.checks.length && `${figure(passing)} / `}
+          {figure(node.checks.length)}
+        </td>
+        <td class="fit roomy faint">
+          {lost ? t.noAnswer : node.name === here ? t.thisAgent : <RoundTrip millis={roundTrip(node)} />}
+        </td>
+        <td class="fit roomy faint">
+          <Version own={versionOf(node)} leaders={versionOf(leader)} />
+        </td>
+        <td class="fit no-phone num">
+          {lost ? (
+            <CommandButton class="tiny" command={removal([node])}>
+              {common.remove}
+            </CommandButton>
+          ) : (
+            <Menu class="btn icon tiny bare late" label={common.actions} commands={commandsOf(node)} />
+          )}
+        </td>
+      </>
+    );
+  };
+  const views = [
+    ["nodes", [<Icon key="list" name="menu" />, t.list]],
+    ["cluster", [<Icon key="map" name="globe" />, t.map]],
+  ] as const;
+  return (
+    <Listing kind="node" all={catalog.nodes} search={t.search} columns={columns()} cells={cells}>
+      <div class="no-phone">
+        <Choice<string> label={t.view} value="nodes" options={views} onChange={(page) => navigate(href([page]))} />
+      </div>
+    </Listing>
+  );
+}
+
+function Role({ role }: { role: keyof typeof t.roles }) {
+  if (role === "leader")
+    return (
+      <span class="token">
+        <Icon name="crown" />
+        {t.roles.leader}
+      </span>
+    );
+  return <span class={role === "server" ? "" : "faint"}>{t.roles[role]}</span>;
+}
+
+function RoundTrip({ millis }: { millis: number }) {
+  if (!Number.isFinite(millis)) return "–";
+  return (
+    <span class="row dim">
+      <svg width="96" height="8" aria-hidden="true">
+        <path d="M0 4H96" stroke="var(--line)" />
+        <circle cx={4 + 88 * onScale(millis)} cy="4" r="3.5" fill="var(--ink2)" />
+      </svg>
+      {millis.toFixed(1)} ms
+    </span>
+  );
+}
+
+function Version({ own, leaders }: { own: string | undefined; leaders: string | undefined }) {
+  if (!own || !leaders || own === leaders) return visible(own ?? "–");
+  return (
+    <>
+      <b class="medium">{visible(own)}</b> {compareNames(own, leaders) < 0 ? t.older : t.newer}
+    </>
+  );
+}

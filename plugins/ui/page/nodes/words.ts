@@ -1,0 +1,68 @@
+import { figure, words } from "../base/words.ts";
+import { capital, spelled } from "../catalog/words.ts";
+
+export const t = words(
+  {
+    search: { label: "Search nodes", placeholder: "Name, address, service or expression" },
+    roles: { leader: "leader", server: "server", client: "client", external: "external" },
+    role: "Role",
+    checks: "Checks",
+    fromHere: "Round trip from here",
+    version: "Version",
+    noAnswer: "no answer",
+    thisAgent: "this agent",
+    view: "View",
+    list: "List",
+    map: "Map",
+    older: "older",
+    newer: "newer",
+    servicesHere: "Services here",
+    machineChecks: "Checks of the machine",
+    gossip: "Answers gossip",
+    toOthers: "Round trip to the other nodes",
+    median: (millis: string) => `median ${millis} ms`,
+    agent: { alive: "The machine answers. ", none: "The machine has no agent. " },
+    silent: "The machine has not answered",
+    machine: "The machine ",
+    beforeTime: " ",
+    stop: ".",
+    allPass: (n: number) =>
+      n === 0 ? "No service runs here." : n === 1 ? "Its only service is passing." : `Its ${spelled(n)} services are passing.`,
+    someOf: (n: number, all: number) => [
+      all === 1 ? "Its only service, " : `${capital(spelled(n))} of its ${spelled(all)} services, `,
+      ", ",
+    ],
+    state: (health: "crit" | "warn" | "maint", n: number, dated: boolean) => {
+      const verb = dated ? `${n === 1 ? "has" : "have"} been` : n === 1 ? "is" : "are";
+      return `${verb} ${{ crit: "failing", warn: "warning", maint: "in maintenance" }[health]}`;
+    },
+  },
+  {
+    search: { label: "搜索节点", placeholder: "名称、地址、服务或表达式" },
+    roles: { leader: "领导者", server: "服务器", client: "客户端", external: "外部节点" },
+    role: "角色",
+    checks: "检查",
+    fromHere: "往返时间（从当前代理）",
+    version: "版本",
+    noAnswer: "无响应",
+    thisAgent: "当前代理",
+    view: "视图",
+    list: "列表",
+    map: "地图",
+    older: "较旧",
+    newer: "较新",
+    servicesHere: "此节点上的服务",
+    machineChecks: "节点检查",
+    gossip: "响应 Gossip",
+    toOthers: "到其他节点的往返时间",
+    median: (millis) => `中位数 ${millis} 毫秒`,
+    agent: { alive: "节点响应正常。", none: "此节点没有代理。" },
+    silent: "节点已无响应",
+    machine: "节点",
+    beforeTime: "，自 ",
+    stop: "。",
+    allPass: (n) => (n === 0 ? "此节点上没有服务。" : `其 ${figure(n)} 个服务全部正常。`),
+    someOf: (_, all) => [`其 ${figure(all)} 个服务中的 `, " "],
+    state: (health) => ({ crit: "出现故障", warn: "出现警告", maint: "处于维护中" })[health],
+  },
+);

@@ -1,0 +1,107 @@
+import { self } from "../base/agent.ts";
+import { useLive } from "../base/live.ts";
+import { datacenter } from "../base/router.ts";
+import { shellWord, visible } from "../base/words.ts";
+import { hrefOf } from "../catalog/catalog.ts";
+import { useLeader } from "../catalog/members.ts";
+import type { Catalog, Service } from "../catalog/model.ts";
+import { dnsName } from "../catalog/repairs.tsx";
+import { Button, Copy } from "../parts/parts.ts";
+import { guide as t } from "./words.ts";
+
+const exampleKey = "redis/config/minconns";
+
+export function FirstRun({ catalog, service, onDone }: { catalog: Catalog; service: Service | undefined; onDone: () => void }) {
+  const leader = useLeader(catalog);
+  const stored = useLive(`kv/${exampleKey}`).data;
+  const port = self.value?.DebugConfig?.DNSPort ?? 8600;
+  const name = dnsName(service ?? { kind: "service", name: "web" });
+  return (
+    <div class="blank">
+      <div>
+        <h1>
+          {t.running}
+          <br />
+          {service ? t.looksAfter(visible(service.name)) : t.give}
+        </h1>
+        <p class="dim intro">{t.changes}</p>
+        <ol class="steps">
+          <li class="done">
+            <h2>{t.start}</h2>
+            <p class="dim">{leader && t.leads(visible(leader.name), datacenter.value, catalog.nodes.length)}</p>
+          </li>
+          <li class={service ? "done" : ""}>
+            <h2>{t.register}</h2>
+            <Copy text="consul services register -name=web -port=80" />
+            <p class="small faint row" role="status">
+              {service ? (
+                <a class="link" href={hrefOf(service)}>
+                  {t.registered(visible(service.name))}
+                </a>
+              ) : (
+                <>
+                  <span class="beat" />
+                  {t.waiting}
+                </>
+              )}
+            </p>
+          </li>
+          {port > 0 && (
+            <li>
+              <h2>{t.ask}</h2>
+              <Copy text={`dig @127.0.0.1 -p ${port} ${shellWord(name)}`} />
+            </li>
+          )}
+          <li class={stored ? "done" : ""}>
+            <h2>{t.store}</h2>
+            <Copy text={`consul kv put ${exampleKey} 1`} />
+          </li>
+        </ol>
+        {service && (
+          <Button class="main" onClick={onDone}>
+            {t.done}
+          </Button>
+        )}
+      </div>
+      <Orbits service={service} />
+    </div>
+  );
+}
+
+const examples = [
+  ["redis", 92, 114],
+  ["postgres", 122, 293],
+  ["api", 300, 326],
+  ["orders", 318, 68],
+] as const;
+
+function Orbits({ service }: { service: Service | undefined }) {
+  return (
+    <svg class="no-phone orbits" viewBox="0 0 380 380" role="img" aria-label={t.picture}>
+      {[176, 124, 72].map((radius) => (
+        <circle key={radius} class="orbit" cx="190" cy="190" r={radius} />
+      ))}
+      <g class="near real">
+        <circle cx="190" cy="190" r="13" />
+        <circle class="core" cx="190" cy="190" r="5.5" />
+        <text x="190" y="224" font-weight="600">
+          {visible(self.value?.Config.NodeName ?? "")}
+        </text>
+      </g>
+      <g class={service ? "near real" : "near"}>
+        <circle cx="252" cy="154" r="9" />
+        <text x="252" y="181">
+          {visible(service?.name ?? "web?")}
+        </text>
+      </g>
+      {examples.map(([name, x, y]) => (
+        <g key={name}>
+          <circle cx={x} cy={y} r="9" />
+          <text x={x} y={y + 27}>
+            {name}
+          </text>
+        </g>
+      ))}
+    </svg>
+  );
+}

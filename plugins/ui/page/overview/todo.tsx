@@ -1,0 +1,137 @@
+import { useRef, useState } from "preact/hooks";
+import { features } from "../base/agent.ts";
+import { useRowCommands } from "../base/commands.ts";
+import { href } from "../base/router.ts";
+import { durationText, now, timeText } from "../base/time.ts";
+import { visible } from "../base/words.ts";
+import { hrefOf } from "../catalog/catalog.ts";
+import { Since } from "../catalog/health.tsx";
+import { useSince } from "../catalog/past.ts";
+import { commandsOf, maintenance, removal, rerun } from "../catalog/repairs.tsx";
+import { t as common } from "../catalog/words.ts";
+import { CommandButton, healthWords, Mark, Menu } from "../parts/parts.ts";
+import { isTouched, useSteady, useStepping } from "../parts/steady.ts";
+import type { Trouble } from "./troubles.ts";
+import { t } from "./words.ts";
+
+const troublesMax = 8;
+const carriedMax = 3;
+
+export function Todo({ troubles }: { troubles: readonly Trouble[] }) {
+  const list = useRef<HTMLUListElement>(null);
+  const { rows, sortAnew } = useSteady(
+    troubles,
+    ({ key }) => key,
+    () => isTouched(list.current),
+  );
+  useStepping(".todo .who a");
+  return (
+    <section class="card" aria-label={t.attention}>
+      <ul class="todo" ref={list} onPointerLeave={sortAnew}>
+        {rows.slice(0, troublesMax).map((trouble) => (
+          <Item key={trouble.key} trouble={trouble} />
+        ))}
+      </ul>
+      {rows.length > troublesMax && (
+        <p class="pad small">
+          <a class="link" href={href([`${rows[troublesMax]?.subject.kind}s`])}>
+            {t.more(rows.length - troublesMax)}
+          </a>
+        </p>
+      )}
+    </section>
+  );
+}
+
+function extentOf({ subject, instances }: Trouble): string {
+  if (subject.kind === "service") return t.extent(instances.length, subject.instances.length);
+  const names = [...new Set(instances.map(({ name }) => name))];
+  return names.length === 0 ? "" : t.carries(common.list(names.slice(0, carriedMax).map(visible), names.length - carriedMax));
+}
+
+function outputOf({ causes: [check] }: Trouble): string {
+  const text = check?.Output || check?.Notes || check?.Name || "";
+  // The address would push the reason out of the line.
+  return visible(text.replace(/^HTTP (\w+) https?:\/\/[^/\s]+(?=\/)/, "$1 ").replace(/\s+/g, " "));
+}
+
+/** One line of plain text, for a chat. */
+export function summaryLine(trouble: Trouble, since: number | undefined): string {
+  const { subject, machine, health } = trouble;
+  const state = [healthWords[health], since && common.since(timeText(since))].filter(Boolean).join(" ");
+  const reason = machine?.agent === "lost" ? t.itsNode.join(visible(machine.name)) : outputOf(trouble);
+  return `- ${[visible(subject.name), extentOf(trouble), state].filter(Boolean).join(", ")}: ${reason}`;
+}
+
+function Item({ trouble }: { trouble: Trouble }) {
+  const { subject, machine, health, instances } = trouble;
+  const [focused, setFocused] = useState(false);
+  const lost = machine?.agent === "lost";
+  const target = machine ?? instances[0] ?? subject;
+  const maintain = maintenance(machine ? [machine] : instances);
+  const commands = commandsOf(target);
+  useRowCommands(focused ? commands : []);
+  return (
+    <li class={health === "warn" ? "calm" : ""} onFocusIn={() => setFocused(true)} onFocusOut={() => setFocused(false)}>
+      <Mark health={health} spoken />
+      <div class="what">
+        <div class="who">
+          <a class="cut" href={hrefOf(subject)}>
+            {visible(subject.name)}
+          </a>
+          <span class="cut">{extentOf(trouble)}</span>
+        </div>
+        {!lost && <div class="why cut mono">{outputOf(trouble)}</div>}
+        {lost && (
+          <div class="why cut">
+            {subject === machine ? (
+              t.silent
+            ) : (
+              <>
+                {t.itsNode[0]}
+                <b>{visible(machine.name)}</b>
+                {t.itsNode[1]}
+              </>
+            )}
+          </div>
+        )}
+      </div>
+      <Age trouble={trouble} />
+      <div class="acts">
+        <CommandButton class="tiny" busy={common.running} command={rerun(target)}>
+          {t.runCheck}
+        </CommandButton>
+        {health === "crit" && (
+          <CommandButton class="tiny" command={maintain}>
+            {maintain?.short}
+          </CommandButton>
+        )}
+        {lost && (
+          <CommandButton class="tiny" command={removal([machine])}>
+            {t.removeNode}
+          </CommandButton>
+        )}
+        <Menu class="btn icon tiny bare" label={common.actions} commands={commands} />
+      </div>
+    </li>
+  );
+}
+
+/** Without the servers' memory, the page knows only when it first saw the trouble. */
+function Age({ trouble }: { trouble: Trouble }) {
+  const since = useSince()(trouble.causes);
+  const [seenAt] = useState(Date.now);
+  if (since === undefined && features.value.since !== false) return <div class="since" />;
+  return (
+    <div class="since small">
+      <b>
+        <Since at={since ?? seenAt} />
+      </b>
+      {since === undefined ? (
+        <span class="dim">{t.orLonger}</span>
+      ) : (
+        <span class="faint">{t.lasting(durationText(now.value - since))}</span>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,113 @@
+import { figure, words } from "../base/words.ts";
+import { capital, spelled } from "../catalog/words.ts";
+
+const counted = (n: number, kind: string) =>
+  `${"零一两三四五六七八九十"[n] ?? `${figure(n)} `}个${kind === "node" ? "节点" : "服务"}`;
+
+export const t = words(
+  {
+    crit: (n: number, kind: string) => `${capital(spelled(n))} ${kind}${n === 1 ? " is" : "s are"} failing`,
+    warn: (n: number, kind: string) => `${capital(spelled(n))} ${kind}${n === 1 ? " has a warning" : "s have warnings"}`,
+    passing: (n: number, resting: number): string => {
+      if (resting > 0) return `No service is failing, ${spelled(resting)} ${resting === 1 ? "is" : "are"} in maintenance`;
+      return n === 1 ? "The only service is passing" : `${n === 2 ? "Both" : `All ${spelled(n)}`} services are passing`;
+    },
+    answersWith: (n: number, all: number) =>
+      n === 0 ? "is down." : `still answers with ${spelled(n)} of ${spelled(all)} instances.`,
+    calmFor: (span: string) => `Nothing has failed for ${span}. `,
+    canLose: (n: number) =>
+      n === 0 ? "The cluster cannot lose a server." : `The cluster can lose ${spelled(n)} server${n === 1 ? "" : "s"}.`,
+    copySummary: "Copy summary",
+    attention: "Needs attention",
+    everyService: "Every service",
+    more: (n: number) => `and ${figure(n)} more`,
+    extent: (n: number, all: number) => (all === 1 ? "its only instance" : `${figure(n)} of ${figure(all)} instances`),
+    carries: (names: string) => `carries ${names}`,
+    itsNode: ["Its node ", " has stopped answering"],
+    silent: "The node has stopped answering",
+    runCheck: "Run check",
+    removeNode: "Remove node",
+    orLonger: "or longer",
+    lasting: (span: string) => `for ${span}`,
+    backAfter: (span: string) => `back after ${span}`,
+    remembered: (time: string) => `The cluster's memory begins at ${time}.`,
+    now: "now",
+    leader: "Leader",
+    noElection: "no change",
+    cluster: "Cluster",
+    healthy: "Healthy",
+    degraded: "Degraded",
+    servers: "Servers",
+    keys: "Keys",
+    mayFail: (all: number, n: number) => `${all}, ${spelled(n)} may fail`,
+    nodesLost: (all: number, n: number) => `${figure(all)}, ${n === 0 ? "all answer" : `${spelled(n)} lost`}`,
+    instancesPassing: (all: number, n: number) => `${figure(all)}, ${n === all ? "all" : figure(n)} passing`,
+  },
+  {
+    crit: (n, kind) => `${counted(n, kind)}出现故障`,
+    warn: (n, kind) => `${counted(n, kind)}出现警告`,
+    passing: (n, resting) =>
+      resting > 0 ? `没有故障，${counted(resting, "service")}维护中` : `${counted(n, "service")}全部正常`,
+    answersWith: (n, all) => (n === 0 ? "已完全中断。" : `仍有 ${figure(n)} / ${figure(all)} 个实例可用。`),
+    calmFor: (span) => `已连续 ${span}无故障。`,
+    canLose: (n) => (n === 0 ? "集群无法容忍服务器故障。" : `集群可容忍 ${n} 台服务器故障。`),
+    copySummary: "复制摘要",
+    attention: "需要处理",
+    everyService: "所有服务",
+    more: (n) => `另有 ${figure(n)} 个`,
+    extent: (n, all) => (all === 1 ? "唯一的实例" : `${figure(all)} 个实例中 ${figure(n)} 个`),
+    carries: (names) => `运行 ${names}`,
+    itsNode: ["所在节点 ", " 已无响应"],
+    silent: "节点已无响应",
+    runCheck: "立即检查",
+    removeNode: "移除节点",
+    orLonger: "或更早",
+    lasting: (span) => `已 ${span}`,
+    backAfter: (span) => `${span}后恢复`,
+    remembered: (time) => `集群的记录始于 ${time}。`,
+    now: "现在",
+    leader: "领导者",
+    noElection: "无变化",
+    cluster: "集群",
+    healthy: "健康",
+    degraded: "降级",
+    servers: "服务器",
+    keys: "键",
+    mayFail: (all, n) => `${all} 台，可容忍 ${n} 台故障`,
+    nodesLost: (all, n) => `${figure(all)} 个，${n === 0 ? "全部响应" : `失联 ${figure(n)} 个`}`,
+    instancesPassing: (all, n) => `${figure(all)} 个，${n === all ? "全部" : `${figure(n)} 个`}正常`,
+  },
+);
+
+export const guide = words(
+  {
+    running: "Your agent is running.",
+    give: "Give it a service to look after.",
+    looksAfter: (name: string) => `It looks after ${name}.`,
+    changes: "This page changes by itself as soon as you run each command.",
+    start: "Start an agent",
+    leads: (name: string, place: string, n: number) => `${name} is the leader of ${place}, a cluster of ${spelled(n)}.`,
+    register: "Register a service",
+    waiting: "Waiting for the first service",
+    registered: (name: string) => `${name} is registered`,
+    ask: "Ask for it by name",
+    store: "Store a value everybody can read",
+    done: "Show the overview",
+    picture: "Your agent, with room for services around it",
+  },
+  {
+    running: "代理已启动，",
+    give: "现在注册第一个服务。",
+    looksAfter: (name) => `正在管理 ${name}。`,
+    changes: "每执行一条命令，此页面都会自动更新。",
+    start: "启动代理",
+    leads: (name, place, n) => `${name} 是 ${place} 的领导者，集群中${n === 1 ? "仅此一台" : `共 ${n} 台`}。`,
+    register: "注册一个服务",
+    waiting: "正在等待第一个服务",
+    registered: (name) => `${name} 已注册`,
+    ask: "按名称查找它",
+    store: "存储一个所有人都能读取的值",
+    done: "查看总览",
+    picture: "您的代理，周围是等待加入的服务",
+  },
+);

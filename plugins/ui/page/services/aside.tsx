@@ -1,0 +1,99 @@
+import { facts, root } from "../base/base.ts";
+import { useLive } from "../base/live.ts";
+import { atHome, datacenter, queryText } from "../base/router.ts";
+import { shellWord, visible } from "../base/words.ts";
+import { Card, type Fact, Facts, metaFacts } from "../catalog/detail.tsx";
+import { answers, grouped, type Instance, type Service } from "../catalog/model.ts";
+import { dnsName, namesOf } from "../catalog/repairs.tsx";
+import { t as common } from "../catalog/words.ts";
+import { Button, Copy, copyText, Failure, Loading } from "../parts/parts.ts";
+import { t } from "./words.ts";
+
+const namedMax = 4;
+const shownMax = 50;
+const isLabel = (name: string): boolean => /^[\w-]{1,63}$/.test(name);
+const healthPath = ({ name }: Service): string => `health/service/${encodeURIComponent(name)}`;
+
+function some(values: readonly string[]): string {
+  const distinct = [...new Set(values)].filter(Boolean);
+  return common.list(distinct.slice(0, namedMax).map(visible), distinct.length - namedMax);
+}
+
+export function Aside({ service }: { service: Service }) {
+  const records = service.instances.map(({ record }) => record);
+  const shared = Object.entries(records[0]?.Meta ?? {}).filter(([name, value]) =>
+    records.every(({ Meta }) => Meta?.[name] === value),
+  );
+  const about: Fact[] = [
+    ...metaFacts(Object.fromEntries(shared)),
+    [t.port, some(records.map(({ Port }) => String(Port || "")))],
+    [t.weights, some(records.map(({ Weights }) => `${Weights?.Passing ?? 1} / ${Weights?.Warning ?? 1}`))],
+  ];
+  return (
+    <div class="stack">
+      <Reach service={service} />
+      <Card title={common.about}>
+        <Facts facts={about} />
+      </Card>
+    </div>
+  );
+}
+
+function Reach({ service }: { service: Service }) {
+  const { name, kind } = service;
+  const answering = service.instances.filter(answers);
+  const tag = answering.flatMap(({ record }) => record.Tags ?? []).find(isLabel);
+  const names = isLabel(name) ? [name, ...(tag ? [`${tag}.${name}`] : []), `_${name}._tcp`] : [];
+  const url =
+    new URL(facts.api, root) + healthPath(service) + queryText({ passing: true, dc: !atHome.value && datacenter.value });
+  return (
+    <Card title={t.reach}>
+      <div class="pad stack reach">
+        {names.map((name) => (
+          <Copy key={name} text={dnsName({ kind, name })} />
+        ))}
+        <Copy long text={`curl ${shellWord(url.replace("http://", ""))}`} />
+        <p class="small faint">{isLabel(name) ? t.dnsAnswers(some(answering.map(({ address }) => address))) : t.noLabel}</p>
+      </div>
+    </Card>
+  );
+}
+
+/** Instances with the same tags and metadata share a card, so that the odd one stands out. */
+export function Metadata({ service }: { service: Service }) {
+  const groups = [...grouped(service.instances, ({ record }) => JSON.stringify([record.Tags ?? [], record.Meta ?? {}]))];
+  const factsOf = ({ record }: Instance): Fact[] => [
+    [t.tags, record.Tags?.map(visible).join(", ") || "–"],
+    ...metaFacts(record.Meta),
+  ];
+  return (
+    <>
+      {groups.slice(0, shownMax).map(([key, instances]) => (
+        <Card key={key} title={namesOf(instances)}>
+          <Facts facts={factsOf(instances[0] as Instance)} />
+        </Card>
+      ))}
+      {groups.length > shownMax && <p class="small faint">{t.firstOf(shownMax, groups.length)}</p>}
+    </>
+  );
+}
+
+export function Json({ service }: { service: Service }) {
+  const { data, error } = useLive<unknown[]>(healthPath(service));
+  if (!data) return error ? <Failure error={error} /> : <Loading />;
+  const beside = (
+    <>
+      <span class="grow small faint">{data.length > shownMax && t.firstOf(shownMax, data.length)}</span>
+      <Button class="tiny" icon="copy" onClick={() => copyText(JSON.stringify(data, null, 2))}>
+        {common.copy("JSON")}
+      </Button>
+    </>
+  );
+  return (
+    <Card title={`/v1/${healthPath(service)}`} beside={beside}>
+      <div class="pad">
+        <pre class="term">{JSON.stringify(data.slice(0, shownMax), null, 2)}</pre>
+      </div>
+    </Card>
+  );
+}

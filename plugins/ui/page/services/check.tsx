@@ -1,0 +1,87 @@
+import { useLive } from "../base/live.ts";
+import { durationText, now } from "../base/time.ts";
+import { shellWord, visible } from "../base/words.ts";
+import { type Check, healthOf, type Node } from "../catalog/model.ts";
+import { checkPath } from "../catalog/owner.ts";
+import { runCheck } from "../catalog/repairs.tsx";
+import { t as common } from "../catalog/words.ts";
+import { Button, CommandButton, copyText, Mark } from "../parts/parts.ts";
+import { t } from "./words.ts";
+
+/** The answer of check/runs/ID. */
+interface Runs {
+  readonly FailuresInARow: number;
+  readonly NextRun: string | null;
+  readonly Definition: Readonly<Record<"Type" | "Target" | "Method" | "Interval" | "Timeout" | "TTL", string>> & {
+    readonly FailuresBeforeCritical: number;
+  };
+}
+
+/** `asks` allows polling the owner. A passing check is one line, unless `whole` is set. */
+export function CheckCard({ check, node, asks, whole }: { check: Check; node: Node; asks: boolean; whole: boolean }) {
+  const health = healthOf(check);
+  const brief = health === "ok" && !whole;
+  const runs = useLive<Runs>(asks && !brief ? checkPath("runs", node, check) : undefined).data;
+  const title = (
+    <>
+      <Mark health={health} spoken />
+      <h2 class="h3 cut">{visible(check.Name)}</h2>
+    </>
+  );
+  if (brief)
+    return (
+      <div class="check">
+        <div class="row">
+          {title}
+          <span class="faint small cut mono">{check.Output}</span>
+        </div>
+      </div>
+    );
+  const [first, ...rest] = check.Output.replace(/^(HTTP .*?) Output: /, "$1\n").split("\n");
+  return (
+    <div class={`check ${health}`}>
+      <div class="row wrap">
+        {title}
+        <span class="faint small">{runs?.FailuresInARow ? t.inARow(runs.FailuresInARow) : ""}</span>
+        <span class="grow" />
+        {health !== "ok" && (
+          <CommandButton class="tiny" busy={common.running} command={runCheck(node, check)}>
+            {common.runNow}
+          </CommandButton>
+        )}
+        {runs?.Definition.Type === "http" && (
+          <Button class="tiny" icon="copy" onClick={() => copyText(curlOf(runs))}>
+            curl
+          </Button>
+        )}
+      </div>
+      {check.Output && (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
+        <pre class="term" tabIndex={0}>
+          {health === "ok" ? first : <b>{first}</b>}
+          {["", ...rest].join("\n")}
+        </pre>
+      )}
+      {check.Notes && <p class="small dim">{check.Notes}</p>}
+      {runs && <Schedule {...runs} />}
+    </div>
+  );
+}
+
+function curlOf({ Definition: { Method, Target } }: Runs): string {
+  const method = Method === "" || Method === "GET" ? [] : ["-X", Method];
+  return ["curl", "-i", ...method, "--url", Target].map(shellWord).join(" ");
+}
+
+/** Puts whole seconds into the visitor's language, and leaves other durations as Go writes them. */
+const spanText = (span: string): string => (/^\d+s$/.test(span) ? durationText(Number.parseInt(span, 10) * 1000) : span);
+
+function Schedule({ NextRun, Definition: { Interval, Timeout, TTL, FailuresBeforeCritical } }: Runs) {
+  if (TTL) return <p class="small dim">{t.ttl(spanText(TTL))}</p>;
+  return (
+    <p class="small dim">
+      {t.schedule(spanText(Interval), spanText(Timeout), FailuresBeforeCritical)}
+      {NextRun && t.nextRun(durationText(Math.max(1000, Date.parse(NextRun) - now.value)))}
+    </p>
+  );
+}

@@ -1,0 +1,93 @@
+import { facts } from "../base/base.ts";
+import { datacenter, href, route } from "../base/router.ts";
+import { settings } from "../base/settings.ts";
+import { durationText, now } from "../base/time.ts";
+import { figure } from "../base/words.ts";
+import { DetailHead, isWebAddress } from "../catalog/detail.tsx";
+import { Since, Tags } from "../catalog/health.tsx";
+import { answers, type Catalog, causesOf, countOf, keyOn, type Service } from "../catalog/model.ts";
+import { usePast, useSince } from "../catalog/past.ts";
+import { t as common } from "../catalog/words.ts";
+import { Icon, Tabs } from "../parts/parts.ts";
+import { Aside, Json, Metadata } from "./aside.tsx";
+import { Instances } from "./instances.tsx";
+import { t } from "./words.ts";
+
+/** Reads NAME/TAB or NAME/NODE/ID. Consul's own page writes NAME/instances/NODE/ID/TAB. */
+function readPlace(): { tab: string; chosen?: string } {
+  const rest = route.value.rest.slice(1).filter(Boolean);
+  const [first = "", second] = rest[0] === "instances" && rest.length > 2 ? rest.slice(1) : rest;
+  return second ? { tab: "", chosen: keyOn(first, second) } : { tab: first === "tags" ? "metadata" : first };
+}
+
+export function ServicePage({ service, catalog }: { service: Service; catalog: Catalog }) {
+  const past = usePast(catalog);
+  const since = useSince()(causesOf(service));
+  const place = readPlace();
+  const labels = {
+    "": `${common.instances} ${figure(service.instances.length)}`,
+    metadata: t.metadata,
+    json: "JSON",
+  };
+  const tab = Object.hasOwn(labels, place.tab) ? place.tab : "";
+  const tabs = Object.entries(labels).map(([name, label]) => ({
+    label,
+    href: href(["services", service.name, name].filter(Boolean)),
+    selected: name === tab,
+  }));
+  return (
+    <>
+      <DetailHead subject={service} among={catalog.services}>
+        <Tags tags={service.tags} />
+        <span class="grow" />
+        <Links service={service} />
+      </DetailHead>
+      <Verdict service={service} since={since} />
+      <Tabs tabs={tabs} />
+      <div class="cols two">
+        <div class="stack">
+          {tab === "" && <Instances service={service} chosen={place.chosen} past={past} />}
+          {tab === "metadata" && <Metadata service={service} />}
+          {tab === "json" && <Json service={service} />}
+        </div>
+        <Aside service={service} />
+      </div>
+    </>
+  );
+}
+
+function Verdict({ service: { instances, health }, since }: { service: Service; since: number | undefined }) {
+  if (health === "ok" || health === "lost") return <p class="dim verdict">{t.allPass(instances.length)}</p>;
+  const answering = instances.filter(answers).length;
+  return (
+    <p class="dim verdict">
+      {t.affected(countOf(instances, health), instances.length, t.states[health], since !== undefined)}
+      {since !== undefined && (
+        <>
+          <b>
+            <Since at={since} />
+          </b>
+          {t.lasting(durationText(now.value - since))}
+        </>
+      )}
+      {t.callersGet(answering, instances.length - answering)}
+    </p>
+  );
+}
+
+/** The dashboard of the agent's configuration, and the visitor's own links. */
+function Links({ service }: { service: Service }) {
+  const filled = (url: string) =>
+    url.replace(/\{\{\s*([\w.]+)\s*\}\}/g, (_, name) =>
+      encodeURIComponent(name === "Service.Name" ? service.name : name === "Datacenter" ? datacenter.value : ""),
+    );
+  return [{ name: t.dashboard, url: facts.dashboard ?? "" }, ...settings.links.value].map(
+    ({ name, url }, at) =>
+      isWebAddress(filled(url)) && (
+        <a key={url} class="btn no-phone" href={filled(url)} target="_blank" rel="noreferrer">
+          <Icon name={at === 0 ? "chart" : "out"} />
+          {name}
+        </a>
+      ),
+  );
+}

@@ -1,0 +1,96 @@
+import { figure, plural, words } from "../base/words.ts";
+import { capital, spelled } from "../catalog/words.ts";
+
+export const t = words(
+  {
+    search: { label: "Search services", placeholder: "Name, tag, node or expression" },
+    searchInstances: "Search instances",
+    noInstance: (text: string) => `No instance matches “${text}”`,
+    tags: "Tags",
+    name: "Name",
+    port: "Port",
+    weights: "Weights",
+    history: "History",
+    metadata: "Metadata",
+    dashboard: "Dashboard",
+    register: "Register",
+    registerService: "Register a service",
+    checkUrl: "URL to check every 10 s",
+    belongsTo: (agent: string) => `The agent ${agent} will look after it. Only the name is required.`,
+    needsName: "A service needs a name.",
+    badPort: "A port is a number up to 65535.",
+    badUrl: "The URL must begin with http:// or https://.",
+    taken: (name: string) => `This agent already has ${name}. Remove it first, or choose another name.`,
+    allPass: (n: number) =>
+      n === 1 ? "Its only instance is passing." : `${n === 2 ? "Both" : `All ${spelled(n)}`} instances are passing.`,
+    states: { crit: "failing", warn: "warning", maint: "in maintenance" },
+    affected: (n: number, all: number, state: string, dated: boolean) => {
+      const subject = all === 1 ? "Its only instance" : `${capital(spelled(n))} of ${spelled(all)} instances`;
+      return dated ? `${subject} ${n === 1 ? "has" : "have"} been ${state} ` : `${subject} ${n === 1 ? "is" : "are"} ${state}`;
+    },
+    lasting: (span: string) => ` (${span})`,
+    callersGet: (n: number, out: number) => {
+      if (n === 0) return ". Callers get no address.";
+      return out === 0
+        ? ". Callers still get every instance."
+        : `. DNS leaves ${out === 1 ? "it" : spelled(out)} out, so callers get the other ${spelled(n)}.`;
+    },
+    passingWith: (n: number) => `Passing, ${n === 0 ? "no check" : plural(n, "check")}`,
+    openNode: (name: string) => `Open the node ${name}`,
+    inARow: (n: number) => (n === 1 ? "failed once" : `failed ${figure(n)} times in a row`),
+    schedule: (every: string, timeout: string, failures: number) =>
+      `Every ${every}${timeout && `, timeout ${timeout}`}${failures > 1 ? `, critical after ${failures} failures` : ""}.`,
+    nextRun: (span: string) => ` Next run in ${span}.`,
+    ttl: (span: string) => `The service must report every ${span}.`,
+    reach: "Reach it",
+    dnsAnswers: (addresses: string) => `DNS answers now with ${addresses || "no address"}.`,
+    noLabel: "A name for DNS has only letters, digits and hyphens.",
+    firstOf: (n: number, all: number) => `The first ${n} of ${figure(all)}`,
+    leadUp: "What led up to it",
+    unchanged: "The cluster remembers no change of this service.",
+    before: (span: string) => `${span} before`,
+  },
+  {
+    search: { label: "搜索服务", placeholder: "名称、标签、节点或表达式" },
+    searchInstances: "搜索实例",
+    noInstance: (text) => `没有匹配“${text}”的实例`,
+    tags: "标签",
+    name: "名称",
+    port: "端口",
+    weights: "权重",
+    history: "历史",
+    metadata: "元数据",
+    dashboard: "仪表盘",
+    register: "注册",
+    registerService: "注册一个服务",
+    checkUrl: "每 10 秒检查的 URL",
+    belongsTo: (agent) => `此服务将由代理 ${agent} 管理。仅名称为必填项。`,
+    needsName: "服务需要一个名称。",
+    badPort: "端口应为不超过 65535 的数字。",
+    badUrl: "URL 应以 http:// 或 https:// 开头。",
+    taken: (name) => `此代理上已有 ${name}。请先移除，或使用其他名称。`,
+    allPass: (n) => (n === 1 ? "唯一的实例正常。" : `${figure(n)} 个实例全部正常。`),
+    states: { crit: "出现故障", warn: "出现警告", maint: "处于维护中" },
+    affected: (n, all, state, dated) =>
+      `${all === 1 ? "唯一的实例" : `${figure(all)} 个实例中有 ${figure(n)} 个`}${state}${dated ? "，自 " : ""}`,
+    lasting: (span) => `（已 ${span}）`,
+    callersGet: (n, out) => {
+      if (n === 0) return "。调用方得不到任何地址。";
+      return out === 0 ? "。调用方仍会得到全部实例。" : `。DNS 已将其排除，调用方只会得到另外 ${figure(n)} 个。`;
+    },
+    passingWith: (n) => `正常，${n} 项检查`,
+    openNode: (name) => `打开节点 ${name}`,
+    inARow: (n) => `连续失败 ${figure(n)} 次`,
+    schedule: (every, timeout, failures) =>
+      `每 ${every}一次${timeout && `，超时 ${timeout}`}${failures > 1 ? `，连续失败 ${failures} 次判为故障` : ""}。`,
+    nextRun: (span) => `下次运行：${span}后。`,
+    ttl: (span) => `服务须每 ${span}上报一次。`,
+    reach: "如何访问",
+    dnsAnswers: (addresses) => (addresses ? `DNS 当前返回 ${addresses}。` : "DNS 当前不返回任何地址。"),
+    noLabel: "DNS 名称只能包含字母、数字和连字符。",
+    firstOf: (n, all) => `共 ${figure(all)} 个，显示前 ${n} 个`,
+    leadUp: "故障前后",
+    unchanged: "集群没有此服务的变更记录。",
+    before: (span) => `故障前 ${span}`,
+  },
+);

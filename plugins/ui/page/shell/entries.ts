@@ -1,0 +1,128 @@
+/** The entries of the palette for a text. "@" asks for nodes only, "/" for keys, ">" for actions. */
+import { features } from "../base/agent.ts";
+import { type Command, isAllowed } from "../base/commands.ts";
+import { useLive } from "../base/live.ts";
+import { href } from "../base/router.ts";
+import { settings } from "../base/settings.ts";
+import { minute, timeText } from "../base/time.ts";
+import { visible } from "../base/words.ts";
+import { hrefOf, useCatalog } from "../catalog/catalog.ts";
+import { causesOf, isTroubled, type Node, type Service } from "../catalog/model.ts";
+import { useSince } from "../catalog/past.ts";
+import { dnsName, maintenance, removal, rerun } from "../catalog/repairs.tsx";
+import { t as common } from "../catalog/words.ts";
+import { copyText, type Health, healthWords } from "../parts/parts.ts";
+import { recentPlaces } from "./tab.tsx";
+import { pageNames, paletteWords as t, switchLanguage } from "./words.ts";
+
+interface Place {
+  readonly label: string;
+  readonly href: string;
+  readonly icon: string;
+  readonly health?: Health;
+  readonly note?: string;
+  readonly mono?: true;
+}
+
+export type Entry = Command | Place;
+
+/** Entries of one sort, among others and alone. */
+const fewMax = 5;
+const manyMax = 30;
+
+export function useEntries(text: string, offered: readonly Command[]): { word: string; deeds: Command[]; places: Place[] } {
+  const only = /^[@/>]/.exec(text)?.[0] ?? "";
+  const terms: string[] = text.slice(only.length).toLowerCase().match(/\S+/g) ?? [];
+  const word = terms.at(-1) ?? "";
+  const limit = only ? manyMax : fewMax;
+  const matches = (label: string) => terms.every((term) => label.toLowerCase().includes(term));
+  const { services = [], nodes = [] } = useCatalog().data ?? {};
+  const wantsKeys = only === "/" || (only === "" && word !== "");
+  const keys = useLive<string[]>(wantsKeys ? "kv/" : undefined, { query: { keys: true }, every: minute }).data ?? [];
+  const placeOf = usePlaces();
+  const best = <One extends Service | Node>(all: readonly One[], fits: (name: string) => boolean) => {
+    const rank = ({ name }: One) => (terms.includes(name.toLowerCase()) ? 2 : Number(name.toLowerCase().startsWith(word)));
+    return all
+      .filter(({ name }) => fits(name))
+      .sort((a, b) => rank(b) - rank(a))
+      .slice(0, limit);
+  };
+  if (only === "@") return { word, deeds: [], places: best(nodes, matches).map(placeOf) };
+  if (only === "/") return { word, deeds: [], places: keyPlaces(keys, matches, limit) };
+  if (text.trim() === "") {
+    const failing = [...services, ...nodes]
+      .filter(({ health }) => health === "crit")
+      .slice(0, limit)
+      .map(placeOf);
+    const places = unique<Place>([...failing, ...recentPlaces()], (place) => place.href);
+    return { word, deeds: [], places: places.length > 0 ? places : pagePlaces() };
+  }
+  const [named] = best([...services, ...nodes], (name) => terms.some((term) => name.toLowerCase().includes(term)));
+  // A removal is listed only for somebody who has typed more than a name.
+  const wanted = (deed: Command) => isAllowed(deed) && matches(deed.label) && (!deed.risk || !named || !matches(named.name));
+  const deeds = unique(
+    [...(named ? deedsOn(named) : []), ...offered, ...preferences()].filter(wanted),
+    (deed) => deed.label,
+  ).slice(0, limit);
+  if (only === ">") return { word, deeds, places: [] };
+  const places = [
+    ...pagePlaces().filter(({ label }) => matches(label)),
+    ...[...best(services, matches), ...best(nodes, matches)].map(placeOf),
+    ...keyPlaces(keys, matches, limit),
+  ];
+  if (named && matches(named.name) && features.value.changes)
+    places.push({ label: t.eventsAbout(visible(named.name)), icon: "events", href: href(["events"], { about: named.name }) });
+  return { word, deeds, places };
+}
+
+function unique<Item>(items: readonly Item[], keyOf: (item: Item) => string): Item[] {
+  return items.filter((item, at) => items.findIndex((other) => keyOf(other) === keyOf(item)) === at);
+}
+
+function usePlaces(): (subject: Service | Node) => Place {
+  const sinceOf = useSince();
+  return (subject) => {
+    const { kind, name, health } = subject;
+    const since = sinceOf(causesOf(subject));
+    const note =
+      health === "ok"
+        ? common[kind].toLowerCase()
+        : t.note(common[kind], healthWords[health], since ? common.since(timeText(since)) : "");
+    return { label: visible(name), href: hrefOf(subject), icon: `${kind}s`, health, note };
+  };
+}
+
+const pagePlaces = (): Place[] => Object.entries(pageNames).map(([page, label]) => ({ label, icon: page, href: href([page]) }));
+
+/** Each matching key is preceded by its outermost folder that matches, too. */
+function keyPlaces(keys: readonly string[], matches: (key: string) => boolean, limit: number): Place[] {
+  const found = new Set<string>();
+  for (const key of keys) {
+    if (found.size >= limit) break;
+    if (!matches(key)) continue;
+    found.add([...key.matchAll(/\//g)].map(({ index }) => key.slice(0, index + 1)).find(matches) ?? key).add(key);
+  }
+  return [...found].map((key) => {
+    const icon = key.endsWith("/") ? "folder" : "file";
+    return { label: visible(key), href: href(["kv", ...key.split("/")]), icon, note: t[icon], mono: true };
+  });
+}
+
+/** Enter takes the first one, so that one changes nothing in the catalog. */
+function deedsOn(subject: Service | Node): Command[] {
+  const failing = subject.kind === "service" ? subject.instances.filter(isTroubled) : [];
+  const copy = { label: common.copy(visible(dnsName(subject))), icon: "copy", run: () => copyText(dnsName(subject)) };
+  const deeds = [rerun(subject), copy, maintenance(failing.length === 1 ? failing : [subject]), removal([subject])];
+  return deeds.filter((deed) => deed !== undefined);
+}
+
+function preferences(): Command[] {
+  const looks = (["light", "dark", "system"] as const).map((theme) => ({
+    label: t.looks[theme],
+    icon: "settings",
+    run: () => {
+      settings.theme.value = theme;
+    },
+  }));
+  return [...looks, { label: t.otherLanguage, icon: "globe", run: switchLanguage }];
+}

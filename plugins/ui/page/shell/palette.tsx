@@ -1,0 +1,143 @@
+/** Ctrl-K: everything that a button can do, and every place. entries.ts finds them. */
+import { useLayoutEffect, useState } from "preact/hooks";
+import { type Command, offeredCommands } from "../base/commands.ts";
+import { navigate } from "../base/router.ts";
+import { attempt, closeDialog, Icon, Mark, Modal, openDialog } from "../parts/parts.ts";
+import { type Entry, useEntries } from "./entries.ts";
+import { paletteWords as t } from "./words.ts";
+
+export const openPalette = (): void => openDialog(<Palette offered={offeredCommands()} />);
+
+function choose(entry: Entry | undefined, { ctrlKey, metaKey }: MouseEvent | KeyboardEvent): void {
+  if (entry === undefined) return;
+  closeDialog();
+  if ("run" in entry) void attempt(entry);
+  else if (ctrlKey || metaKey) open(entry.href, "_blank");
+  else navigate(entry.href);
+}
+
+const idOf = (entry: Entry): string => ("run" in entry ? entry.label : entry.href);
+
+/** `offered` are the page's commands from before the palette took the focus. */
+function Palette({ offered }: { offered: readonly Command[] }) {
+  const [text, setText] = useState("");
+  const [chosenId, setChosenId] = useState("");
+  const { word, deeds, places } = useEntries(text, offered);
+  const all: Entry[] = [...deeds, ...places];
+  const at = Math.max(0, all.map(idOf).indexOf(chosenId));
+  useLayoutEffect(() => void document.getElementById(`entry-${at}`)?.scrollIntoView({ block: "nearest" }), [at]);
+  const onKeyDown = (event: KeyboardEvent) => {
+    if (event.isComposing) return;
+    const step = Number(event.key === "ArrowDown") - Number(event.key === "ArrowUp");
+    if (event.key === "Enter") choose(all[at], event);
+    else if (step !== 0 && all.length > 0) setChosenId(idOf(all.at((at + step) % all.length) as Entry));
+    else if (event.key === "k" && (event.ctrlKey || event.metaKey)) closeDialog();
+    else return;
+    event.preventDefault();
+  };
+  const group = (title: string, entries: readonly Entry[]) =>
+    entries.length > 0 && [
+      <div key={title} class="h3" aria-hidden="true">
+        {title}
+      </div>,
+      ...entries.map((entry) => (
+        <Option key={idOf(entry)} id={`entry-${all.indexOf(entry)}`} entry={entry} word={word} selected={entry === all[at]} />
+      )),
+    ];
+  const onInput = (value: string) => {
+    setText(value);
+    setChosenId("");
+  };
+  return (
+    <Modal label={t.title}>
+      <div class="pal">
+        <div class="ask">
+          <Icon name="search" />
+          <input
+            role="combobox"
+            aria-label={t.title}
+            aria-expanded={all.length > 0}
+            aria-controls="entries"
+            aria-activedescendant={all[at] && `entry-${at}`}
+            autocapitalize="off"
+            spellcheck={false}
+            onInput={(event) => onInput(event.currentTarget.value)}
+            onKeyDown={onKeyDown}
+          />
+          <button type="button" onClick={closeDialog}>
+            <kbd>Esc</kbd>
+          </button>
+        </div>
+        <div id="entries" role="listbox" aria-label={t.title} hidden={all.length === 0}>
+          {group(t.deeds, deeds)}
+          {group(t.places, places)}
+        </div>
+        {all.length === 0 && (
+          <p class="h3" role="status">
+            {t.nothing(text)}
+          </p>
+        )}
+        <Legend />
+      </div>
+    </Modal>
+  );
+}
+
+function Option({ id, entry, word, selected }: { id: string; entry: Entry; word: string; selected: boolean }) {
+  const { label } = entry;
+  const from = word === "" ? -1 : label.toLowerCase().indexOf(word);
+  const key = "run" in entry && (selected ? "Enter" : entry.key);
+  return (
+    // biome-ignore lint/a11y/useKeyWithClickEvents: the input keeps the focus and handles the keys
+    <div
+      id={id}
+      class="entry"
+      role="option"
+      tabIndex={-1}
+      aria-selected={selected || undefined}
+      onClick={(event) => choose(entry, event)}
+    >
+      {"health" in entry && entry.health ? <Mark health={entry.health} /> : <Icon name={entry.icon} />}
+      <span class={"mono" in entry ? "cut mono" : "cut"}>
+        {from < 0 ? (
+          label
+        ) : (
+          <>
+            {label.slice(0, from)}
+            <mark>{label.slice(from, from + word.length)}</mark>
+            {label.slice(from + word.length)}
+          </>
+        )}
+      </span>
+      <span class="end cut">{key ? <kbd>{key}</kbd> : "note" in entry && entry.note}</span>
+    </div>
+  );
+}
+
+function Legend() {
+  return (
+    <footer>
+      <span>
+        <kbd>↑</kbd>
+        <kbd>↓</kbd>
+        {t.choose}
+      </span>
+      <span>
+        <kbd>Enter</kbd>
+        {t.go}
+      </span>
+      <span class="grow">
+        <kbd>Ctrl Enter</kbd>
+        {t.newTab}
+      </span>
+      <span>
+        <code>@</code>
+        {t.nodes}
+        <code>/</code>
+        {t.keys}
+        <code>&gt;</code>
+        {t.actions}
+      </span>
+    </footer>
+  );
+}

@@ -1,0 +1,47 @@
+/** The browser's tab: its title and icon, the places that it has shown, and spoken news. */
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { assetUrl } from "../base/base.ts";
+import { route } from "../base/router.ts";
+import { visible } from "../base/words.ts";
+import { useCatalog } from "../catalog/catalog.ts";
+import { pageNames, t } from "./words.ts";
+
+const recentMax = 5;
+const announcedMax = 5;
+let visited: readonly { label: string; icon: string; href: string }[] = [];
+
+/** The places before the present one, the latest first. */
+export const recentPlaces = () => visited.slice(1);
+
+export function Tab() {
+  const { page, rest, datacenter } = route.value;
+  const { data } = useCatalog();
+  const failing = data?.services.filter(({ health }) => health === "crit").map(({ name }) => name);
+  const label = visible(rest.join("/")) || (pageNames[page] ?? page);
+  const count = failing?.length ?? 0;
+  useLayoutEffect(() => {
+    document.title = `${count > 0 ? `(${count}) ` : ""}${label} · Proconsul`;
+    document.querySelector<HTMLLinkElement>("link[rel=icon]")!.href = assetUrl(
+      count > 0 ? "style/tab-failing.svg" : "style/tab.svg",
+    );
+  }, [label, count]);
+  useLayoutEffect(() => {
+    const href = location.pathname;
+    if (datacenter)
+      visited = [{ label, icon: page, href }, ...visited.filter((place) => place.href !== href).slice(0, recentMax)];
+  }, [label, page, datacenter]);
+
+  const known = useRef<ReadonlySet<string> | undefined>(undefined);
+  const [news, setNews] = useState("");
+  useLayoutEffect(() => {
+    const fresh = failing?.filter((name) => known.current?.has(name) === false) ?? [];
+    if (fresh.length > 0) setNews(t.nowFailing(fresh.slice(0, announcedMax).map(visible).join(", ")));
+    else if (count !== known.current?.size) setNews("");
+    known.current = failing && new Set(failing);
+  }, [data]);
+  return (
+    <div class="sr" role="status">
+      {news}
+    </div>
+  );
+}
