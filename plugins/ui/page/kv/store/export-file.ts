@@ -1,0 +1,36 @@
+/** The file format of `consul kv export` and `consul kv import`. */
+import { fromBase64, toBase64 } from "../../../../../core/types/bytes.ts";
+import { type Pair, parseWithFlags, stringifyWithFlags } from "./pairs.ts";
+
+export function writeExport(pairs: readonly Pair[]): string {
+  const items = pairs.map(({ Key, Flags, Value }) => ({ key: Key, flags: Flags, value: Value ?? "" }));
+  return `${stringifyWithFlags(items, "\t")}\n`;
+}
+
+export type ExportFile =
+  | { readonly kind: "pairs"; readonly pairs: readonly Pair[] }
+  | { readonly kind: "no-list" }
+  /** `item` counts from 1. */
+  | { readonly kind: "bad-item"; readonly item: number; readonly field: "key" | "flags" | "value" };
+
+/** Of two items with the same key the later one counts, as it does for the command. */
+export function readExport(json: string): ExportFile {
+  let items: unknown;
+  try {
+    items = parseWithFlags(json);
+  } catch {
+    return { kind: "no-list" };
+  }
+  if (!Array.isArray(items)) return { kind: "no-list" };
+  const pairs = new Map<string, Pair>();
+  for (const [at, item] of items.entries()) {
+    const { key, flags = "0", value = null }: Record<string, unknown> = item ?? {};
+    const bad = { kind: "bad-item", item: at + 1 } as const;
+    if (typeof key !== "string" || key === "") return { ...bad, field: "key" };
+    if (typeof flags !== "string" || !/^(0|[1-9]\d{0,19})$/.test(flags) || BigInt(flags) >= 2n ** 64n) return { ...bad, field: "flags" };
+    const decoded = typeof value === "string" || value === null ? fromBase64(value ?? "") : undefined;
+    if (decoded === undefined || "badAt" in decoded) return { ...bad, field: "value" };
+    pairs.set(key, { Key: key, Flags: flags, Value: toBase64(decoded.bytes) });
+  }
+  return { kind: "pairs", pairs: [...pairs.values()] };
+}

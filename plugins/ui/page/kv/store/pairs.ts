@@ -1,0 +1,78 @@
+/** Keys with their values, and the names of keys. */
+import { type Bytes, emptyBytes, fromBase64, toBase64, utf8 } from "../../../../../core/types/bytes.ts";
+
+export interface Pair {
+  readonly Key: string;
+  /** Base64. Null is the empty value. */
+  readonly Value: string | null;
+  /** Decimal, because a number cannot hold all 64 bits. */
+  readonly Flags: string;
+}
+
+/** A pair as the agent holds it. */
+export interface Entry extends Pair {
+  readonly ModifyIndex: number;
+  readonly Session?: string;
+}
+
+/** Like JSON.parse, but the flags become strings. A quote within a string has a backslash before it. */
+export function parseWithFlags<Parsed>(json: string): Parsed {
+  return JSON.parse(json.replace(/([{,]\s*"flags"\s*:\s*)(\d+)/gi, '$1"$2"'));
+}
+
+/** The reverse of {@link parseWithFlags}. */
+export function stringifyWithFlags(value: unknown, indentation = ""): string {
+  return JSON.stringify(value, null, indentation).replace(/([{,]\s*"flags": ?)"(\d+)"/gi, "$1$2");
+}
+
+export function bytesOf({ Value }: Pick<Pair, "Value">): Bytes {
+  const decoded = fromBase64(Value ?? "");
+  return "bytes" in decoded ? decoded.bytes : emptyBytes;
+}
+
+const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+/** Undefined if the value is binary. */
+export function textOf(pair: Pick<Pair, "Value">): string | undefined {
+  const bytes = bytesOf(pair);
+  try {
+    return bytes.includes(0) ? undefined : decoder.decode(bytes);
+  } catch {
+    return undefined;
+  }
+}
+
+export function encodeText(text: string): string {
+  return toBase64(utf8(text));
+}
+
+export function haveSameContent(left: Pair, right: Pair): boolean {
+  return (left.Value ?? "") === (right.Value ?? "") && left.Flags === right.Flags;
+}
+
+/** A path names a key, or a folder: the root "", or anything that ends in a slash. */
+export function isFolder(path: string): boolean {
+  return path === "" || path.endsWith("/");
+}
+
+export function parentOf(path: string): string {
+  return path.slice(0, path.slice(0, -1).lastIndexOf("/") + 1);
+}
+
+/** The last segment of a path, without a slash. */
+export function nameOf(path: string): string {
+  return path.slice(parentOf(path).length).replace(/(.)\/$/s, "$1");
+}
+
+/** The folders that lead to a path, outermost first: "a/b/c" and "a/b/" both give "a/" and "a/b/". */
+export function foldersOf(path: string): readonly string[] {
+  return [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index + 1));
+}
+
+/**
+ * The longest start of a path that a URL can carry. Browsers and servers resolve the segments "",
+ * "." and "..", so a request for "a/../b" would reach the key "b".
+ */
+export function addressablePart(path: string): string {
+  return path.slice(0, /(?<=^|\/)(\.{0,2}\/|\.{1,2}$)/.exec(path)?.index);
+}

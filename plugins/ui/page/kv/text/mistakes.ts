@@ -1,0 +1,42 @@
+/** Checks the syntax of a value. The parsers are large, so the page loads this file on demand. */
+import { parseEvents, YAMLException } from "js-yaml";
+import { printParseErrorCode, visit } from "jsonc-parser";
+import { parseHclFile } from "../../../../../core/hcl/parser.ts";
+import { messageOf } from "../../../../../core/types/errors.ts";
+import type { Format } from "./text.ts";
+
+/** Lines and columns count from 1. */
+export interface Mistake {
+  readonly line: number;
+  readonly column: number;
+  /** For JSON a code such as "CommaExpected". Otherwise the parser's own words. */
+  readonly reason: string;
+}
+
+export function firstMistake(text: string, format: Format): Mistake | undefined {
+  try {
+    if (format === "JSON") return jsonMistake(text);
+    if (format === "YAML") parseEvents(text, {});
+    else parseHclFile(text);
+    return undefined;
+  } catch (error) {
+    if (error instanceof YAMLException && error.mark)
+      return { line: error.mark.line + 1, column: error.mark.column + 1, reason: error.reason };
+    const [, line = 1, column = 1, reason = messageOf(error)] = /^At (\d+):(\d+): (.*)/.exec(messageOf(error)) ?? [];
+    return { line: Number(line), column: Number(column), reason };
+  }
+}
+
+function jsonMistake(text: string): Mistake | undefined {
+  let first: Mistake | undefined;
+  visit(
+    text,
+    {
+      onError(code, _offset, _length, line, column) {
+        first ??= { line: line + 1, column: column + 1, reason: printParseErrorCode(code) };
+      },
+    },
+    { disallowComments: true },
+  );
+  return first;
+}

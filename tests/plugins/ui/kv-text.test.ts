@@ -1,0 +1,85 @@
+import { marksOf } from "../../../plugins/ui/page/kv/text/diff.ts";
+import { merge, mergedText, sides } from "../../../plugins/ui/page/kv/text/merge.ts";
+import { firstMistake } from "../../../plugins/ui/page/kv/text/mistakes.ts";
+import { summarize } from "../../../plugins/ui/page/kv/text/summary.ts";
+import { colour, type Format, formatOf } from "../../../plugins/ui/page/kv/text/text.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
+
+/** Each letter stands for a line. */
+const lines = (letters: string) => [...letters].join("\n");
+const anyText = fc.stringMatching(/^[a-d]{0,10}$/).map(lines);
+
+describe("a merge", () => {
+  for (const [name, mine, theirs, ...outcomes] of [
+    ["joins changes of neighbouring lines", "aXcd", "abYd", "aXYd", "aXYd"],
+    ["disputes only the line that both changed", "XYcd", "aZcd", "XYcd", "XZcd"],
+    ["takes the same insertion once", "abXcd", "abXcd", "abXcd", "abXcd"],
+    ["disputes different insertions at one place", "abXcd", "abYcd", "abXcd", "abYcd"],
+    ["disputes a change within removed lines", "ad", "abYd", "ad", "abYd"],
+    ["keeps an insertion before a changed line", "aXbcd", "aYcd", "aXYcd", "aXYcd"],
+  ] as const)
+    it(name, () => {
+      const merged = merge({ base: lines("abcd"), mine: lines(mine), theirs: lines(theirs) });
+      assert.deepEqual(sides.map((side) => mergedText(merged, () => side)), outcomes.map(lines));
+    });
+
+  it("needs no choice if one side is unchanged, or both are equal", () =>
+    fc.assert(fc.property(anyText, anyText, (base, mine) => {
+      for (const theirs of [base, mine]) assert.equal(mergedText(merge({ base, mine, theirs }), () => assert.fail("a dispute")), mine);
+    })));
+
+  it("treats both sides alike", () =>
+    fc.assert(fc.property(anyText, anyText, anyText, (base, a, b) =>
+      assert.equal(mergedText(merge({ base, mine: a, theirs: b }), () => "mine"), mergedText(merge({ base, mine: b, theirs: a }), () => "theirs")))));
+
+  it("marks lines by their numbers on each side", () => {
+    const { marks } = merge({ base: lines("abc"), mine: lines("NabX"), theirs: lines("abY") });
+    assert.deepEqual(sides.map((side) => Object.fromEntries(marks[side])), [{ 0: "add", 3: "both" }, { 2: "both" }]);
+  });
+});
+
+describe("a comparison", () => {
+  it("leaves the same lines unmarked on both sides", () =>
+    fc.assert(fc.property(anyText, anyText, (before, after) => {
+      const marks = marksOf({ before, after });
+      assert.deepEqual(before.split("\n").filter((_, at) => !marks.before.has(at)), after.split("\n").filter((_, at) => !marks.after.has(at)));
+    })));
+
+  it("gives up on texts that differ in thousands of lines", () =>
+    assert.equal(marksOf({ before: lines("ab".repeat(5000)), after: lines("ac".repeat(5000)) }).after.size, 10_000));
+
+  it("is told in a few words", () => {
+    const before = '{\n "a": "x y",\n "card": {\n  "b": 1,\n  "daily": 5\n }\n}';
+    const told = (after: string) => Object.values(summarize({ before, after })).join(" ");
+    assert.equal(told(before.replace("5", "8")), "setting card.daily 5 8");
+    assert.equal(told(before.replace("x y", "xy")), 'setting a "x y" "xy"');
+    assert.equal(told(JSON.stringify(JSON.parse(before))), "formatted");
+    assert.equal(told(`${before}\na\nb`), "lines 2 0");
+  });
+});
+
+describe("a value", () => {
+  it("has the format of its name, or else of its start", () => {
+    const cases = { "a.yml": "{}", "a.txt": "{}", b: '{"a":1}', c: "[section]", d: "a: 1\nb: 2", e: 'job "a" {', f: "Note: none" };
+    assert.deepEqual(Object.entries(cases).map(([key, text]) => formatOf({ key, text }) ?? "-"), ["YAML", "-", "JSON", "-", "YAML", "HCL", "-"]);
+  });
+
+  for (const [format, line, expected, broken, place] of [
+    ["JSON", '{"a": "b:\\""}', 'name "a", value "b:\\""', '{"a": 1\n  "b": 2}', "2:3"],
+    ["YAML", "- a: http://b#c # d", "name a, value http://b#c, comment # d", "a: 1\n b: 2", "2:3"],
+    ["HCL", 'a = "#b" // c', 'name a, value "#b", comment // c', "a = 1\nb = ?", "2:5"],
+  ] as const)
+    it(`in ${format} is coloured and checked`, () => {
+      const coloured = colour(line, format).filter(({ role }) => role !== "plain");
+      assert.equal(coloured.map(({ role, text }) => `${role} ${text}`).join(", "), expected);
+      assert.equal(firstMistake(line, format), undefined);
+      const mistake = firstMistake(broken, format);
+      assert.equal(`${mistake?.line}:${mistake?.column}`, place);
+      assert.ok(firstMistake("[".repeat(100_000), format));
+    });
+
+  it("loses no character to its colours", () =>
+    fc.assert(fc.property(fc.string(), fc.constantFrom<Format>("JSON", "YAML", "HCL"), (line, format) =>
+      assert.equal(colour(line, format).map(({ text }) => text).join(""), line))));
+});
