@@ -17,7 +17,9 @@ import { assert } from "../../support/harness.ts";
 import { patience } from "../../support/patience.ts";
 import { findProgram, missingProgram, root } from "../../support/program.ts";
 
-export const needsChromium = { skip: missingProgram("chromium", "chromium") };
+const executablePath = process.env["CHROMIUM"] ?? ["chromium", "chromium-browser", "google-chrome"].map(findProgram).find(Boolean) ?? "";
+
+export const needsChromium = { skip: executablePath === "" && missingProgram("chromium", "chromium") };
 
 const screens = {
   desktop: { width: 1440, height: 900 },
@@ -40,7 +42,7 @@ export async function closeBrowser(): Promise<void> {
 
 /** A browser profile without any guard. The caller closes it. */
 export async function newProfile({ language = "en", theme = "light", screen = "desktop" }: Visitor): Promise<BrowserContext> {
-  launched ??= chromium.launch({ executablePath: findProgram("chromium") as string, args: ["--disable-gpu"], timeout: patience });
+  launched ??= chromium.launch({ executablePath, args: ["--disable-gpu"], timeout: patience });
   const profile = await (await launched).newContext({
     locale: language === "zh" ? "zh-CN" : "en-GB",
     timezoneId: "UTC",
