@@ -41,6 +41,15 @@ export interface ApiRequest {
   readonly responseBytesMax?: number;
 }
 
+interface RawRequest extends Omit<ApiRequest, "method" | "path" | "query"> {
+  readonly method: string;
+  /** Path and query, escaped. */
+  readonly target: string;
+  /** Replaces the token of the settings. */
+  readonly token?: string | undefined;
+  readonly redirectsMax?: number;
+}
+
 /** Go's http.Client follows at most this many redirects. */
 const redirectsMax = 10;
 
@@ -62,8 +71,16 @@ export class Api {
     // object.
     if (/(^|\/)\.\.?(\/|$)/.test(request.path))
       throw new ApiError(`${request.path}: the segments "." and ".." cannot be part of a URL's path`);
-    const { scheme, address, pathPrefix, socketPath, token, authorization, tls } = this.#settings;
-    const target = escapePath(pathPrefix + request.path) + encodeQuery({ ...this.#settings.query, ...request.query });
+    const { path, query, ...rest } = request;
+    const target = escapePath(path) + encodeQuery({ ...this.#settings.query, ...query });
+    return this.sendRaw({ ...rest, target, redirectsMax });
+  }
+
+  /** Like {@link send}, for a request that is already encoded. */
+  async sendRaw(request: RawRequest): Promise<HttpClientResponse> {
+    const { scheme, address, pathPrefix, socketPath, authorization, tls } = this.#settings;
+    const { token = this.#settings.token, redirectsMax = 0 } = request;
+    const target = escapePath(pathPrefix) + request.target;
     // For an empty host, Go connects to the local machine. Error texts still show the address as it
     // was given.
     const host = socketPath !== undefined ? "localhost" : address.startsWith(":") ? `localhost${address}` : address;

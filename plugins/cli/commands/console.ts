@@ -1,0 +1,69 @@
+/** `consul console`: serves the web console on this machine, for an agent of any make. */
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { toHex } from "../../../core/types/bytes.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import type { Address } from "../../../core/ports/net.ts";
+import { Api } from "../api/api.ts";
+import { clientFlags } from "../client-flags.ts";
+import { type ClientSettings, clientSettings } from "../client-settings.ts";
+import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { answerConsole } from "../console-proxy.ts";
+
+const flags = {
+  port: { kind: "int", initial: 8585, help: "Port of 127.0.0.1 on which the console is served. 0 picks a free one." },
+  ...clientFlags,
+} as const;
+
+export const command = defineCommand({
+  usage: "consul console [options]",
+  description: `
+Serves the web console on this machine until interrupted, and passes its calls to the agent at -http-addr. That agent may be a
+real Consul, and needs no change.
+
+With a token or other credentials, the page acts with them. Its address then holds a secret, which keeps other users of this
+machine out.`,
+  examples: [{ purpose: "Look at a cluster", line: "consul console -http-addr=https://consul.example.com" }],
+  flags,
+  run,
+});
+
+const portMax = 65_535;
+const secretBytes = 16;
+const limits = { headerBytesMax: 1024 * 1024, connectionsPerClientMax: () => 200 };
+
+async function run({ context, given, flags, args }: Call<typeof flags>): Promise<number> {
+  const { port } = flags;
+  if (args.length > 0) throw new CommandError(`The command takes no arguments. Did you mean -http-addr=${args[0]}?`);
+  if (port < 0 || port > portMax) throw new CommandError(`-port must be between 0 and ${portMax}, not ${port}.`);
+  if (context.loadConsole === undefined) throw new CommandError("This program was built without the console.");
+  const settings = await clientSettings(context, given, flags);
+  const api = new Api(context, settings);
+  // Any answer will do, because the console is needed most when the cluster is ill.
+  await orFail("Error connecting to Consul agent", api.send({ method: "GET", path: "/v1/agent/self" }));
+
+  const { httpServer, page } = await context.loadConsole();
+  const prefix = holdsCredentials(settings) ? `/${toHex(context.crypto.randomBytes(secretBytes))}` : "";
+  const listener = await httpServer
+    .serve({
+      at: { host: "127.0.0.1", port },
+      direct: (request) => answerConsole({ api, page, prefix }, request),
+      fetch: () => new Response(null, { status: 400 }),
+      limits,
+    })
+    .catch((error) => {
+      throw new CommandError(`Error serving the console: ${messageOf(error)}. Choose another port with -port.`);
+    });
+  const stop = new CancelSource();
+  await new Promise<void>((resolve) => {
+    for (const signal of ["SIGINT", "SIGTERM"] as const) context.host.onSignal(signal, resolve, stop);
+    say(context, `The console of ${settings.address} is at http://127.0.0.1:${(listener.local as Address).port}${prefix}/ui/`);
+  });
+  stop.abort();
+  await listener.close(0);
+  return 0;
+}
+
+/** The right to open a Unix socket is a credential, too. */
+function holdsCredentials({ token, authorization, tls, socketPath }: ClientSettings): boolean {
+  return Boolean(token || authorization || tls?.keyPem || socketPath);
+}

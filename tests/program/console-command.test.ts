@@ -1,0 +1,74 @@
+/** `consul console` before a server that tells what has reached it. */
+import { once } from "node:events";
+import { createServer, get } from "node:http";
+import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
+import { after, before } from "node:test";
+import { type ConsoleCommand, startConsole } from "../support/console-command.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { consulPath, freePorts, request, run } from "../support/program.ts";
+
+describe("consul console", () => {
+  const agent = createServer(async (asked, answer) => {
+    const { method, url, headers } = asked;
+    if (url === "/v1/blocks") return;
+    if (url === "/v1/breaks") return void answer.destroy();
+    answer.writeHead(200, { "x-consul-index": "7", "access-control-allow-origin": "*" });
+    answer.end([method, url, headers["x-consul-token"], headers.cookie, await text(asked)].join("|"));
+  });
+  const agentPort = () => (agent.address() as AddressInfo).port;
+  let command: ConsoleCommand;
+  const ask = (method: string, path: string, headers: Record<string, string> = {}, body?: string) =>
+    request(Number(command.url.port), method, command.url.pathname.replace("/ui/", path), body, headers);
+
+  before(async () => {
+    await once(agent.listen(0, "127.0.0.1"), "listening");
+    command = await startConsole(agentPort(), "-token=lent");
+  });
+  after(() => command.stop().finally(() => agent.close()));
+
+  it("serves the page with its policy", async () => {
+    const { body, headers } = await ask("GET", "/ui/dc1/kv/");
+    assert.match(body, /<base href="(\.\/)?\.\.\/\.\.\/"/);
+    assert.match(String(headers["content-security-policy"]), /frame-ancestors 'none'/);
+    assert.equal((await ask("GET", "/")).headers["location"], "ui/");
+  });
+
+  it("passes a call on with its token and without cookies, and makes the answer inert", async () => {
+    const { body, headers } = await ask("PUT", "/v1/kv/a%2Fb?cas=0", { origin: command.url.origin, cookie: "a=b" }, "值");
+    assert.equal(body, "PUT|/v1/kv/a%2Fb?cas=0|lent||值");
+    assert.deepEqual([headers["x-consul-index"], headers["access-control-allow-origin"]], ["7", undefined]);
+    assert.match(String(headers["content-security-policy"]), /^sandbox/);
+  });
+
+  it("prefers the token of the page", async () => assert.equal((await ask("GET", "/v1/a", { "x-consul-token": "own" })).body, "GET|/v1/a|own||"));
+
+  for (const [name, value] of [["host", "localhost.example.com"], ["origin", "http://127.0.0.1:1"], ["origin", "null"], ["sec-fetch-site", "same-site"]] as const)
+    it(`refuses ${name}: ${value}`, async () => assert.equal((await ask("GET", "/v1/a", { [name]: value })).status, 403));
+
+  it("passes on nothing without the secret, and nothing outside the API", async () => {
+    assert.equal((await request(Number(command.url.port), "GET", "/v1/a")).status, 404);
+    for (const path of ["/debug/pprof", "/v1/../debug", "/v1/%2E%2e/debug"]) assert.equal((await ask("GET", path)).status, 404, path);
+  });
+
+  it("ends a blocking query when the browser leaves", async () => {
+    const browser = get(new URL("../v1/blocks", command.url)).on("error", () => {});
+    const [, answer] = await once(agent, "request");
+    browser.destroy();
+    await once(answer, "close");
+  });
+
+  it("answers 502 if the agent does not answer", async () => assert.equal((await ask("GET", "/v1/breaks")).status, 502));
+
+  it("says why it cannot start", async () => {
+    for (const [flag, reason] of [
+      [`-port=${command.url.port}`, /Choose another port with -port/],
+      ["-port=70000", /between 0 and 65535/],
+      [`-http-addr=127.0.0.1:${await freePorts(1)}`, /connection refused/],
+    ] as const) {
+      const { code, stderr } = await run(consulPath, ["console", `-http-addr=127.0.0.1:${agentPort()}`, flag]);
+      assert.match(stderr, reason);
+      assert.equal(code, 1);
+    }
+  });
+});
