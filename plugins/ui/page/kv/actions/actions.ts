@@ -1,0 +1,35 @@
+/**
+ * The commands for keys and folders.
+ *
+ *   naming.tsx      new, copy and move, which all ask for a name
+ *   delete.tsx      with confirmation and undo
+ *   import.tsx      with a preview, which also serves a copy that overwrites
+ *   export.ts       files for the visitor
+ *   carry-out.tsx   writes with progress, and says how far a failed one has come
+ */
+import type { Command } from "../../base/commands.ts";
+import { visible } from "../../base/words.ts";
+import { t as page } from "../words.ts";
+import { askToDelete } from "./delete.tsx";
+import { exportKeys } from "./export.ts";
+import { chooseImport } from "./import.tsx";
+import { askToCopy, askToCreate, askToMove } from "./naming.tsx";
+import { t } from "./words.ts";
+
+export function pageCommands(folder: string): Record<"creating" | "importing" | "exporting", Command> {
+  return {
+    creating: { label: page.newKey, icon: "plus", key: "n", writes: true, run: () => askToCreate(folder) },
+    importing: { label: page.import, icon: "import", writes: true, run: chooseImport },
+    exporting: { label: `${page.export} ${visible(folder)}`, icon: "export", run: () => exportKeys(folder) },
+  };
+}
+
+/** `others` stand before the command that deletes. */
+export function pathCommands(path: string, ...others: readonly Command[]): readonly Command[] {
+  return [
+    { label: t.copyTo, icon: "copy", key: "c", writes: true, run: () => askToCopy(path) },
+    { label: t.moveTo, icon: "arrow", key: "r", writes: true, run: () => askToMove(path) },
+    ...others,
+    { label: t.delete, icon: "trash", key: "d", writes: true, risk: true, run: () => askToDelete(path) },
+  ];
+}

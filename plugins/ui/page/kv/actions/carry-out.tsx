@@ -1,0 +1,19 @@
+import { messageOf } from "../../../../../core/types/errors.ts";
+import { visible } from "../../base/words.ts";
+import type { Operation } from "../store/operations.ts";
+import { progress, transactAll } from "../store/store.ts";
+import { t } from "./words.ts";
+
+/** Rejects unless all operations succeed. `onEnd` hears in either case how many are done. */
+export async function carryOut(operations: readonly Operation[], onEnd?: (done: number) => void): Promise<void> {
+  const { done, changedKey, error } = await transactAll(operations);
+  onEnd?.(done);
+  if (done === operations.length) return;
+  if (done === 0 && changedKey === undefined) throw error;
+  const reason = changedKey === undefined ? messageOf(error) : t.changedMeanwhile(visible(changedKey));
+  throw new Error(`${t.stopped({ done, all: operations.length })} ${reason}`);
+}
+
+export function Progress() {
+  return progress.value === undefined ? null : <progress aria-label={t.progress} value={progress.value} />;
+}

@@ -1,0 +1,51 @@
+import { navigate } from "../../base/router.ts";
+import { visible } from "../../base/words.ts";
+import { Button, closeDialog, confirm, notify } from "../../parts/parts.ts";
+import { currentPath, keyHref } from "../address.ts";
+import { deleting, writesFor, writing } from "../store/operations.ts";
+import { type Entry, isFolder, nameOf, parentOf } from "../store/pairs.ts";
+import { readEntries } from "../store/store.ts";
+import { carryOut, Progress } from "./carry-out.tsx";
+import { exportKeys } from "./export.ts";
+import { t } from "./words.ts";
+
+/** To delete more keys, the visitor has to type the name of their folder. */
+const untypedKeysMax = 100;
+const namedKeysMax = 3;
+
+/** Deletes exactly the versions that the question has counted, so the undo is complete. */
+export async function askToDelete(path: string): Promise<void> {
+  const entries = await readEntries(path);
+  const count = entries.length;
+  if (count === 0) throw new Error(t.gone(visible(path)));
+  const names = entries.slice(0, namedKeysMax).map(({ Key }) => visible(Key.slice(path.length) || Key));
+  const held = entries.filter(({ Session }) => Session).length;
+  const onEnd = (done: number) => {
+    closeDialog();
+    if (done > 0) notify({ text: t.deleted(done), undo: () => bringBack(path, entries) });
+    if (done === count && currentPath() === path) navigate(keyHref(parentOf(path)));
+  };
+  confirm({
+    icon: isFolder(path) ? "folder" : "trash",
+    title: isFolder(path) ? t.deleteFolder(visible(path), count) : t.deleteKey(visible(path)),
+    body: (
+      <>
+        {isFolder(path) ? <div class="term small">{names.join(", ")}{count > namedKeysMax && t.more(count - namedKeysMax)}</div> : t.undoable}
+        {held > 0 && <p>{t.held(held)}</p>}
+        <Progress />
+      </>
+    ),
+    deed: t.deleteCount(count),
+    typed: count > untypedKeysMax ? visible(nameOf(path)) : undefined,
+    others: <Button icon="export" onClick={() => exportKeys(path)}>{t.exportFirst}</Button>,
+    run: () => carryOut(entries.map(deleting), onEnd),
+  });
+}
+
+/** A key that somebody has written since keeps its new value. */
+async function bringBack(path: string, entries: readonly Entry[]): Promise<void> {
+  const writes = writesFor(entries, await readEntries(path));
+  const missing = writes.filter(({ before }) => before === undefined);
+  await carryOut(missing.map(writing));
+  notify({ text: t.broughtBack(missing.length) + (writes.length > missing.length ? t.kept(writes.length - missing.length) : "") });
+}

@@ -1,0 +1,76 @@
+import { useState } from "preact/hooks";
+import { visible } from "../../base/words.ts";
+import { attempt, Button, closeDialog, Dialog, notify, openDialog } from "../../parts/parts.ts";
+import { Comparison } from "../source.tsx";
+import { readBytesMax, tooLarge } from "../store/bounded.ts";
+import { readExport } from "../store/export-file.ts";
+import { type Write, writesFor, writing } from "../store/operations.ts";
+import { foldersOf, type Pair, textOf } from "../store/pairs.ts";
+import { readEntries } from "../store/store.ts";
+import { carryOut, Progress } from "./carry-out.tsx";
+import { t } from "./words.ts";
+
+const listedWritesMax = 200;
+const chooser = Object.assign(document.createElement("input"), { type: "file", accept: ".json,application/json" });
+chooser.onchange = () => attempt({ run: () => chooser.files?.[0] && previewFile(chooser.files[0]) });
+
+export function chooseImport(): void {
+  chooser.value = "";
+  chooser.click();
+}
+
+async function previewFile(file: File): Promise<void> {
+  if (file.size > readBytesMax) throw tooLarge();
+  const source = visible(file.name);
+  const read = readExport(await file.text());
+  if (read.kind !== "pairs") throw new Error(read.kind === "no-list" ? t.noList(source) : t.badItem(source, read));
+  const { pairs } = read;
+  const common = foldersOf(pairs[0]?.Key ?? "").findLast((folder) => pairs.every(({ Key }) => Key.startsWith(folder)));
+  const writes = writesFor(pairs, await readEntries(common ?? ""));
+  openDialog(<Preview deed="import" source={source} count={pairs.length} writes={writes} />);
+}
+
+/** `source` holds `count` keys, of which `writes` differ from the store. */
+export function Preview({ deed, source, count, writes }: { deed: "import" | "copy"; source: string; count: number; writes: readonly Write[] }) {
+  const [listed, setListed] = useState(false);
+  const fresh = writes.filter(({ before }) => before === undefined).length;
+  const run = async () => {
+    await carryOut(writes.map(writing), closeDialog);
+    notify({ text: t.written(writes.length) });
+  };
+  return (
+    <Dialog icon={deed} title={t.holds(source, count)}>
+      <p class="dim">{t.outcome({ fresh, changed: writes.length - fresh, same: count - writes.length })}</p>
+      {listed && (
+        <div class="writes">
+          {writes.toSorted((a, b) => Number(!a.before) - Number(!b.before)).slice(0, listedWritesMax).map((write) => <PlannedWrite key={write.after.Key} {...write} />)}
+          {writes.length > listedWritesMax && t.more(writes.length - listedWritesMax)}
+        </div>
+      )}
+      <Progress />
+      <div class="row wrap">
+        {writes.length > 0 && (
+          <>
+            <Button writes onClick={run}>{t.deeds[deed](writes.length)}</Button>
+            <Button onClick={() => setListed(!listed)}>{listed ? t.hideChanges : t.seeChanges}</Button>
+          </>
+        )}
+        <Button class="bare" onClick={closeDialog}>{t.cancel}</Button>
+      </div>
+    </Dialog>
+  );
+}
+
+function PlannedWrite({ before, after }: Write) {
+  const [open, setOpen] = useState(false);
+  const shown = (pair: Pair | undefined) => (pair === undefined ? "" : (textOf(pair) ?? t.binary));
+  return (
+    <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+      <summary>
+        <span class="mono">{visible(after.Key)}</span> <span class="tag">{before ? t.changes : t.fresh}</span>{" "}
+        {before && before.Flags !== after.Flags && <span class="tag">{`flags ${before.Flags} → ${after.Flags}`}</span>}
+      </summary>
+      {open && <Comparison path={after.Key} texts={{ before: shown(before), after: shown(after) }} labels={t.sides} />}
+    </details>
+  );
+}

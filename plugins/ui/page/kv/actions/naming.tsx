@@ -1,0 +1,93 @@
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { navigate } from "../../base/router.ts";
+import { visible } from "../../base/words.ts";
+import { Button, closeDialog, Dialog, notify, openDialog } from "../../parts/parts.ts";
+import { keyHref } from "../address.ts";
+import { draftOf, setDraft } from "../drafts.ts";
+import { deleting, writesFor, writing } from "../store/operations.ts";
+import { addressablePart, isFolder, nameOf } from "../store/pairs.ts";
+import { readEntries } from "../store/store.ts";
+import { t as page } from "../words.ts";
+import { carryOut, Progress } from "./carry-out.tsx";
+import { Preview } from "./import.tsx";
+import { t } from "./words.ts";
+
+export const askToCreate = (folder: string): void =>
+  openDialog(<Naming icon="plus" title={page.newKey} deed={t.create} initial={folder} run={create} />);
+
+export const askToCopy = (from: string): void =>
+  openDialog(<Naming icon="copy" title={`${t.copy} ${visible(from)}`} deed={t.copy} initial={from} run={(to) => copy({ from, to })} />);
+
+export const askToMove = (from: string): void =>
+  openDialog(<Naming icon="arrow" title={t.moveTitle(visible(from))} deed={t.move} initial={from} run={(to) => move({ from, to })} />);
+
+function Naming({ icon, title, deed, initial, run }: Record<"icon" | "title" | "deed" | "initial", string> & { run: (path: string) => Promise<void> }) {
+  const [path, setPath] = useState(initial);
+  const input = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => input.current?.setSelectionRange(initial.length, initial.length), []);
+  const mistake = addressablePart(path) === path ? undefined : t.badSegment;
+  return (
+    <Dialog icon={icon} title={title}>
+      <label>
+        <span class="small dim">{t.path}</span>
+        <span class="field">
+          <input ref={input} class="mono" spellcheck={false} autocapitalize="off" value={path} onInput={(event) => setPath(event.currentTarget.value)} />
+        </span>
+      </label>
+      <p class="small dim" role="status">{mistake ?? t.slashes}</p>
+      <Progress />
+      <div class="row">
+        <Button class="main" writes submits off={path === "" || path === initial ? t.typePath : mistake} onClick={() => run(path)}>{deed}</Button>
+        <Button onClick={closeDialog}>{t.cancel}</Button>
+      </div>
+    </Dialog>
+  );
+}
+
+/** A new key is written when its value is saved, so that no watcher sees it empty. */
+async function create(path: string): Promise<void> {
+  if ((await readEntries(path)).length > 0) throw new Error(t.exists(visible(path)));
+  if (isFolder(path)) await carryOut([writing({ after: { Key: path, Value: null, Flags: "0" } })]);
+  else setDraft(path, draftOf(path) ?? { base: undefined, text: "" });
+  show(path);
+}
+
+interface Way {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** A key that goes to a folder keeps its name. A folder stays a folder. */
+async function plan({ from, to }: Way) {
+  const target = isFolder(from) ? to.replace(/\/?$/, "/") : isFolder(to) ? to + nameOf(from) : to;
+  const [entries, present] = await Promise.all([readEntries(from), readEntries(target)]);
+  if (entries.length === 0) throw new Error(t.gone(visible(from)));
+  return { target, present, steps: entries.map((entry) => ({ entry, after: { ...entry, Key: target + entry.Key.slice(from.length) } })) };
+}
+
+async function copy(way: Way): Promise<void> {
+  const { target, present, steps } = await plan(way);
+  const writes = writesFor(steps.map(({ after }) => after), present);
+  if (present.length > 0) return openDialog(<Preview deed="copy" source={visible(way.from)} count={steps.length} writes={writes} />);
+  await carryOut(writes.map(writing));
+  show(target);
+  notify({ text: t.written(writes.length) });
+}
+
+/** Each key is written before it is deleted, so a move that stops halfway loses nothing. */
+async function move(way: Way): Promise<void> {
+  const { target, present, steps } = await plan(way);
+  const taken = new Set(present.map(({ Key }) => Key));
+  for (const { entry, after } of steps) {
+    if (taken.has(after.Key)) throw new Error(t.exists(visible(after.Key)));
+    if (entry.Session) throw new Error(t.locked(visible(entry.Key)));
+  }
+  await carryOut(steps.flatMap(({ entry, after }) => [writing({ after }), deleting(entry)]));
+  show(target);
+  notify({ text: t.moved(steps.length) });
+}
+
+function show(path: string): void {
+  closeDialog();
+  navigate(keyHref(path));
+}

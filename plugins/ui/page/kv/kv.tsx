@@ -1,0 +1,72 @@
+/**
+ * The page Key/value: the tree on the left, and a folder or a key beside it. Imports point down:
+ *
+ *   tree/      the tree with its search, and the content of a folder
+ *   value/     one key: reading, editing, conflict, history
+ *   actions/   new, copy, move, delete, import, export
+ *   worker/    holds all names, and searches
+ *   store/     reads and writes; every write is a check-and-set
+ *   text/      colours, mistakes, differences, merge
+ */
+import { useCommands } from "../base/commands.ts";
+import { useKeys } from "../base/keyboard.ts";
+import { useLive } from "../base/live.ts";
+import { navigate, route } from "../base/router.ts";
+import { figure } from "../base/words.ts";
+import { CommandButton, Copy, Empty, NoPermission, Pending } from "../parts/parts.ts";
+import { useDenied } from "../sign-in/access.ts";
+import { pageCommands } from "./actions/actions.ts";
+import { currentPath, keyHref } from "./address.ts";
+import { draftOf } from "./drafts.ts";
+import { readBounded } from "./store/bounded.ts";
+import { isFolder, parentOf } from "./store/pairs.ts";
+import { Folder } from "./tree/folder.tsx";
+import { Tree } from "./tree/tree.tsx";
+import { Value } from "./value/value.tsx";
+import { t } from "./words.ts";
+import { askWorker, restAfter } from "./worker/client.ts";
+
+const rule = 'key_prefix "" { policy = "read" }';
+const read = async (response: Response) => askWorker("keepNames", await readBounded(response));
+
+export function Page() {
+  const path = currentPath();
+  const names = useLive("kv/", { query: { keys: "all" }, read, restAfter });
+  const { importing, exporting, creating } = pageCommands(isFolder(path) ? path : parentOf(path));
+  useCommands([creating, importing, exporting]);
+  useKeys({ Escape: () => path !== "" && !draftOf(path) && !route.value.query.has("q") && navigate(keyHref(parentOf(path))) });
+  return (
+    <>
+      <div class="head">
+        <h1>{t.title}</h1>
+        {names.data && <span class="faint">{figure(names.data.count)}</span>}
+        <span class="grow" />
+        <CommandButton class="no-phone" command={importing}>{t.import}</CommandButton>
+        <CommandButton class="no-phone" command={exporting}>{t.export}</CommandButton>
+        <CommandButton class="main" command={creating}>{t.newKey}</CommandButton>
+      </div>
+      {names.data?.count || !isFolder(path) ? (
+        <section class="card split">
+          <Tree path={path} names={names.data} />
+          {isFolder(path) ? <Folder key={path} path={path} names={names.data} /> : <Value key={path} path={path} />}
+        </section>
+      ) : names.data === undefined ? (
+        <Pending live={names} things={t.keys} rule={rule} />
+      ) : (
+        <NoKeys />
+      )}
+    </>
+  );
+}
+
+function NoKeys() {
+  const denied = useDenied("key");
+  if (denied === undefined) return null;
+  if (denied) return <NoPermission things={t.keys} rule={rule} />;
+  return (
+    <Empty icon="kv" title={t.noKeys}>
+      <p class="dim">{t.purpose}</p>
+      <Copy text="consul kv put hello world" />
+    </Empty>
+  );
+}

@@ -1,0 +1,61 @@
+/**
+ * All keys as a tree, or the results of a search.
+ *
+ *   row-list.tsx   rows of any number, of which only those on screen exist
+ *   folder.tsx     the content of one folder
+ */
+import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { useKeys } from "../../base/keyboard.ts";
+import { type Live, useLive } from "../../base/live.ts";
+import { navigate, route, setQuery } from "../../base/router.ts";
+import { minute } from "../../base/time.ts";
+import { visible } from "../../base/words.ts";
+import { Button, SearchField } from "../../parts/parts.ts";
+import { keyHref } from "../address.ts";
+import { readBounded } from "../store/bounded.ts";
+import { foldersOf, isFolder, parentOf } from "../store/pairs.ts";
+import { t } from "../words.ts";
+import { askWorker } from "../worker/client.ts";
+import { focusRow, RowList } from "./row-list.tsx";
+
+const read = async (response: Response) => askWorker("keepValues", await readBounded(response));
+
+/** `names` is a new object whenever the worker has got new names. */
+export function Tree({ path, names }: { path: string; names: object | null | undefined }) {
+  const typed = route.value.query.get("q") ?? "";
+  const search = typed.trim();
+  const values = useValues(search !== "");
+  const [open, setOpen] = useState(foldersOf(path));
+  useLayoutEffect(() => setOpen((before) => [...new Set([...before, ...foldersOf(parentOf(path))])]), [path]);
+  const view = useMemo(() => ({ root: "", open, search }), [open, search, names, values.data]);
+  const toggle = (folder: string) => setOpen(open.includes(folder) ? open.filter((other) => other !== folder) : [...open, folder]);
+  const turn = (to: "previous" | "next") => async () => {
+    const neighbour = (await askWorker("locate", { view, path }))[to];
+    if (neighbour !== undefined) navigate(keyHref(neighbour, { q: search || undefined }));
+  };
+  useKeys({ j: () => focusRow(1), k: () => focusRow(-1), "[": turn("previous"), "]": turn("next") });
+  return (
+    <div class={isFolder(path) ? "keys" : "keys no-phone"}>
+      <SearchField label={t.search} placeholder={t.searchHint} value={typed} onInput={(q) => setQuery({ q })} />
+      {names && (
+        <RowList label={t.tree} view={view} current={path} onToggle={toggle} caption={(total) => search && <Found total={total} search={search} values={values} />} />
+      )}
+    </div>
+  );
+}
+
+/** The worker holds the values only during a search. */
+function useValues(needed: boolean): Live<object> {
+  useEffect(() => (needed ? () => void askWorker("keepValues", undefined) : undefined), [needed]);
+  return useLive(needed ? "kv/" : undefined, { query: { recurse: "values" }, read, every: minute });
+}
+
+function Found({ total, search, values }: { total: number; search: string; values: Live<object> }) {
+  const caveat = values.error ? `${t.namesOnly} ${values.error.message}` : values.data === undefined && t.readingValues;
+  return (
+    <div class="found small faint" role="status">
+      <p>{total > 0 || caveat ? t.found(total) : t.noMatch(visible(search))}{caveat && ` · ${caveat}`}</p>
+      {total === 0 && <Button class="tiny" onClick={() => setQuery({ q: "" })}>{t.clear}</Button>}
+    </div>
+  );
+}

@@ -1,0 +1,83 @@
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { durationText, now, timeText } from "../../base/time.ts";
+import { visible } from "../../base/words.ts";
+import { Button, Choice, Mark } from "../../parts/parts.ts";
+import { type Draft, setDraft } from "../drafts.ts";
+import { PathBar } from "../path-bar.tsx";
+import { ComparedSource } from "../source.tsx";
+import { type Entry, textOf } from "../store/pairs.ts";
+import type { Version } from "../store/store.ts";
+import { merge, mergedText, type Region, type Side, sides } from "../text/merge.ts";
+import { pathOf, settingOf } from "../text/summary.ts";
+import { formatOf } from "../text/text.ts";
+import { t as page } from "../words.ts";
+import { save } from "./save.ts";
+import { t } from "./words.ts";
+
+export function Conflict({ draft, theirs, versions }: { draft: Draft; theirs: Entry; versions: readonly Version[] }) {
+  const key = theirs.Key;
+  const texts = { base: (draft.base && textOf(draft.base)) ?? "", mine: draft.text, theirs: textOf(theirs) ?? "" };
+  const merged = useMemo(() => merge(texts), [draft]);
+  const [choices, setChoices] = useState<ReadonlyMap<Region, Side>>(new Map());
+  const chosen = (region: Region): Side => choices.get(region) ?? "mine";
+  const time = versions.find(({ Version }) => Version === theirs.ModifyIndex)?.Time;
+  const savedAt = time ? Date.parse(time) : undefined;
+  const finish = () => {
+    setDraft(key, { base: theirs, text: mergedText(merged, chosen) });
+    return save(key);
+  };
+  return (
+    <div class="edit wide">
+      <PathBar path={key}>
+        <Button class="tiny bare" onClick={() => setDraft(key, undefined)}>{t.discard}</Button>
+      </PathBar>
+      <Banner regions={merged.regions} savedAt={savedAt} />
+      <div class="diff">
+        {sides.map((side) => (
+          <ComparedSource key={side} label={t.headings[side]} text={texts[side]} format={formatOf({ key, text: texts[side] })} marks={merged.marks[side]}>
+            {side === "mine" ? page.unsaved : savedAt && t.savedAt(timeText(savedAt, "seconds"))}
+          </ComparedSource>
+        ))}
+      </div>
+      <div class="bar last choices">
+        <div class="grow">
+          {merged.regions.filter(({ verdict }) => verdict === "dispute").map((region) => (
+            <Dispute key={region} base={merged.base} region={region} value={chosen(region)} onChange={(side) => setChoices(new Map(choices).set(region, side))} />
+          ))}
+        </div>
+        <Button class="main" writes onClick={finish}>{t.merge}</Button>
+      </div>
+    </div>
+  );
+}
+
+function Banner({ regions, savedAt }: { regions: readonly Region[]; savedAt: number | undefined }) {
+  const banner = useRef<HTMLDivElement>(null);
+  // The editor had the focus and is gone. From here, a screen reader tells why.
+  useLayoutEffect(() => banner.current?.focus(), []);
+  const lines = (...verdicts: Region["verdict"][]) =>
+    regions.filter(({ verdict }) => verdicts.includes(verdict)).reduce((sum, { mine, theirs }) => sum + Math.max(mine.length, theirs.length), 0);
+  return (
+    <div ref={banner} class="banner" tabIndex={-1}>
+      <Mark health="warn" />
+      <div class="grow">
+        <b>{t.overtaken(savedAt === undefined ? "" : durationText(now.value - savedAt))}</b>
+        <div class="small dim">{t.differences({ all: lines(...sides, "dispute"), merging: lines(...sides) })}</div>
+      </div>
+    </div>
+  );
+}
+
+function Dispute({ base, region, ...choice }: { base: readonly string[]; region: Region; value: Side; onChange: (side: Side) => void }) {
+  const name = settingOf(base[region.start])?.name;
+  const isSetting = name !== undefined && sides.every((side) => region[side].length === 1 && settingOf(region[side][0])?.name === name);
+  const label = isSetting ? visible(pathOf(base, region.start)) : t.line(region.start + 1);
+  const brief = (lines: readonly string[]) => (isSetting ? settingOf(lines[0])?.value : lines.join(" ").trim()) || t.nothing;
+  const option = (side: Side) => <>{t.owners[side]} <code class="cut">{visible(brief(region[side]))}</code></>;
+  return (
+    <div class="row wrap">
+      <b class="mono cut">{label}</b>
+      <Choice label={label} options={sides.map((side) => [side, option(side)] as const)} {...choice} />
+    </div>
+  );
+}

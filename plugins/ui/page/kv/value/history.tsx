@@ -1,0 +1,124 @@
+import type { ComponentChildren } from "preact";
+import { useMemo } from "preact/hooks";
+import { href, navigate, route } from "../../base/router.ts";
+import { figure, visible } from "../../base/words.ts";
+import { Button, Empty, notify, Time } from "../../parts/parts.ts";
+import { carryOut } from "../actions/carry-out.tsx";
+import { keyHref } from "../address.ts";
+import { draftOf, isUnsaved, setDraft } from "../drafts.ts";
+import { PathBar } from "../path-bar.tsx";
+import { Comparison } from "../source.tsx";
+import { writing } from "../store/operations.ts";
+import { type Entry, textOf } from "../store/pairs.ts";
+import type { Version } from "../store/store.ts";
+import { summarize } from "../text/summary.ts";
+import { momentText, sizeText, t } from "./words.ts";
+
+interface HistoryProps {
+  readonly entry: Entry | undefined;
+  readonly versions: readonly Version[];
+}
+
+const numberText = (index: number): string => figure(index).replaceAll(",", " ");
+
+export function History({ entry, versions }: HistoryProps) {
+  const { Key, Version: latest } = versions[0] as Version;
+  const chosen = Number(route.value.query.get("with") ?? route.value.query.get("version") ?? latest);
+  return (
+    <>
+      <div class="pad past-head">
+        <h2>{t.history}</h2>
+        <p class="small faint">{isUnsaved(draftOf(Key)) ? t.saveFirst : t.selectVersion}</p>
+      </div>
+      <ol class="past">
+        {versions.map((version, at) => (
+          <li key={version.Version} aria-current={version.Version === chosen || undefined}>
+            <div class="row">
+              <a class="grow" href={keyHref(Key, at === 0 ? {} : { version: latest, with: version.Version })} onClick={() => leaveEditor(Key)}>
+                <b>{version.Time ? <Time at={Date.parse(version.Time)}>{momentText(version)}</Time> : t.earlier}</b>
+              </a>
+              {at === 0 && entry ? (
+                <span class="small faint">{t.current}</span>
+              ) : (
+                !version.Deleted && <Button class="icon tiny bare" icon="back" label={t.bringBack} writes onClick={() => bringBack(version, entry)} />
+              )}
+            </div>
+            <Change version={version} previous={versions[at + 1]} />
+          </li>
+        ))}
+      </ol>
+    </>
+  );
+}
+
+function leaveEditor(key: string): void {
+  if (!isUnsaved(draftOf(key))) setDraft(key, undefined);
+}
+
+async function bringBack(version: Version, entry: Entry | undefined): Promise<void> {
+  await carryOut([writing({ before: entry, after: version })]);
+  leaveEditor(version.Key);
+  navigate(keyHref(version.Key), { replace: true });
+  notify({ text: t.broughtBack(numberText(version.Version)) });
+}
+
+function Change({ version, previous }: { version: Version; previous: Version | undefined }) {
+  return <div class="small dim">{useMemo(() => changeText(version, previous), [previous?.Version, t.created])}</div>;
+}
+
+function changeText(version: Version, previous: Version | undefined): string {
+  if (version.Deleted) return t.deleted;
+  if (version.CreateIndex === version.Version) return t.created;
+  const [before, after] = [previous && textOf(previous), textOf(version)];
+  if (before === undefined || after === undefined) return sizeText(version);
+  const summary = summarize({ before, after });
+  if (summary.kind === "setting") return visible(`${summary.path} ${summary.before} → ${summary.after}`);
+  return summary.kind === "lines" ? t.lines(summary) : t[summary.kind];
+}
+
+/** Compares the address's `version` with its `with`, or with the one before. Else shows `children`. */
+export function ChosenVersions({ path, entry, versions, children }: HistoryProps & { path: string; children: ComponentChildren }) {
+  const { query } = route.value;
+  if (!query.has("version") || versions.length === 0) return children;
+  const place = (name: string) => versions.findIndex(({ Version }) => String(Version) === query.get(name));
+  const after = versions[place("version")];
+  const before = query.has("with") ? versions[place("with")] : (versions[place("version") + 1] ?? after);
+  const both = (tell: (version: Version) => string) => ({ before: tell(before as Version), after: tell(after as Version) });
+  return (
+    <>
+      <PathBar path={path}>
+        <a class="btn tiny bare" href={keyHref(path)}>{t.close}</a>
+      </PathBar>
+      {before && after ? (
+        <>
+          <Comparison
+            path={path}
+            texts={both((version) => textOf(version) ?? `${t.binary} · ${sizeText(version)}`)}
+            labels={both(({ Version }) => `${t.version} ${numberText(Version)}`)}
+            notes={both((version) => (version.Deleted ? t.deleted : momentText(version)))}
+          />
+          <div class="bar last">
+            {!before.Deleted && <Button class="tiny" icon="back" writes onClick={() => bringBack(before, entry)}>{t.bringBackNumber(numberText(before.Version))}</Button>}
+          </div>
+        </>
+      ) : (
+        <Empty icon="back" title={t.forgotten} />
+      )}
+    </>
+  );
+}
+
+export function Facts({ entry }: { entry: Entry }) {
+  return (
+    <dl class="kv pad">
+      <dt>{t.lock}</dt>
+      <dd>{entry.Session ? <a class="link mono" href={href(["locks"], { q: entry.Session })}>{entry.Session.slice(0, 8)}</a> : t.none}</dd>
+      <dt>{t.flags}</dt>
+      <dd class="mono">{entry.Flags}</dd>
+      <dt>{t.size}</dt>
+      <dd>{sizeText(entry)}</dd>
+      <dt>{t.version}</dt>
+      <dd class="mono">{numberText(entry.ModifyIndex)}</dd>
+    </dl>
+  );
+}

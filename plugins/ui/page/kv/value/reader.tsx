@@ -1,0 +1,68 @@
+import { useMemo } from "preact/hooks";
+import { toHex } from "../../../../../core/types/bytes.ts";
+import { type Command, useCommands } from "../../base/commands.ts";
+import { datacenter } from "../../base/router.ts";
+import { CommandButton, copyText, Empty, Menu } from "../../parts/parts.ts";
+import { pathCommands } from "../actions/actions.ts";
+import { download } from "../actions/export.ts";
+import { setDraft } from "../drafts.ts";
+import { PathBar } from "../path-bar.tsx";
+import { Source } from "../source.tsx";
+import { bytesOf, type Entry, nameOf, textOf } from "../store/pairs.ts";
+import { putCommand } from "../store/put-command.ts";
+import type { Version } from "../store/store.ts";
+import { type Marks, marksOf } from "../text/diff.ts";
+import { formatOf } from "../text/text.ts";
+import { t as page } from "../words.ts";
+import { useMistake, Validity } from "./validity.tsx";
+import { momentText, sizeText, t } from "./words.ts";
+
+export function Reader({ entry, versions: [latest, previous] }: { entry: Entry; versions: readonly Version[] }) {
+  const key = entry.Key;
+  const text = useMemo(() => textOf(entry), [entry]);
+  const format = text === undefined ? undefined : formatOf({ key, text });
+  const mistake = useMistake(text ?? "", format);
+  const marks = useMemo(() => lastChanged(previous, text), [previous, text]);
+  const downloading = { label: t.download, icon: "export", run: () => download(nameOf(key), bytesOf(entry)) };
+  const menu = pathCommands(key, downloading, { label: t.copyCommand, icon: "term", run: () => copyText(putCommand(entry, datacenter.value)) });
+  const forText: Command[] = text === undefined ? [] : [
+    { label: t.edit, icon: "edit", key: "e", writes: true, run: () => setDraft(key, { base: entry, text }) },
+    { label: t.copyValue, icon: "copy", run: () => copyText(text) },
+  ];
+  const [editing, copying] = forText;
+  useCommands([...forText, ...menu]);
+  return (
+    <>
+      <PathBar path={key}>
+        <span class="small faint no-phone">{format}</span>
+        <CommandButton class="icon tiny bare" command={copying} />
+        <Menu class="btn icon tiny bare" label={page.more} commands={menu} />
+        <CommandButton class="tiny" command={editing}>{t.edit}</CommandButton>
+      </PathBar>
+      {text === undefined ? <Binary entry={entry} downloading={downloading} /> : <Source label={t.value} text={text} format={format} marks={marks} />}
+      <div class="bar last">
+        <Validity format={format} mistake={mistake} />
+        {latest?.Time && <span class="small faint">{t.changedAt(momentText(latest))}</span>}
+      </div>
+    </>
+  );
+}
+
+function lastChanged(previous: Version | undefined, after: string | undefined): Marks | undefined {
+  const before = previous && textOf(previous);
+  return before && after ? new Map([...marksOf({ before, after }).after.keys()].map((line) => [line, "now"])) : undefined;
+}
+
+/** Types of files by their first bytes. */
+const signatures = { PNG: "89504e47", JPEG: "ffd8ff", GIF: "47494638", PDF: "25504446", gzip: "1f8b", ZIP: "504b0304", zstd: "28b52ffd" };
+
+function Binary({ entry, downloading }: { entry: Entry; downloading: Command }) {
+  const start = toHex(bytesOf(entry).subarray(0, 4));
+  const type = Object.entries(signatures).find(([, signature]) => start.startsWith(signature))?.[0];
+  return (
+    <Empty icon="file" title={t.binary}>
+      <p class="dim">{type ?? t.unknownType} · {sizeText(entry)}</p>
+      <p><CommandButton class="tiny" command={downloading}>{t.download}</CommandButton></p>
+    </Empty>
+  );
+}

@@ -1,0 +1,35 @@
+import { datacenter } from "../../base/router.ts";
+import { draftOf, isUnsaved, setDraft } from "../drafts.ts";
+import { writing } from "../store/operations.ts";
+import { encodeText, textOf } from "../store/pairs.ts";
+import { readEntries, transact } from "../store/store.ts";
+import { t } from "./words.ts";
+
+let lastSave: Promise<unknown> = Promise.resolve();
+
+/** Saves the draft of a key, or gives it `theirs`. Saves take turns, or they would conflict. */
+export function save(key: string): Promise<void> {
+  const saved = lastSave.then(() => saveNow(key));
+  lastSave = saved.catch(() => {});
+  return saved;
+}
+
+async function saveNow(key: string): Promise<void> {
+  const sent = draftOf(key);
+  if (sent === undefined || !isUnsaved(sent)) return;
+  const { base } = sent;
+  const within = datacenter.value;
+  const after = { Key: key, Value: encodeText(sent.text), Flags: base?.Flags ?? "0" };
+  const isWritten = (await transact([writing({ before: base, after })])) === undefined;
+  const [stored] = await readEntries(key);
+  // The visitor may have typed on, closed the editor or left the datacenter meanwhile.
+  const text = draftOf(key)?.text;
+  if (text === undefined || datacenter.value !== within) return;
+  const storedText = stored && textOf(stored);
+  if (storedText === sent.text) return setDraft(key, { base: stored, text });
+  // Somebody has written right after us. The outdated index leads the next save into a merge.
+  if (isWritten) return setDraft(key, { base: { ...after, ModifyIndex: base?.ModifyIndex ?? 0 }, text });
+  if (stored && storedText !== undefined) return setDraft(key, { base, text, theirs: stored });
+  setDraft(key, { base: stored, text });
+  throw new Error(stored ? t.becameBinary : t.becameDeleted);
+}
