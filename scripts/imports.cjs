@@ -69,7 +69,8 @@ module.exports = {
     rule("plugins meet at extensions", { path: "^plugins/([^/]+)/" }, { path: "^plugins/(?!$1/)(?!.*/extension\\.ts$)" }),
     rule(
       "plugins see no internals",
-      { path: "^plugins/" },
+      // The console checks the syntax of HCL values with the agent's own parser.
+      { path: "^plugins/", pathNot: `${page}kv/text/mistakes[.]ts` },
       {
         path: "^core/",
         pathNot:

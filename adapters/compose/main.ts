@@ -13,6 +13,7 @@ export async function runConsul(runtime: FullRuntime): Promise<void> {
     argv: runtime.host.argv,
     host: runtime.host,
     httpClient: runtime.httpClient,
+    httpServer: runtime.httpServer,
     streams: runtime.streams,
     clock: runtime.clock,
     crypto: runtime.crypto,

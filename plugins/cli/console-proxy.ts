@@ -10,29 +10,43 @@ import type { DirectRequest, DirectResponse } from "../../core/ports/http.ts";
 import { emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Api } from "./api/api.ts";
-import type { ConsolePage } from "./context.ts";
+import { consoleRoute } from "../ui/extension.ts";
 
 export interface ConsoleProxy {
   readonly api: Api;
-  readonly page: ConsolePage;
   /** "" or "/SECRET". */
   readonly prefix: string;
 }
 
+const page = consoleRoute("/ui/");
 const requestBytesMax = 16 * 1024 * 1024;
 const responseBytesMax = 512 * 1024 * 1024;
 const loopbackHost = /^(127\.0\.0\.1|localhost)(:\d+)?$/;
 const dotSegment = /[/\\](\.|%2e){1,2}([/\\]|$)/i;
 /** An old Consul serves a raw value as HTML. Its scripts must not run in the console's origin. */
-const inert = ["Content-Security-Policy", "sandbox; default-src 'none'", "X-Content-Type-Options", "nosniff", "Cache-Control", "no-store"];
+const inert = [
+  "Content-Security-Policy",
+  "sandbox; default-src 'none'",
+  "X-Content-Type-Options",
+  "nosniff",
+  "Cache-Control",
+  "no-store",
+];
 
-export async function answerConsole({ api, page, prefix }: ConsoleProxy, request: DirectRequest): Promise<DirectResponse> {
-  if (!loopbackHost.test(request.header("host") ?? "")) return refusal(403, "The console answers only at 127.0.0.1 and localhost.");
+export async function answerConsole({ api, prefix }: ConsoleProxy, request: DirectRequest): Promise<DirectResponse> {
+  if (!loopbackHost.test(request.header("host") ?? ""))
+    return refusal(403, "The console answers only at 127.0.0.1 and localhost.");
   if (!request.target.startsWith(`${prefix}/`)) return refusal(404, "Open the address that `consul console` has printed.");
   const target = request.target.slice(prefix.length);
   const [path = ""] = target.split("?");
   if (path === "/" || path === "/ui") return { status: 302, headers: ["Location", "ui/"], body: emptyBytes };
-  if (path.startsWith("/ui/") && request.method === "GET") return page(path.slice("/ui/".length), request);
+  if (path.startsWith("/ui/"))
+    return page.handle({
+      method: request.method,
+      target,
+      rest: path.slice("/ui/".length),
+      header: (name) => request.header(name),
+    });
   if (!path.startsWith("/v1/") || dotSegment.test(path)) return refusal(404, "The console serves only /ui/ and /v1/.");
   if (isForeign(request)) return refusal(403, "Only the console's own page may call the agent through this address.");
   try {
@@ -44,7 +58,9 @@ export async function answerConsole({ api, page, prefix }: ConsoleProxy, request
 
 function isForeign(request: DirectRequest): boolean {
   const own = `http://${request.header("host")}`;
-  return (request.header("origin") ?? own) !== own || !["same-origin", "none"].includes(request.header("sec-fetch-site") ?? "none");
+  return (
+    (request.header("origin") ?? own) !== own || !["same-origin", "none"].includes(request.header("sec-fetch-site") ?? "none")
+  );
 }
 
 /** Passes on no cookies and follows no redirects, so credentials reach the agent alone. */

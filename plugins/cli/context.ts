@@ -5,7 +5,7 @@
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
-import type { DirectRequest, DirectResponse, HttpClient, HttpServer } from "../../core/ports/http.ts";
+import type { HttpClient, HttpServer } from "../../core/ports/http.ts";
 import type { ProcessRunner } from "../../core/ports/process-runner.ts";
 import type { Streams } from "../../core/ports/streams.ts";
 import type { FlagOccurrence } from "./flags.ts";
@@ -21,7 +21,7 @@ export interface CliContext {
   /** For commands that start other programs. Without it they fail with an error. */
   readonly processes?: ProcessRunner;
   /** For `consul console`, which fails with an error without it. */
-  readonly loadConsole?: () => Promise<{ readonly httpServer: HttpServer; readonly page: ConsolePage }>;
+  readonly httpServer?: HttpServer;
   /**
    * Loads the configuration, runs an agent until it stops, and resolves with the exit code. The
    * agent's code is imported only here, so that other commands start quickly. Rejects with
@@ -29,9 +29,6 @@ export interface CliContext {
    */
   readonly runAgent: (invocation: AgentInvocation) => Promise<number>;
 }
-
-/** Answers a request for the web console. `path` is the part behind "/ui/", as it was sent. */
-export type ConsolePage = (path: string, request: DirectRequest) => DirectResponse | Promise<DirectResponse>;
 
 /** The flags of `consul agent`. They are parsed, but not yet merged with configuration files. */
 interface AgentInvocation {

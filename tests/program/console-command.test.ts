@@ -41,14 +41,21 @@ describe("consul console", () => {
     assert.match(String(headers["content-security-policy"]), /^sandbox/);
   });
 
-  it("prefers the token of the page", async () => assert.equal((await ask("GET", "/v1/a", { "x-consul-token": "own" })).body, "GET|/v1/a|own||"));
+  it("prefers the token of the page", async () =>
+    assert.equal((await ask("GET", "/v1/a", { "x-consul-token": "own" })).body, "GET|/v1/a|own||"));
 
-  for (const [name, value] of [["host", "localhost.example.com"], ["origin", "http://127.0.0.1:1"], ["origin", "null"], ["sec-fetch-site", "same-site"]] as const)
+  for (const [name, value] of [
+    ["host", "localhost.example.com"],
+    ["origin", "http://127.0.0.1:1"],
+    ["origin", "null"],
+    ["sec-fetch-site", "same-site"],
+  ] as const)
     it(`refuses ${name}: ${value}`, async () => assert.equal((await ask("GET", "/v1/a", { [name]: value })).status, 403));
 
   it("passes on nothing without the secret, and nothing outside the API", async () => {
     assert.equal((await request(Number(command.url.port), "GET", "/v1/a")).status, 404);
-    for (const path of ["/debug/pprof", "/v1/../debug", "/v1/%2E%2e/debug"]) assert.equal((await ask("GET", path)).status, 404, path);
+    for (const path of ["/debug/pprof", "/v1/../debug", "/v1/%2E%2e/debug"])
+      assert.equal((await ask("GET", path)).status, 404, path);
   });
 
   it("ends a blocking query when the browser leaves", async () => {

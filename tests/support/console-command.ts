@@ -12,7 +12,9 @@ export interface ConsoleCommand {
 }
 
 export async function startConsole(agentPort: number, ...flags: readonly string[]): Promise<ConsoleCommand> {
-  const child = spawn(consulPath, ["console", "-port=0", `-http-addr=127.0.0.1:${agentPort}`, ...flags], { stdio: ["ignore", "pipe", "inherit"] });
+  const child = spawn(consulPath, ["console", "-port=0", `-http-addr=127.0.0.1:${agentPort}`, ...flags], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
   process.once("exit", () => child.kill("SIGKILL"));
   const ended = once(child, "close");
   const [line] = await Promise.race([once(child.stdout, "data"), ended]);

@@ -31,22 +31,22 @@ const portMax = 65_535;
 const secretBytes = 16;
 const limits = { headerBytesMax: 1024 * 1024, connectionsPerClientMax: () => 200 };
 
-async function run({ context, given, flags, args }: Call<typeof flags>): Promise<number> {
+async function run(call: Call<typeof flags>): Promise<number> {
+  const { context, given, flags, args } = call;
   const { port } = flags;
   if (args.length > 0) throw new CommandError(`The command takes no arguments. Did you mean -http-addr=${args[0]}?`);
   if (port < 0 || port > portMax) throw new CommandError(`-port must be between 0 and ${portMax}, not ${port}.`);
-  if (context.loadConsole === undefined) throw new CommandError("This program was built without the console.");
+  if (context.httpServer === undefined) throw new CommandError("This runtime cannot serve HTTP.");
   const settings = await clientSettings(context, given, flags);
   const api = new Api(context, settings);
   // Any answer will do, because the console is needed most when the cluster is ill.
   await orFail("Error connecting to Consul agent", api.send({ method: "GET", path: "/v1/agent/self" }));
 
-  const { httpServer, page } = await context.loadConsole();
   const prefix = holdsCredentials(settings) ? `/${toHex(context.crypto.randomBytes(secretBytes))}` : "";
-  const listener = await httpServer
+  const listener = await context.httpServer
     .serve({
       at: { host: "127.0.0.1", port },
-      direct: (request) => answerConsole({ api, page, prefix }, request),
+      direct: (request) => answerConsole({ api, prefix }, request),
       fetch: () => new Response(null, { status: 400 }),
       limits,
     })

@@ -1,6 +1,6 @@
 /** The subjects of the pictures. A scene has the name of its mock-up. */
 import type { Page } from "playwright-core";
-import { limitsKey } from "../support/shop-keys.ts";
+import { limits, limitsKey } from "../support/shop-keys.ts";
 import type { Site } from "../support/site.ts";
 
 export interface Scene {
@@ -27,8 +27,40 @@ export const scenes: readonly Scene[] = [
   { name: "cluster", path: "cluster", ready: [".map"] },
   { name: "events", path: "events", ready: [".feed li"] },
 
-  { name: "kv", path: `kv/${limitsKey}`, ready: [".src", ".past li"] },
+  { name: "kv", path: `kv/${limitsKey}`, ready: [".src", ".past li", ".last .h"] },
+  { name: "kv-tree", path: "kv/config/payments/", ready: [".folder .tree a"] },
+  { name: "kv-search", path: "kv/config/payments/receipt-logo.png?q=pay+r", ready: [".tree small"] },
+  { name: "kv-history", path: `kv/${limitsKey}`, ready: [], act: (page) => page.locator(".past a").nth(2).click() },
+  { name: "kv-edit", path: `kv/${limitsKey}`, ready: [".src"], act: (page) => edit(page, limits.replace("2500,", "2500")) },
+  { name: "kv-delete", path: "kv/sessions/", ready: [".folder"], act: (page) => page.keyboard.press("d") },
+  { name: "kv-import", path: "kv/", ready: [], act: previewImport },
+  { name: "kv-conflict", path: `kv/${limitsKey}`, ready: [".src"], act: provokeConflict },
+  { name: "locks", path: "locks", ready: ["td .name"] },
+  { name: "settings", path: "settings", ready: [".pick"] },
+  { name: "login", path: "sign-in", ready: [], act: (page) => page.locator("input").fill("4c1e7b52-90d1-4f0e-b7ce-") },
 ];
+
+async function edit(page: Page, text: string): Promise<void> {
+  await page.keyboard.press("e");
+  await page.locator("textarea").fill(text);
+}
+
+async function provokeConflict(page: Page, site: Site): Promise<void> {
+  await edit(page, limits.replace("8000", "12000").replace('"SY"', '"SY", "IR"'));
+  await site.putKeys({ [limitsKey]: limits.replace("8000", "5000").replace("12000", "9000") });
+  await page.keyboard.press("Control+s");
+  await page.locator(".diff").waitFor();
+  await site.putKeys({ [limitsKey]: limits });
+}
+
+async function previewImport(page: Page): Promise<void> {
+  await page.locator(".folder [aria-haspopup]").click();
+  const [chooser] = await Promise.all([page.waitForEvent("filechooser"), page.getByRole("menuitem").first().click()]);
+  const items = ["motd", "config/greeting"].map((key) => ({ key, value: btoa("Good morning") }));
+  await chooser.setFiles({ name: "settings.json", mimeType: "application/json", buffer: Buffer.from(JSON.stringify(items)) });
+  await page.locator("dialog .btn").nth(1).click();
+  await page.locator("summary").first().click();
+}
 
 async function openPalette(page: Page): Promise<void> {
   await page.keyboard.press("Control+k");

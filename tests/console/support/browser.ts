@@ -17,7 +17,8 @@ import { assert } from "../../support/harness.ts";
 import { patience } from "../../support/patience.ts";
 import { findProgram, missingProgram, root } from "../../support/program.ts";
 
-const executablePath = process.env["CHROMIUM"] ?? ["chromium", "chromium-browser", "google-chrome"].map(findProgram).find(Boolean) ?? "";
+const executablePath =
+  process.env["CHROMIUM"] ?? ["chromium", "chromium-browser", "google-chrome"].map(findProgram).find(Boolean) ?? "";
 
 export const needsChromium = { skip: executablePath === "" && missingProgram("chromium", "chromium") };
 

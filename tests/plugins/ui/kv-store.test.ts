@@ -26,11 +26,15 @@ describe("writes", () => {
   it("expect the version that was read, and skip equal pairs", () => {
     const present = ["same", "value", "flags"].map((key, at) => ({ ...pair(key), Value: null, ModifyIndex: at + 1 }));
     const writes = writesFor([pair("same"), pair("value", "x"), pair("flags", "", "1"), pair("new")], present);
-    assert.deepEqual(writes.map(writing).map(({ Key, Index }) => `${Key} ${Index}`), ["value 2", "flags 3", "new 0"]);
+    assert.deepEqual(
+      writes.map(writing).map(({ Key, Index }) => `${Key} ${Index}`),
+      ["value 2", "flags 3", "new 0"],
+    );
   });
 
   it("are cut into batches by number and by size", () => {
-    const cut = (sizes: number[]) => [...batchesOf(sizes.map((size) => writing({ after: pair("k", "x".repeat(size)) })))].map(({ length }) => length);
+    const cut = (sizes: number[]) =>
+      [...batchesOf(sizes.map((size) => writing({ after: pair("k", "x".repeat(size)) })))].map(({ length }) => length);
     assert.deepEqual(cut(Array(130).fill(1)), [64, 64, 2]);
     assert.deepEqual(cut([500_000, 1, 200_000, 200_000]), [1, 2, 1]);
   });
@@ -38,23 +42,43 @@ describe("writes", () => {
 
 describe("a pair", () => {
   it("is text only if an editor would keep its bytes", () =>
-    assert.deepEqual([encodeText("\uFEFFa"), "/w==", "AA==", null].map((Value) => textOf({ Value })), ["\uFEFFa", undefined, undefined, ""]));
+    assert.deepEqual(
+      [encodeText("\uFEFFa"), "/w==", "AA==", null].map((Value) => textOf({ Value })),
+      ["\uFEFFa", undefined, undefined, ""],
+    ));
 
   it("is addressed only up to a segment that a URL would resolve", () =>
-    assert.deepEqual(["a/../b", "a//b", "/a", "a/.", "a/.b/", "a../b"].map(addressablePart), ["a/", "a/", "", "a/", "a/.b/", "a../b"]));
+    assert.deepEqual(["a/../b", "a//b", "/a", "a/.", "a/.b/", "a../b"].map(addressablePart), [
+      "a/",
+      "a/",
+      "",
+      "a/",
+      "a/.b/",
+      "a../b",
+    ]));
 });
 
 describe("the rows", () => {
   const names = ["a", "b/", "b/c", "b/d/e", "b0", "f/g"];
 
   it("of a tree have folders first, with their counts", () =>
-    assert.deepEqual(treeRows(names, "", new Set(["b/"])).map((row) => Object.values(row).join(" ")), ["b/ 0 3", "b/d/ 1 1", "b/c 1", "f/ 0 1", "a 0", "b0 0"]));
+    assert.deepEqual(
+      treeRows(names, "", new Set(["b/"])).map((row) => Object.values(row).join(" ")),
+      ["b/ 0 3", "b/d/ 1 1", "b/c 1", "f/ 0 1", "a 0", "b0 0"],
+    ));
 
   it("of an open tree hold each key and folder once", () =>
-    fc.assert(fc.property(fc.uniqueArray(fc.stringMatching(/^[a./0]{1,6}$/)), (keys) => {
-      const folders = new Set(keys.flatMap(foldersOf));
-      assert.deepEqual(treeRows(keys.sort(), "", folders).map(({ path }) => path).sort(), [...new Set([...keys, ...folders])].sort());
-    })));
+    fc.assert(
+      fc.property(fc.uniqueArray(fc.stringMatching(/^[a./0]{1,6}$/)), (keys) => {
+        const folders = new Set(keys.flatMap(foldersOf));
+        assert.deepEqual(
+          treeRows(keys.sort(), "", folders)
+            .map(({ path }) => path)
+            .sort(),
+          [...new Set([...keys, ...folders])].sort(),
+        );
+      }),
+    ));
 
   it("of a search have every word, with matching names before matching values", () => {
     const found = (search: string) => searchRows(names, new Map([["a", "(G)"]]), search).map(({ path }) => path);

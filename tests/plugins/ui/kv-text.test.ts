@@ -21,30 +21,53 @@ describe("a merge", () => {
   ] as const)
     it(name, () => {
       const merged = merge({ base: lines("abcd"), mine: lines(mine), theirs: lines(theirs) });
-      assert.deepEqual(sides.map((side) => mergedText(merged, () => side)), outcomes.map(lines));
+      assert.deepEqual(
+        sides.map((side) => mergedText(merged, () => side)),
+        outcomes.map(lines),
+      );
     });
 
   it("needs no choice if one side is unchanged, or both are equal", () =>
-    fc.assert(fc.property(anyText, anyText, (base, mine) => {
-      for (const theirs of [base, mine]) assert.equal(mergedText(merge({ base, mine, theirs }), () => assert.fail("a dispute")), mine);
-    })));
+    fc.assert(
+      fc.property(anyText, anyText, (base, mine) => {
+        for (const theirs of [base, mine])
+          assert.equal(
+            mergedText(merge({ base, mine, theirs }), () => assert.fail("a dispute")),
+            mine,
+          );
+      }),
+    ));
 
   it("treats both sides alike", () =>
-    fc.assert(fc.property(anyText, anyText, anyText, (base, a, b) =>
-      assert.equal(mergedText(merge({ base, mine: a, theirs: b }), () => "mine"), mergedText(merge({ base, mine: b, theirs: a }), () => "theirs")))));
+    fc.assert(
+      fc.property(anyText, anyText, anyText, (base, a, b) =>
+        assert.equal(
+          mergedText(merge({ base, mine: a, theirs: b }), () => "mine"),
+          mergedText(merge({ base, mine: b, theirs: a }), () => "theirs"),
+        ),
+      ),
+    ));
 
   it("marks lines by their numbers on each side", () => {
     const { marks } = merge({ base: lines("abc"), mine: lines("NabX"), theirs: lines("abY") });
-    assert.deepEqual(sides.map((side) => Object.fromEntries(marks[side])), [{ 0: "add", 3: "both" }, { 2: "both" }]);
+    assert.deepEqual(
+      sides.map((side) => Object.fromEntries(marks[side])),
+      [{ 0: "add", 3: "both" }, { 2: "both" }],
+    );
   });
 });
 
 describe("a comparison", () => {
   it("leaves the same lines unmarked on both sides", () =>
-    fc.assert(fc.property(anyText, anyText, (before, after) => {
-      const marks = marksOf({ before, after });
-      assert.deepEqual(before.split("\n").filter((_, at) => !marks.before.has(at)), after.split("\n").filter((_, at) => !marks.after.has(at)));
-    })));
+    fc.assert(
+      fc.property(anyText, anyText, (before, after) => {
+        const marks = marksOf({ before, after });
+        assert.deepEqual(
+          before.split("\n").filter((_, at) => !marks.before.has(at)),
+          after.split("\n").filter((_, at) => !marks.after.has(at)),
+        );
+      }),
+    ));
 
   it("gives up on texts that differ in thousands of lines", () =>
     assert.equal(marksOf({ before: lines("ab".repeat(5000)), after: lines("ac".repeat(5000)) }).after.size, 10_000));
@@ -61,8 +84,19 @@ describe("a comparison", () => {
 
 describe("a value", () => {
   it("has the format of its name, or else of its start", () => {
-    const cases = { "a.yml": "{}", "a.txt": "{}", b: '{"a":1}', c: "[section]", d: "a: 1\nb: 2", e: 'job "a" {', f: "Note: none" };
-    assert.deepEqual(Object.entries(cases).map(([key, text]) => formatOf({ key, text }) ?? "-"), ["YAML", "-", "JSON", "-", "YAML", "HCL", "-"]);
+    const cases = {
+      "a.yml": "{}",
+      "a.txt": "{}",
+      b: '{"a":1}',
+      c: "[section]",
+      d: "a: 1\nb: 2",
+      e: 'job "a" {',
+      f: "Note: none",
+    };
+    assert.deepEqual(
+      Object.entries(cases).map(([key, text]) => formatOf({ key, text }) ?? "-"),
+      ["YAML", "-", "JSON", "-", "YAML", "HCL", "-"],
+    );
   });
 
   for (const [format, line, expected, broken, place] of [
@@ -80,6 +114,14 @@ describe("a value", () => {
     });
 
   it("loses no character to its colours", () =>
-    fc.assert(fc.property(fc.string(), fc.constantFrom<Format>("JSON", "YAML", "HCL"), (line, format) =>
-      assert.equal(colour(line, format).map(({ text }) => text).join(""), line))));
+    fc.assert(
+      fc.property(fc.string(), fc.constantFrom<Format>("JSON", "YAML", "HCL"), (line, format) =>
+        assert.equal(
+          colour(line, format)
+            .map(({ text }) => text)
+            .join(""),
+          line,
+        ),
+      ),
+    ));
 });

@@ -23,6 +23,8 @@ interface LiveOptions<Data> {
   readonly query?: Query;
   /** Polls at this interval in milliseconds, for an endpoint that cannot block. */
   readonly every?: number;
+  /** The least milliseconds before the next request, for answers that cost the agent much. */
+  readonly restAfter?: (data: NoInfer<Data>) => number;
   /** Statuses besides 2xx whose body is the answer. */
   readonly accept?: readonly number[];
   /** Replaces JSON parsing. All who share a path and a query must pass the same function. */
@@ -93,7 +95,8 @@ async function follow<Data>(question: Question<Data>, stop: AbortSignal): Promis
       if (!settings.live.value) break;
       if (question.index !== undefined) giveBack ??= takeConnection();
       const interval = giveBack && question.index ? gatherTime : (question.every ?? pollInterval);
-      await pause(Math.max(interval, readingTime * restFactor), stop);
+      const rest = (answer.value.data && question.restAfter?.(answer.value.data)) || 0;
+      await pause(Math.max(interval, rest, readingTime * restFactor), stop);
     } catch (error) {
       if (stop.aborted) break;
       // The agent may come back with another state, in which the index means nothing.

@@ -49,7 +49,7 @@ export function navigate(address: string, { replace = false } = {}): void {
   if (replace) history.replaceState(history.state, "", address);
   else {
     remember({ scroll: scrollY });
-    history.pushState({}, "", address);
+    history.pushState({ from: location.href }, "", address);
     scrollTo(0, 0);
   }
   route.value = readAddress();

@@ -24,7 +24,8 @@ export function setDraft(key: string, draft: Draft | undefined): void {
   drafts.value = changed;
 }
 
-export const isUnsaved = (draft: Draft | undefined): boolean => draft !== undefined && draft.text !== (draft.base && textOf(draft.base));
+export const isUnsaved = (draft: Draft | undefined): boolean =>
+  draft !== undefined && draft.text !== (draft.base && textOf(draft.base));
 
 addEventListener("beforeunload", (event) => {
   if ([...drafts.value.values()].some(isUnsaved) || progress.value !== undefined) event.preventDefault();

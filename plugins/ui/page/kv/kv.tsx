@@ -24,14 +24,16 @@ import { Folder } from "./tree/folder.tsx";
 import { Tree } from "./tree/tree.tsx";
 import { Value } from "./value/value.tsx";
 import { t } from "./words.ts";
-import { askWorker, restAfter } from "./worker/client.ts";
+import { askWorker } from "./worker/client.ts";
 
 const rule = 'key_prefix "" { policy = "read" }';
+/** Any write makes the agent send all names again, so the page rests 5 s after 100,000 of them. */
+const namesPerMillisecond = 20;
 const read = async (response: Response) => askWorker("keepNames", await readBounded(response));
 
 export function Page() {
   const path = currentPath();
-  const names = useLive("kv/", { query: { keys: "all" }, read, restAfter });
+  const names = useLive("kv/", { query: { keys: "all" }, read, restAfter: ({ count }) => count / namesPerMillisecond });
   const { importing, exporting, creating } = pageCommands(isFolder(path) ? path : parentOf(path));
   useCommands([creating, importing, exporting]);
   useKeys({ Escape: () => path !== "" && !draftOf(path) && !route.value.query.has("q") && navigate(keyHref(parentOf(path))) });
@@ -41,9 +43,15 @@ export function Page() {
         <h1>{t.title}</h1>
         {names.data && <span class="faint">{figure(names.data.count)}</span>}
         <span class="grow" />
-        <CommandButton class="no-phone" command={importing}>{t.import}</CommandButton>
-        <CommandButton class="no-phone" command={exporting}>{t.export}</CommandButton>
-        <CommandButton class="main" command={creating}>{t.newKey}</CommandButton>
+        <CommandButton class="no-phone" command={importing}>
+          {t.import}
+        </CommandButton>
+        <CommandButton class="no-phone" command={exporting}>
+          {t.export}
+        </CommandButton>
+        <CommandButton class="main" command={creating}>
+          {t.newKey}
+        </CommandButton>
       </div>
       {names.data?.count || !isFolder(path) ? (
         <section class="card split">

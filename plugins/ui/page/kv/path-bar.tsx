@@ -12,15 +12,21 @@ export function PathBar({ path, children }: { path: string; children?: Component
   return (
     <div class="bar">
       {path !== "" && (
-        <a class="btn icon tiny bare only-phone up" href={keyHref(parentOf(path))} aria-label={visible(parentOf(path)) || t.allKeys}>
+        <a
+          class="btn icon tiny bare only-phone up"
+          href={keyHref(parentOf(path))}
+          aria-label={visible(parentOf(path)) || t.allKeys}
+        >
           <Icon name="right" />
         </a>
       )}
       <div class="path grow mono">
         <span class="cut faint no-phone">
-          {foldersOf(parentOf(path)).slice(-foldersMax).map((folder) => (
-            <a key={folder} href={keyHref(folder)}>{`${visible(nameOf(folder))} / `}</a>
-          ))}
+          {foldersOf(parentOf(path))
+            .slice(-foldersMax)
+            .map((folder) => (
+              <a key={folder} href={keyHref(folder)}>{`${visible(nameOf(folder))} / `}</a>
+            ))}
         </span>
         <b class="cut">{visible(nameOf(path)) || t.allKeys}</b>
       </div>

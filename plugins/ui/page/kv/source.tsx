@@ -1,3 +1,4 @@
+// biome-ignore-all lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll a value
 /** A value as numbered, coloured lines: to read, to edit, and to compare. */
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
@@ -19,10 +20,17 @@ const readLinesMax = 1000;
 const comparedLinesMax = 40;
 const context = [-2, -1, 0, 1, 2];
 
-function Lines({ lines, numbers, format, marks }: Pick<SourceProps, "format" | "marks"> & { lines: readonly string[]; numbers: readonly number[] }) {
+function Lines({
+  lines,
+  numbers,
+  format,
+  marks,
+}: Pick<SourceProps, "format" | "marks"> & { lines: readonly string[]; numbers: readonly number[] }) {
   return numbers.map((at) => (
     <div key={at} class={marks?.get(at)} data-line={at + 1}>
-      {colour(lines[at] ?? "", format).map(({ role, text }) => (role === "plain" ? text : <span class={`as-${role}`}>{text}</span>))}
+      {colour(lines[at] ?? "", format).map(({ role, text }) =>
+        role === "plain" ? text : <span class={`as-${role}`}>{text}</span>,
+      )}
     </div>
   ));
 }
@@ -36,7 +44,12 @@ export function Source({ label, text, ...look }: SourceProps) {
   const [steps, setSteps] = useState(0);
   const first = Math.max(0, Math.min((steps - 1) * step, lines.length - readLinesMax));
   return (
-    <section class="src" aria-label={label} tabIndex={0} onScroll={({ currentTarget }) => setSteps(Math.floor(currentTarget.scrollTop / lineHeight / step))}>
+    <section
+      class="src"
+      aria-label={label}
+      tabIndex={0}
+      onScroll={({ currentTarget }) => setSteps(Math.floor(currentTarget.scrollTop / lineHeight / step))}
+    >
       <code style={{ height: `${lines.length * lineHeight}px`, paddingTop: `${first * lineHeight}px` }}>
         <Lines lines={lines} numbers={range(first, Math.min(lines.length, first + readLinesMax))} {...look} />
       </code>
@@ -44,7 +57,7 @@ export function Source({ label, text, ...look }: SourceProps) {
   );
 }
 
-/** A transparent text area over the coloured lines, so undo, selection and input methods are native. */
+/** A transparent text area over the coloured lines, so that undo and input methods are native. */
 export function SourceInput({ label, text, onInput, ...look }: SourceProps & { onInput: (text: string) => void }) {
   const lines = useLines(text);
   const input = useRef<HTMLTextAreaElement>(null);
@@ -59,7 +72,11 @@ export function SourceInput({ label, text, onInput, ...look }: SourceProps & { o
   return (
     <div class="src typing">
       <code aria-hidden="true" style={{ translate: `${-left}px ${first * lineHeight - top}px` }}>
-        <Lines lines={lines} numbers={range(first, Math.min(lines.length, first + Math.ceil(innerHeight / lineHeight)))} {...look} />
+        <Lines
+          lines={lines}
+          numbers={range(first, Math.min(lines.length, first + Math.ceil(innerHeight / lineHeight)))}
+          {...look}
+        />
       </code>
       <textarea
         ref={input}
@@ -96,12 +113,28 @@ export function ComparedSource({ label, text, children, ...look }: SourceProps &
   );
 }
 
-export function Comparison({ path, texts, labels, notes }: { path: string; texts: Versions; labels: Versions; notes?: Versions }) {
+export function Comparison({
+  path,
+  texts,
+  labels,
+  notes,
+}: {
+  path: string;
+  texts: Versions;
+  labels: Versions;
+  notes?: Versions;
+}) {
   const marks = useMemo(() => marksOf(texts), [texts.before, texts.after]);
   return (
     <div class="diff">
       {(["before", "after"] as const).map((side) => (
-        <ComparedSource key={side} label={labels[side]} text={texts[side]} format={formatOf({ key: path, text: texts[side] })} marks={marks[side]}>
+        <ComparedSource
+          key={side}
+          label={labels[side]}
+          text={texts[side]}
+          format={formatOf({ key: path, text: texts[side] })}
+          marks={marks[side]}
+        >
           {notes?.[side]}
         </ComparedSource>
       ))}

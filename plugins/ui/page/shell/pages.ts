@@ -15,6 +15,10 @@ export const pages = new Map<string, PageEntry>([
   ["services", { load: () => import("../services/services.tsx"), styled: true }],
   ["nodes", { load: () => import("../nodes/nodes.tsx") }],
   // Keys and the visitor
+  ["kv", { load: () => import("../kv/kv.tsx"), styled: true }],
+  ["locks", { load: () => import("../locks/locks.tsx") }],
+  ["settings", { load: () => import("../settings/settings.tsx"), styled: true }],
+  ["sign-in", { load: () => import("../sign-in/sign-in.tsx"), styled: true, bare: true }],
   // The cluster
 ]);
 

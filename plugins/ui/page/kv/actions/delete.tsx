@@ -30,14 +30,25 @@ export async function askToDelete(path: string): Promise<void> {
     title: isFolder(path) ? t.deleteFolder(visible(path), count) : t.deleteKey(visible(path)),
     body: (
       <>
-        {isFolder(path) ? <div class="term small">{names.join(", ")}{count > namedKeysMax && t.more(count - namedKeysMax)}</div> : t.undoable}
+        {isFolder(path) ? (
+          <div class="term small">
+            {names.join(", ")}
+            {count > namedKeysMax && t.more(count - namedKeysMax)}
+          </div>
+        ) : (
+          t.undoable
+        )}
         {held > 0 && <p>{t.held(held)}</p>}
         <Progress />
       </>
     ),
     deed: t.deleteCount(count),
     typed: count > untypedKeysMax ? visible(nameOf(path)) : undefined,
-    others: <Button icon="export" onClick={() => exportKeys(path)}>{t.exportFirst}</Button>,
+    others: (
+      <Button icon="export" onClick={() => exportKeys(path)}>
+        {t.exportFirst}
+      </Button>
+    ),
     run: () => carryOut(entries.map(deleting), onEnd),
   });
 }
@@ -47,5 +58,7 @@ async function bringBack(path: string, entries: readonly Entry[]): Promise<void>
   const writes = writesFor(entries, await readEntries(path));
   const missing = writes.filter(({ before }) => before === undefined);
   await carryOut(missing.map(writing));
-  notify({ text: t.broughtBack(missing.length) + (writes.length > missing.length ? t.kept(writes.length - missing.length) : "") });
+  notify({
+    text: t.broughtBack(missing.length) + (writes.length > missing.length ? t.kept(writes.length - missing.length) : ""),
+  });
 }

@@ -31,7 +31,17 @@ async function previewFile(file: File): Promise<void> {
 }
 
 /** `source` holds `count` keys, of which `writes` differ from the store. */
-export function Preview({ deed, source, count, writes }: { deed: "import" | "copy"; source: string; count: number; writes: readonly Write[] }) {
+export function Preview({
+  deed,
+  source,
+  count,
+  writes,
+}: {
+  deed: "import" | "copy";
+  source: string;
+  count: number;
+  writes: readonly Write[];
+}) {
   const [listed, setListed] = useState(false);
   const fresh = writes.filter(({ before }) => before === undefined).length;
   const run = async () => {
@@ -43,7 +53,12 @@ export function Preview({ deed, source, count, writes }: { deed: "import" | "cop
       <p class="dim">{t.outcome({ fresh, changed: writes.length - fresh, same: count - writes.length })}</p>
       {listed && (
         <div class="writes">
-          {writes.toSorted((a, b) => Number(!a.before) - Number(!b.before)).slice(0, listedWritesMax).map((write) => <PlannedWrite key={write.after.Key} {...write} />)}
+          {writes
+            .toSorted((a, b) => Number(!a.before) - Number(!b.before))
+            .slice(0, listedWritesMax)
+            .map((write) => (
+              <PlannedWrite key={write.after.Key} {...write} />
+            ))}
           {writes.length > listedWritesMax && t.more(writes.length - listedWritesMax)}
         </div>
       )}
@@ -51,11 +66,15 @@ export function Preview({ deed, source, count, writes }: { deed: "import" | "cop
       <div class="row wrap">
         {writes.length > 0 && (
           <>
-            <Button writes onClick={run}>{t.deeds[deed](writes.length)}</Button>
+            <Button writes onClick={run}>
+              {t.deeds[deed](writes.length)}
+            </Button>
             <Button onClick={() => setListed(!listed)}>{listed ? t.hideChanges : t.seeChanges}</Button>
           </>
         )}
-        <Button class="bare" onClick={closeDialog}>{t.cancel}</Button>
+        <Button class="bare" onClick={closeDialog}>
+          {t.cancel}
+        </Button>
       </div>
     </Dialog>
   );

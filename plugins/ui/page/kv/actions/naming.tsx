@@ -16,12 +16,22 @@ export const askToCreate = (folder: string): void =>
   openDialog(<Naming icon="plus" title={page.newKey} deed={t.create} initial={folder} run={create} />);
 
 export const askToCopy = (from: string): void =>
-  openDialog(<Naming icon="copy" title={`${t.copy} ${visible(from)}`} deed={t.copy} initial={from} run={(to) => copy({ from, to })} />);
+  openDialog(
+    <Naming icon="copy" title={`${t.copy} ${visible(from)}`} deed={t.copy} initial={from} run={(to) => copy({ from, to })} />,
+  );
 
 export const askToMove = (from: string): void =>
-  openDialog(<Naming icon="arrow" title={t.moveTitle(visible(from))} deed={t.move} initial={from} run={(to) => move({ from, to })} />);
+  openDialog(
+    <Naming icon="arrow" title={t.moveTitle(visible(from))} deed={t.move} initial={from} run={(to) => move({ from, to })} />,
+  );
 
-function Naming({ icon, title, deed, initial, run }: Record<"icon" | "title" | "deed" | "initial", string> & { run: (path: string) => Promise<void> }) {
+function Naming({
+  icon,
+  title,
+  deed,
+  initial,
+  run,
+}: Record<"icon" | "title" | "deed" | "initial", string> & { run: (path: string) => Promise<void> }) {
   const [path, setPath] = useState(initial);
   const input = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => input.current?.setSelectionRange(initial.length, initial.length), []);
@@ -31,13 +41,30 @@ function Naming({ icon, title, deed, initial, run }: Record<"icon" | "title" | "
       <label>
         <span class="small dim">{t.path}</span>
         <span class="field">
-          <input ref={input} class="mono" spellcheck={false} autocapitalize="off" value={path} onInput={(event) => setPath(event.currentTarget.value)} />
+          <input
+            ref={input}
+            class="mono"
+            spellcheck={false}
+            autocapitalize="off"
+            value={path}
+            onInput={(event) => setPath(event.currentTarget.value)}
+          />
         </span>
       </label>
-      <p class="small dim" role="status">{mistake ?? t.slashes}</p>
+      <p class="small dim" role="status">
+        {mistake ?? t.slashes}
+      </p>
       <Progress />
       <div class="row">
-        <Button class="main" writes submits off={path === "" || path === initial ? t.typePath : mistake} onClick={() => run(path)}>{deed}</Button>
+        <Button
+          class="main"
+          writes
+          submits
+          off={path === "" || path === initial ? t.typePath : mistake}
+          onClick={() => run(path)}
+        >
+          {deed}
+        </Button>
         <Button onClick={closeDialog}>{t.cancel}</Button>
       </div>
     </Dialog>
@@ -62,13 +89,21 @@ async function plan({ from, to }: Way) {
   const target = isFolder(from) ? to.replace(/\/?$/, "/") : isFolder(to) ? to + nameOf(from) : to;
   const [entries, present] = await Promise.all([readEntries(from), readEntries(target)]);
   if (entries.length === 0) throw new Error(t.gone(visible(from)));
-  return { target, present, steps: entries.map((entry) => ({ entry, after: { ...entry, Key: target + entry.Key.slice(from.length) } })) };
+  return {
+    target,
+    present,
+    steps: entries.map((entry) => ({ entry, after: { ...entry, Key: target + entry.Key.slice(from.length) } })),
+  };
 }
 
 async function copy(way: Way): Promise<void> {
   const { target, present, steps } = await plan(way);
-  const writes = writesFor(steps.map(({ after }) => after), present);
-  if (present.length > 0) return openDialog(<Preview deed="copy" source={visible(way.from)} count={steps.length} writes={writes} />);
+  const writes = writesFor(
+    steps.map(({ after }) => after),
+    present,
+  );
+  if (present.length > 0)
+    return openDialog(<Preview deed="copy" source={visible(way.from)} count={steps.length} writes={writes} />);
   await carryOut(writes.map(writing));
   show(target);
   notify({ text: t.written(writes.length) });

@@ -5,9 +5,17 @@ const keysZh = (count: number): string => `${figure(count)} 个键`;
 
 export const t = words(
   {
-    copyTo: "Copy to…", moveTo: "Rename or move…", delete: "Delete…", create: "Create", copy: "Copy", move: "Move", cancel: "Cancel",
+    copyTo: "Copy to…",
+    moveTo: "Rename or move…",
+    delete: "Delete…",
+    create: "Create",
+    copy: "Copy",
+    move: "Move",
+    cancel: "Cancel",
     moveTitle: (path: string) => `Rename or move ${path}`,
-    path: "Path", typePath: "Type a new path", slashes: "A path that ends in a slash is a folder.",
+    path: "Path",
+    typePath: "Type a new path",
+    slashes: "A path that ends in a slash is a folder.",
     badSegment: "No part of a path may be empty, “.” or “..”, because clients could not reach it.",
     exists: (path: string) => `${path} exists already. Choose another path.`,
     gone: (path: string) => `${path} does not exist any more.`,
@@ -16,7 +24,8 @@ export const t = words(
     written: (count: number) => `Wrote ${keys(count)}.`,
     exported: (count: number, path: string) => `Exported ${keys(count)} of ${path}.`,
     progress: "Progress",
-    stopped: ({ done, all }: { done: number; all: number }) => (done === 0 ? "Nothing has changed." : `Stopped after ${figure(done)} of ${figure(all)} changes.`),
+    stopped: ({ done, all }: { done: number; all: number }) =>
+      done === 0 ? "Nothing has changed." : `Stopped after ${figure(done)} of ${figure(all)} changes.`,
     changedMeanwhile: (key: string) => `Somebody wrote ${key} meanwhile. Look at it, then try again.`,
 
     deleteKey: (key: string) => `Delete ${key}?`,
@@ -26,7 +35,8 @@ export const t = words(
     held: (count: number) => `This breaks ${plural(count, "lock")} for good.`,
     more: (count: number) => ` … ${figure(count)} more`,
     exportFirst: "Export first",
-    deleted: (count: number) => `Deleted ${keys(count)}. You can bring ${count === 1 ? "it" : "them"} back for the next 10 minutes.`,
+    deleted: (count: number) =>
+      `Deleted ${keys(count)}. You can bring ${count === 1 ? "it" : "them"} back for the next 10 minutes.`,
     broughtBack: (count: number) => `Brought back ${keys(count)}.`,
     kept: (count: number) => ` ${plural(count, "key keeps its newer value", "keys keep their newer values")}.`,
 
@@ -37,13 +47,25 @@ export const t = words(
     outcome: ({ fresh, changed, same }: Record<"fresh" | "changed" | "same", number>) =>
       `${plural(fresh, "is", "are")} new, ${plural(changed, "changes", "change")}, ${plural(same, "stays as it is", "stay as they are")}.`,
     deeds: { import: (count: number) => `Import ${keys(count)}`, copy: (count: number) => `Copy ${keys(count)}` },
-    seeChanges: "See changes", hideChanges: "Hide changes", fresh: "new", changes: "changes", binary: "(binary)",
+    seeChanges: "See changes",
+    hideChanges: "Hide changes",
+    fresh: "new",
+    changes: "changes",
+    binary: "(binary)",
     sides: { before: "Now", after: "Afterwards" },
   },
   {
-    copyTo: "复制到…", moveTo: "重命名或移动…", delete: "删除…", create: "创建", copy: "复制", move: "移动", cancel: "取消",
+    copyTo: "复制到…",
+    moveTo: "重命名或移动…",
+    delete: "删除…",
+    create: "创建",
+    copy: "复制",
+    move: "移动",
+    cancel: "取消",
     moveTitle: (path) => `重命名或移动 ${path}`,
-    path: "路径", typePath: "请输入新路径", slashes: "以斜杠结尾的路径是文件夹。",
+    path: "路径",
+    typePath: "请输入新路径",
+    slashes: "以斜杠结尾的路径是文件夹。",
     badSegment: "路径的任何一段都不能为空、“.”或“..”，否则客户端无法访问。",
     exists: (path) => `${path} 已存在。请选择其他路径。`,
     gone: (path) => `${path} 已不存在。`,
@@ -67,11 +89,16 @@ export const t = words(
     kept: (count) => `${keysZh(count)}保留了较新的值。`,
 
     noList: (file) => `${file} 不是 JSON 列表。请选择由“导出”或 consul kv export 生成的文件。`,
-    badItem: (file, { item, field }) => `${file} 第 ${item} 项的“${field}”无效。每项应包含 key、数字 flags 和 Base64 编码的 value。`,
+    badItem: (file, { item, field }) =>
+      `${file} 第 ${item} 项的“${field}”无效。每项应包含 key、数字 flags 和 Base64 编码的 value。`,
     holds: (source, count) => `${source} 包含 ${keysZh(count)}`,
     outcome: ({ fresh, changed, same }) => `新增 ${figure(fresh)} 个，修改 ${figure(changed)} 个，其余 ${figure(same)} 个不变。`,
     deeds: { import: (count) => `导入 ${keysZh(count)}`, copy: (count) => `复制 ${keysZh(count)}` },
-    seeChanges: "查看差异", hideChanges: "隐藏差异", fresh: "新增", changes: "修改", binary: "（二进制）",
+    seeChanges: "查看差异",
+    hideChanges: "隐藏差异",
+    fresh: "新增",
+    changes: "修改",
+    binary: "（二进制）",
     sides: { before: "当前", after: "之后" },
   },
 );

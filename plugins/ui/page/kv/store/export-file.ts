@@ -27,7 +27,8 @@ export function readExport(json: string): ExportFile {
     const { key, flags = "0", value = null }: Record<string, unknown> = item ?? {};
     const bad = { kind: "bad-item", item: at + 1 } as const;
     if (typeof key !== "string" || key === "") return { ...bad, field: "key" };
-    if (typeof flags !== "string" || !/^(0|[1-9]\d{0,19})$/.test(flags) || BigInt(flags) >= 2n ** 64n) return { ...bad, field: "flags" };
+    if (typeof flags !== "string" || !/^(0|[1-9]\d{0,19})$/.test(flags) || BigInt(flags) >= 2n ** 64n)
+      return { ...bad, field: "flags" };
     const decoded = typeof value === "string" || value === null ? fromBase64(value ?? "") : undefined;
     if (decoded === undefined || "badAt" in decoded) return { ...bad, field: "value" };
     pairs.set(key, { Key: key, Flags: flags, Value: toBase64(decoded.bytes) });

@@ -8,6 +8,7 @@ import { type Entry, haveSameContent, type Pair } from "./pairs.ts";
 /** An operation of /v1/txn. The index 0 expects that the key does not exist. */
 export type Operation =
   | ({ readonly Verb: "cas"; readonly Index: number } & Pair)
+  | ({ readonly Verb: "unlock"; readonly Session: string } & Pair)
   | { readonly Verb: "delete-cas"; readonly Index: number; readonly Key: string };
 
 export interface Write {
@@ -15,7 +16,7 @@ export interface Write {
   readonly after: Pair;
 }
 
-export function writing({ before, after: { Key, Value, Flags } }: Write): Operation {
+export function writing({ before, after: { Key, Value, Flags } }: Write): Extract<Operation, { Verb: "cas" }> {
   return { Verb: "cas", Key, Value, Flags, Index: before?.ModifyIndex ?? 0 };
 }
 

@@ -15,7 +15,7 @@ export interface Entry extends Pair {
   readonly Session?: string;
 }
 
-/** Like JSON.parse, but the flags become strings. A quote within a string has a backslash before it. */
+/** Like JSON.parse, but the flags become strings. No key matches, as its quotes are escaped. */
 export function parseWithFlags<Parsed>(json: string): Parsed {
   return JSON.parse(json.replace(/([{,]\s*"flags"\s*:\s*)(\d+)/gi, '$1"$2"'));
 }
@@ -64,7 +64,7 @@ export function nameOf(path: string): string {
   return path.slice(parentOf(path).length).replace(/(.)\/$/s, "$1");
 }
 
-/** The folders that lead to a path, outermost first: "a/b/c" and "a/b/" both give "a/" and "a/b/". */
+/** The folders down to a path: "a/b/c" and "a/b/" both give "a/" and "a/b/". */
 export function foldersOf(path: string): readonly string[] {
   return [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index + 1));
 }

@@ -7,6 +7,10 @@ export function putCommand(pair: Pair, datacenter: string): string {
   const text = textOf(pair);
   // The command reads "@name" as a file and "-" as its input. A terminal obeys control characters.
   const isPlain = text !== undefined && !/^@|^-$|(?!\n)\p{Cc}/u.test(text);
-  const options = [datacenter && `-datacenter=${datacenter}`, pair.Flags === "0" ? "" : `-flags=${pair.Flags}`, isPlain ? "" : "-base64"];
+  const options = [
+    datacenter && `-datacenter=${datacenter}`,
+    pair.Flags === "0" ? "" : `-flags=${pair.Flags}`,
+    isPlain ? "" : "-base64",
+  ];
   return `consul kv put ${[...options.filter(Boolean), "--", pair.Key, isPlain ? text : (pair.Value ?? "")].map(quoted).join(" ")}`;
 }

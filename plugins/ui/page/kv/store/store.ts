@@ -36,12 +36,17 @@ export function useEntry(key: string): Live<Entry> {
 
 /** Newest first. Empty where the agent keeps no history. */
 export function useVersions(key: string, isKept: boolean): readonly Version[] {
-  return useLive(isKept && isAddressable(key) ? apiPath(key) : undefined, { query: { history: true }, read: read<Version> }).data ?? [];
+  return (
+    useLive(isKept && isAddressable(key) ? apiPath(key) : undefined, { query: { history: true }, read: read<Version> }).data ?? []
+  );
 }
 
 /** Asks the leader for a key, or for all keys of a folder. */
 export async function readEntries(path: string): Promise<readonly Entry[]> {
-  const response = await request("GET", apiPath(path), { query: { recurse: isFolder(path) || !isAddressable(path) }, accept: [404] });
+  const response = await request("GET", apiPath(path), {
+    query: { recurse: isFolder(path) || !isAddressable(path) },
+    accept: [404],
+  });
   const entries = response.ok ? await read<Entry>(response) : [];
   return entries.filter(({ Key }) => (isFolder(path) ? Key.startsWith(path) : Key === path));
 }
@@ -53,10 +58,17 @@ export async function readEntries(path: string): Promise<readonly Entry[]> {
 export async function transact(batch: readonly Operation[], dc = datacenter.value): Promise<string | undefined> {
   const [first] = batch;
   if (first?.Verb === "cas" && !fitsTransaction(first) && isAddressable(first.Key)) {
-    const response = await request("PUT", apiPath(first.Key), { query: { dc, cas: first.Index, flags: first.Flags }, body: bytesOf(first) });
+    const response = await request("PUT", apiPath(first.Key), {
+      query: { dc, cas: first.Index, flags: first.Flags },
+      body: bytesOf(first),
+    });
     return (await response.json()) ? undefined : first.Key;
   }
-  const response = await request("PUT", "txn", { query: { dc }, body: stringifyWithFlags(batch.map((KV) => ({ KV }))), accept: [409] });
+  const response = await request("PUT", "txn", {
+    query: { dc },
+    body: stringifyWithFlags(batch.map((KV) => ({ KV }))),
+    accept: [409],
+  });
   const { Errors }: { Errors: { OpIndex: number; What: string }[] | null } = await response.json();
   if (response.ok) return undefined;
   const { OpIndex = 0, What = "" } = Errors?.[0] ?? {};
@@ -68,7 +80,9 @@ export async function transact(batch: readonly Operation[], dc = datacenter.valu
 export const progress = signal<number | undefined>(undefined);
 
 /** Carries out any number of operations in their order, and stops at the first batch that fails. */
-export async function transactAll(operations: readonly Operation[]): Promise<{ done: number; changedKey?: string; error?: unknown }> {
+export async function transactAll(
+  operations: readonly Operation[],
+): Promise<{ done: number; changedKey?: string; error?: unknown }> {
   // The visitor may turn to another datacenter meanwhile.
   const dc = datacenter.value;
   let done = 0;

@@ -13,7 +13,7 @@ export interface Versions {
   readonly after: string;
 }
 
-/** The marked lines of one text, by their numbers from 0. "both" is a line that two people changed. */
+/** Marked lines by their numbers from 0. "both" is a line that two people changed. */
 export type Marks = ReadonlyMap<number, "add" | "del" | "both" | "now">;
 
 /** The time grows with the square of this number. Texts that differ more count as replaced. */

@@ -45,7 +45,8 @@ export function merge(texts: Readonly<Record<Side | "base", string>>): Merge {
 
 /** `choose` decides each dispute. */
 export function mergedText({ base, regions }: Merge, choose: (dispute: Region) => Side): string {
-  const winner = (region: Region): Side => (region.verdict === "dispute" ? choose(region) : region.verdict === "same" ? "mine" : region.verdict);
+  const winner = (region: Region): Side =>
+    region.verdict === "dispute" ? choose(region) : region.verdict === "same" ? "mine" : region.verdict;
   const edits = regions.map((region) => ({ ...region, lines: region[winner(region)] }));
   return applied(base, edits, { start: 0, end: base.length }).join("\n");
 }

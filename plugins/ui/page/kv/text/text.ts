@@ -11,7 +11,7 @@
 export type Format = "JSON" | "YAML" | "HCL";
 
 /** A longer value is shown without colours, and is not checked. */
-export const colouredCharactersMax = 256 * 1024;
+const colouredCharactersMax = 256 * 1024;
 /** A longer line is shown without colours, because each colour costs an element. */
 const colouredLineMax = 2000;
 
@@ -54,7 +54,10 @@ export function colour(line: string, format: Format | undefined): readonly Piece
   let end = 0;
   for (const match of line.matchAll(patterns[format])) {
     const [text, name, value] = match;
-    pieces.push({ role: "plain", text: line.slice(end, match.index) }, { role: name ? "name" : value ? "value" : "comment", text });
+    pieces.push(
+      { role: "plain", text: line.slice(end, match.index) },
+      { role: name ? "name" : value ? "value" : "comment", text },
+    );
     end = match.index + text.length;
   }
   return [...pieces, { role: "plain", text: line.slice(end) }];

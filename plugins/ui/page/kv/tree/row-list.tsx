@@ -30,7 +30,10 @@ export function RowList({ label, view, current = "", onToggle, caption }: RowLis
   const [slice, setSlice] = useState<Output<"slice"> & { view: View }>();
   const height = phone.matches || slice?.view.search ? 42 : 28;
   const count = Math.ceil(innerHeight / height) + 2 * rowsAhead;
-  useLayoutEffect(() => void askWorker("slice", { view, first, count }).then((rows) => setSlice({ ...rows, view })), [view, first, count]);
+  useLayoutEffect(
+    () => void askWorker("slice", { view, first, count }).then((rows) => setSlice({ ...rows, view })),
+    [view, first, count],
+  );
 
   const isListed = parentOf(current) === "" || slice?.view.open.includes(parentOf(current));
   useEffect(() => {
@@ -45,10 +48,21 @@ export function RowList({ label, view, current = "", onToggle, caption }: RowLis
   return (
     <>
       {caption(slice.total)}
-      <nav ref={list} class="tree" aria-label={label} onScroll={({ currentTarget }) => setFirst(Math.floor(currentTarget.scrollTop / height) - rowsAhead)}>
+      <nav
+        ref={list}
+        class="tree"
+        aria-label={label}
+        onScroll={({ currentTarget }) => setFirst(Math.floor(currentTarget.scrollTop / height) - rowsAhead)}
+      >
         <div style={{ height: `${slice.total * height}px`, paddingTop: `${slice.start * height}px`, "--row": `${height}px` }}>
           {slice.rows.map((row) => (
-            <RowLink key={row.path} row={row} view={slice.view} isCurrent={row.path === current} onToggle={row.count ? onToggle : undefined} />
+            <RowLink
+              key={row.path}
+              row={row}
+              view={slice.view}
+              isCurrent={row.path === current}
+              onToggle={row.count ? onToggle : undefined}
+            />
           ))}
         </div>
       </nav>
@@ -59,12 +73,23 @@ export function RowList({ label, view, current = "", onToggle, caption }: RowLis
 /** Moves the focus to the next or previous row, or into the tree. */
 export function focusRow(step: 1 | -1): void {
   const here = document.querySelector(".tree a:focus") ?? document.querySelector(".tree [aria-current]");
-  const next = here === null ? document.querySelector(".tree a") : step > 0 ? here.nextElementSibling : here.previousElementSibling;
+  const next =
+    here === null ? document.querySelector(".tree a") : step > 0 ? here.nextElementSibling : here.previousElementSibling;
   (next as HTMLElement | null)?.focus({ preventScroll: true });
   next?.scrollIntoView({ block: "nearest" });
 }
 
-function RowLink({ row, view, isCurrent, onToggle }: { row: Row; view: View; isCurrent: boolean; onToggle: RowListProps["onToggle"] }) {
+function RowLink({
+  row,
+  view,
+  isCurrent,
+  onToggle,
+}: {
+  row: Row;
+  view: View;
+  isCurrent: boolean;
+  onToggle: RowListProps["onToggle"];
+}) {
   const { path, depth, count, excerpt } = row;
   const isOpen = view.open.includes(path);
   const onKeyDown = (event: KeyboardEvent) => {

@@ -28,7 +28,8 @@ export function Tree({ path, names }: { path: string; names: object | null | und
   const [open, setOpen] = useState(foldersOf(path));
   useLayoutEffect(() => setOpen((before) => [...new Set([...before, ...foldersOf(parentOf(path))])]), [path]);
   const view = useMemo(() => ({ root: "", open, search }), [open, search, names, values.data]);
-  const toggle = (folder: string) => setOpen(open.includes(folder) ? open.filter((other) => other !== folder) : [...open, folder]);
+  const toggle = (folder: string) =>
+    setOpen(open.includes(folder) ? open.filter((other) => other !== folder) : [...open, folder]);
   const turn = (to: "previous" | "next") => async () => {
     const neighbour = (await askWorker("locate", { view, path }))[to];
     if (neighbour !== undefined) navigate(keyHref(neighbour, { q: search || undefined }));
@@ -38,7 +39,13 @@ export function Tree({ path, names }: { path: string; names: object | null | und
     <div class={isFolder(path) ? "keys" : "keys no-phone"}>
       <SearchField label={t.search} placeholder={t.searchHint} value={typed} onInput={(q) => setQuery({ q })} />
       {names && (
-        <RowList label={t.tree} view={view} current={path} onToggle={toggle} caption={(total) => search && <Found total={total} search={search} values={values} />} />
+        <RowList
+          label={t.tree}
+          view={view}
+          current={path}
+          onToggle={toggle}
+          caption={(total) => search && <Found total={total} search={search} values={values} />}
+        />
       )}
     </div>
   );
@@ -54,8 +61,15 @@ function Found({ total, search, values }: { total: number; search: string; value
   const caveat = values.error ? `${t.namesOnly} ${values.error.message}` : values.data === undefined && t.readingValues;
   return (
     <div class="found small faint" role="status">
-      <p>{total > 0 || caveat ? t.found(total) : t.noMatch(visible(search))}{caveat && ` · ${caveat}`}</p>
-      {total === 0 && <Button class="tiny" onClick={() => setQuery({ q: "" })}>{t.clear}</Button>}
+      <p>
+        {total > 0 || caveat ? t.found(total) : t.noMatch(visible(search))}
+        {caveat && ` · ${caveat}`}
+      </p>
+      {total === 0 && (
+        <Button class="tiny" onClick={() => setQuery({ q: "" })}>
+          {t.clear}
+        </Button>
+      )}
     </div>
   );
 }

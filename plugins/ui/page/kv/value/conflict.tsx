@@ -29,23 +29,41 @@ export function Conflict({ draft, theirs, versions }: { draft: Draft; theirs: En
   return (
     <div class="edit wide">
       <PathBar path={key}>
-        <Button class="tiny bare" onClick={() => setDraft(key, undefined)}>{t.discard}</Button>
+        <Button class="tiny bare" onClick={() => setDraft(key, undefined)}>
+          {t.discard}
+        </Button>
       </PathBar>
       <Banner regions={merged.regions} savedAt={savedAt} />
       <div class="diff">
         {sides.map((side) => (
-          <ComparedSource key={side} label={t.headings[side]} text={texts[side]} format={formatOf({ key, text: texts[side] })} marks={merged.marks[side]}>
+          <ComparedSource
+            key={side}
+            label={t.headings[side]}
+            text={texts[side]}
+            format={formatOf({ key, text: texts[side] })}
+            marks={merged.marks[side]}
+          >
             {side === "mine" ? page.unsaved : savedAt && t.savedAt(timeText(savedAt, "seconds"))}
           </ComparedSource>
         ))}
       </div>
       <div class="bar last choices">
         <div class="grow">
-          {merged.regions.filter(({ verdict }) => verdict === "dispute").map((region) => (
-            <Dispute key={region} base={merged.base} region={region} value={chosen(region)} onChange={(side) => setChoices(new Map(choices).set(region, side))} />
-          ))}
+          {merged.regions
+            .filter(({ verdict }) => verdict === "dispute")
+            .map((region) => (
+              <Dispute
+                key={region}
+                base={merged.base}
+                region={region}
+                value={chosen(region)}
+                onChange={(side) => setChoices(new Map(choices).set(region, side))}
+              />
+            ))}
         </div>
-        <Button class="main" writes onClick={finish}>{t.merge}</Button>
+        <Button class="main" writes onClick={finish}>
+          {t.merge}
+        </Button>
       </div>
     </div>
   );
@@ -56,7 +74,9 @@ function Banner({ regions, savedAt }: { regions: readonly Region[]; savedAt: num
   // The editor had the focus and is gone. From here, a screen reader tells why.
   useLayoutEffect(() => banner.current?.focus(), []);
   const lines = (...verdicts: Region["verdict"][]) =>
-    regions.filter(({ verdict }) => verdicts.includes(verdict)).reduce((sum, { mine, theirs }) => sum + Math.max(mine.length, theirs.length), 0);
+    regions
+      .filter(({ verdict }) => verdicts.includes(verdict))
+      .reduce((sum, { mine, theirs }) => sum + Math.max(mine.length, theirs.length), 0);
   return (
     <div ref={banner} class="banner" tabIndex={-1}>
       <Mark health="warn" />
@@ -68,12 +88,26 @@ function Banner({ regions, savedAt }: { regions: readonly Region[]; savedAt: num
   );
 }
 
-function Dispute({ base, region, ...choice }: { base: readonly string[]; region: Region; value: Side; onChange: (side: Side) => void }) {
+function Dispute({
+  base,
+  region,
+  ...choice
+}: {
+  base: readonly string[];
+  region: Region;
+  value: Side;
+  onChange: (side: Side) => void;
+}) {
   const name = settingOf(base[region.start])?.name;
-  const isSetting = name !== undefined && sides.every((side) => region[side].length === 1 && settingOf(region[side][0])?.name === name);
+  const isSetting =
+    name !== undefined && sides.every((side) => region[side].length === 1 && settingOf(region[side][0])?.name === name);
   const label = isSetting ? visible(pathOf(base, region.start)) : t.line(region.start + 1);
   const brief = (lines: readonly string[]) => (isSetting ? settingOf(lines[0])?.value : lines.join(" ").trim()) || t.nothing;
-  const option = (side: Side) => <>{t.owners[side]} <code class="cut">{visible(brief(region[side]))}</code></>;
+  const option = (side: Side) => (
+    <>
+      {t.owners[side]} <code class="cut">{visible(brief(region[side]))}</code>
+    </>
+  );
   return (
     <div class="row wrap">
       <b class="mono cut">{label}</b>

@@ -34,13 +34,25 @@ export function History({ entry, versions }: HistoryProps) {
         {versions.map((version, at) => (
           <li key={version.Version} aria-current={version.Version === chosen || undefined}>
             <div class="row">
-              <a class="grow" href={keyHref(Key, at === 0 ? {} : { version: latest, with: version.Version })} onClick={() => leaveEditor(Key)}>
+              <a
+                class="grow"
+                href={keyHref(Key, at === 0 ? {} : { version: latest, with: version.Version })}
+                onClick={() => leaveEditor(Key)}
+              >
                 <b>{version.Time ? <Time at={Date.parse(version.Time)}>{momentText(version)}</Time> : t.earlier}</b>
               </a>
               {at === 0 && entry ? (
                 <span class="small faint">{t.current}</span>
               ) : (
-                !version.Deleted && <Button class="icon tiny bare" icon="back" label={t.bringBack} writes onClick={() => bringBack(version, entry)} />
+                !version.Deleted && (
+                  <Button
+                    class="icon tiny bare"
+                    icon="back"
+                    label={t.bringBack}
+                    writes
+                    onClick={() => bringBack(version, entry)}
+                  />
+                )
               )}
             </div>
             <Change version={version} previous={versions[at + 1]} />
@@ -76,8 +88,13 @@ function changeText(version: Version, previous: Version | undefined): string {
   return summary.kind === "lines" ? t.lines(summary) : t[summary.kind];
 }
 
-/** Compares the address's `version` with its `with`, or with the one before. Else shows `children`. */
-export function ChosenVersions({ path, entry, versions, children }: HistoryProps & { path: string; children: ComponentChildren }) {
+/** Compares the versions that the address names. Without any, it shows `children`. */
+export function ChosenVersions({
+  path,
+  entry,
+  versions,
+  children,
+}: HistoryProps & { path: string; children: ComponentChildren }) {
   const { query } = route.value;
   if (!query.has("version") || versions.length === 0) return children;
   const place = (name: string) => versions.findIndex(({ Version }) => String(Version) === query.get(name));
@@ -87,7 +104,9 @@ export function ChosenVersions({ path, entry, versions, children }: HistoryProps
   return (
     <>
       <PathBar path={path}>
-        <a class="btn tiny bare" href={keyHref(path)}>{t.close}</a>
+        <a class="btn tiny bare" href={keyHref(path)}>
+          {t.close}
+        </a>
       </PathBar>
       {before && after ? (
         <>
@@ -98,7 +117,11 @@ export function ChosenVersions({ path, entry, versions, children }: HistoryProps
             notes={both((version) => (version.Deleted ? t.deleted : momentText(version)))}
           />
           <div class="bar last">
-            {!before.Deleted && <Button class="tiny" icon="back" writes onClick={() => bringBack(before, entry)}>{t.bringBackNumber(numberText(before.Version))}</Button>}
+            {!before.Deleted && (
+              <Button class="tiny" icon="back" writes onClick={() => bringBack(before, entry)}>
+                {t.bringBackNumber(numberText(before.Version))}
+              </Button>
+            )}
           </div>
         </>
       ) : (
@@ -112,7 +135,15 @@ export function Facts({ entry }: { entry: Entry }) {
   return (
     <dl class="kv pad">
       <dt>{t.lock}</dt>
-      <dd>{entry.Session ? <a class="link mono" href={href(["locks"], { q: entry.Session })}>{entry.Session.slice(0, 8)}</a> : t.none}</dd>
+      <dd>
+        {entry.Session ? (
+          <a class="link mono" href={href(["locks"], { q: entry.Session })}>
+            {entry.Session.slice(0, 8)}
+          </a>
+        ) : (
+          t.none
+        )}
+      </dd>
       <dt>{t.flags}</dt>
       <dd class="mono">{entry.Flags}</dd>
       <dt>{t.size}</dt>

@@ -24,11 +24,18 @@ export function Reader({ entry, versions: [latest, previous] }: { entry: Entry; 
   const mistake = useMistake(text ?? "", format);
   const marks = useMemo(() => lastChanged(previous, text), [previous, text]);
   const downloading = { label: t.download, icon: "export", run: () => download(nameOf(key), bytesOf(entry)) };
-  const menu = pathCommands(key, downloading, { label: t.copyCommand, icon: "term", run: () => copyText(putCommand(entry, datacenter.value)) });
-  const forText: Command[] = text === undefined ? [] : [
-    { label: t.edit, icon: "edit", key: "e", writes: true, run: () => setDraft(key, { base: entry, text }) },
-    { label: t.copyValue, icon: "copy", run: () => copyText(text) },
-  ];
+  const menu = pathCommands(key, downloading, {
+    label: t.copyCommand,
+    icon: "term",
+    run: () => copyText(putCommand(entry, datacenter.value)),
+  });
+  const forText: Command[] =
+    text === undefined
+      ? []
+      : [
+          { label: t.edit, icon: "edit", key: "e", writes: true, run: () => setDraft(key, { base: entry, text }) },
+          { label: t.copyValue, icon: "copy", run: () => copyText(text) },
+        ];
   const [editing, copying] = forText;
   useCommands([...forText, ...menu]);
   return (
@@ -37,9 +44,15 @@ export function Reader({ entry, versions: [latest, previous] }: { entry: Entry; 
         <span class="small faint no-phone">{format}</span>
         <CommandButton class="icon tiny bare" command={copying} />
         <Menu class="btn icon tiny bare" label={page.more} commands={menu} />
-        <CommandButton class="tiny" command={editing}>{t.edit}</CommandButton>
+        <CommandButton class="tiny" command={editing}>
+          {t.edit}
+        </CommandButton>
       </PathBar>
-      {text === undefined ? <Binary entry={entry} downloading={downloading} /> : <Source label={t.value} text={text} format={format} marks={marks} />}
+      {text === undefined ? (
+        <Binary entry={entry} downloading={downloading} />
+      ) : (
+        <Source label={t.value} text={text} format={format} marks={marks} />
+      )}
       <div class="bar last">
         <Validity format={format} mistake={mistake} />
         {latest?.Time && <span class="small faint">{t.changedAt(momentText(latest))}</span>}
@@ -54,15 +67,29 @@ function lastChanged(previous: Version | undefined, after: string | undefined): 
 }
 
 /** Types of files by their first bytes. */
-const signatures = { PNG: "89504e47", JPEG: "ffd8ff", GIF: "47494638", PDF: "25504446", gzip: "1f8b", ZIP: "504b0304", zstd: "28b52ffd" };
+const signatures = {
+  PNG: "89504e47",
+  JPEG: "ffd8ff",
+  GIF: "47494638",
+  PDF: "25504446",
+  gzip: "1f8b",
+  ZIP: "504b0304",
+  zstd: "28b52ffd",
+};
 
 function Binary({ entry, downloading }: { entry: Entry; downloading: Command }) {
   const start = toHex(bytesOf(entry).subarray(0, 4));
   const type = Object.entries(signatures).find(([, signature]) => start.startsWith(signature))?.[0];
   return (
     <Empty icon="file" title={t.binary}>
-      <p class="dim">{type ?? t.unknownType} · {sizeText(entry)}</p>
-      <p><CommandButton class="tiny" command={downloading}>{t.download}</CommandButton></p>
+      <p class="dim">
+        {type ?? t.unknownType} · {sizeText(entry)}
+      </p>
+      <p>
+        <CommandButton class="tiny" command={downloading}>
+          {t.download}
+        </CommandButton>
+      </p>
     </Empty>
   );
 }

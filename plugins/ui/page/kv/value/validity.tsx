@@ -13,7 +13,11 @@ export function useMistake(text: string, format: Format | undefined): Mistake | 
   useEffect(() => {
     if (format === undefined || text === "") return setMistake(undefined);
     // While the agent is lost, the parsers may not load. The value is then shown without a verdict.
-    const check = () => import("../text/mistakes.ts").then(({ firstMistake }) => firstMistake(text, format) ?? null, () => undefined);
+    const check = () =>
+      import("../text/mistakes.ts").then(
+        ({ firstMistake }) => firstMistake(text, format) ?? null,
+        () => undefined,
+      );
     const timer = setTimeout(() => check().then(setMistake), typingPause);
     return () => clearTimeout(timer);
   }, [text, format]);
@@ -22,14 +26,24 @@ export function useMistake(text: string, format: Format | undefined): Mistake | 
 
 const jsonReasons = words<Record<string, string>>(
   {
-    CommaExpected: "a comma is missing", ColonExpected: "a colon is missing", ValueExpected: "a value is missing",
-    PropertyNameExpected: "a name in double quotes is missing", CloseBraceExpected: "a } is missing", CloseBracketExpected: "a ] is missing",
-    UnexpectedEndOfString: "a closing quote is missing", other: "JSON does not allow this here",
+    CommaExpected: "a comma is missing",
+    ColonExpected: "a colon is missing",
+    ValueExpected: "a value is missing",
+    PropertyNameExpected: "a name in double quotes is missing",
+    CloseBraceExpected: "a } is missing",
+    CloseBracketExpected: "a ] is missing",
+    UnexpectedEndOfString: "a closing quote is missing",
+    other: "JSON does not allow this here",
   },
   {
-    CommaExpected: "缺少逗号", ColonExpected: "缺少冒号", ValueExpected: "缺少值",
-    PropertyNameExpected: "缺少带双引号的名称", CloseBraceExpected: "缺少 }", CloseBracketExpected: "缺少 ]",
-    UnexpectedEndOfString: "缺少结束引号", other: "JSON 不允许此处的内容",
+    CommaExpected: "缺少逗号",
+    ColonExpected: "缺少冒号",
+    ValueExpected: "缺少值",
+    PropertyNameExpected: "缺少带双引号的名称",
+    CloseBraceExpected: "缺少 }",
+    CloseBracketExpected: "缺少 ]",
+    UnexpectedEndOfString: "缺少结束引号",
+    other: "JSON 不允许此处的内容",
   },
 );
 

@@ -30,7 +30,8 @@ export function Value({ path }: { path: string }) {
   const draft = settings.readOnly.value ? undefined : draftOf(path);
   useLayoutEffect(() => {
     // Consul's own page ends the address of a key in "/edit". A key of that very name comes first.
-    if (live.data === null && !draft && path.endsWith("/edit")) navigate(keyHref(path.slice(0, -"/edit".length)), { replace: true });
+    if (live.data === null && !draft && path.endsWith("/edit"))
+      navigate(keyHref(path.slice(0, -"/edit".length)), { replace: true });
   }, [live.data]);
   useLayoutEffect(() => () => void (isUnsaved(draftOf(path)) || setDraft(path, undefined)), []);
 
@@ -66,7 +67,9 @@ function Missing({ path }: { path: string }) {
       <PathBar path={path} />
       <Empty icon="kv" title={t.missing}>
         <p>
-          <Button class="tiny" icon="plus" writes onClick={() => setDraft(path, { base: undefined, text: "" })}>{t.create}</Button>
+          <Button class="tiny" icon="plus" writes onClick={() => setDraft(path, { base: undefined, text: "" })}>
+            {t.create}
+          </Button>
         </p>
       </Empty>
     </>

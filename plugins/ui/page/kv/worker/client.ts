@@ -24,8 +24,3 @@ export function askWorker<Task extends keyof Tasks>(task: Task, input: Parameter
     waiting.push(({ output, error }) => (error ? reject(error) : resolve(output as Output<Task>)));
   });
 }
-
-const keysPerMillisecond = 20;
-
-/** Any write makes the agent send all keys again, so the page rests 5 s after 100,000 of them. */
-export const restAfter = ({ count }: { readonly count: number }): number => count / keysPerMillisecond;

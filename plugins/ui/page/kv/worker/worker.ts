@@ -22,7 +22,8 @@ let last: { readonly view: string; readonly rows: readonly Row[] } | undefined;
 
 function rowsOf({ root, open, search }: View): readonly Row[] {
   const view = JSON.stringify([root, open, search]);
-  if (last?.view !== view) last = { view, rows: search ? searchRows(names, values, search) : treeRows(names, root, new Set(open)) };
+  if (last?.view !== view)
+    last = { view, rows: search ? searchRows(names, values, search) : treeRows(names, root, new Set(open)) };
   return last.rows;
 }
 
@@ -54,7 +55,7 @@ const tasks = {
   /** The keys that a session holds, and those that may describe a semaphore. */
   async pickLocks(json: Blob) {
     const all = parseWithFlags<readonly Entry[]>(await json.text());
-    return { count: all.length, entries: all.filter(({ Key, Session }) => Session || Key.endsWith("/.lock")) };
+    return all.filter(({ Key, Session }) => Session || Key.endsWith("/.lock"));
   },
 };
 
@@ -63,5 +64,7 @@ export type Tasks = typeof tasks;
 /** Tasks are answered in the order of their arrival. */
 let queue = Promise.resolve();
 addEventListener("message", ({ data }: MessageEvent<{ task: keyof Tasks; input: never }>) => {
-  queue = queue.then(async () => postMessage({ output: await tasks[data.task](data.input) })).catch((error) => postMessage({ error }));
+  queue = queue
+    .then(async () => postMessage({ output: await tasks[data.task](data.input) }))
+    .catch((error) => postMessage({ error }));
 });

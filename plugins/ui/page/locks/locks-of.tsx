@@ -1,0 +1,40 @@
+import { href } from "../base/router.ts";
+import { figure } from "../base/words.ts";
+import { KeyCell, ReleaseButton, TimeCells } from "./cells.tsx";
+import { useClaims } from "./use-claims.ts";
+import { t } from "./words.ts";
+
+const rowsMax = 20;
+
+/** The card "Locks held" of a node, or nothing if it holds none. */
+export function LocksOf({ node }: { node: string }) {
+  const { claims = [], since } = useClaims(node);
+  const held = claims.filter(({ kind }) => kind === "lock" || kind === "slot");
+  if (held.length === 0) return null;
+  return (
+    <section class="card">
+      <header>
+        <h2>{t.locksHeld}</h2>
+        <span class="faint small grow">{figure(held.length)}</span>
+        {held.length > rowsMax && (
+          <a class="link small" href={href(["locks"], { q: node })}>
+            {t.showAll}
+          </a>
+        )}
+      </header>
+      <table>
+        <tbody>
+          {held.slice(0, rowsMax).map((claim) => (
+            <tr key={claim.entry?.Key}>
+              <KeyCell claim={claim} />
+              <TimeCells claim={claim} since={since(claim)} />
+              <td class="fit num">
+                <ReleaseButton claim={claim} />
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}

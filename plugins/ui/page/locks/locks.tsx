@@ -1,0 +1,113 @@
+/**
+ * The page Locks: sessions, and the locks and semaphores that they hold.
+ *
+ *   claims.ts       joins sessions and keys
+ *   use-claims.ts   keeps them up to date
+ *   release.ts      releases a key, or ends a session
+ *   cells.tsx       the cells that this page shares with locks-of.tsx, the card of a node
+ */
+import { href, route, setQuery } from "../base/router.ts";
+import { visible } from "../base/words.ts";
+import { Button, CommandButton, Copy, Empty, Failure, NoPermission, Pending, SearchField, Table } from "../parts/parts.ts";
+import { useDenied } from "../sign-in/access.ts";
+import { KeyCell, ReleaseButton, TimeCells } from "./cells.tsx";
+import type { Claim } from "./claims.ts";
+import { ending, releasing, sessionName } from "./release.ts";
+import { useClaims } from "./use-claims.ts";
+import { t } from "./words.ts";
+
+const rule = 'session_prefix "" { policy = "read" }';
+
+export function Page() {
+  const { claims, since, sessions, keysError } = useClaims();
+  const count = (...kinds: Claim["kind"][]) => claims?.filter(({ kind }) => kinds.includes(kind)).length ?? 0;
+  return (
+    <>
+      <div class="head">
+        <h1>{t.title}</h1>
+        {claims?.[0] && !keysError && (
+          <span class="faint">{t.counts({ held: count("lock", "slot"), waiting: count("waiting") })}</span>
+        )}
+      </div>
+      <div class="stack">
+        {keysError && <Failure error={keysError} />}
+        {claims === undefined ? (
+          <Pending live={sessions} things={t.sessions} rule={rule} />
+        ) : claims.length === 0 ? (
+          <NoSessions />
+        ) : (
+          <Claims claims={claims} since={since} />
+        )}
+      </div>
+    </>
+  );
+}
+
+function Claims({ claims, since }: { claims: readonly Claim[]; since: (claim: Claim) => string | undefined }) {
+  const search = route.value.query.get("q") ?? "";
+  const wanted = search.toLowerCase().split(" ");
+  const rows = claims.filter(({ path, session: { ID, Name, Node } }) =>
+    wanted.every((word) => `${path} ${ID} ${Name} ${Node}`.toLowerCase().includes(word)),
+  );
+  return (
+    <>
+      <SearchField label={t.search} value={search} onInput={(q) => setQuery({ q })} />
+      {rows.length === 0 ? (
+        <Empty icon="search" title={t.noMatch(visible(search))}>
+          <p>
+            <Button class="tiny" onClick={() => setQuery({ q: "" })}>
+              {t.clear}
+            </Button>
+          </p>
+        </Empty>
+      ) : (
+        <section class="card">
+          <Table
+            label={t.title}
+            columns={[...t.columns.map((label) => ({ label })), { label: t.actions, unseen: true }]}
+            rows={rows}
+            keyOf={({ session, path }) => session.ID + path}
+            cells={(claim) => <Cells claim={claim} since={since(claim)} />}
+            commands={(claim) => [releasing(claim) ?? [], ending(claim.session)].flat()}
+          />
+        </section>
+      )}
+    </>
+  );
+}
+
+function Cells({ claim, since }: { claim: Claim; since: string | undefined }) {
+  const { session } = claim;
+  return (
+    <>
+      <KeyCell claim={claim} />
+      <td class="max under">
+        <div class="cut" title={session.ID}>
+          {sessionName(session)} ·{" "}
+          <a class="dim" href={href(["nodes", session.Node])}>
+            {visible(session.Node)}
+          </a>
+        </div>
+      </td>
+      <TimeCells claim={claim} since={since} />
+      <td class="fit">
+        <div class="row" style={{ justifyContent: "end" }}>
+          <ReleaseButton claim={claim} />
+          <CommandButton class="icon tiny bare" command={ending(session)} />
+        </div>
+      </td>
+    </>
+  );
+}
+
+function NoSessions() {
+  const denied = useDenied("session");
+  if (denied === undefined) return null;
+  if (denied) return <NoPermission things={t.sessions} rule={rule} />;
+  return (
+    <Empty icon="locks" title={t.none}>
+      <p class="dim">{t.purpose}</p>
+      <Copy text="consul lock jobs/nightly sleep 60" />
+    </Empty>
+  );
+}

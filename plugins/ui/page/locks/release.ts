@@ -1,0 +1,45 @@
+import { request } from "../base/api.ts";
+import type { Command } from "../base/commands.ts";
+import { visible } from "../base/words.ts";
+import { readEntries, transact } from "../kv/store/store.ts";
+import { confirm, notify } from "../parts/parts.ts";
+import type { Claim, Session } from "./claims.ts";
+import { t } from "./words.ts";
+
+export const sessionName = ({ Name, ID }: Session): string => visible(Name) || ID.slice(0, 8);
+
+/** Takes one key from a session. Undefined if the session holds none. */
+export function releasing({ entry, session, path }: Claim): Command | undefined {
+  if (entry === undefined) return undefined;
+  const run = async () => {
+    const [fresh] = await readEntries(entry.Key);
+    if (fresh?.Session !== session.ID) throw new Error(t.changed);
+    // A release also writes the value, so it must carry the current one.
+    const { Key, Value, Flags, ModifyIndex: Index } = fresh;
+    const changedKey = await transact([
+      { Verb: "cas", Key, Value, Flags, Index },
+      { Verb: "unlock", Key, Value, Flags, Session: session.ID },
+    ]);
+    if (changedKey !== undefined) throw new Error(t.changed);
+    notify({ text: t.released(visible(path)) });
+  };
+  const label = `${t.release} ${visible(path)}`;
+  const question = {
+    icon: "locks",
+    title: t.question(label),
+    body: t.releaseEffect(sessionName(session)),
+    deed: t.releaseLock,
+    run,
+  };
+  return { label, icon: "locks", key: "r", writes: true, run: () => confirm(question) };
+}
+
+export function ending(session: Session): Command {
+  const run = async () => {
+    await request("PUT", `session/destroy/${encodeURIComponent(session.ID)}`);
+    notify({ text: t.ended(sessionName(session)) });
+  };
+  const label = `${t.end} ${sessionName(session)}`;
+  const question = { title: t.question(label), body: t.endEffects[session.Behavior], deed: t.end, run };
+  return { label, icon: "trash", key: "d", writes: true, risk: true, run: () => confirm(question) };
+}

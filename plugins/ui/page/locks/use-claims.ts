@@ -1,0 +1,42 @@
+import { useMemo } from "preact/hooks";
+import { features } from "../base/agent.ts";
+import { useLive } from "../base/live.ts";
+import { readBounded } from "../kv/store/bounded.ts";
+import type { Entry } from "../kv/store/pairs.ts";
+import { askWorker } from "../kv/worker/client.ts";
+import { type Claim, claimsOf, type Session } from "./claims.ts";
+
+interface KeyChange {
+  readonly Time: string;
+  readonly Before: Entry | null;
+  readonly After: Entry | null;
+}
+
+const changesQuery = { kind: "key", values: "false", last: 2000 };
+const changesInterval = 10_000;
+/** Consul names the held keys only by sending all keys. The page reads 500 KB of them a second. */
+const bytesPerMillisecond = 500;
+
+async function read(response: Response) {
+  const json = await readBounded(response);
+  return { rest: json.size / bytesPerMillisecond, entries: await askWorker("pickLocks", json) };
+}
+
+/** The claims of all sessions, or of those on one node. They are undefined while they load. */
+export function useClaims(node?: string) {
+  const sessions = useLive<readonly Session[]>(node === undefined ? "session/list" : `session/node/${encodeURIComponent(node)}`);
+  const any = Boolean(sessions.data?.length);
+  const keys = useLive(any ? "kv/" : undefined, { query: { recurse: "locks" }, read, restAfter: ({ rest }) => rest });
+  const changes = useLive<readonly KeyChange[]>(any && features.value.changes ? "changes" : undefined, {
+    query: changesQuery,
+    every: changesInterval,
+  });
+  const isLoading = sessions.data === undefined || (any && keys.data === undefined && !keys.error);
+  const claims = useMemo(() => claimsOf(sessions.data ?? [], keys.data?.entries ?? []), [sessions.data, keys.data]);
+  /** Undefined if the agent does not remember when the session took the key. */
+  const since = ({ entry, session }: Claim): string | undefined =>
+    changes.data?.findLast(
+      ({ Before, After }) => After?.Key === entry?.Key && After?.Session === session.ID && Before?.Session !== session.ID,
+    )?.Time;
+  return { claims: isLoading ? undefined : claims, since, sessions, keysError: keys.error };
+}

@@ -1,0 +1,106 @@
+import { useLive } from "../base/live.ts";
+import { href } from "../base/router.ts";
+import { settings } from "../base/settings.ts";
+import { minute } from "../base/time.ts";
+import { visible } from "../base/words.ts";
+import { Button, Icon } from "../parts/parts.ts";
+import { type Right, rightsMax, useLacking } from "../sign-in/access.ts";
+import { t } from "./words.ts";
+
+/** Each deed needs this access to all of these resources. */
+const deeds = [
+  ["readCatalog", "read", "service", "node"],
+  ["repair", "write", "service", "node"],
+  ["readKeys", "read", "key"],
+  ["changeKeys", "write", "key"],
+  ["operate", "read", "operator"],
+] as const;
+const generalRights = deeds.flatMap(([, Access, ...resources]) => resources.map((Resource): Right => ({ Resource, Access })));
+const foldersMax = Math.floor((rightsMax - generalRights.length) / 2);
+
+export function Token() {
+  const { data, error } = useLive<{ AccessorID: string; Description: string }>("acl/token/self", { every: minute });
+  const isSignedIn = settings.token.value !== "";
+  if (data === undefined && error === undefined) return null;
+  if (error?.status === 401 && !isSignedIn) return <p class="dim">{t.noAcls}</p>;
+  const name = data && `${visible(data.Description) || t.token} · ${data.AccessorID.slice(0, 4)}…${data.AccessorID.slice(-4)}`;
+  return (
+    <div class="stack">
+      <div class="row wrap">
+        <div class="copy grow">
+          <span class="cut">{name ?? (isSignedIn ? t.unconfirmed : t.noToken)}</span>
+        </div>
+        <a class="btn" href={href(["sign-in"])}>
+          {isSignedIn ? t.change : t.signIn}
+        </a>
+        {isSignedIn && <Button onClick={() => (settings.token.value = "")}>{t.signOut}</Button>}
+      </div>
+      <Rights />
+    </div>
+  );
+}
+
+/** A token may not read its own rules, so the page asks about each deed and each top folder. */
+function Rights() {
+  const top = useLive<string[]>("kv/", { query: { keys: true, separator: "/" }, every: minute });
+  const folders = (top.data ?? []).filter((path) => path.endsWith("/")).slice(0, foldersMax);
+  const keyRights = generalRights.filter(({ Resource }) => Resource === "key");
+  const lacking = useLacking([
+    ...generalRights,
+    ...folders.flatMap((Segment) => keyRights.map((right) => ({ ...right, Segment }))),
+  ]);
+  if (!lacking) return null;
+  return (
+    <section class="card">
+      <table>
+        <tbody>
+          {deeds.map((deed) => (
+            <Deed key={deed} deed={deed} lacking={lacking} folders={folders} />
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}
+
+function Deed({
+  deed,
+  lacking,
+  folders,
+}: {
+  deed: (typeof deeds)[number];
+  lacking: readonly Right[];
+  folders: readonly string[];
+}) {
+  const [name, access, ...resources] = deed;
+  const lacks = (resource: string, segment = "") =>
+    lacking.some(({ Resource, Access, Segment = "" }) => Resource === resource && Access === access && Segment === segment);
+  const missing = resources.find((resource) => lacks(resource));
+  const resource = missing ?? resources[0];
+  const exceptions = resource === "key" ? folders.filter((folder) => lacks("key", folder) !== lacks("key")).map(visible) : [];
+  const isRefused = missing && exceptions.length === 0;
+  return (
+    <tr>
+      <td class="max full">
+        <span class="name">
+          <Icon name={isRefused ? "x" : "check"} />
+          <span class="cut">{t.deeds[name]}</span>
+        </span>
+      </td>
+      <td class={isRefused ? "" : "dim"}>
+        {isRefused ? (
+          <b>{t.notAllowed}</b>
+        ) : exceptions.length === 0 ? (
+          t.yes
+        ) : (
+          (missing ? t.onlyBelow : t.notBelow)(exceptions.join(", "))
+        )}
+      </td>
+      <td class="fit mono faint no-phone">
+        {resource === "operator"
+          ? `operator = "${access}"`
+          : `${resource}_prefix "${(missing && exceptions[0]) ?? ""}" ${access}`}
+      </td>
+    </tr>
+  );
+}

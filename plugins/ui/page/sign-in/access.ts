@@ -1,0 +1,36 @@
+/** Asks the agent what the visitor's token may do. */
+import { useEffect, useState } from "preact/hooks";
+import { agentLost, scope } from "../base/agent.ts";
+import { call, statusOf } from "../base/api.ts";
+
+export interface Right {
+  readonly Resource: "service" | "node" | "key" | "session" | "operator";
+  readonly Access: "read" | "write";
+  /** A name. Without one, the question is about the empty prefix. */
+  readonly Segment?: string;
+}
+
+/** Consul answers at most this many questions at once. */
+export const rightsMax = 64;
+
+/** The rights that the token lacks. Undefined while loading; null if the agent cannot tell. */
+export function useLacking(rights: readonly Right[]): readonly Right[] | null | undefined {
+  const body = JSON.stringify(rights);
+  const question = scope.value + body;
+  const [answer, setAnswer] = useState<{ question: string; lacking: readonly Right[] | null }>();
+  useEffect(() => {
+    const stop = new AbortController();
+    void call<(Right & { Allow: boolean })[]>("POST", "internal/acl/authorize", { body })
+      .then((verdicts) => verdicts.filter(({ Allow }) => !Allow))
+      .catch((error) => (statusOf(error) === 403 && /ACL/.test(error.message) ? rights : null))
+      .then((lacking) => stop.signal.aborted || setAnswer({ question, lacking }));
+    return () => stop.abort();
+  }, [question, agentLost.value]);
+  return answer?.question === question ? answer.lacking : undefined;
+}
+
+/** Consul filters lists silently. True means that an empty list of this resource proves nothing. */
+export function useDenied(Resource: Right["Resource"]): boolean | undefined {
+  const lacking = useLacking([{ Resource, Access: "read" }]);
+  return lacking === undefined ? undefined : Boolean(lacking?.length);
+}

@@ -1,0 +1,119 @@
+/** Asks for a token, and keeps it only if the agent knows it. access.ts tells its rights. */
+import { batch } from "@preact/signals";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { refused } from "../base/agent.ts";
+import { request } from "../base/api.ts";
+import { datacenter, href, navigate } from "../base/router.ts";
+import { settings } from "../base/settings.ts";
+import { words } from "../base/words.ts";
+import { Button, Copy, Logo, Mark } from "../parts/parts.ts";
+
+const tokenLength = 36;
+
+const t = words(
+  {
+    title: (name: string) => `Sign in${name && ` to ${name}`}`,
+    asks: "This datacenter asks for a token.",
+    token: "Token",
+    signIn: "Sign in",
+    checking: "Checking…",
+    length: (length: number) => `A token has ${tokenLength} characters; this one has ${length}.`,
+    cutOff: " Was the end cut off?",
+    unknown: "The agent does not know this token. Is it the SecretID, and still valid?",
+    needless: "This datacenter has no ACLs, so it needs no token.",
+    none: "I have no token",
+    make: "Ask whoever runs the cluster, or make one on a server:",
+    skip: "Go on without it",
+  },
+  {
+    title: (name) => `登录 ${name}`,
+    asks: "此数据中心需要令牌。",
+    token: "令牌",
+    signIn: "登录",
+    checking: "验证中…",
+    length: (length) => `令牌应为 ${tokenLength} 个字符，当前${length < tokenLength ? "只" : ""}有 ${length} 个。`,
+    cutOff: "末尾是否被截断？",
+    unknown: "代理无法识别此令牌。请确认它是 SecretID 且仍然有效。",
+    needless: "此数据中心未启用 ACL，无需令牌。",
+    none: "我没有令牌",
+    make: "请联系集群管理员，或在服务器上创建：",
+    skip: "暂不登录",
+  },
+);
+
+export function Page() {
+  const [token, setToken] = useState("");
+  const [refusal, setRefusal] = useState<{ token: string; text: string }>();
+  const input = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => input.current?.focus(), []);
+  const doubt = refusal?.token === token ? refusal.text : lengthDoubt(token);
+  const submit = async () => {
+    const text = await refusalOf(token);
+    if (text === undefined) enter(token);
+    else setRefusal({ token, text });
+  };
+  return (
+    <main id="main" class="gate">
+      <form class="card">
+        <Logo />
+        <div>
+          <h1>{t.title(datacenter.value)}</h1>
+          <p class="dim">{t.asks}</p>
+        </div>
+        <div>
+          <label>
+            <span class="small dim">{t.token}</span>
+            <span class="field">
+              <input
+                ref={input}
+                class="mono"
+                type="password"
+                aria-describedby="doubt"
+                onInput={(event) => setToken(event.currentTarget.value.trim())}
+              />
+            </span>
+          </label>
+          <div id="doubt" role="status">
+            {doubt && (
+              <p class="small row">
+                <Mark health="warn" />
+                {doubt}
+              </p>
+            )}
+          </div>
+        </div>
+        <Button class="main" submits busy={t.checking} onClick={submit}>
+          {t.signIn}
+        </Button>
+        <details open class="small dim">
+          <summary>{t.none}</summary>
+          <p>{t.make}</p>
+          <Copy long text="consul acl token create -policy-name=night-shift" />
+          <button type="button" class="link" onClick={() => enter(settings.token.value)}>
+            {t.skip}
+          </button>
+        </details>
+      </form>
+    </main>
+  );
+}
+
+/** Only a doubt, because a token from a configuration file may have any length. */
+function lengthDoubt({ length }: string): string {
+  return length === 0 || length === tokenLength ? "" : t.length(length) + (length < tokenLength ? t.cutOff : "");
+}
+
+async function refusalOf(token: string): Promise<string | undefined> {
+  const fitsHeader = /^[ -~]+$/.test(token);
+  if (!fitsHeader) return t.unknown;
+  const { ok, status } = await request("GET", "acl/token/self", { token, query: { stale: true }, accept: [400, 401, 403] });
+  return ok ? undefined : status === 401 ? t.needless : t.unknown;
+}
+
+function enter(token: string): void {
+  batch(() => {
+    refused.value = false;
+    settings.token.value = token;
+    navigate(history.state?.from ?? href(["overview"]), { replace: true });
+  });
+}
