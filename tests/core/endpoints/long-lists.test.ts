@@ -14,6 +14,7 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { readMethodOf } from "../../../core/endpoints/methods.ts";
 import { type Bytes, equalBytes } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { withoutSince } from "../../support/without-since.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 import { fillCatalog } from "../catalog/long-catalog.ts";
@@ -155,14 +156,6 @@ function addServices(apply: (command: Command) => unknown): void {
     const service = serviceFields(`s${at}`, { tags: ["b".repeat(150), "a"] });
     apply(registration("n0000", { skipNodeUpdate: true, service }));
   }
-}
-
-/** Consul's replies have no field for the time of a check. */
-function withoutSince(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(withoutSince);
-  if (value?.constructor !== Object) return value;
-  const { since: _, ...fields } = value as Record<string, unknown>;
-  return Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, withoutSince(field)]));
 }
 
 describe("a long list that a client agent takes from a server", () => {

@@ -3,6 +3,7 @@ import type { Answers, Query } from "../../../../core/catalog/queries.ts";
 import type { ServiceFields } from "../../../../core/catalog/records.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { withoutSince } from "../../../support/without-since.ts";
 import { clientOf, type ServedCatalog, servedCatalog, startServer } from "../../endpoints/rpc-pair.ts";
 
 const host = "127.0.0.1";
@@ -168,7 +169,7 @@ describe("a client agent's store", () => {
     for (const query of queries) {
       const expected = served.catalog.evaluate(query);
       const { answer, meta } = await settle(store.read(query, { consistency: "default" }));
-      assert.deepEqual(answer, expected.answer, JSON.stringify(query));
+      assert.deepEqual(answer, withoutSince(expected.answer), JSON.stringify(query));
       if (query.kind !== "txnRead") assert.equal(meta.index, expected.index, JSON.stringify(query));
       assert.equal(meta.knownLeader, true);
     }
@@ -208,7 +209,7 @@ describe("a client agent's store", () => {
       }));
     const { answer, meta } = await settle(store.read<"nodeDump">({ kind: "nodeDump" }, { consistency: "default" }));
     const expected = served.catalog.evaluate({ kind: "nodeDump" });
-    assert.deepEqual([answer, meta.index], [withoutRest(expected.answer), expected.index]);
+    assert.deepEqual([answer, meta.index], [withoutSince(withoutRest(expected.answer)), expected.index]);
     assert.equal(answer[0]?.services.length, 2);
     const one = await settle(store.read<"nodeInfo">({ kind: "nodeInfo", node: "N1" }, { consistency: "default" }));
     assert.deepEqual(one.answer, answer[0]);
