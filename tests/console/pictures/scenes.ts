@@ -24,7 +24,7 @@ export const scenes: readonly Scene[] = [
   { name: "node", path: "nodes/api-03", ready: ["td .name"] },
   { name: "palette", path: "services", ready: ["td .name"], act: openPalette },
 
-  { name: "cluster", path: "cluster", ready: [".map"] },
+  { name: "cluster", path: "cluster", ready: [".map", ".absent", ".servers .mono"] },
   { name: "events", path: "events", ready: [".feed li"] },
 
   { name: "kv", path: `kv/${limitsKey}`, ready: [".src", ".past li", ".last .h"] },

@@ -8,7 +8,13 @@ import { pause } from "./time.ts";
 
 interface Self {
   readonly Config: { readonly Datacenter: string; readonly NodeName: string; readonly Version: string; readonly Server: boolean };
-  readonly DebugConfig?: { readonly DNSDomain?: string; readonly DNSPort?: number; readonly ACLsEnabled?: boolean };
+  readonly Stats?: { readonly serf_lan?: { readonly encrypted?: string } };
+  readonly DebugConfig?: {
+    readonly DNSDomain?: string;
+    readonly DNSPort?: number;
+    readonly ReconnectTimeoutLAN?: string;
+    readonly ACLsEnabled?: boolean;
+  };
 }
 
 /** /v1/agent/self. Undefined until it has answered, and if the token may not read it. */

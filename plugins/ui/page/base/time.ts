@@ -21,6 +21,7 @@ const formats = computed(() => {
     seconds: format({ timeStyle: "medium" }),
     weekday: format({ weekday: locale === "zh-CN" ? "short" : "long" }),
     date: format({ dateStyle: "medium" }),
+    day: format({ weekday: "long", day: "numeric", month: "long" }),
     exact: format({ dateStyle: "full", timeStyle: "long" }),
   };
 });
@@ -41,6 +42,12 @@ export function durationText(span: number): string {
   if (span < minute) return `${Math.max(0, Math.floor(span / 1000))} ${units.second}`;
   if (span < 2 * hour) return `${Math.floor(span / minute)} ${units.minute}`;
   return span < 2 * day ? `${Math.floor(span / hour)} ${units.hour}` : units.days(Math.floor(span / day));
+}
+
+/** "72 h", "71 h 47 min". */
+export function hoursText(span: number): string {
+  if (span < hour) return durationText(span);
+  return `${Math.floor(span / hour)} ${units.hour}${span % hour < minute ? "" : ` ${durationText(span % hour)}`}`;
 }
 
 /** Resolves after `span`, or as soon as `signal` is aborted. */

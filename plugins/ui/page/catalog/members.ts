@@ -1,10 +1,15 @@
 /** The facts about nodes that gossip and Raft know. */
+import { useMemo } from "preact/hooks";
 import { distance } from "../../../../core/catalog/coordinates.ts";
+import { parseDuration } from "../../../../core/go/duration.ts";
+import { self } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { atHome } from "../base/router.ts";
+import { hour } from "../base/time.ts";
 import { type Catalog, endpointOf, type Node } from "./model.ts";
 
-const every = 10_000;
+const membersInterval = 4000;
+const coordinatesInterval = 10_000;
 
 /** Servers register the service "consul" with the address of their Raft port. */
 export const serversOf = (catalog: Catalog) => catalog.services.find(({ name }) => name === "consul")?.instances ?? [];
@@ -19,31 +24,61 @@ export function roleOf(node: Node, leader?: Node): "leader" | "server" | "client
   return node.agent === "none" ? "external" : node.instances.some(({ name }) => name === "consul") ? "server" : "client";
 }
 
-async function readVersions(response: Response) {
-  const members: { Name: string; Tags: { build?: string } }[] = await response.json();
-  return new Map(members.map(({ Name, Tags }) => [Name, Tags.build?.split(":")[0]]));
+interface Member {
+  readonly Name: string;
+  readonly Status: number;
+  readonly Tags: { readonly role?: string; readonly dc?: string; readonly build?: string };
 }
 
-/** An agent knows the members of its own datacenter only. */
-export function useVersions(): (node: Node | undefined) => string | undefined {
-  const { data } = useLive(atHome.value ? "agent/members" : undefined, { every, read: readVersions });
-  return (node) => node && (data?.get(node.name) ?? node.record.Meta?.["consul-version"]);
-}
+export const memberStatus = { alive: 1, failed: 4 };
 
-async function readCoordinates(response: Response) {
-  const rows: { Node: string; Coord: { Vec: number[]; Error: number; Height: number; Adjustment: number } }[] =
-    await response.json();
-  return new Map(
-    rows.map(({ Node, Coord }) => [
-      Node,
-      { vec: Coord.Vec, error: Coord.Error, height: Coord.Height, adjustment: Coord.Adjustment },
-    ]),
+/** An agent knows the LAN pool of its own datacenter only. */
+export function useMembers(pool: "lan" | "wan" = "lan"): readonly Member[] | undefined {
+  const isWan = pool === "wan";
+  return (
+    useLive<Member[]>(isWan || atHome.value ? "agent/members" : undefined, { every: membersInterval, query: { wan: isWan && 1 } })
+      .data ?? undefined
   );
 }
 
+export function useVersions(): (node: Node | undefined) => string | undefined {
+  const members = useMembers();
+  const versions = useMemo(() => new Map(members?.map(({ Name, Tags }) => [Name, Tags.build?.split(":")[0]])), [members]);
+  return (node) => node && (versions.get(node.name) ?? node.record.Meta?.["consul-version"]);
+}
+
+/** Reads one of Go's durations. Anything else is 0. */
+export function millisOf(duration = ""): number {
+  const parsed = parseDuration(duration);
+  return parsed.kind === "duration" ? parsed.millis : 0;
+}
+
+/** The milliseconds after which gossip forgets a lost member. */
+export const reapTime = (): number => millisOf(self.value?.DebugConfig?.ReconnectTimeoutLAN) || 72 * hour;
+
+export interface CoordinateRow {
+  readonly Node: string;
+  readonly Coord: { Vec: number[]; Error: number; Height: number; Adjustment: number };
+}
+
+export const coordinateOf = ({ Coord }: CoordinateRow) => ({
+  vec: Coord.Vec,
+  error: Coord.Error,
+  height: Coord.Height,
+  adjustment: Coord.Adjustment,
+});
+
+async function readCoordinates(response: Response) {
+  const rows: CoordinateRow[] = await response.json();
+  return new Map(rows.map((row) => [row.Node, coordinateOf(row)]));
+}
+
+/** The coordinates by the name of their node. */
+export const useCoordinates = () => useLive("coordinate/nodes", { every: coordinatesInterval, read: readCoordinates }).data;
+
 /** Returns a function that estimates milliseconds. They are infinite without coordinates. */
 export function useRoundTrips(from: string | undefined): (to: Node) => number {
-  const { data } = useLive("coordinate/nodes", { every, read: readCoordinates });
+  const data = useCoordinates();
   return (to) => 1000 * distance(data?.get(from ?? ""), data?.get(to.name));
 }
 

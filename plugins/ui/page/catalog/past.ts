@@ -7,7 +7,7 @@ import { day, minute, now } from "../base/time.ts";
 import { type Catalog, type Check, grouped, keyOn, type Subject } from "./model.ts";
 import { type Change, type Span, spansOf } from "./spans.ts";
 
-const changesMax = 10_000;
+export const changesMax = 10_000;
 
 interface Memory {
   /** Oldest first. */

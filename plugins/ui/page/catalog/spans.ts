@@ -5,12 +5,15 @@ import { type Check, healthOf, keyOn, type ServiceRecord } from "./model.ts";
 type Of<Kind, Shape> = { readonly Kind: Kind; readonly Before: Shape | null; readonly After: Shape | null };
 
 /** An item of /v1/changes. */
-export type Change = { readonly ID: string; readonly Time: string } & (
+export type Change = { readonly ID: string; readonly Index: number; readonly Time: string } & (
   | Of<"check", Check>
   | Of<"service", ServiceRecord & { readonly Node: string }>
-  | Of<"key", { readonly Key: string }>
-  | Of<"leader", { readonly Node: string }>
-  | Of<"reset" | "tree", never>
+  | Of<"key", { readonly Key: string; readonly Session?: string }>
+  | Of<"leader", { readonly Node: string; readonly Term: number }>
+  | Of<"node", { readonly Node: string; readonly Address: string }>
+  | Of<"session", { readonly ID: string; readonly Name: string; readonly Node: string }>
+  | Of<"tree", { readonly Prefix: string }>
+  | Of<"reset", never>
 );
 
 /** Times are milliseconds. `to` is infinite while it lasts. */

@@ -20,6 +20,8 @@ export const pages = new Map<string, PageEntry>([
   ["settings", { load: () => import("../settings/settings.tsx"), styled: true }],
   ["sign-in", { load: () => import("../sign-in/sign-in.tsx"), styled: true, bare: true }],
   // The cluster
+  ["cluster", { load: () => import("../cluster/cluster.tsx"), styled: true }],
+  ["events", { load: () => import("../events/events.tsx"), styled: true }],
 ]);
 
 /** The pages of the side bar, each with the key that follows "g". */

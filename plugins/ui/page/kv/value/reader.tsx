@@ -4,7 +4,7 @@ import { type Command, useCommands } from "../../base/commands.ts";
 import { datacenter } from "../../base/router.ts";
 import { CommandButton, copyText, Empty, Menu } from "../../parts/parts.ts";
 import { pathCommands } from "../actions/actions.ts";
-import { download } from "../actions/export.ts";
+import { download } from "../../base/download.ts";
 import { setDraft } from "../drafts.ts";
 import { PathBar } from "../path-bar.tsx";
 import { Source } from "../source.tsx";

@@ -1,0 +1,157 @@
+import { useEffect, useState } from "preact/hooks";
+import { distance } from "../../../../core/catalog/coordinates.ts";
+import { self } from "../base/agent.ts";
+import { call } from "../base/api.ts";
+import { useLive } from "../base/live.ts";
+import { datacenter, href } from "../base/router.ts";
+import { hoursText, minute, now, timeText } from "../base/time.ts";
+import { figure, visible } from "../base/words.ts";
+import { Card } from "../catalog/detail.tsx";
+import { type CoordinateRow, coordinateOf, memberStatus, reapTime, useMembers } from "../catalog/members.ts";
+import { gossipCheck, type Node } from "../catalog/model.ts";
+import { useSince } from "../catalog/past.ts";
+import { removal } from "../catalog/repairs.tsx";
+import { CommandButton, Copy, type Health, Mark } from "../parts/parts.ts";
+import { t } from "./words.ts";
+
+const lostShownMax = 5;
+
+export function Members({ lost }: { lost: readonly Node[] }) {
+  const members = useMembers();
+  if (!members) return null;
+  const count = (status: number) => members.filter(({ Status }) => Status === status).length;
+  const [alive, failed] = [count(memberStatus.alive), count(memberStatus.failed)];
+  return (
+    <Card title={t.members} beside={<span class="faint small">{figure(members.length)}</span>}>
+      <dl class="kv pad census">
+        <dt>{t.alive}</dt>
+        <dd>{figure(alive)}</dd>
+        <dt>{t.lost}</dt>
+        <dd>{failed > 0 ? <b>{figure(failed)}</b> : 0}</dd>
+        <dt>{t.left}</dt>
+        <dd>{figure(members.length - alive - failed)}</dd>
+      </dl>
+      {lost.slice(0, lostShownMax).map((node) => (
+        <LostMember key={node.name} node={node} />
+      ))}
+      {lost.length > lostShownMax && (
+        <a class="pad small dim absent" href={href(["nodes"])}>
+          {t.more(lost.length - lostShownMax)}
+        </a>
+      )}
+    </Card>
+  );
+}
+
+function LostMember({ node }: { node: Node }) {
+  const since = useSince()(node.machineChecks.filter(({ CheckID }) => CheckID === gossipCheck));
+  return (
+    <div class="pad absent">
+      <div class="row">
+        <Mark health="crit" spoken />
+        <a class="grow cut" href={href(["nodes", node.name])}>
+          <b>{visible(node.name)}</b>
+        </a>
+        <CommandButton class="tiny" command={removal([node])}>
+          {t.remove}
+        </CommandButton>
+      </div>
+      <p class="small dim">
+        {since === undefined
+          ? t.reapedWithin(hoursText(reapTime()))
+          : t.lostSince(timeText(since)) + t.reapedIn(hoursText(since + reapTime() - now.value))}
+      </p>
+    </div>
+  );
+}
+
+export function Datacenters() {
+  const names = useLive<string[]>("catalog/datacenters", { every: minute }).data;
+  const areas = useLive<{ Datacenter: string; Coordinates: CoordinateRow[] | null }[]>("coordinate/datacenters", {
+    every: minute,
+  }).data;
+  const pool = useMembers("wan");
+  if (!names?.length) return null;
+  const serversIn = (name: string) => areas?.find(({ Datacenter }) => Datacenter === name)?.Coordinates?.map(coordinateOf) ?? [];
+  const roundTrip = (name: string): string => {
+    const all = serversIn(name).flatMap((far) => serversIn(datacenter.value).map((near) => 1000 * distance(near, far)));
+    const median = all.sort((a, b) => a - b)[all.length >> 1];
+    return median === undefined ? "—" : `${figure(Math.ceil(median))} ms`;
+  };
+  const health = (name: string): Health => {
+    const has = (status: number) => pool?.some(({ Tags, Status }) => Tags.dc === name && Status === status);
+    if (has(memberStatus.failed)) return has(memberStatus.alive) ? "warn" : "crit";
+    // A client agent is not in the WAN pool, and knows only that this datacenter answers.
+    return has(memberStatus.alive) || name === datacenter.value ? "ok" : "lost";
+  };
+  return (
+    <Card title={t.datacenters}>
+      <table aria-label={t.datacenters}>
+        <tbody>
+          {names.map((name) => (
+            <tr key={name}>
+              <td class="max">
+                <a class="name" href={href(["cluster"], {}, name)}>
+                  <Mark health={health(name)} spoken />
+                  <span class="mono cut">{visible(name)}</span>
+                </a>
+              </td>
+              <td class="num fit dim">{name === datacenter.value ? t.here : roundTrip(name)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </Card>
+  );
+}
+
+export function GossipKey() {
+  const encrypted = self.value?.Stats?.serf_lan?.encrypted;
+  if (encrypted === undefined) return null;
+  return (
+    <Card title={t.key}>
+      <div class="pad small dim advice">
+        {encrypted === "true" ? (
+          <Keyring />
+        ) : (
+          <>
+            <p>{t.plain}</p>
+            <Copy text="consul keygen" />
+          </>
+        )}
+      </div>
+    </Card>
+  );
+}
+
+/** `holders` has, for each key, the number of members that hold it. The keys are not kept. */
+async function countKeys(): Promise<{ members: number; holders: number[] } | undefined> {
+  const rings = await call<{ WAN: boolean; NumNodes: number; Keys: Record<string, number> }[]>("GET", "operator/keyring", {
+    query: { "local-only": "true" },
+  });
+  const ring = rings.find(({ WAN }) => !WAN);
+  return ring && { members: ring.NumNodes, holders: Object.values(ring.Keys) };
+}
+
+/** The question goes to every member of the pool, so it is asked once for each visit. */
+function Keyring() {
+  const [ring, setRing] = useState<Awaited<ReturnType<typeof countKeys>>>();
+  useEffect(() => void countKeys().then(setRing, () => setRing(undefined)), []);
+  if (ring === undefined)
+    return (
+      <>
+        <p>{t.encrypted}</p>
+        <Copy text="consul keyring -list" />
+      </>
+    );
+  const { members, holders } = ring;
+  const fewest = Math.min(...holders);
+  if (fewest < members)
+    return (
+      <p class="row">
+        <Mark health="warn" spoken />
+        {t.missingKey(fewest, members)}
+      </p>
+    );
+  return <p>{holders.length > 1 ? t.sameKeys(holders.length) : t.sameKey(members)}</p>;
+}

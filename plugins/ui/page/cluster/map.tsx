@@ -1,0 +1,159 @@
+import { useMemo } from "preact/hooks";
+import { distance } from "../../../../core/catalog/coordinates.ts";
+import { self } from "../base/agent.ts";
+import { route, setQuery } from "../base/router.ts";
+import { visible } from "../base/words.ts";
+import { Card } from "../catalog/detail.tsx";
+import { roleOf, useCoordinates } from "../catalog/members.ts";
+import { type Catalog, compareNames, grouped, type Node } from "../catalog/model.ts";
+import { Icon } from "../parts/parts.ts";
+import { arrange, flatness, half, Labels, type Place, type Point, rings } from "./layout.ts";
+import { t } from "./words.ts";
+
+/** In the order in which they get a place and a label. */
+const shapes = ["server", "lost", "client"] as const;
+type Dot = Place & Point & { readonly node: Node };
+
+const dotsMax = 300;
+const namesMax = 16;
+const zonesMax = 6;
+const lettersMax = 18;
+/** The name of a zone stands this far outside of its middlemost node, at the first free distance. */
+const zoneGaps = [50, 75, 100];
+
+const shapeOf = (node: Node) => (node.agent === "lost" ? "lost" : roleOf(node) === "server" ? "server" : "client");
+const rankOf = (node: Node): number => shapes.indexOf(shapeOf(node));
+
+function short(name: string): string {
+  const letters = [...visible(name)];
+  return letters.length > lettersMax ? `${letters.slice(0, lettersMax - 5).join("")}…` : letters.join("");
+}
+
+export function MapCard({ catalog, leader }: { catalog: Catalog; leader: string | undefined }) {
+  const coordinates = useCoordinates();
+  const known = catalog.nodes.filter(({ name }) => coordinates?.has(name));
+  const origin =
+    [route.value.query.get("from"), self.value?.Config.NodeName, leader].find((name) => coordinates?.has(name ?? "")) ??
+    coordinates?.keys().next().value;
+  const dots = useMemo(() => {
+    const from = coordinates?.get(origin ?? "");
+    const places = sampleOf(known.filter(({ name }) => name !== origin)).map((node) => {
+      const to = coordinates!.get(node.name)!;
+      return { node, roundTrip: 1000 * distance(from, to), offset: to.vec.map((part, at) => part - (from?.vec[at] ?? 0)) };
+    });
+    return arrange(places.filter(({ roundTrip }) => Number.isFinite(roundTrip)));
+  }, [catalog, coordinates, origin]);
+  if (!coordinates) return null;
+  if (origin === undefined)
+    return (
+      <Card title={t.map}>
+        <p class="pad dim">{t.measuring}</p>
+      </Card>
+    );
+  return (
+    <Card title={t.map} beside={<Origin origin={origin} others={dots.map(({ node }) => node.name)} />}>
+      <div class="chart">
+        <Drawing origin={origin} dots={dots} leader={leader} />
+      </div>
+      {dots.length + 1 < known.length && <p class="pad small faint">{t.sample(dots.length + 1, known.length)}</p>}
+    </Card>
+  );
+}
+
+/** Servers and lost nodes, then an even share of the others. */
+function sampleOf(nodes: readonly Node[]): Node[] {
+  const stride = Math.ceil(nodes.length / dotsMax);
+  const sorted = nodes.toSorted((a, b) => rankOf(a) - rankOf(b) || compareNames(a.name, b.name));
+  return sorted.filter((node, at) => at % stride === 0 || shapeOf(node) !== "client").slice(0, dotsMax);
+}
+
+function Origin({ origin, others }: { origin: string; others: readonly string[] }) {
+  return (
+    <>
+      <span class="grow" />
+      <span class="small faint no-phone">{t.seenFrom}</span>
+      <span class="dc origin">
+        {short(origin)}
+        <Icon name="down" />
+        <select aria-label={t.seenFrom} value={origin} onChange={(event) => setQuery({ from: event.currentTarget.value })}>
+          {[origin, ...others].sort(compareNames).map((name) => (
+            <option key={name} value={name}>
+              {visible(name)}
+            </option>
+          ))}
+        </select>
+      </span>
+    </>
+  );
+}
+
+function Drawing({ origin, dots, leader }: { origin: string; dots: readonly Dot[]; leader: string | undefined }) {
+  const labels = new Labels([{ x: 0, y: 0 }, ...dots]);
+  const fixed = (text: string, y: number, look: string) => {
+    labels.reserve(text, { x: 0, y });
+    return (
+      <text key={text} class={look} y={y} dy="4" text-anchor="middle">
+        {text}
+      </text>
+    );
+  };
+  const beside = (name: string, points: readonly Point[], look: string) => {
+    for (const point of points) {
+      const spot = labels.beside(short(name), point);
+      if (spot)
+        return (
+          <text key={name} class={look} x={spot.x} y={spot.y} dy="4" text-anchor={spot.anchor}>
+            {short(name)}
+          </text>
+        );
+    }
+    return null;
+  };
+  const named = dots.toSorted((a, b) => rankOf(a.node) - rankOf(b.node) || b.roundTrip - a.roundTrip).slice(0, namesMax);
+  const zones = [...grouped(dots, ({ node }) => node.record.Meta?.["zone"] ?? "")]
+    .filter(([zone]) => zone !== "")
+    .slice(0, zonesMax);
+  return (
+    <svg
+      class="map"
+      viewBox={`${-half.width} ${-half.height} 760 496`}
+      width="100%"
+      role="img"
+      aria-label={t.mapOf(visible(origin))}
+    >
+      {rings.map(([time, radius]) => (
+        <ellipse key={time} rx={radius} ry={radius * flatness} />
+      ))}
+      {rings.map(([time, radius]) => fixed(`${time} ms`, radius * flatness, "ring"))}
+      {dots.toReversed().map((dot) => (
+        <Shape key={dot.node.name} {...dot} leads={dot.node.name === leader} />
+      ))}
+      <path d="M0-7l7 7-7 7-7-7z" fill={origin === leader ? "var(--hem)" : "var(--ink)"} />
+      {fixed(short(origin), 20, "middle")}
+      {named.map((dot) => beside(dot.node.name, [dot], dot.node.agent === "lost" ? "" : `minor ${shapeOf(dot.node)}`))}
+      {zones.map(([zone, members]) => beside(zone, outsideOf(members), "minor zone"))}
+    </svg>
+  );
+}
+
+function outsideOf(members: readonly Dot[]): Point[] {
+  const spread = ({ x, y }: Point) => members.reduce((sum, other) => sum + Math.hypot(other.x - x, other.y - y), 0);
+  const spreads = members.map(spread);
+  const { x, y } = members[spreads.indexOf(Math.min(...spreads))] as Dot;
+  return zoneGaps.map((gap) => 1 + gap / Math.hypot(x, y / flatness)).map((factor) => ({ x: x * factor, y: y * factor }));
+}
+
+function Shape({ node, x, y, roundTrip, leads }: Dot & { leads: boolean }) {
+  const shape = shapeOf(node);
+  return (
+    <g transform={`translate(${x} ${y})`}>
+      <title>{`${visible(node.name)}, ${shape === "lost" ? t.lost : `${roundTrip.toFixed(1)} ms`}`}</title>
+      {shape === "lost" && <path d="M-5-5h10v10h-10z" fill="var(--crit)" />}
+      {shape === "client" && <circle r="4" fill="var(--ink2)" />}
+      {shape === "server" && (
+        <circle r={leads ? 8.5 : 5} fill="var(--card)" stroke="var(--hem)" stroke-width={leads ? 1.5 : 2.2} />
+      )}
+      {leads && <circle class="core" r="4.5" fill="var(--hem)" />}
+    </g>
+  );
+}

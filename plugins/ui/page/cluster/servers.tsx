@@ -1,0 +1,110 @@
+import { request } from "../base/api.ts";
+import { type Command, useCommands } from "../base/commands.ts";
+import { href } from "../base/router.ts";
+import { figure, visible } from "../base/words.ts";
+import { Card } from "../catalog/detail.tsx";
+import { millisOf } from "../catalog/members.ts";
+import { CommandButton, Copy, copyText, Icon, Mark, Menu, notify, Table, Time } from "../parts/parts.ts";
+import type { Group, Server } from "./group.ts";
+import { t } from "./words.ts";
+
+export function Servers({ group }: { group: Group }) {
+  const heirs = group.servers.filter(({ Leader, Voter, health }) => group.leader && !Leader && Voter && health === "ok");
+  const toAny = heirs.length > 0 ? handOver() : undefined;
+  useCommands(toAny ? [toAny] : []);
+  const commands = (server: Server): Command[] => [
+    ...(heirs.includes(server) ? [handOver(server)] : []),
+    { label: t.copyAddress, icon: "copy", key: "c", run: () => copyText(server.Address) },
+  ];
+  const columns = [
+    ...[t.server, t.role, t.position].map((label) => ({ label })),
+    ...[t.behind, t.contact, t.term].map((label) => ({ label, class: "num" })),
+    ...[t.stable, t.version].map((label) => ({ label })),
+    { label: t.actions, unseen: true },
+  ];
+  const cells = (server: Server) => (
+    <>
+      <td class="max">
+        <a class="name" href={href(["nodes", server.Node])} title={server.Address}>
+          <Mark health={server.health} spoken />
+          <span class="cut">{visible(server.Node)}</span>
+        </a>
+      </td>
+      <td class="fit">
+        {server.Leader ? (
+          <span class="token">
+            <Icon name="crown" />
+            {t.leader}
+          </span>
+        ) : (
+          <span class="dim">{server.Voter ? t.voter : t.nonVoter}</span>
+        )}
+      </td>
+      <Progress server={server} leaderIndex={group.servers[0]?.report?.LastIndex ?? 0} />
+      <td class="fit num no-phone">
+        {server.Leader ? (
+          <CommandButton class="tiny" command={toAny} icon={undefined}>
+            {t.handOver}
+          </CommandButton>
+        ) : (
+          <Menu class="btn icon tiny bare" label={`${t.actions}: ${visible(server.Node)}`} commands={commands(server)} />
+        )}
+      </td>
+    </>
+  );
+  return (
+    <section class="card servers">
+      <Table label={t.server} columns={columns} rows={group.servers} keyOf={({ ID }) => ID} cells={cells} commands={commands} />
+    </section>
+  );
+}
+
+function Progress({ server: { report, Leader }, leaderIndex }: { server: Server; leaderIndex: number }) {
+  // Autopilot reports zeros for a server that it has not reached.
+  if (!report?.LastIndex)
+    return (
+      <td class="fit no-phone faint" colSpan={6}>
+        —
+      </td>
+    );
+  const behind = leaderIndex - report.LastIndex;
+  const silence = millisOf(report.LastContact);
+  const stableSince = Date.parse(report.StableSince);
+  return (
+    <>
+      <td class="fit no-phone">
+        <span class="mono dim">{figure(report.LastIndex)}</span>
+      </td>
+      <td class="fit num no-phone">{behind > 0 ? t.entries(behind) : 0}</td>
+      <td class="fit num no-phone">{Leader || silence < 0 ? "—" : `${figure(Math.round(silence))} ms`}</td>
+      <td class="fit num no-phone">{report.LastTerm}</td>
+      <td class="fit no-phone dim">{report.Healthy && stableSince > 0 ? <Time at={stableSince} /> : "—"}</td>
+      <td class="fit no-phone faint">{visible(report.Version)}</td>
+    </>
+  );
+}
+
+/** Without an heir, Raft chooses one. */
+function handOver(heir?: Server): Command {
+  const run = async () => {
+    const { ok } = await request("POST", "operator/raft/transfer-leader", { query: { id: heir?.ID }, accept: [404, 501] });
+    notify(ok ? { text: t.handedOver } : { health: "warn", text: t.cannotHandOver });
+  };
+  return { label: heir ? t.handTo(visible(heir.Node)) : t.handOverAny, icon: "crown", writes: true, run };
+}
+
+/** Appears when a majority is lost, and not during an ordinary election. */
+export function Recovery({ group }: { group: Group }) {
+  const voters = group.servers.filter(({ Voter }) => Voter);
+  const alive = voters.filter(({ health }) => health === "ok");
+  if (alive.length === 0 || alive.length > voters.length / 2) return null;
+  return (
+    <Card title={t.recover}>
+      <div class="pad advice">
+        <p>{t.restart}</p>
+        <p class="dim">{t.rebuild}</p>
+        <Copy long text={JSON.stringify(alive.map(({ ID, Address }) => ({ id: ID, address: Address })))} />
+      </div>
+    </Card>
+  );
+}

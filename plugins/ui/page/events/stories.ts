@@ -1,0 +1,171 @@
+/**
+ * Turns changes into stories. One entry of the log may change many records: a node goes with its
+ * services, a failed check ends a session and frees its locks. Such changes become the consequences
+ * of their cause, or a silent part of it.
+ */
+import { type Check, gossipCheck, grouped, healthOf, keyOn } from "../catalog/model.ts";
+import type { Change } from "../catalog/spans.ts";
+import type { Health } from "../parts/parts.ts";
+
+export const topics = ["health", "members", "leader", "keys"] as const;
+
+type Verb =
+  | "created"
+  | "changed"
+  | "deleted"
+  | "registered"
+  | "removed"
+  | "joined"
+  | "left"
+  | "silent"
+  | "back"
+  | "leads"
+  | "crit"
+  | "warn"
+  | "recovered"
+  | "rests"
+  | "resumes"
+  | "checkAdded"
+  | "checkChanged"
+  | "checkRemoved"
+  | "locked"
+  | "released"
+  | "began"
+  | "ended";
+
+interface Telling {
+  readonly topic: (typeof topics)[number];
+  readonly subject: "service" | "node" | "key" | "session";
+  readonly name: string;
+  readonly verb: Verb;
+  readonly node?: string;
+  /** The health before and after. */
+  readonly turn?: readonly [Health, Health];
+  readonly detail?: string;
+  readonly term?: number | undefined;
+  /** The milliseconds for which a check had not passed. */
+  readonly lasted?: number | undefined;
+}
+
+export interface Story extends Telling {
+  readonly id: string;
+  readonly at: number;
+  readonly consequences: Story[];
+  /** All changes that it tells of, with those of its consequences. */
+  readonly changes: Change[];
+}
+
+/** A cause is told before anything that it can cause. */
+const causesFirst = ["node", "service", "check", "session", "key"];
+
+/** Takes changes oldest first, and returns stories newest first. */
+export function storiesOf(changes: readonly Change[]): Story[] {
+  const stories: Story[] = [];
+  const failingSince = new Map<string, number>();
+  for (const entry of grouped(changes, ({ Index }) => String(Index)).values()) {
+    const causes = new Map<string, Story>();
+    for (const change of entry.sort((a, b) => causesFirst.indexOf(a.Kind) - causesFirst.indexOf(b.Kind))) {
+      const telling = tell(change, failingSince);
+      if (telling === undefined) continue;
+      const story: Story = Object.assign(telling, {
+        id: change.ID,
+        at: Date.parse(change.Time),
+        consequences: [],
+        changes: [change],
+      });
+      const { needs = [], gives } = linksOf(change);
+      const cause = needs.map((link) => causes.get(link)).find(Boolean);
+      if (gives !== undefined) causes.set(gives, cause ?? story);
+      if (cause === undefined) stories.push(story);
+      cause?.changes.push(change);
+      if (change.Kind === "service" || change.Kind === "key") cause?.consequences.push(story);
+    }
+  }
+  return stories.reverse();
+}
+
+/** A change follows from an earlier one of its entry that `gives` something which it `needs`. */
+function linksOf({ Kind, Before, After }: Change): { needs?: string[]; gives?: string } {
+  const fate = Before === null ? "new" : After === null ? "gone" : "changed";
+  switch (Kind) {
+    case "node":
+      return { gives: `${fate} ${keyOn((After ?? Before)!.Node, "")}` };
+    case "service": {
+      const { Node, ID } = (After ?? Before)!;
+      return { needs: After ? [] : [`gone ${keyOn(Node, "")}`], gives: `${fate} ${keyOn(Node, ID)}` };
+    }
+    case "check": {
+      const { Node, ServiceID } = (After ?? Before)!;
+      const isNews = After !== null && After.Status !== (Before?.Status ?? "passing");
+      const endsSessions = After === null || After.Status === "critical";
+      return { needs: isNews ? [] : [`${fate} ${keyOn(Node, ServiceID)}`], ...(endsSessions && { gives: `failed ${Node}` }) };
+    }
+    case "session":
+      return After || !Before
+        ? {}
+        : { needs: [`gone ${keyOn(Before.Node, "")}`, `failed ${Before.Node}`], gives: `ended ${Before.ID}` };
+    case "key":
+      return Before?.Session ? { needs: [`ended ${Before.Session}`] } : {};
+    default:
+      return {};
+  }
+}
+
+function tell({ Kind, Before, After, Time }: Change, failingSince: Map<string, number>): Telling | undefined {
+  const either = (added: Verb, gone: Verb): Verb => (Before === null ? added : After === null ? gone : "changed");
+  switch (Kind) {
+    case "node": {
+      const { Node, Address } = (After ?? Before)!;
+      return { topic: "members", subject: "node", name: Node, verb: either("joined", "left"), detail: Address };
+    }
+    case "service": {
+      const { Node, Service } = (After ?? Before)!;
+      return { topic: "health", subject: "service", name: Service, node: Node, verb: either("registered", "removed") };
+    }
+    case "check":
+      return tellCheck({ Before, After }, Date.parse(Time), failingSince);
+    case "session": {
+      const { ID, Name, Node } = (After ?? Before)!;
+      return { topic: "keys", subject: "session", name: Name || ID, node: Node, verb: either("began", "ended") };
+    }
+    case "key": {
+      const locking = After && After.Session !== Before?.Session && (After.Session ? "locked" : "released");
+      return { topic: "keys", subject: "key", name: (After ?? Before)!.Key, verb: locking || either("created", "deleted") };
+    }
+    case "tree":
+      return { topic: "keys", subject: "key", name: `${(After ?? Before)!.Prefix}*`, verb: "deleted" };
+    case "leader":
+      return After ? { topic: "leader", subject: "node", name: After.Node, verb: "leads", term: After.Term } : undefined;
+    default:
+      return undefined;
+  }
+}
+
+function tellCheck(
+  { Before, After }: Record<"Before" | "After", Check | null>,
+  at: number,
+  failingSince: Map<string, number>,
+): Telling {
+  const { Node, CheckID, Name, ServiceName, Notes, Output } = (After ?? Before)!;
+  const about = { topic: "health", subject: ServiceName ? "service" : "node", name: ServiceName || Node, node: Node } as const;
+  const [from, to] = [Before && healthOf(Before), After && healthOf(After)];
+  const key = keyOn(Node, CheckID);
+  const since = failingSince.get(key);
+  if (to === null || to === "ok") failingSince.delete(key);
+  else if (from === null || from === "ok") failingSince.set(key, at);
+  const lasted = since === undefined ? undefined : at - since;
+
+  if (from === to) return { ...about, verb: "checkChanged", detail: Name };
+  if (to === "maint") return { ...about, verb: "rests", turn: ["ok", to], detail: Notes && `“${Notes}”` };
+  if (from === "maint") return { ...about, verb: "resumes", turn: [from, "ok"], lasted };
+  if (to === null || (from === null && to === "ok")) return { ...about, verb: to ? "checkAdded" : "checkRemoved", detail: Name };
+  const turn = [from ?? "lost", to] as const;
+  if (CheckID === gossipCheck)
+    return { ...about, topic: "members", turn, ...(to === "ok" ? { verb: "back", lasted } : { verb: "silent" }) };
+  if (to === "ok") return { ...about, verb: "recovered", turn, lasted, detail: Name };
+  return { ...about, verb: to === "warn" ? "warn" : "crit", turn, detail: gistOf(Output) || Name };
+}
+
+/** The status of an HTTP check's answer, or else the first line. */
+const gistOf = (output: string): string =>
+  /^HTTP \w+ \S+: (\d{3} .*?) Output:/.exec(output)?.[1] ?? output.trim().split("\n", 1)[0]!;
