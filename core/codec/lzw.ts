@@ -7,6 +7,7 @@
  * either can be sent.
  */
 import type { Bytes } from "../types/bytes.ts";
+import { finish, type Steps } from "../types/steps.ts";
 
 const clearCode = 256;
 const endCode = 257;
@@ -23,12 +24,23 @@ const copiedMin = 32;
 
 /** Compresses all of `plain`. Never fails; the result may be longer than the input. */
 export function lzwEncode(plain: Bytes, options: { readonly leadingClear: boolean } = { leadingClear: true }): Bytes {
+  return finish(lzwEncoding(plain, options.leadingClear));
+}
+
+/** About a millisecond of work. */
+const bytesBetweenPauses = 16 * 1024;
+
+/** As {@link lzwEncode}, for input of any length. */
+export function* lzwEncoding(plain: Bytes, leadingClear = true): Steps<Bytes> {
   // At worst 12 bits per byte, a clear code for every 3,837 codes, and the first and last codes.
   const packed = new BitWriter(Math.ceil(plain.length * 1.51) + 8);
-  if (options.leadingClear || plain.length === 0) packed.write(clearCode, widthMin);
+  if (leadingClear || plain.length === 0) packed.write(clearCode, widthMin);
   const encoder = new Encoder(packed);
   let prefix = -1;
-  for (const byte of plain) prefix = prefix < 0 ? byte : encoder.extend(prefix, byte);
+  for (let at = 0; at < plain.length; at += bytesBetweenPauses) {
+    if (at > 0) yield;
+    for (const byte of plain.subarray(at, at + bytesBetweenPauses)) prefix = prefix < 0 ? byte : encoder.extend(prefix, byte);
+  }
   if (prefix >= 0) encoder.emit(prefix);
   packed.write(endCode, encoder.width);
   return packed.finish();

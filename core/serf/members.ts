@@ -102,7 +102,9 @@ export class SerfMembers {
       statusTime: known?.statusTime ?? intent?.time ?? 0,
     };
     const agreed = this.#members.shared(state.name, (other) => isAlike(other, found));
-    return this.#put(agreed ?? { ...memberOf(state, ownPort), ...found, goneAt: 0, pruneAt: Number.POSITIVE_INFINITY });
+    // A spread with further fields would give each member a shape of its own in Node 20, and every
+    // look at all members would take many times as long.
+    return this.#put(agreed ?? Object.assign(memberOf(state, ownPort), found, { goneAt: 0, pruneAt: Number.POSITIVE_INFINITY }));
   }
 
   updated(state: MemberState, ownPort: number): SerfMember | undefined {

@@ -295,8 +295,8 @@ export class SerfMachine implements GossipMachine {
   }
 
   #claimed(claim: MemberClaim): Member {
-    const { condition, ...rest } = claim;
-    const member = memberOf({ ...rest, host: formatIp(claim.address) ?? "" }, this.#ownPort);
+    const { name, address, port, meta, version, condition } = claim;
+    const member = memberOf({ name, address, port, meta, version, host: formatIp(address) ?? "" }, this.#ownPort);
     return { ...member, status: condition === "left" ? "left" : condition === "dead" ? "failed" : "alive" };
   }
 

@@ -10,7 +10,7 @@ import type { DatagramSocket, Datagrams, Packet } from "../ports/datagrams.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
-import { Turns } from "../time/turns.ts";
+import { inTurns, Turns } from "../time/turns.ts";
 import { emptyBytes } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
@@ -181,6 +181,8 @@ export class GossipDriver {
     ];
     for (const part of parts) {
       this.#step({ kind: "remoteState", state: { join: state.join, ...part }, joining });
+      // The events of a part are handled at once, so that their time counts for this turn.
+      this.#turn();
       if (turns.over) await turns.next();
     }
   }
@@ -265,7 +267,8 @@ export class GossipDriver {
     const machine = this.#machine as GossipMachine;
     let message: StreamMessage | undefined;
     try {
-      message = await readStream(source, { ...this.#streamOptions, charge: (length) => source.charge(length) });
+      const turns = new Turns(this.#ports.clock);
+      message = await readStream(source, { ...this.#streamOptions, turns, charge: (length) => source.charge(length) });
     } catch (error) {
       if (!(error instanceof Malformed)) throw error;
       this.#complain(`memberlist: failed to receive: ${error.message} from=${formatAddress(stream.remote)}`);
@@ -322,7 +325,7 @@ export class GossipDriver {
     this.#metrics.tcpConnect.add(1);
     return this.#within(stream, timeout, async () => {
       await this.#write(stream, message);
-      return readStream(stream, this.#streamOptions);
+      return readStream(stream, { ...this.#streamOptions, turns: new Turns(this.#ports.clock) });
     });
   }
 
@@ -363,7 +366,7 @@ export class GossipDriver {
   }
 
   async #write(stream: ByteStream, message: StreamMessage): Promise<void> {
-    const encoded = encodeStream(message, this.#streamOptions);
+    const encoded = await inTurns(this.#ports.clock, encodeStream(message, this.#streamOptions));
     this.#metrics.tcpSent.add(encoded.length);
     if (!stream.write(encoded)) await stream.drained();
   }

@@ -92,7 +92,12 @@ export function openPacket(payload: Bytes, options: OpenOptions): OpenedPacket {
 
 /** `payload` in a compress layer, even if that makes it larger. */
 export function compressed(payload: Bytes): Bytes {
-  return concat([Uint8Array.of(messageType.compress), encode({ Algo: 0, Buf: lzwEncode(payload) })]);
+  return compressLayer(lzwEncode(payload));
+}
+
+/** Wraps content that is compressed already. */
+export function compressLayer(packed: Bytes): Bytes {
+  return concat([Uint8Array.of(messageType.compress), encode({ Algo: 0, Buf: packed })]);
 }
 
 /** The content of a compress layer, given its fields. Throws `Malformed`. */

@@ -4,12 +4,15 @@
  * encrypted, with the frame's head authenticated.
  */
 import { Fields } from "../codec/fields.ts";
+import { lzwEncoding } from "../codec/lzw.ts";
 import { encode, Malformed } from "../codec/msgpack.ts";
 import { type ByteSource, sourceOf, ValueReader } from "../codec/value-stream.ts";
+import type { Turns } from "../time/turns.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
+import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
 import { encryptionOverhead, open, type Sealer, seal, sendingKey } from "./encryption.ts";
 import type { Ack, MemberClaim, Ping, PushPull, Refusal, User } from "./messages.ts";
-import { compressed, decompressed, undecipherable } from "./packets.ts";
+import { compressLayer, decompressed, undecipherable } from "./packets.ts";
 import { decodeClaim, decodePing, encodeClaim, encodeMessage, messageLimits, messageType } from "./wire.ts";
 
 /** memberlist has this limit for encrypted state only; here it applies to all streams. */
@@ -33,11 +36,14 @@ export interface StreamOptions {
    * `Malformed` when that is too much at the moment.
    */
   readonly charge?: (length: number) => void;
+  /** Lets other work go on while many members are read. */
+  readonly turns?: Turns;
 }
 
-export function encodeStream(message: StreamMessage, options: Pick<StreamOptions, "sealer" | "compress">): Bytes {
-  const plain = encodePlain(message);
-  const content = options.compress ? compressed(plain) : plain;
+/** Pauses, because the state of a large pool has megabytes. */
+export function* encodeStream(message: StreamMessage, options: Pick<StreamOptions, "sealer" | "compress">): Steps<Bytes> {
+  const plain = yield* encodePlain(message);
+  const content = options.compress ? compressLayer(yield* lzwEncoding(plain)) : plain;
   const key = sendingKey(options.sealer);
   if (key === undefined) return content;
   const head = new Uint8Array(frameHeadLength);
@@ -68,7 +74,7 @@ export async function readStream(source: ByteSource, options: StreamOptions): Pr
     reader = new ValueReader(sourceOf(plain));
     type = await reader.byte();
   }
-  return readPlain(type, reader);
+  return readPlain(type, reader, options.turns);
 }
 
 async function decryptedFrame(reader: ValueReader, sealer: Sealer): Promise<Bytes> {
@@ -81,10 +87,10 @@ async function decryptedFrame(reader: ValueReader, sealer: Sealer): Promise<Byte
   return plain;
 }
 
-async function readPlain(type: number | undefined, reader: ValueReader): Promise<StreamMessage> {
+async function readPlain(type: number | undefined, reader: ValueReader, turns: Turns | undefined): Promise<StreamMessage> {
   switch (type) {
     case messageType.pushPull:
-      return { kind: "pushPull", ...(await readPushPull(reader)) };
+      return { kind: "pushPull", ...(await readPushPull(reader, turns)) };
     case messageType.user: {
       const length = (await readFields(reader)).unsigned("UserMsgLen", streamBytesMax);
       return { kind: "user", payload: await reader.exactly(length) };
@@ -100,7 +106,7 @@ async function readPlain(type: number | undefined, reader: ValueReader): Promise
   }
 }
 
-async function readPushPull(reader: ValueReader): Promise<PushPull> {
+async function readPushPull(reader: ValueReader, turns: Turns | undefined): Promise<PushPull> {
   const header = await readFields(reader);
   const count = header.unsigned("Nodes");
   const userStateLength = header.unsigned("UserStateLen");
@@ -113,7 +119,7 @@ async function readPushPull(reader: ValueReader): Promise<PushPull> {
     bytesLeft -= Math.max(claimBytesMin, reader.taken - taken);
     taken = reader.taken;
     if (bytesLeft < 0) throw new Malformed("remote state is larger than limit");
-    members.push(decodeClaim(value));
+    if (members.push(decodeClaim(value)) % rowsBetweenPauses === 0 && turns?.over === true) await turns.next();
   }
   if (userStateLength > bytesLeft) throw new Malformed(`Remote node state is larger than limit (${userStateLength})`);
   const userState = userStateLength === 0 ? emptyBytes : await reader.exactly(userStateLength);
@@ -130,10 +136,12 @@ async function readFields(reader: ValueReader): Promise<Fields> {
   return new Fields((await reader.value(smallValueBytesMax, messageLimits)) ?? null);
 }
 
-function encodePlain(message: StreamMessage): Bytes {
+function* encodePlain(message: StreamMessage): Steps<Bytes> {
   if (message.kind === "pushPull") {
     const header = { Join: message.join, Nodes: message.members.length, UserStateLen: message.userState.length };
-    return concat([Uint8Array.of(messageType.pushPull), encode(header), ...message.members.map(encodeClaim), message.userState]);
+    const parts = [Uint8Array.of(messageType.pushPull), encode(header)];
+    for (const member of message.members) if (parts.push(encodeClaim(member)) % rowsBetweenPauses === 0) yield;
+    return concat([...parts, message.userState]);
   }
   if (message.kind === "user") {
     return concat([Uint8Array.of(messageType.user), encode({ UserMsgLen: message.payload.length }), message.payload]);

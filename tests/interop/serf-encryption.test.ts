@@ -13,6 +13,7 @@ import { openPacket, packPacket } from "../../core/swim/packets.ts";
 import { encodeStream, readStream, type StreamMessage } from "../../core/swim/streams.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
 import { type Bytes, concat, fromBase64, toBase64 } from "../../core/types/bytes.ts";
+import { finish } from "../../core/types/steps.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownGround } from "../support/own-ground.ts";
@@ -177,10 +178,10 @@ describe("our pool with real serf agents and encryption", { skip }, () => {
           assert.deepEqual([ack?.kind, (ack as Ack | undefined)?.sequence], ["ack", 70 + at], `${name} ${opened?.problems}`);
         }
         const message: StreamMessage = ping(9, 0);
-        const plain = encodeStream(message, { sealer: sealerOf(), compress: false });
+        const plain = finish(encodeStream(message, { sealer: sealerOf(), compress: false }));
         for (const frame of [
           sealOld(keyOf(old), plain, frameHead),
-          encodeStream(message, { sealer: sealerOf(old), compress: true }),
+          finish(encodeStream(message, { sealer: sealerOf(old), compress: true })),
         ]) {
           const reply = await converse(to, frame);
           assert.deepEqual([reply?.kind, (reply as Ack | undefined)?.sequence], ["ack", 9], name);

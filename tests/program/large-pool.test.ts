@@ -1,6 +1,6 @@
 /** Thousands of members that come with one exchange of gossip do not keep others waiting. */
 import net from "node:net";
-import { after, before } from "node:test";
+import { after } from "node:test";
 import { encode } from "../../core/codec/msgpack.ts";
 import { encodeClaim, messageType } from "../../core/swim/wire.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";
@@ -29,30 +29,26 @@ function exchange(names: string): Bytes {
   return concat([Uint8Array.of(messageType.pushPull), encode({ Join: true, Nodes: members, UserStateLen: 0 }), ...claims]);
 }
 
+async function join(agent: RunningAgent, names: string): Promise<void> {
+  const socket = net.connect(agent.ports.serfLan, "127.0.0.1").resume();
+  socket.write(exchange(names));
+  await agent.said(new RegExp(`EventMemberJoin: ${names}-${members - 1} `));
+  socket.destroy();
+}
+
 describe("no turn of the event loop is long", needsTurnMeter, () => {
   let agent: RunningAgent;
-  let meter: TurnMeter;
-
-  before(async () => {
-    meter = await TurnMeter.create();
-    agent = await RunningAgent.start({ args: ["-dev", "-log-level=info"], env: meter.env });
-  });
   after(() => agent?.stop());
 
-  it(`while ${members} members join together`, async () => {
+  it(`while ${members} members join together, and the agent tells another member of them`, async () => {
     const turns: number[] = [];
     do {
-      const names = `m${turns.length}`;
-      const socket = net.connect(agent.ports.serfLan, "127.0.0.1").resume();
-      const joined = agent.said(new RegExp(`EventMemberJoin: ${names}-${members - 1} `));
-      turns.push(
-        await meter.longest(async () => {
-          socket.write(exchange(names));
-          await joined;
-        }),
-      );
-      socket.destroy();
+      await agent?.stop();
+      const meter = await TurnMeter.create();
+      agent = await RunningAgent.start({ args: ["-dev", "-log-level=info"], env: meter.env });
+      turns.push(await meter.longest(() => join(agent, "first").then(() => join(agent, "second"))));
     } while (Math.min(...turns) > turnMax && turns.length < attemptsMax);
+    console.log(`MEASURED: longest turn while a pool grows to ${2 * members} members: ${Math.min(...turns)} ms`);
     assert.ok(Math.min(...turns) <= turnMax, `turns of ${turns.join(", ")} ms each time`);
   });
 });

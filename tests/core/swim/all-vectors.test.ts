@@ -15,6 +15,7 @@ import { encodeStream, readStream } from "../../../core/swim/streams.ts";
 import { encodeMessage, messageType } from "../../../core/swim/wire.ts";
 import type { SwimMessage } from "../../../core/swim/messages.ts";
 import { type Bytes, concat, emptyBytes, toHex, utf8 } from "../../../core/types/bytes.ts";
+import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { bytesOf, type Decoded, keysOf, platformCrypto, type Vector, vectors } from "./support.ts";
 
@@ -108,12 +109,12 @@ async function stream(vector: Vector): Promise<boolean> {
   const options = { sealer: sealerOf(vector), compress: true, verifyIncoming: true };
   const message = await readStream(sourceOf(bytesOf(vector.hex)), options);
   assert.ok(message !== undefined);
-  assert.equal(toHex(encodeStream(message, { sealer: plainly, compress: false })), innermost(vector));
+  assert.equal(toHex(finish(encodeStream(message, { sealer: plainly, compress: false }))), innermost(vector));
   if (message.kind === "pushPull") {
     for (const { meta } of message.members) tags(meta);
     if (/-(serf|consul)-/.test(vector.file)) same(encodeState(decodeState(message.userState)), message.userState);
   }
-  return whole(vector, (options) => encodeStream(message, options));
+  return whole(vector, (options) => finish(encodeStream(message, options)));
 }
 
 /** Checks a call and its answer. Each has a header and a body. */

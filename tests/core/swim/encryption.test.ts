@@ -11,6 +11,7 @@ import { Keyring } from "../../../core/swim/keyring.ts";
 import { compressed, openPacket, packPacket } from "../../../core/swim/packets.ts";
 import { encodeStream, readStream, type StreamMessage } from "../../../core/swim/streams.ts";
 import { type Bytes, concat, emptyBytes, toHex } from "../../../core/types/bytes.ts";
+import { finish } from "../../../core/types/steps.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { bytesOf, keysOf, platformCrypto, type Vector, vectors } from "./support.ts";
@@ -205,7 +206,7 @@ describe("sealed streams", () => {
   it("what many unpack to at once counts against one budget, until each is done with", async () => {
     const budget = new ByteBudget(1_000_000);
     const message: StreamMessage = { kind: "user", payload: new Uint8Array(400_000) };
-    const frame = encodeStream(message, strict);
+    const frame = finish(encodeStream(message, strict));
     assert.ok(frame.length < 10_000, `${frame.length}`);
     const sources = Array.from({ length: 3 }, () => new MeteredSource(sourceOf(frame), budget));
     const read = (source: MeteredSource): Promise<string> =>

@@ -6,6 +6,7 @@ import { openPacket, packPacket } from "../../../core/swim/packets.ts";
 import { encodeStream, readStream } from "../../../core/swim/streams.ts";
 import { encodeMessage } from "../../../core/swim/wire.ts";
 import { type Bytes, toHex } from "../../../core/types/bytes.ts";
+import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { bytesOf, type Decoded, keysOf, platformCrypto, type Vector, vectors } from "./support.ts";
 
@@ -137,9 +138,9 @@ describe("gossip streams", () => {
       const sealer = sealerOf(vector);
       const message = await readStream(sourceOf(bytesOf(vector.hex)), { sealer, compress: true, verifyIncoming: true });
       assert.ok(message);
-      const plain = encodeStream(message, { sealer: { crypto: platformCrypto, keyring: open }, compress: false });
+      const plain = finish(encodeStream(message, { sealer: { crypto: platformCrypto, keyring: open }, compress: false }));
       assert.equal(toHex(plain), innermost(vector));
-      const again = encodeStream(message, { sealer, compress: true });
+      const again = finish(encodeStream(message, { sealer, compress: true }));
       assert.deepEqual(await readStream(sourceOf(again), { sealer, compress: true, verifyIncoming: true }), message);
     });
   }
