@@ -139,7 +139,7 @@ export class Replica {
           group.delicate(id, "compacted");
         },
       },
-      snapshots,
+      snapshots: { ...snapshots, save: (head, content) => this.#save(head, content) },
       logger: silent,
       content: this.#content(),
       apply: (entries) => this.#apply(entries),
@@ -294,6 +294,7 @@ export class Replica {
     return {
       capture: () => {
         const index = this.machine.appliedIndex;
+        this.#options.group.ledger.captured.add(index);
         this.#happened(happened.snapshotTaken, index, 0, () => `saves a snapshot of ${index}`);
         return this.#checked(this.catalog.snapshot(), this.catalog.hash());
       },
@@ -303,6 +304,15 @@ export class Replica {
         await this.#restore(content);
       },
     };
+  }
+
+  /** Few snapshots are ever read again, so a wrong index must be found when one is saved. */
+  async #save(head: Omit<SnapshotMeta, "size">, content: AsyncIterable<Bytes>): Promise<SnapshotMeta> {
+    const { group, id } = this.#options;
+    const saved = await this.#stores.snapshots.save(head, content);
+    const tell = () => `${id} saves one of index ${head.index}, at which no state was captured`;
+    group.strictly(() => check(group.ledger.captured.has(head.index), "snapshots hold the state", tell));
+    return saved;
   }
 
   async #restore(content: AsyncIterable<Bytes>): Promise<void> {

@@ -107,6 +107,8 @@ export class Ledger {
   readonly #promises = new Map<NodeId, Promises>();
   readonly #hashes = new Map<LogIndex, string>();
   readonly #naive = new NaiveStore();
+  /** The indexes at which any server has captured its state for a snapshot. */
+  readonly captured: Set<LogIndex> = new Set();
   readonly changes: ChangeReader = new ChangeReader(this.#naive);
   readonly #promisedUntil = new Map<string, Millis>();
   #voters: readonly NodeId[] | undefined;
