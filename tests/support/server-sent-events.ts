@@ -15,7 +15,7 @@ export interface ChangeJson {
 export async function openChanges(
   url: string,
   headers: Record<string, string> = {},
-): Promise<AsyncGenerator<ChangeJson, undefined>> {
+): Promise<AsyncGenerator<ChangeJson>> {
   const closing = new AbortController();
   const response = await fetch(url, { headers: { Accept: "text/event-stream", ...headers }, signal: closing.signal });
   assert.equal(response.headers.get("content-type"), "text/event-stream");

@@ -7,7 +7,9 @@ import type { LeaderTime } from "../../../core/catalog/records.ts";
 import { textPieces } from "../../../core/go/json-write.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 import { goQuote } from "../../../core/go/text.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { Turns } from "../../../core/time/turns.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import type { Steps } from "../../../core/types/steps.ts";
 import { localTime, utc } from "../../../core/types/time-zone.ts";
@@ -122,45 +124,49 @@ function* events(changes: Iterable<Change | undefined>): Steps<Bytes> {
   return yield* joined(yield* textPieces(changes, (change) => `id: ${change.id}\ndata: ${changeJson(change)}\n\n`));
 }
 
-/**
- * The next batch is read only when the client has taken the last one. So nothing piles up for a
- * slow client: it falls behind, and in the end gets a reset.
- */
 async function stream(context: ApiContext, request: HttpRequest, asked: Asked, start: Start): Promise<HttpReply> {
-  const cancel = new CancelSource();
-  const reader: ChangeReader<Batch> = {
-    ...asked,
-    cancel,
-    rendering: ["http", "events"],
-    render: (items) => batchOf(items, events),
-  };
+  const reader: ChangeReader<Batch> = { ...asked, rendering: ["http", "events"], render: (items) => batchOf(items, events) };
   // The first read comes before the reply, so that its error can have a status.
-  let unsent: Shared<Batch> | undefined = await readChanges({ ...reader, cancel: request.cancel }, start);
-  const headers = ["Content-Type", "text/event-stream", "X-Accel-Buffering", "no", ...headersOf(unsent)];
-  let { index } = unsent.meta;
+  const first = await readChanges(reader, start);
+  const headers = ["Content-Type", "text/event-stream", "X-Accel-Buffering", "no", ...headersOf(first)];
+  const cancel = new CancelSource();
   const end = (): void => {
     request.cancel.removeEventListener("abort", end);
     cancel.abort();
   };
   request.cancel.addEventListener("abort", end);
   if (request.cancel.aborted) end();
-  const next = () =>
-    nextChanges(reader, { index }, context.clock).catch((error: unknown) => void logError(context, request, error));
+  const pieces = piecesOf({ ...reader, cancel }, first, context.clock);
   const source = {
     async pull(controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> {
-      const answer = unsent ?? (await next());
-      unsent = undefined;
-      if (answer === undefined) {
-        end();
-        controller.close();
-        return;
-      }
-      index = answer.meta.index;
-      if (answer.rendered.body.length > 0) controller.enqueue(answer.rendered.body);
-      // An ID without data moves the client's cursor past the changes that it has not selected.
-      controller.enqueue(utf8(`id: ${index}\n\n`));
+      const next = await pieces.next().catch((error: unknown) => void logError(context, request, error));
+      if (next?.done === false) return controller.enqueue(next.value);
+      end();
+      controller.close();
     },
     cancel: end,
   };
   return { status: 200, headers, body: emptyBytes, stream: new ReadableStream<Uint8Array>(source, { highWaterMark: 0 }) };
+}
+
+/** The server copies each piece of a stream for its connection. */
+const pieceBytesMax = 64 * 1024;
+
+/**
+ * The next batch is read only when the client has taken the last one. So nothing piles up for a
+ * slow client: it falls behind, and in the end gets a reset.
+ */
+async function* piecesOf(reader: ChangeReader<Batch>, answer: Shared<Batch> | undefined, clock: Clock): AsyncGenerator<Bytes> {
+  while (answer !== undefined) {
+    const { index } = answer.meta;
+    const { body } = answer.rendered;
+    const turns = new Turns(clock);
+    for (let at = 0; at < body.length; at += pieceBytesMax) {
+      yield body.subarray(at, at + pieceBytesMax);
+      if (turns.over) await turns.next();
+    }
+    // An ID without data moves the client's cursor past the changes that it has not selected.
+    yield utf8(`id: ${index}\n\n`);
+    answer = await nextChanges(reader, { index }, clock);
+  }
 }

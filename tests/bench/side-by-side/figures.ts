@@ -1,7 +1,7 @@
 /** The measured figures, and the table that compares them. */
 
 /** Higher is better for "/s". Lower is better for all other units. */
-export type Unit = "/s" | "ms" | "s" | "µs" | "KiB" | "MiB" | "% of a core";
+export type Unit = "/s" | "ms" | "s" | "µs" | "KiB" | "MiB" | "%" | "% of a core";
 
 export interface Figure {
   readonly name: string;

@@ -6,6 +6,7 @@
  * usage: measure.mjs FAMILY COMMAND SECONDS      COMMAND: scripts/consul, or the real Consul
  */
 import { catalog } from "./catalog.ts";
+import { changes } from "./changes.ts";
 import { cluster } from "./cluster.ts";
 import { dns } from "./dns.ts";
 import { fairness } from "./fairness.ts";
@@ -28,6 +29,7 @@ const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Fig
   watch,
   startup,
   memory,
+  changes,
   fairness,
   cluster,
 };

@@ -24,6 +24,7 @@ const families = [
   "watch",
   "startup",
   "memory",
+  "changes",
   "fairness",
   "cluster",
 ] as const;

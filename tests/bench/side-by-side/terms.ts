@@ -48,11 +48,11 @@ export function firstWrite(port: number): Promise<void> {
 }
 
 /** Starts a single server with its data on the disk. Resolves when it accepts writes. */
-export async function startServer({ command }: Terms, folder: string = temporaryFolder()): Promise<RunningAgent> {
+export async function startServer({ command }: Terms, folder: string = temporaryFolder(), hcl = ""): Promise<RunningAgent> {
   const role = ["-server", "-bootstrap", "-node=alone", "-bind=127.0.0.1", `-data-dir=${join(folder, "data")}`];
   const agent = await RunningAgent.start({
     command,
-    args: [...role, `-hcl=performance { raft_multiplier = 1 } ${settings}`],
+    args: [...role, `-hcl=performance { raft_multiplier = 1 } ${settings} ${hcl}`],
     ready: /Consul agent running!/,
   });
   await firstWrite(agent.ports.http);
