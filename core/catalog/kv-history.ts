@@ -13,8 +13,11 @@ import type { Retention } from "./changes.ts";
 import { KeptKeys } from "./kept-keys.ts";
 import type { KvRecord, LeaderTime } from "./records.ts";
 
-/** The memory that a version takes besides its key and value. */
-const versionBytes = 128;
+/**
+ * A version counts for this much besides its key and value. That is more than its memory, because
+ * it also costs time in every snapshot, however small it is.
+ */
+const versionBytes = 512;
 
 /** The version that says that a key was deleted. No other record has the CreateIndex 0. */
 export function deletion(key: string, index: LogIndex, time: LeaderTime): KvRecord {

@@ -307,7 +307,7 @@ export class Replica {
   }
 
   /** Few snapshots are ever read again, so a wrong index must be found when one is saved. */
-  async #save(head: Omit<SnapshotMeta, "size">, content: AsyncIterable<Bytes>): Promise<SnapshotMeta> {
+  async #save(head: Omit<SnapshotMeta, "size" | "id">, content: AsyncIterable<Bytes>): Promise<SnapshotMeta> {
     const { group, id } = this.#options;
     const saved = await this.#stores.snapshots.save(head, content);
     const tell = () => `${id} saves one of index ${head.index}, at which no state was captured`;

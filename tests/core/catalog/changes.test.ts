@@ -75,7 +75,7 @@ describe("the log of changes", () => {
   it("forgets the same on a server that began at a snapshot", () => {
     fc.assert(
       fc.property(commands, commands, (early, late) => {
-        const { catalog, apply } = remembering({ changesMax: 12, changesBytesMax: 5000, versionsMax: 3, versionsBytesMax: 700 });
+        const { catalog, apply } = remembering({ changesMax: 12, changesBytesMax: 5000, versionsMax: 3, versionsBytesMax: 2700 });
         for (const command of early) apply(command);
         const snapshot = catalog.snapshot();
         for (const command of late) apply(command);
@@ -86,7 +86,7 @@ describe("the log of changes", () => {
         for (const command of late) other.apply(other.lastIndex + 1, command);
         assert.equal(other.hash(), catalog.hash());
         assert.deepEqual(other.past, catalog.past);
-        assert.ok(other.past.changes <= 12 && other.past.changesBytes <= 5000 && other.past.versionsBytes <= 700);
+        assert.ok(other.past.changes <= 12 && other.past.changesBytes <= 5000 && other.past.versionsBytes <= 2700);
       }),
     );
   });
@@ -177,7 +177,7 @@ describe("the history of a key", () => {
   });
 
   it("outlives a key that is written all the time, and goes first when the bytes are used up", () => {
-    const { put, versions } = remembering({ versionsBytesMax: 4000 });
+    const { put, versions } = remembering({ versionsBytesMax: 12_000 });
     for (const value of [1, 2]) put("rare", value);
     for (let count = 0; count < 1000; count++) put("busy", count);
     assert.deepEqual(versions("rare"), ["2", "1"]);
