@@ -76,7 +76,7 @@ export class HttpApp {
   /** Never throws and never rejects. */
   fetch(request: Request, from: Address): Response | Promise<Response> {
     const target = targetOf(request.url);
-    const found = this.find(request.method, target);
+    const found = this.find(request.method, target, { header: (name) => request.headers.get(name) ?? undefined });
     return found.kind === "reply"
       ? toResponse(request.method, found.reply)
       : this.#hono.fetch(request, { from, target, ...found });
@@ -86,7 +86,7 @@ export class HttpApp {
    * Finds the route of a request, or a reply that needs no route. `target` is the path with the
    * query, as the client sent it.
    */
-  find(method: string, target: string): Found {
+  find(method: string, target: string, request: Pick<HttpRequest, "header">): Found {
     const parsed = parseTarget(target, this.#context.agent.config.http.unprintableCharFilter);
     switch (parsed.kind) {
       case "malformed":
@@ -100,11 +100,12 @@ export class HttpApp {
         };
       case "path": {
         const { path, rawQuery } = parsed;
-        if (path === "/") return { kind: "reply", reply: this.#root(method) };
+        if (path === "/") return { kind: "reply", reply: this.#root(method, request) };
         const route = this.match(path);
         if (route === undefined) return { kind: "reply", reply: emptyReply(404) };
-        if (lacksSlash(path, route)) return { kind: "reply", reply: redirect(method, withSlash(parsed)) };
-        return { kind: "route", route, path, rawQuery };
+        if (!lacksSlash(path, route)) return { kind: "route", route, path, rawQuery };
+        const location = route.kind === "page" ? pageLocation(request, path, withSlash(parsed)) : withSlash(parsed);
+        return { kind: "reply", reply: redirect(method, location) };
       }
     }
   }
@@ -118,9 +119,9 @@ export class HttpApp {
     return first === undefined ? undefined : this.#routes.get(first[0][1].path);
   }
 
-  #root(method: string): HttpReply {
+  #root(method: string, request: Pick<HttpRequest, "header">): HttpReply {
     const { ui, uiDir, uiContentPath } = this.#context.agent.config;
-    return ui || uiDir !== "" ? redirect(method, uiContentPath) : textReply(200, "Consul Agent");
+    return ui || uiDir !== "" ? redirect(method, pageLocation(request, "/", uiContentPath)) : textReply(200, "Consul Agent");
   }
 
   /** Returns the metrics of a route. Undefined if its requests are not counted. */
@@ -240,6 +241,14 @@ export function extraHeaders(config: Config, kind: "api" | "page"): readonly str
 /** Returns true if the route is a prefix and the path lacks only its last slash. */
 function lacksSlash(path: string, route: Route | undefined): boolean {
   return path.length < (route?.path.length ?? 0);
+}
+
+/**
+ * A browser gets a relative location, which keeps the path that a reverse proxy has put in front.
+ * Other clients get the absolute one, as from Consul. `location` lies below the folder of `path`.
+ */
+function pageLocation(request: Pick<HttpRequest, "header">, path: string, location: string): string {
+  return request.header("accept")?.includes("text/html") ? `.${location.slice(escapePath(path).lastIndexOf("/"))}` : location;
 }
 
 /** Returns the target with a slash added to its path. */

@@ -191,7 +191,7 @@ export class DirectApi {
    */
   #route(request: DirectRequest): Answer {
     const { method } = request;
-    const found = this.#app.find(method, request.target);
+    const found = this.#app.find(method, request.target, request);
     if (found.kind === "reply") return withoutBody(method, found.reply);
     return found.route.streams?.(method, found.rawQuery, request.header("accept")) === true
       ? undefined

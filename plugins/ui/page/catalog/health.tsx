@@ -11,7 +11,7 @@ import { t } from "./words.ts";
 const pipsMax = 12;
 const tagsMax = 6;
 
-export function NameCell({ subject, text = subject.name }: { subject: Subject; text?: string }) {
+export function NameCell({ subject, text = subject.name, leads }: { subject: Subject; text?: string; leads?: boolean }) {
   return (
     <td class="max">
       <a class="name" href={hrefOf(subject)}>
@@ -19,6 +19,11 @@ export function NameCell({ subject, text = subject.name }: { subject: Subject; t
         <span class="cut" title={visible(text)}>
           {visible(text)}
         </span>
+        {leads && (
+          <span class="token only-phone">
+            <Icon name="crown" />
+          </span>
+        )}
       </a>
     </td>
   );

@@ -21,7 +21,7 @@ export function useLeader(catalog: Catalog): Node | undefined {
 
 export function roleOf(node: Node, leader?: Node): "leader" | "server" | "client" | "external" {
   if (node === leader) return "leader";
-  return node.agent === "none" ? "external" : node.instances.some(({ name }) => name === "consul") ? "server" : "client";
+  return node.agent === "none" ? "external" : node.isServer ? "server" : "client";
 }
 
 interface Member {

@@ -54,6 +54,7 @@ export interface Node extends Rated {
   readonly record: NodeRecord;
   /** "none" for a node that exists only in the catalog. */
   readonly agent: "alive" | "lost" | "none";
+  readonly isServer: boolean;
   readonly machineChecks: readonly Check[];
   readonly instances: readonly Instance[];
 }
@@ -125,8 +126,9 @@ export function buildCatalog(records: readonly NodeRecord[]): Catalog {
       instances: own.sort(worstFirst),
     }),
   );
-  const lost = (node: Node) => Number(node.agent === "lost");
-  return { nodes: nodes.sort((a, b) => lost(b) - lost(a) || worstFirst(a, b)), services: services.sort(worstFirst), instances };
+  // Lost nodes lead the list, and servers lead the nodes of equal health.
+  const rank = (node: Node) => 2 * (node.agent === "lost" ? severity.crit + 1 : severity[node.health]) + Number(node.isServer);
+  return { nodes: nodes.sort((a, b) => rank(b) - rank(a) || worstFirst(a, b)), services: services.sort(worstFirst), instances };
 }
 
 function buildNode(record: NodeRecord): Node {
@@ -139,6 +141,7 @@ function buildNode(record: NodeRecord): Node {
     kind: "node",
     name: record.Node,
     health: rate(machineChecks) === "maint" ? "maint" : worst([...byService.values()].map(rate)),
+    isServer: record.Services?.some(({ ID }) => ID === "consul") === true,
     agent: gossip === undefined ? "none" : gossip.Status === "passing" ? "alive" : "lost",
     record,
     checks,

@@ -14,7 +14,8 @@ const nodeOf = (target: Target): Node => (target.kind === "node" ? target : targ
 
 /** The path of the node's agent. Undefined if it is out of reach: Consul passes nothing on. */
 function ownerPath({ name, agent }: Node): string | undefined {
-  if (agent !== "alive") return undefined;
+  // A browser would resolve the name "..", and the request would hit the agent behind the page.
+  if (agent !== "alive" || /^\.\.?$/.test(name)) return undefined;
   if (features.value.repair) return `agent/on/${encode(name)}`;
   return atHome.value && name === self.value?.Config.NodeName ? "agent" : undefined;
 }

@@ -16,11 +16,13 @@ const pageOf = { service: "services", node: "nodes", key: "kv", session: "locks"
 interface LineProps {
   readonly story: Story;
   readonly isNew?: boolean;
+  /** Replaces the note at the end of the row. */
+  readonly end?: string | undefined;
   /** Set if the story tells of a lost node that has not returned. */
   readonly loss?: { readonly node: Node; readonly catalog: Catalog } | undefined;
 }
 
-export function Line({ story, isNew, loss }: LineProps) {
+export function Line({ story, isNew, end, loss }: LineProps) {
   const { at, turn, topic, subject, node, term } = story;
   const detail = term === undefined ? story.detail : t.term(term);
   return (
@@ -51,7 +53,7 @@ export function Line({ story, isNew, loss }: LineProps) {
         </span>
       ) : (
         <span class="end faint small cut">
-          {topic === "health" ? visible(node ?? "") : t.ends[subject === "session" ? subject : topic]}
+          {end ?? (topic === "health" ? visible(node ?? "") : t.ends[subject === "session" ? subject : topic])}
         </span>
       )}
     </li>

@@ -7,6 +7,7 @@ import { type Catalog, type Check, causesOf, gossipCheck, healthOf, type Node, r
 import { usePast, useSince } from "../catalog/past.ts";
 import { dnsName, removal, runCheck } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/words.ts";
+import { LocksOf } from "../locks/locks-of.tsx";
 import { CommandButton, Mark } from "../parts/parts.ts";
 import { RoundTrips } from "./round-trips.tsx";
 import { t } from "./words.ts";
@@ -44,6 +45,7 @@ export function NodePage({ node, catalog }: { node: Node; catalog: Catalog }) {
             )}
           </Card>
           <RoundTrips node={node} catalog={catalog} />
+          <LocksOf node={node.name} />
         </div>
         <div class="stack">
           {machineChecks.length > 0 && (

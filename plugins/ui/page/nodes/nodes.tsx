@@ -49,7 +49,7 @@ function Nodes({ catalog }: { catalog: Catalog }) {
     const lost = node.agent === "lost";
     return (
       <>
-        <NameCell subject={node} />
+        <NameCell subject={node} leads={node === leader} />
         <StateCell subject={node} />
         <td class="fit mono dim">
           <div class="cut brief">{visible(node.record.Address)}</div>

@@ -24,7 +24,7 @@ export function Lanes({ past }: { past: Past }) {
   lanes.sort(([, a], [, b]) => severity[healthNow(b)] - severity[healthNow(a)]);
   const events = (
     <>
-      <span class="grow" />
+      <span class="grow small faint cut">{past.knownFrom > past.start && t.remembered(timeText(past.knownFrom))}</span>
       <a class="small faint" href={href(["events"])}>
         {common.allEvents}
       </a>
@@ -46,7 +46,6 @@ export function Lanes({ past }: { past: Past }) {
           ))}
         </div>
       </div>
-      {past.knownFrom > past.start && <p class="small faint memory">{t.remembered(timeText(past.knownFrom))}</p>}
     </Card>
   );
 }

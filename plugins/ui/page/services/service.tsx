@@ -1,3 +1,4 @@
+import { features } from "../base/agent.ts";
 import { facts } from "../base/base.ts";
 import { datacenter, href, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
@@ -5,11 +6,12 @@ import { durationText, now } from "../base/time.ts";
 import { figure } from "../base/words.ts";
 import { DetailHead, isWebAddress } from "../catalog/detail.tsx";
 import { Since, Tags } from "../catalog/health.tsx";
-import { answers, type Catalog, causesOf, countOf, keyOn, type Service } from "../catalog/model.ts";
+import { answers, type Catalog, causesOf, countOf, isTroubled, keyOn, type Service } from "../catalog/model.ts";
 import { usePast, useSince } from "../catalog/past.ts";
 import { t as common } from "../catalog/words.ts";
 import { Icon, Tabs } from "../parts/parts.ts";
 import { Aside, Json, Metadata } from "./aside.tsx";
+import { History, LeadUp } from "./history.tsx";
 import { Instances } from "./instances.tsx";
 import { t } from "./words.ts";
 
@@ -26,6 +28,7 @@ export function ServicePage({ service, catalog }: { service: Service; catalog: C
   const place = readPlace();
   const labels = {
     "": `${common.instances} ${figure(service.instances.length)}`,
+    ...(features.value.changes && { history: t.history }),
     metadata: t.metadata,
     json: "JSON",
   };
@@ -47,6 +50,8 @@ export function ServicePage({ service, catalog }: { service: Service; catalog: C
       <div class="cols two">
         <div class="stack">
           {tab === "" && <Instances service={service} chosen={place.chosen} past={past} />}
+          {tab === "" && past && since && isTroubled(service) && <LeadUp service={service} past={past} since={since} />}
+          {tab === "history" && past && <History service={service} past={past} />}
           {tab === "metadata" && <Metadata service={service} />}
           {tab === "json" && <Json service={service} />}
         </div>

@@ -48,6 +48,7 @@ export const t = words(
     firstOf: (n: number, all: number) => `The first ${n} of ${figure(all)}`,
     leadUp: "What led up to it",
     unchanged: "The cluster remembers no change of this service.",
+    ago: (span: string) => `${span} ago`,
     before: (span: string) => `${span} before`,
   },
   {
@@ -91,6 +92,7 @@ export const t = words(
     firstOf: (n, all) => `共 ${figure(all)} 个，显示前 ${n} 个`,
     leadUp: "故障前后",
     unchanged: "集群没有此服务的变更记录。",
+    ago: (span) => `${span}前`,
     before: (span) => `故障前 ${span}`,
   },
 );

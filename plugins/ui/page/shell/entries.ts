@@ -11,6 +11,7 @@ import { causesOf, isTroubled, type Node, type Service } from "../catalog/model.
 import { useSince } from "../catalog/past.ts";
 import { dnsName, maintenance, removal, rerun } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/words.ts";
+import { keyHref } from "../kv/address.ts";
 import { copyText, type Health, healthWords } from "../parts/parts.ts";
 import { recentPlaces } from "./tab.tsx";
 import { pageNames, paletteWords as t, switchLanguage } from "./words.ts";
@@ -29,6 +30,7 @@ export type Entry = Command | Place;
 /** Entries of one sort, among others and alone. */
 const fewMax = 5;
 const manyMax = 30;
+const keysMax = 3;
 
 export function useEntries(text: string, offered: readonly Command[]): { word: string; deeds: Command[]; places: Place[] } {
   const only = /^[@/>]/.exec(text)?.[0] ?? "";
@@ -68,11 +70,15 @@ export function useEntries(text: string, offered: readonly Command[]): { word: s
   const places = [
     ...pagePlaces().filter(({ label }) => matches(label)),
     ...[...best(services, matches), ...best(nodes, matches)].map(placeOf),
-    ...keyPlaces(keys, matches, limit),
+    ...(named && matches(named.name) ? failingOf(named).slice(0, limit) : []).map(({ node, name }) => ({
+      ...placeOf(node),
+      note: t.runs(visible(name)),
+    })),
+    ...keyPlaces(keys, matches, keysMax),
   ];
   if (named && matches(named.name) && features.value.changes)
     places.push({ label: t.eventsAbout(visible(named.name)), icon: "events", href: href(["events"], { about: named.name }) });
-  return { word, deeds, places };
+  return { word, deeds, places: unique(places, (place) => place.href) };
 }
 
 function unique<Item>(items: readonly Item[], keyOf: (item: Item) => string): Item[] {
@@ -104,15 +110,16 @@ function keyPlaces(keys: readonly string[], matches: (key: string) => boolean, l
   }
   return [...found].map((key) => {
     const icon = key.endsWith("/") ? "folder" : "file";
-    return { label: visible(key), href: href(["kv", ...key.split("/")]), icon, note: t[icon], mono: true };
+    return { label: visible(key), href: keyHref(key), icon, note: t[icon], mono: true };
   });
 }
 
-/** Enter takes the first one, so that one changes nothing in the catalog. */
+const failingOf = (subject: Service | Node) => (subject.kind === "service" ? subject.instances.filter(isTroubled) : []);
+
 function deedsOn(subject: Service | Node): Command[] {
-  const failing = subject.kind === "service" ? subject.instances.filter(isTroubled) : [];
+  const failing = failingOf(subject);
   const copy = { label: common.copy(visible(dnsName(subject))), icon: "copy", run: () => copyText(dnsName(subject)) };
-  const deeds = [rerun(subject), copy, maintenance(failing.length === 1 ? failing : [subject]), removal([subject])];
+  const deeds = [rerun(subject), maintenance(failing.length === 1 ? failing : [subject]), copy, removal([subject])];
   return deeds.filter((deed) => deed !== undefined);
 }
 

@@ -1,7 +1,7 @@
 /** The pages by their name in the address. The module of a page exports `Page`. */
 import type { ComponentType } from "preact";
 
-export interface PageEntry {
+interface PageEntry {
   readonly load: () => Promise<{ readonly Page: ComponentType }>;
   /** True if the page has a style sheet NAME/NAME.css. */
   readonly styled?: boolean;

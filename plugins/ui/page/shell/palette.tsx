@@ -24,7 +24,9 @@ function Palette({ offered }: { offered: readonly Command[] }) {
   const [chosenId, setChosenId] = useState("");
   const { word, deeds, places } = useEntries(text, offered);
   const all: Entry[] = [...deeds, ...places];
-  const at = Math.max(0, all.map(idOf).indexOf(chosenId));
+  // A name and Enter must change nothing: they run a failing check, or lead to the place.
+  const usual = deeds[0]?.key === "r" ? deeds[0] : (places[0] ?? deeds[0]);
+  const at = all.indexOf((all.find((entry) => idOf(entry) === chosenId) ?? usual) as Entry);
   useLayoutEffect(() => void document.getElementById(`entry-${at}`)?.scrollIntoView({ block: "nearest" }), [at]);
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.isComposing) return;

@@ -20,7 +20,7 @@ import { useCatalog } from "../catalog/catalog.ts";
 import { attempt, Button, closeDialog, Failure, Loading, OpenDialog, openDialog } from "../parts/parts.ts";
 import { AllKeys } from "./all-keys.tsx";
 import { ContactBanner } from "./contact.tsx";
-import { type PageEntry, pages, sections } from "./pages.ts";
+import { pages, sections } from "./pages.ts";
 import { openPalette } from "./palette.tsx";
 import { Dock, SideBar } from "./side-bar.tsx";
 import { Tab } from "./tab.tsx";
@@ -88,12 +88,22 @@ function completeAddress(): void {
 
 const loaded = signal<ReadonlyMap<string, ComponentType>>(new Map());
 
-async function load(name: string, entry: PageEntry): Promise<void> {
+const begun = new Set<string>();
+/** These need only the catalog. They are fetched ahead, so they open even when the agent is lost. */
+const fetchedAhead = ["overview", "services", "nodes"];
+
+async function load(name: string): Promise<void> {
+  const entry = pages.get(name);
+  if (entry === undefined || begun.has(name)) return;
+  begun.add(name);
   const Page = await Promise.all([entry.load(), entry.styled && loadStyle(name)]).then(
     ([module]) => module.Page,
     (error) => () => <Broken error={error} />,
   );
   loaded.value = new Map(loaded.value).set(name, Page);
+  if (loaded.value.size > 1) return;
+  performance.mark("first page loaded");
+  await Promise.all(fetchedAhead.map(load));
 }
 
 function loadStyle(name: string): Promise<unknown> {
@@ -105,12 +115,9 @@ function loadStyle(name: string): Promise<unknown> {
 
 function CurrentPage({ name }: { name: string }) {
   const [error] = useErrorBoundary((error) => reportError(error));
-  const entry = pages.get(name);
   const Page = loaded.value.get(name);
-  useLayoutEffect(() => {
-    if (entry !== undefined && Page === undefined) void load(name, entry);
-  }, [name]);
-  if (entry === undefined) return <h1>{t.noPage}</h1>;
+  useLayoutEffect(() => void load(name), [name]);
+  if (!pages.has(name)) return <h1>{t.noPage}</h1>;
   if (error) return <Broken error={error} />;
   return Page === undefined ? <Loading /> : <Page />;
 }

@@ -1,0 +1,164 @@
+/** The console under strain: its size, proxies, many tabs, hostile names, thousands of instances. */
+import { once } from "node:events";
+import { createServer, request } from "node:http";
+import type { AddressInfo } from "node:net";
+import { after, before } from "node:test";
+import { gzipSync } from "node:zlib";
+import { bundle } from "../../plugins/ui/bundle.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { accessible, needsChromium, sees, timed, visit } from "./support/browser.ts";
+import { heading, lists, press } from "./support/hands.ts";
+import { hostile } from "./support/hostile.ts";
+import { Site } from "./support/site.ts";
+
+describe("the console under strain", needsChromium, () => {
+  let site: Site;
+  const register = (Service: string, Node = "box") =>
+    site.put("/v1/catalog/register", { Node, Address: "10.0.0.1", Service: { Service } });
+  before(async () => {
+    site = await Site.start();
+    await register("a/b 订单");
+  });
+  after(() => site.stop());
+
+  it("stays within its budget of bytes", () =>
+    visit(site.url("overview"), {}, async (page) => {
+      await heading(page, "Both services are passing");
+      // Files that the page fetches ahead for later use are no part of the first page.
+      const loaded = await page.evaluate(() => {
+        const ahead = performance.getEntriesByName("first page loaded")[0]!.startTime;
+        return performance
+          .getEntriesByType("resource")
+          .filter(({ startTime }) => startTime < ahead)
+          .map(({ name }) => name);
+      });
+      const bytes = (wanted: (file: string) => boolean) =>
+        Object.entries(bundle!.files).reduce(
+          (sum, [file, content]) => sum + (wanted(file) ? Buffer.byteLength(content, "base64") : 0),
+          0,
+        );
+      const first = (ending: string) => bytes((file) => file.endsWith(ending) && loaded.some((url) => url.endsWith(`/${file}`)));
+      const html = gzipSync((await site.agent.request("GET", "/ui/")).body).length;
+      const budget = {
+        "first script": [first(".js"), 78],
+        "first style": [first(".css"), 8],
+        document: [html, 4],
+        everything: [html + bytes(() => true), 150],
+      } as const;
+      for (const [part, [size, limit]] of Object.entries(budget))
+        console.log(`MEASURED: console, ${part}: ${(size / 1024).toFixed(1)} of ${limit} KiB`);
+      for (const [part, [size, limit]] of Object.entries(budget)) assert.ok(size > 0 && size <= limit * 1024, part);
+    }));
+
+  it("works behind a reverse proxy under any path", async () => {
+    const prefix = "/tools/ui/consul";
+    const strays: string[] = [];
+    const proxy = createServer(({ url = "", headers }, answer) => {
+      if (!url.startsWith(`${prefix}/`)) strays.push(url);
+      const onward = request(
+        { host: "127.0.0.1", port: site.agent.ports.http, path: url.slice(prefix.length), headers },
+        (reply) => reply.pipe(answer.writeHead(reply.statusCode!, reply.headers)),
+      );
+      onward.on("error", () => answer.destroy()).end();
+      answer.on("close", () => onward.destroy());
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    const front = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}${prefix}`;
+    await visit(`${front}/`, {}, async (page) => {
+      await page.getByRole("link", { name: "a/b 订单" }).click();
+      await page.reload();
+      await heading(page, "a/b 订单");
+      assert.equal(page.url(), `${front}/ui/fra1/services/${encodeURIComponent("a/b 订单")}`);
+      assert.deepEqual(strays, []);
+    }).finally(() => proxy.close());
+  });
+
+  it("leaves the blocking queries to one of several tabs, and all stay live", () =>
+    visit(site.url("services"), {}, async (page) => {
+      const waitOf = (tab: typeof page, wait: string) => tab.waitForRequest(new RegExp(`ui/nodes.*wait=${wait}`));
+      await sees(page, "a/b 订单");
+      const second = await page.context().newPage();
+      await Promise.all([waitOf(page, "1ms"), waitOf(second, "50s"), second.goto(page.url())]);
+      await register("news");
+      await Promise.all([sees(page, "news"), sees(second, "news")]);
+      await Promise.all([waitOf(page, "50s"), second.goto("about:blank")]);
+    }));
+
+  it("says when its answers are old, and when a datacenter is out of reach", () =>
+    visit(site.url("services").replace("fra1", "mars"), {}, async (page) => {
+      await sees(page, "The agent reaches no server of mars.");
+      await page.route("**/catalog/node/-*", (route) => route.fulfill({ headers: { "X-Consul-LastContact": "40000" } }));
+      await page.getByRole("button", { name: "Datacenter mars" }).click();
+      await page.getByRole("menuitem", { name: "fra1" }).click();
+      await sees(page, "It has not heard from the leader for 40 s.");
+      await sees(page, "a/b 订单");
+    }));
+
+  it("shows hostile names as text", async () => {
+    for (const name of Object.values(hostile)) {
+      const Service = { ID: "x", Service: name, Tags: [name], Meta: { link: "javascript:alert(1)" } };
+      await site.put("/v1/catalog/register", {
+        Node: name,
+        Address: name,
+        Service,
+        Check: { CheckID: "x", ServiceID: "x", Name: name, Output: name, Notes: name, Status: "critical" },
+      });
+    }
+    await visit(site.url("overview"), { theme: "dark" }, async (page) => {
+      const harmless = async () => {
+        assert.equal(await page.locator('main img, main script, [href^="javascript"]').count(), 0);
+        for (const width of [320, 800, 1440]) {
+          await page.setViewportSize({ width, height: 900 });
+          assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), width);
+        }
+      };
+      await sees(page, "invoice‹U+202E›gnp.exe‹U+200B›");
+      await harmless();
+      for (const [key, title] of Object.entries({ s: "Services", n: "Nodes" })) {
+        await press(page, `g ${key}`);
+        await heading(page, title);
+        await harmless();
+        await press(page, "j Enter");
+        for (const name of [hostile.markup, "invoice‹U+202E›", "WWW…"]) {
+          await sees(page.locator("h1"), name);
+          await harmless();
+          await press(page, "]");
+        }
+      }
+      await accessible(page);
+    });
+  });
+
+  it("draws at most 60 of 5,000 rows, and Back returns to the same one", async () => {
+    const numbers = Array.from({ length: 5000 }, (_, at) => at);
+    const fill = (name: (at: number) => string) =>
+      site.transact(
+        numbers.map((at) => ({
+          Service: { Verb: "set", Node: `host-${at % 50}`, Service: { ID: `i-${at}`, Service: name(at), Port: 10_000 + at } },
+        })),
+      );
+    await Promise.all(numbers.slice(0, 50).map((at) => register("agent", `host-${at}`)));
+    await fill((at) => `svc-${at}`);
+    await visit(site.url("services"), {}, async (page) => {
+      const few = async () => assert.ok((await page.locator("tr").count()) <= 60);
+      await timed("console, first rows of 5,000 services", () => sees(page, "svc-1"));
+      await few();
+      await page.evaluate(() => scrollTo(0, document.body.scrollHeight));
+      await page.getByRole("link", { name: "svc-4999" }).click();
+      await heading(page, "svc-4999");
+      await page.goBack();
+      await sees(page.locator("tr.here"), "svc-4999");
+      await few();
+      await page.getByLabel("Search services").fill("svc-432");
+      await timed("console, a key in the search over 5,000 services", () => press(page, "1"));
+      await lists(page, "svc-4321");
+      await page.goto(site.url("services/fleet"));
+      await fill(() => "fleet");
+      await sees(page, "All 5,000 instances are passing.");
+      await few();
+      await page.getByLabel("Search instances").fill("i-4321");
+      await page.getByRole("link", { name: "host-21" }).click();
+      await sees(page, "i-4321 · 10.0.0.1:14321");
+    });
+  });
+});

@@ -1,0 +1,208 @@
+/** One night of the web shop, from its first service to the loss of its servers. The order matters. */
+import { after, before } from "node:test";
+import { until } from "../support/group.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { accessible, needsChromium, sees, type Visitor, visit } from "./support/browser.ts";
+import { button, clipboard, heading, lists, press } from "./support/hands.ts";
+import { loseWorker, openShop, type Shop, spoil } from "./support/shop.ts";
+import { Site } from "./support/site.ts";
+
+describe("a night with the console", needsChromium, () => {
+  let site: Site;
+  let shop: Shop;
+  before(async () => {
+    site = await Site.start({
+      hcl: 'ui_config { dashboard_url_templates { service = "https://g.example/{{Datacenter}}/{{Service.Name}}" } }',
+    });
+  });
+  after(() => site.stop());
+  const checksOfApi = async () => (await shop.api.json("/v1/agent/checks")) as Record<string, { Notes: string }>;
+
+  it("the overview follows the cluster from empty to calm to failing", () =>
+    visit(new URL("/", site.url("")).href, {}, async (page) => {
+      await sees(page, "Waiting for the first service");
+      assert.equal(page.url(), site.url("overview"));
+      await accessible(page);
+      await site.put("/v1/agent/service/register", { Name: "cart" });
+      await sees(page, "cart is registered");
+      shop = await openShop(site);
+      await heading(page, "All 40 services are passing");
+      await site.putKeys({ "config/payments/limit": "1", "config/cart/limit": "1" });
+      await Promise.all([spoil(site, shop), loseWorker(site, shop)]);
+      await heading(page, "Two services are failing");
+      await sees(page, "payments still answers with two of three instances.");
+      await sees(page, "Its node worker-04 has stopped answering");
+      await sees(page.locator(".lanes"), "Yuki: new disks");
+      await sees(page.locator(".todo li").first(), /since \d\d:\d\d/);
+      await sees(page.getByRole("status"), "Now failing");
+      assert.equal(await page.title(), "(2) Overview · Proconsul");
+      await button(page, "Copy summary").click();
+      await sees(page, "Copied");
+      assert.match(await clipboard(page), /- payments, 1 of 3 instances, Critical since \d\d:\d\d: GET \/health: 503/);
+    }));
+
+  const readings = {
+    overview: { en: "its only instance|is down", zh: "两个服务出现故障" },
+    services: { en: "Critical since", zh: "故障 .* 起" },
+    nodes: { en: "Lost since", zh: "失联 .* 起" },
+    "nodes/api-03": { en: "One of its five services, payments, has been failing since", zh: "其 5 个服务中的 payments" },
+    "services/payments": { en: "failed \\d+ times in a row", zh: "连续失败 \\d+ 次" },
+  };
+  const visitors: Required<Visitor>[] = [
+    { language: "en", theme: "light", screen: "desktop" },
+    { language: "zh", theme: "dark", screen: "narrowest" },
+  ];
+  for (const visitor of visitors)
+    it(`every page reads well and passes axe: ${Object.values(visitor).join(", ")}`, () =>
+      visit(site.url("overview"), visitor, async (page) => {
+        for (const [path, texts] of Object.entries(readings)) {
+          await page.goto(site.url(path));
+          await sees(page, new RegExp(texts[visitor.language]));
+          await accessible(page);
+        }
+        await page.locator(".find").click();
+        await page.keyboard.type("pay");
+        await sees(page.getByRole("listbox"), "config/payments/limit");
+        await accessible(page);
+      }));
+
+  it("the search takes words, tokens and expressions, and lives in the address", () =>
+    visit(site.url("services?q=tag:pci&sort=-name"), {}, async (page) => {
+      await lists(page, "payments", "ledger", "billing");
+      await button(page, "Critical 1").click();
+      await lists(page, "payments");
+      assert.equal(page.url(), site.url("services?q=tag:pci&sort=-name&state=critical"));
+      await button(page, "All 3").click();
+      const field = page.getByLabel("Search services");
+      await field.fill("paymets");
+      await sees(page, "Did you mean payments?");
+      await field.fill('"gpu" in Service.Tags');
+      await lists(page, "media-transcoder-🎬", "fraud-scoring");
+      await field.fill("Service.Port == 1 und 2");
+      await sees(page.locator("u"), "und");
+      await field.fill("node:api-03 au");
+      await lists(page, "auth");
+      await button(page, "Remove node:api-03 from the search").click();
+      await lists(page, "vault", "fraud-scoring", "auth");
+    }));
+
+  it("a service tells what led up to its failure, and links of Consul's page lead to it", () =>
+    visit(site.url("services/payments/instances"), {}, async (page) => {
+      await sees(page.locator(".feed"), "config/payments/limit");
+      assert.equal(await page.getByText("config/cart").count(), 0);
+      assert.equal(await page.getByRole("link", { name: "Dashboard" }).getAttribute("href"), "https://g.example/fra1/payments");
+      await button(page, "curl").click();
+      await sees(page, "Copied");
+      assert.match(await clipboard(page), /^curl -i --url http:\/\/127.0.0.1:\d+\/health$/);
+      for (const [name, text] of Object.entries({ History: "critical", Metadata: "v3.14.1, pci", JSON: '"ID": "payments-1"' })) {
+        await page.getByRole("tab", { name }).click();
+        await sees(page.locator(".cols"), text);
+      }
+      await page.goto(site.url("services/payments/instances/api-01/payments/health-checks"));
+      await page.getByRole("link", { name: "Open the node api-01" }).click();
+      await sees(page, "The machine has no agent.");
+    }));
+
+  it("the keyboard alone finds an instance, and its agent puts it into maintenance", () =>
+    visit(site.url("overview"), {}, async (page) => {
+      await sees(page, "Run check");
+      await press(page, "?");
+      await sees(page, "Select up to here");
+      await press(page, "Escape g s");
+      await heading(page, "Services");
+      await press(page, "/ p c i Enter j o");
+      await heading(page, "billing");
+      await press(page, "[");
+      await heading(page, "payments");
+      await press(page, "j r");
+      await sees(page, "The check still fails");
+      await press(page, "m d i s k Enter");
+      await sees(page, "One of three instances has been in maintenance");
+      await page.getByRole("dialog").waitFor({ state: "detached" });
+      assert.equal((await checksOfApi())["_service_maintenance:payments-1"]?.Notes, "disk");
+      await press(page, "m");
+      await sees(page, "One of three instances has been failing");
+      await press(page, "Control+k @ d b ArrowDown Enter");
+      await heading(page, "db-01");
+      await press(page, "Escape");
+      await heading(page, "Nodes");
+    }));
+
+  it("no row moves under the pointer", () =>
+    visit(site.url("services?q=pci"), {}, async (page) => {
+      await page.getByRole("link", { name: "billing" }).hover();
+      shop.health.passes = true;
+      await sees(page, "1 moved");
+      await lists(page, "payments", "billing", "ledger");
+      await button(page, "1 moved").click();
+      await lists(page, "billing", "ledger", "payments");
+    }));
+
+  it("several services are removed at once, and brought back as they were", () =>
+    visit(site.url("services?q=pci"), {}, async (page) => {
+      const ledger = async () => JSON.stringify(await site.agent.json("/v1/health/service/ledger")).replace(/Index":\d+/g, "");
+      const before = await ledger();
+      await lists(page, "billing", "ledger", "payments");
+      await press(page, "j x j Shift+X d");
+      await sees(page, "5 instances and 5 checks go with it.");
+      await button(page, "Remove 2 services").click();
+      await lists(page, "payments");
+      await button(page, "Bring back").click();
+      await button(page, "Bring back").waitFor({ state: "detached" });
+      assert.equal(await ledger(), before);
+    }));
+
+  it("a phone removes a lost node, and an instance at its own agent", () =>
+    visit(site.url("overview"), { screen: "phone" }, async (page) => {
+      await button(page, "Remove node").tap();
+      await sees(page, "1 service and 1 check go with it.");
+      await button(page, "Remove worker-04").tap();
+      await heading(page, "Two services have warnings");
+      await sees(page, "Removed worker-04");
+      await page.goto(site.url("services/auth"));
+      await button(page, "Remove auth on api-03").tap();
+      await button(page.getByRole("dialog"), "Remove auth on api-03").tap();
+      await sees(page, "Both instances are passing.");
+      assert.equal((await shop.api.request("GET", "/v1/agent/service/auth")).status, 404);
+    }));
+
+  it("a service is registered, but none is replaced", () =>
+    visit(site.url("services"), {}, async (page) => {
+      await button(page, "Register").click();
+      await press(page, "c a r t Enter");
+      await sees(page, "This agent already has cart.");
+      await press(page, "2 Tab Tab 8 0 Enter");
+      await heading(page, "cart2");
+      await until<{ ServicePort: number }[]>(
+        site.agent.ports.http,
+        "/v1/catalog/service/cart2",
+        ([one]) => one?.ServicePort === 80,
+      );
+    }));
+
+  it("the page outlives the leader, the majority and its own agent", async () => {
+    const { group } = site;
+    const leader = await group.leader();
+    const [own, other] = [group.others(leader)[0]!, group.others(leader)[1]!];
+    await visit(site.url("nodes?q=consul", own.agent), {}, async (page) => {
+      const leading = page.locator("tr", { hasText: "leader" });
+      await sees(leading, leader.name);
+      await group.kill(leader);
+      await sees(leading, new RegExp(`${own.name}|${other.name}`));
+      await group.kill(other);
+      await sees(page, /The cluster has no leader. Reading works, writing waits. \d of 3 servers answers?; 2 are needed./);
+      await page.goto(site.url("services", own.agent));
+      await sees(page, "cart2");
+      await group.kill(own);
+      await sees(page, /The agent has not answered since \d\d:\d\d:\d\d/);
+      assert.ok(await button(page, "Register").isDisabled());
+      await press(page, "g o");
+      await sees(page, "Every service");
+      await accessible(page);
+      await Promise.all([own, other].map((server) => group.restart(server)));
+      await site.put("/v1/catalog/register", { Node: "dawn", Address: "10.0.0.1", Service: { Service: "breakfast" } });
+      await sees(page, "breakfast");
+      await sees(page.locator(".foot"), "Live");
+    });
+  });
+});

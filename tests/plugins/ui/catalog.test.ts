@@ -1,0 +1,47 @@
+/** The console's reasoning about health, without a browser. */
+import { buildCatalog, type Check, type NodeRecord } from "../../../plugins/ui/page/catalog/model.ts";
+import { matcher, nearest } from "../../../plugins/ui/page/catalog/search.ts";
+import { type Change, joined, spansOf } from "../../../plugins/ui/page/catalog/spans.ts";
+import { troublesOf } from "../../../plugins/ui/page/overview/troubles.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+function check(CheckID: string, Status: string, ServiceID = ""): Check {
+  return { Node: "n", CheckID, Status, ServiceID, ServiceName: ServiceID, Name: "", Notes: "", Output: "" };
+}
+
+function node(Node: string, services: string[], ...Checks: Check[]): NodeRecord {
+  const Services = services.map((ID) => ({ ID, Service: ID, Tags: [`${ID}-v1`], Address: "", Meta: null }));
+  return { ID: "", Node, Address: "10.0.0.1", Meta: null, Services, Checks };
+}
+
+describe("the console's catalog", () => {
+  const catalog = buildCatalog([
+    node("api-1", ["web", "cart"], check("serfHealth", "critical"), check("a", "critical", "web")),
+    node("api-2", ["web", "auth"], check("a", "warning", "web")),
+    node("db-1", ["db"], check("a", "critical", "db"), check("_node_maintenance", "critical")),
+  ]);
+
+  it("rates a service by its worst instance, and lets maintenance hide a failure", () => {
+    assert.equal(catalog.services.map(({ name, health }) => `${name} ${health}`).join(), "cart crit,web crit,db maint,auth ok");
+  });
+
+  it("tells a lost node once, and a service's own trouble beside it", () => {
+    assert.deepEqual(troublesOf(catalog).map(({ key, health, instances }) => `${key} ${health} ${instances.length}`), ["node api-1 crit 2", "service web warn 1"]);
+  });
+
+  const searches = { "WEB api": "web", "node:api-* state:passing": "auth", "node:api": "", "tag:*a*t*1": "cart,auth", "node:db-*-1": "", "(": "" };
+  for (const [search, found] of Object.entries(searches))
+    it(`searches for ${search}`, () => assert.equal(catalog.services.filter(matcher(search)).map(({ name }) => name).join(), found));
+
+  it("suggests only a name that is near", () => {
+    assert.deepEqual(["paymets", "orders"].map((typed) => nearest(typed, ["payment", "payments"])), ["payments", undefined]);
+  });
+
+  it("dates failures by changes of status, and older ones by the start of the memory", () => {
+    const change = (time: number, before: string, after?: string): Change => ({ ID: "", Kind: "check", Time: new Date(time).toISOString(), Before: check("a", before), After: after ? check("a", after) : null });
+    const changes = [change(20, "warning", "critical"), change(25, "critical", "critical"), change(30, "critical", "passing"), change(40, "passing", "critical"), change(50, "critical")];
+    const spans = spansOf(changes, [check("b", "warning"), check("c", "passing")], 10);
+    assert.equal(spans.map(({ health, from, to }) => `${health} ${from}-${to}`).join(), "warn 10-20,crit 20-30,crit 40-50,warn 10-Infinity");
+    assert.equal(joined(spans.slice(0, 3)).map(({ from, to }) => `${from}-${to}`).join(), "10-30,40-50");
+  });
+});

@@ -1,0 +1,82 @@
+/** The agent serves the console's files, on each runtime. tests/console opens them in a browser. */
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before } from "node:test";
+import { assert, describe, it } from "../support/harness.ts";
+import { RunningAgent, temporaryFolder } from "../support/program.ts";
+
+describe("the built-in console", () => {
+  let agent: RunningAgent;
+  const file = join(temporaryFolder(), "ui.hcl");
+  const configure = (link: string) =>
+    writeFileSync(file, `ui_config { content_path = "/ops/web" dashboard_url_templates { service = "${link}" } }`);
+  before(async () => {
+    configure("http://a");
+    agent = await RunningAgent.start({ args: ["-dev", `-config-file=${file}`] });
+  });
+  after(() => agent.stop());
+
+  it("redirects programs as Consul does, and browsers relatively", async () => {
+    const location = async (path: string, accept: string) =>
+      (await agent.request("GET", path, undefined, { accept })).headers.location;
+    assert.deepEqual([await location("/", "*/*"), await location("/ops/web", "*/*")], ["/ops/web/", "/ops/web/"]);
+    assert.deepEqual(
+      [await location("/", "text/html"), await location("/ops/web?a=/", "text/html")],
+      ["./ops/web/", "./web/?a=/"],
+    );
+  });
+
+  it("answers every address with a guarded document that finds its way back", async () => {
+    const { headers, body } = await agent.request("GET", "/ops/web/dc1/services/a%2Fb?q=/");
+    assert.ok(body.includes('<base href="../../">') && body.includes('"api":"../../v1/"'), body);
+    assert.match(String(headers["content-security-policy"]), /default-src 'none'.*frame-ancestors 'none'.*script-src 'self';/);
+    assert.deepEqual([headers["x-content-type-options"], headers["cache-control"]], ["nosniff", "no-cache"]);
+  });
+
+  it("sends a script compressed or plain, to be cached for ever", async () => {
+    const path = `/ops/web/${/src="(.*?)"/.exec((await agent.request("GET", "/ops/web/")).body)?.[1]}`;
+    const plain = await agent.request("GET", path, undefined, { "accept-encoding": "identity" });
+    const zipped = await agent.request("HEAD", path, undefined, { "accept-encoding": "gzip" });
+    assert.deepEqual([plain.headers["content-encoding"], zipped.headers["content-encoding"]], [undefined, "gzip"]);
+    assert.match(`${plain.headers["content-type"]} ${plain.headers["cache-control"]}`, /^text\/javascript.*immutable$/);
+    assert.equal(await (await fetch(`http://127.0.0.1:${agent.ports.http}${path}`)).text(), plain.body);
+  });
+
+  it("refuses writes, files of another version, and the default path", async () => {
+    const answers = await Promise.all([
+      agent.request("PUT", "/ops/web/"),
+      agent.request("GET", "/ops/web/~0/main.js"),
+      agent.request("GET", "/ui/"),
+    ]);
+    assert.deepEqual(
+      answers.map(({ status }) => status),
+      [405, 404, 404],
+    );
+  });
+
+  it("takes a new dashboard at a reload, and keeps it from ending the script element", async () => {
+    configure("http://b/</script>");
+    await agent.request("PUT", "/v1/agent/reload");
+    assert.match((await agent.request("GET", "/ops/web/")).body, /"http:\/\/b\/\\u003c\/script>"/);
+  });
+});
+
+describe("ui_dir", () => {
+  it("serves its files, index.html for other paths, and nothing hidden or outside", async () => {
+    const folder = temporaryFolder();
+    mkdirSync(join(folder, "site"));
+    const files = { "site/index.html": "index", "site/a.css": "style", "site/.env": "secret", outside: "secret" };
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+    const agent = await RunningAgent.start({ args: ["-dev", `-ui-dir=${folder}/site`] });
+    try {
+      const get = (path: string) => agent.request("GET", `/ui/${path}`);
+      const style = await get("a.css");
+      assert.deepEqual([style.body, style.headers["content-type"]], ["style", "text/css; charset=utf-8"]);
+      for (const path of ["", "dc1/services", "a.css/b", ".env"]) assert.equal((await get(path)).body, "index", path);
+      for (const path of ["../outside", "..%2Foutside", "%2e%2e/outside", "..%5Coutside"])
+        assert.notEqual((await get(path)).body, "secret", path);
+    } finally {
+      await agent.stop();
+    }
+  });
+});
