@@ -84,6 +84,23 @@ describe("the console under strain", needsChromium, () => {
       await Promise.all([waitOf(page, "50s"), second.goto("about:blank")]);
     }));
 
+  it("ends its blocking queries when the tab is hidden, and catches up afterwards", () =>
+    visit(new URL("/v1/status/leader", site.url("")).href, {}, async (page) => {
+      // A browser without a screen never hides a tab by itself.
+      const hide = (value: boolean) =>
+        page.evaluate(
+          (value) =>
+            Object.defineProperty(document, "hidden", { value, configurable: true }).dispatchEvent(new Event("visibilitychange")),
+          value,
+        );
+      const blocking = /ui\/nodes.*wait=50s/;
+      await Promise.all([page.waitForRequest(blocking), page.goto(site.url("services"))]);
+      await Promise.all([page.waitForEvent("requestfailed", (request) => blocking.test(request.url())), hide(true)]);
+      await register("meanwhile");
+      await hide(false);
+      await sees(page, "meanwhile");
+    }));
+
   it("says when its answers are old, and when a datacenter is out of reach", () =>
     visit(site.url("services").replace("fra1", "mars"), {}, async (page) => {
       await sees(page, "The agent reaches no server of mars.");
@@ -125,6 +142,9 @@ describe("the console under strain", needsChromium, () => {
           await press(page, "]");
         }
       }
+      await press(page, "[ [");
+      await page.reload();
+      await sees(page.locator("h1"), "invoice‹U+202E›");
       await accessible(page);
     });
   });

@@ -12,10 +12,7 @@ export interface ChangeJson {
 }
 
 /** Resolves when the stream is open. Leaving the iteration closes it. */
-export async function openChanges(
-  url: string,
-  headers: Record<string, string> = {},
-): Promise<AsyncGenerator<ChangeJson>> {
+export async function openChanges(url: string, headers: Record<string, string> = {}): Promise<AsyncGenerator<ChangeJson>> {
   const closing = new AbortController();
   const response = await fetch(url, { headers: { Accept: "text/event-stream", ...headers }, signal: closing.signal });
   assert.equal(response.headers.get("content-type"), "text/event-stream");

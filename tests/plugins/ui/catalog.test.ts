@@ -26,22 +26,62 @@ describe("the console's catalog", () => {
   });
 
   it("tells a lost node once, and a service's own trouble beside it", () => {
-    assert.deepEqual(troublesOf(catalog).map(({ key, health, instances }) => `${key} ${health} ${instances.length}`), ["node api-1 crit 2", "service web warn 1"]);
+    assert.deepEqual(
+      troublesOf(catalog).map(({ key, health, instances }) => `${key} ${health} ${instances.length}`),
+      ["node api-1 crit 2", "service web warn 1"],
+    );
   });
 
-  const searches = { "WEB api": "web", "node:api-* state:passing": "auth", "node:api": "", "tag:*a*t*1": "cart,auth", "node:db-*-1": "", "(": "" };
+  const searches = {
+    "WEB api": "web",
+    "node:api-* state:passing": "auth",
+    "node:api": "",
+    "tag:*a*t*1": "cart,auth",
+    "node:db-*-1": "",
+    "(": "",
+  };
   for (const [search, found] of Object.entries(searches))
-    it(`searches for ${search}`, () => assert.equal(catalog.services.filter(matcher(search)).map(({ name }) => name).join(), found));
+    it(`searches for ${search}`, () =>
+      assert.equal(
+        catalog.services
+          .filter(matcher(search))
+          .map(({ name }) => name)
+          .join(),
+        found,
+      ));
 
   it("suggests only a name that is near", () => {
-    assert.deepEqual(["paymets", "orders"].map((typed) => nearest(typed, ["payment", "payments"])), ["payments", undefined]);
+    assert.deepEqual(
+      ["paymets", "orders"].map((typed) => nearest(typed, ["payment", "payments"])),
+      ["payments", undefined],
+    );
   });
 
   it("dates failures by changes of status, and older ones by the start of the memory", () => {
-    const change = (time: number, before: string, after?: string): Change => ({ ID: "", Kind: "check", Time: new Date(time).toISOString(), Before: check("a", before), After: after ? check("a", after) : null });
-    const changes = [change(20, "warning", "critical"), change(25, "critical", "critical"), change(30, "critical", "passing"), change(40, "passing", "critical"), change(50, "critical")];
+    const change = (time: number, before: string, after?: string): Change => ({
+      ID: "",
+      Kind: "check",
+      Time: new Date(time).toISOString(),
+      Before: check("a", before),
+      After: after ? check("a", after) : null,
+    });
+    const changes = [
+      change(20, "warning", "critical"),
+      change(25, "critical", "critical"),
+      change(30, "critical", "passing"),
+      change(40, "passing", "critical"),
+      change(50, "critical"),
+    ];
     const spans = spansOf(changes, [check("b", "warning"), check("c", "passing")], 10);
-    assert.equal(spans.map(({ health, from, to }) => `${health} ${from}-${to}`).join(), "warn 10-20,crit 20-30,crit 40-50,warn 10-Infinity");
-    assert.equal(joined(spans.slice(0, 3)).map(({ from, to }) => `${from}-${to}`).join(), "10-30,40-50");
+    assert.equal(
+      spans.map(({ health, from, to }) => `${health} ${from}-${to}`).join(),
+      "warn 10-20,crit 20-30,crit 40-50,warn 10-Infinity",
+    );
+    assert.equal(
+      joined(spans.slice(0, 3))
+        .map(({ from, to }) => `${from}-${to}`)
+        .join(),
+      "10-30,40-50",
+    );
   });
 });

@@ -17,8 +17,9 @@ export const atHome = computed(() => datacenter.value === homeDatacenter.value);
 const unnamed = "-";
 
 function readAddress() {
-  const [first = "", page, ...rest] = location.pathname.slice(root.pathname.length).split("/").map(decoded);
+  const [first = "", page, ...segments] = location.pathname.slice(root.pathname.length).split("/").map(decoded);
   const query = new URLSearchParams(location.search);
+  const rest = query.get("at")?.split("/").map(decoded) ?? segments;
   // Consul's own page has its settings outside of any datacenter.
   if (first === "settings" && !page) return { datacenter: "", page: first, rest, query };
   return { datacenter: /^\w[\w-]*$/.test(first) ? first : "", page: page || "overview", rest, query };
@@ -40,8 +41,14 @@ export function queryText(query: Query): string {
   return pairs.length === 0 ? "" : `?${pairs.join("&")}`;
 }
 
+/** Browsers and agents tidy up dots and slashes in a path, and agents refuse invisible characters. */
+const unfitForPath = /(?:^|\/)\.\.?(?:\/|$)|^\/|\/\/|\/$|(?! )[\p{C}\p{Z}]/u;
+
 /** `href(["services", name])` is the address of a page. It encodes each segment. */
 export function href(segments: readonly string[], query: Query = {}, within = datacenter.value): string {
+  const [page = "", ...rest] = segments;
+  if (rest.some((segment) => unfitForPath.test(segment)))
+    return href([page], { at: rest.map(encodeURIComponent).join("/"), ...query }, within);
   return root.pathname + [within || unnamed, ...segments].map(encodeURIComponent).join("/") + queryText(query);
 }
 

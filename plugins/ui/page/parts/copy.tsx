@@ -37,7 +37,13 @@ export function Copy({ text, long }: { text: string; long?: boolean }) {
       <span class="sr" aria-live="polite">
         {copied ? t.copied : t.copy}
       </span>
-      <span class="cut">{visible(text)}</span>
+      <span class="cut">
+        {long
+          ? visible(text)
+              .split(" ")
+              .map((word, at) => [at > 0 && " ", <span key={word}>{word}</span>])
+          : visible(text)}
+      </span>
       <Icon name={copied ? "check" : "copy"} />
     </button>
   );

@@ -95,7 +95,11 @@ export function Dock() {
           {failing(page) > 0 && <Mark health="crit" spoken />}
         </a>
       ))}
-      <Menu class="more" label={t.more} commands={others}>
+      <Menu
+        class={others.some(({ icon }) => icon === route.value.page) ? "more current" : "more"}
+        label={t.more}
+        commands={others}
+      >
         <Icon name="menu" />
         {t.more}
       </Menu>

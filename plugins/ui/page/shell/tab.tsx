@@ -26,7 +26,7 @@ export function Tab() {
     );
   }, [label, count]);
   useLayoutEffect(() => {
-    const href = location.pathname;
+    const href = location.pathname + location.search;
     if (datacenter)
       visited = [{ label, icon: page, href }, ...visited.filter((place) => place.href !== href).slice(0, recentMax)];
   }, [label, page, datacenter]);
