@@ -1,5 +1,6 @@
 /** The subjects of the pictures. A scene has the name of its mock-up. */
 import type { Page } from "playwright-core";
+import { edit, importFile } from "../support/keys.ts";
 import { limits, limitsKey } from "../support/shop-keys.ts";
 import type { Site } from "../support/site.ts";
 
@@ -40,11 +41,6 @@ export const scenes: readonly Scene[] = [
   { name: "login", path: "sign-in", ready: [], act: (page) => page.locator("input").fill("4c1e7b52-90d1-4f0e-b7ce-") },
 ];
 
-async function edit(page: Page, text: string): Promise<void> {
-  await page.keyboard.press("e");
-  await page.locator("textarea").fill(text);
-}
-
 async function provokeConflict(page: Page, site: Site): Promise<void> {
   await edit(page, limits.replace("8000", "12000").replace('"SY"', '"SY", "IR"'));
   await site.putKeys({ [limitsKey]: limits.replace("8000", "5000").replace("12000", "9000") });
@@ -54,10 +50,8 @@ async function provokeConflict(page: Page, site: Site): Promise<void> {
 }
 
 async function previewImport(page: Page): Promise<void> {
-  await page.locator(".folder [aria-haspopup]").click();
-  const [chooser] = await Promise.all([page.waitForEvent("filechooser"), page.getByRole("menuitem").first().click()]);
   const items = ["motd", "config/greeting"].map((key) => ({ key, value: btoa("Good morning") }));
-  await chooser.setFiles({ name: "settings.json", mimeType: "application/json", buffer: Buffer.from(JSON.stringify(items)) });
+  await importFile(page, JSON.stringify(items));
   await page.locator("dialog .btn").nth(1).click();
   await page.locator("summary").first().click();
 }

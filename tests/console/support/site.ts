@@ -79,6 +79,14 @@ export class Site {
     );
   }
 
+  /** The values of all keys with this prefix, as the leader has them. */
+  async readKeys(Key: string): Promise<Record<string, string>> {
+    const { Results } = await this.put<{ Results: { KV: { Key: string; Value: string | null } }[] | null }>("/v1/txn", [
+      { KV: { Verb: "get-tree", Key } },
+    ]);
+    return Object.fromEntries((Results ?? []).map(({ KV }) => [KV.Key, Buffer.from(KV.Value ?? "", "base64").toString()]));
+  }
+
   /** Ends the browser and all agents. */
   async stop(): Promise<void> {
     await closeBrowser();

@@ -1,0 +1,115 @@
+/** A real Consul with ACLs, behind `consul console`. */
+import { after, before } from "node:test";
+import type { Page } from "playwright-core";
+import { type ConsoleCommand, startConsole } from "../support/console-command.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist } from "../support/patience.ts";
+import { findPeer } from "../support/peer.ts";
+import { RunningAgent } from "../support/program.ts";
+import { accessible, closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
+import { button, choose, edit } from "./support/keys.ts";
+
+const peer = findPeer("consul");
+if ("missing" in peer) console.log(`SKIPPED: ${peer.missing}`);
+const nightShift = "4c1e7b52-90d1-4f0e-b7ce-0123456789ab";
+const Rules = `service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }
+  key_prefix "" { policy = "read" } key_prefix "config/" { policy = "write" }`;
+
+async function signIn(page: Page, token: string): Promise<void> {
+  await page.locator(".gate input").fill(token);
+  await page.keyboard.press("Enter");
+}
+
+describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } : needsChromium, () => {
+  let agent: RunningAgent;
+  let command: ConsoleCommand;
+  const ask = async (method: string, path: string, body?: string) =>
+    (
+      await insist(
+        () => agent.request(method, `/v1/${path}`, body, { "X-Consul-Token": "root" }),
+        ({ status }) => status === 200,
+      )
+    ).body;
+
+  before(async () => {
+    assert.ok("path" in peer);
+    const hcl =
+      'acl { enabled = true default_policy = "deny" tokens { master = "root" agent = "root" } } ports { grpc = -1 } disable_update_check = true';
+    agent = await RunningAgent.start({ command: peer.path, args: ["-dev", "-node=real", "-datacenter=fra1", `-hcl=${hcl}`] });
+    await ask("PUT", "acl/policy", JSON.stringify({ Name: "night", Rules }));
+    await ask(
+      "PUT",
+      "acl/token",
+      JSON.stringify({ Description: "night-shift", SecretID: nightShift, Policies: [{ Name: "night" }] }),
+    );
+    for (const key of ["config/a", "other/b"]) await ask("PUT", `kv/${key}`, "one\ntwo");
+    command = await startConsole(agent.ports.http);
+  });
+  after(() => Promise.all([closeBrowser(), command.stop(), agent.stop()]));
+
+  it("asks for a token, returns to the page, and tells what the token may do", () =>
+    visit(`${command.url}fra1/kv/config/a`, {}, async (page) => {
+      const addresses: string[] = [];
+      page.on("request", (request) => addresses.push(request.url()));
+      await sees(page, "Sign in to fra1");
+      await page.keyboard.type(nightShift.slice(0, 24));
+      await sees(page, "A token has 36 characters; this one has 24. Was the end cut off?");
+      await accessible(page);
+      await signIn(page, nightShift.replace("4", "5"));
+      await sees(page, "The agent does not know this token.");
+      await signIn(page, nightShift);
+
+      await edit(page, "ONE\ntwo");
+      await ask("PUT", "kv/config/a", "one\nTWO");
+      for (const name of ["Save", "Merge and save"]) await button(page, name).click();
+      await sees(page, "All saved");
+      assert.equal(await ask("GET", "kv/config/a?raw"), "ONE\nTWO");
+      assert.equal(await page.getByText("History").count(), 0);
+
+      await page.goto(`${command.url}fra1/kv/other/b`);
+      await choose(page, "Delete…");
+      await button(page, "Delete 1 key").click();
+      await sees(page, "Your token may not do this.");
+
+      await page.getByRole("link", { name: "Settings" }).click();
+      await sees(page, /^night-shift · /);
+      await sees(page, "only below config/");
+      assert.deepEqual(await page.locator("td:nth-child(2)").allInnerTexts(), [
+        "yes",
+        "not allowed",
+        "yes",
+        "only below config/",
+        "not allowed",
+      ]);
+      await accessible(page);
+      assert.ok(![...addresses, await page.evaluate(() => JSON.stringify(localStorage))].join().includes(nightShift));
+      await button(page, "Sign out").click();
+      await sees(page, "Sign in to fra1");
+      assert.ok(!(await page.evaluate(() => JSON.stringify(sessionStorage))).includes(nightShift));
+    }));
+
+  it("never shows an empty list to a visitor without permission", () =>
+    visit(command.url.href, { language: "zh", theme: "dark", screen: "phone" }, async (page) => {
+      await sees(page, "此数据中心需要令牌。");
+      await accessible(page);
+      await button(page, "暂不登录").click();
+      for (const [key, resource] of Object.entries({ k: "key", l: "session", s: "service", n: "node" })) {
+        await page.keyboard.type(`g${key}`);
+        await sees(page, `${resource}_prefix "" { policy = "read" }`);
+      }
+      await accessible(page);
+    }));
+
+  it("acts with the token of the command", async () => {
+    const { ID } = JSON.parse(await ask("PUT", "session/create"));
+    await ask("PUT", `kv/leader?acquire=${ID}`, "me");
+    const lending = await startConsole(agent.ports.http, "-token=root");
+    await visit(lending.url.href, {}, async (page) => {
+      await page.waitForURL(/fra1\/overview$/);
+      await page.getByRole("link", { name: "Locks" }).click();
+      for (const name of ["Release", "Release the lock"]) await button(page, name).click();
+      await sees(page, "0 held · 0 waiting");
+    }).finally(lending.stop);
+    assert.equal(await ask("GET", "kv/leader?raw"), "me");
+  });
+});

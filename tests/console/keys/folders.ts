@@ -1,0 +1,91 @@
+import { assert, it } from "../../support/harness.ts";
+import { accessible, sees, visit } from "../support/browser.ts";
+import { answer, button, choose, downloaded, importFile } from "../support/keys.ts";
+import type { Site } from "../support/site.ts";
+
+export function folders(site: () => Site): void {
+  it("is walked and searched by keyboard", () =>
+    visit(site().url("kv/config/"), {}, async (page) => {
+      const { keyboard } = page;
+      const tree = page.getByRole("navigation", { name: "Keys" });
+      await sees(tree, "payments");
+      for (const key of ["j", "j", "ArrowDown", "ArrowRight"]) await keyboard.press(key);
+      await sees(tree, "currencies.yaml");
+      for (const key of ["j", "Enter"]) await keyboard.press(key);
+      await sees(page, "Valid YAML");
+      await keyboard.press("]");
+      await sees(page, "wechat_pay");
+      await keyboard.type("/ADYEN");
+      await sees(page, /^1 key found$/);
+      await accessible(page);
+      await keyboard.type("\n\n");
+      await sees(page, "Valid HCL");
+      await keyboard.type("/xx");
+      await sees(page, "No key matches");
+    }));
+
+  it("is copied and moved, and overwrites nothing unasked", async () => {
+    await site().putKeys({ "env/a/x": "1", "env/a/y/z": "2", "env/b/x": "old" });
+    await visit(site().url("kv/env/a/"), {}, async (page) => {
+      await choose(page, "Rename or move…");
+      await answer(page, "env/b");
+      await sees(page, "env/b/x exists already.");
+      await answer(page, "env/a/y");
+      await sees(page, "Moved 2 keys.");
+      await choose(page, "Copy to…");
+      await answer(page, "env/b/");
+      await sees(page, "1 is new, 1 changes, 0 stay as they are.");
+      await button(page, "Copy 2 keys").click();
+      await sees(page, "Wrote 2 keys.");
+    });
+    assert.deepEqual(await site().readKeys("env/"), { "env/a/y/x": "1", "env/a/y/y/z": "2", "env/b/x": "1", "env/b/y/z": "2" });
+  });
+
+  it("is exported as the command does it, deleted after its name is typed, and brought back", () =>
+    visit(site().url("kv/sessions/"), { language: "zh", screen: "phone" }, async (page) => {
+      const before = await site().readKeys("sessions/");
+      await choose(page, "删除…");
+      assert.ok(await button(page, "删除 204 个键").isDisabled());
+      await accessible(page);
+      assert.equal(String(await downloaded(page, "先导出")), (await site().agent.insist(["kv", "export", "sessions/"])).stdout);
+      await answer(page, "sessions");
+      await sees(page, "已删除 204 个键，10 分钟内可以恢复。");
+      assert.deepEqual(await site().readKeys("sessions/"), {});
+      const newer = { "sessions/entry-7": "newer" };
+      await site().putKeys(newer);
+      await button(page, "恢复").click();
+      await sees(page, "已恢复 203 个键。1 个键保留了较新的值。");
+      assert.deepEqual(await site().readKeys("sessions/"), { ...before, ...newer });
+    }));
+
+  it("stops a deletion at a key that has changed since the question", () =>
+    visit(site().url("kv/feature-flags/"), {}, async (page) => {
+      await choose(page, "Delete…");
+      await sees(page, "Delete feature-flags/ with 87 keys?");
+      await site().putKeys({ "feature-flags/entry-9": "newer" });
+      await button(page, "Delete 87 keys").click();
+      await sees(page, "Stopped after 64 of 87 changes. Somebody wrote feature-flags/entry-9 meanwhile.");
+      await button(page, "Bring back").click();
+      await sees(page, "Brought back 64 keys.");
+    }));
+
+  it("is imported after a preview, also with a value of the largest size", async () => {
+    await site().putKeys({ "in/same": "1", "in/changed": "before" });
+    const wanted = { "in/same": "1", "in/changed": "after", "in/large": `${"line\n".repeat(104_857)}end` };
+    await visit(site().url("kv/in/"), { theme: "dark" }, async (page) => {
+      await importFile(page, '[{"key":"a","value":"?"}]');
+      await sees(page, "Item 1 of settings.json has no valid “value”.");
+      await importFile(page, JSON.stringify(Object.entries(wanted).map(([key, text]) => ({ key, value: btoa(text) }))));
+      await sees(page, "1 is new, 1 changes, 1 stays as it is.");
+      await button(page, "See changes").click();
+      await page.getByText("in/changed").click();
+      await sees(page.locator(".del"), "before");
+      await accessible(page);
+      await button(page, "Import 2 keys").click();
+      await page.getByRole("link", { name: "large" }).first().click();
+      await page.getByRole("region", { name: "Value" }).press("End");
+      await sees(page.locator('[data-line="104858"]'), "end");
+    });
+    assert.deepEqual(await site().readKeys("in/"), wanted);
+  });
+}
