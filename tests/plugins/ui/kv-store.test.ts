@@ -48,13 +48,14 @@ describe("a pair", () => {
     ));
 
   it("is addressed only up to a segment that a URL would resolve", () =>
-    assert.deepEqual(["a/../b", "a//b", "/a", "a/.", "a/.b/", "a../b"].map(addressablePart), [
+    assert.deepEqual(["a/../b", "a//b", "/a", "a/.", "a/.b/", "a../b", "a b\u200Bc"].map(addressablePart), [
       "a/",
       "a/",
       "",
       "a/",
       "a/.b/",
       "a../b",
+      "a b",
     ]));
 });
 

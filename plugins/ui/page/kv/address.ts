@@ -1,7 +1,7 @@
 import { href, type Query, route } from "../base/router.ts";
 import { addressablePart } from "./store/pairs.ts";
 
-/** The address of a key or folder. A path that a browser would resolve travels as a parameter. */
+/** The address of a key or folder. A path that does not fit a URL travels as a parameter. */
 export function keyHref(path: string, query: Query = {}): string {
   return addressablePart(path) === path ? href(["kv", ...path.split("/")], query) : href(["kv", ""], { path, ...query });
 }

@@ -84,7 +84,7 @@ function Cells({ claim, since }: { claim: Claim; since: string | undefined }) {
       <td class="max under">
         <div class="cut" title={session.ID}>
           {sessionName(session)} ·{" "}
-          <a class="dim" href={href(["nodes", session.Node])}>
+          <a class="link" href={href(["nodes", session.Node])}>
             {visible(session.Node)}
           </a>
         </div>

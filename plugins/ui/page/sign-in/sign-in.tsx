@@ -1,7 +1,6 @@
 /** Asks for a token, and keeps it only if the agent knows it. access.ts tells its rights. */
 import { batch } from "@preact/signals";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { refused } from "../base/agent.ts";
 import { request } from "../base/api.ts";
 import { datacenter, href, navigate } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
@@ -112,7 +111,6 @@ async function refusalOf(token: string): Promise<string | undefined> {
 
 function enter(token: string): void {
   batch(() => {
-    refused.value = false;
     settings.token.value = token;
     navigate(history.state?.from ?? href(["overview"]), { replace: true });
   });

@@ -71,8 +71,9 @@ export function foldersOf(path: string): readonly string[] {
 
 /**
  * The longest start of a path that a URL can carry. Browsers and servers resolve the segments "",
- * "." and "..", so a request for "a/../b" would reach the key "b".
+ * "." and "..", so a request for "a/../b" would reach the key "b". Agents refuse a URL with
+ * invisible characters.
  */
 export function addressablePart(path: string): string {
-  return path.slice(0, /(?<=^|\/)(\.{0,2}\/|\.{1,2}$)/.exec(path)?.index);
+  return path.slice(0, /(?<=^|\/)(\.{0,2}\/|\.{1,2}$)|(?! )[\p{C}\p{Z}]/u.exec(path)?.index);
 }
