@@ -1,5 +1,5 @@
 /**
- * Serves the embedded page. Its files lie under "~VERSION/", which cannot be a datacenter's name, and
+ * Serves the embedded page. Its files lie under "~VERSION/", which is no datacenter's name, and
  * may be cached for ever. Every other path gets the HTML document.
  */
 import { type Bytes, fromBase64, utf8 } from "../../core/types/bytes.ts";

@@ -1,4 +1,4 @@
-/** The console under strain: its size, proxies, many tabs, hostile names, thousands of instances. */
+/** The console under strain: size, proxies, many tabs, hostile names, thousands of instances. */
 import { once } from "node:events";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -169,8 +169,18 @@ describe("the console under strain", needsChromium, () => {
       await page.goBack();
       await sees(page.locator("tr.here"), "svc-4999");
       await few();
-      await page.getByLabel("Search services").fill("svc-432");
-      await timed("console, a key in the search over 5,000 services", () => press(page, "1"));
+      const times = await page.getByLabel("Search services").evaluate(async (field: HTMLInputElement) => {
+        const times: number[] = [];
+        for (const key of "svc-4321") {
+          const begun = performance.now();
+          field.value += key;
+          field.dispatchEvent(new Event("input"));
+          await new Promise((drawn) => requestAnimationFrame(() => setTimeout(drawn)));
+          times.push(Math.round(performance.now() - begun));
+        }
+        return times;
+      });
+      console.log(`MEASURED: console, each key of a search over 5,000 services: ${times.join(", ")} ms`);
       await lists(page, "svc-4321");
       await page.goto(site.url("services/fleet"));
       await fill(() => "fleet");

@@ -1,4 +1,4 @@
-/** One night of the web shop, from its first service to the loss of its servers. The order matters. */
+/** A night of the shop, from its first service to the loss of its servers. The order matters. */
 import { after, before } from "node:test";
 import { until } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";

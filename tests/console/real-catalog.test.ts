@@ -21,7 +21,7 @@ describe("the catalog of a real Consul", "missing" in peer ? { skip: peer.missin
   after(() => Promise.all([command.stop(), site.stop()]));
 
   it("is live, leaves out the past, and repairs only at the agent behind the page", () =>
-    visit(command.url, {}, async (page) => {
+    visit(command.url.href, {}, async (page) => {
       await sees(page, "Waiting for the first service");
       for (const { agent } of site.group.running.slice(0, 2))
         await site.put("/v1/agent/service/register", { Name: "web", Check: { TTL: "1h" } }, agent);

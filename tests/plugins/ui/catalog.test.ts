@@ -60,6 +60,7 @@ describe("the console's catalog", () => {
   it("dates failures by changes of status, and older ones by the start of the memory", () => {
     const change = (time: number, before: string, after?: string): Change => ({
       ID: "",
+      Index: time,
       Kind: "check",
       Time: new Date(time).toISOString(),
       Before: check("a", before),

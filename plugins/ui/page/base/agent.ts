@@ -55,7 +55,7 @@ export function tryNow(): void {
   attempts.value++;
 }
 
-/** A blocking query cannot tell a quiet cluster from a frozen agent, so a small read is repeated. */
+/** A blocking query cannot tell a quiet cluster from a frozen agent, so a small read repeats. */
 export function watchAgent(): void {
   effect(() => {
     void [scope.value, attempts.value];

@@ -1,4 +1,4 @@
-/** Single requests to the HTTP API. Paths are relative to /v1/; the caller encodes names in them. */
+/** Single requests to the HTTP API. Paths are relative to /v1/; the caller encodes names. */
 import { facts, root } from "./base.ts";
 import { datacenter, type Query, queryText } from "./router.ts";
 import { settings } from "./settings.ts";
@@ -26,7 +26,7 @@ interface RequestOptions {
 const requestTimeMax = 60_000;
 
 /** The full address of a request, with the chosen datacenter. */
-export function apiUrl(path: string, query: Query = {}): string {
+function apiUrl(path: string, query: Query = {}): string {
   return new URL(facts.api, root).href + path + queryText({ dc: datacenter.peek() || undefined, ...query });
 }
 

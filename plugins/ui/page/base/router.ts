@@ -41,7 +41,7 @@ export function queryText(query: Query): string {
   return pairs.length === 0 ? "" : `?${pairs.join("&")}`;
 }
 
-/** Browsers and agents tidy up dots and slashes in a path, and agents refuse invisible characters. */
+/** Agents tidy up dots and slashes in a path, and refuse invisible characters. */
 const unfitForPath = /(?:^|\/)\.\.?(?:\/|$)|^\/|\/\/|\/$|(?! )[\p{C}\p{Z}]/u;
 
 /** `href(["services", name])` is the address of a page. It encodes each segment. */

@@ -2,7 +2,7 @@
 import { type Signal, signal } from "@preact/signals";
 
 /** A signal that the browser keeps. A stored value that does not fit is ignored. */
-export function stored<Value>(
+function stored<Value>(
   name: string,
   initial: Value,
   fits: (value: Value) => boolean = (value) => typeof value === typeof initial,

@@ -1,4 +1,4 @@
-/** The answer of /v1/internal/ui/nodes, as records that know their health. Lists are worst first. */
+/** The answer of /v1/internal/ui/nodes, as records with their health. Lists are worst first. */
 import type { Health } from "../parts/parts.ts";
 
 export interface Check {

@@ -11,7 +11,7 @@ import * as owner from "./owner.ts";
 import { t } from "./words.ts";
 
 /** "payments", or "payments on api-03". */
-export function titleOf(subject: Subject): string {
+function titleOf(subject: Subject): string {
   return subject.kind === "instance" ? t.on(visible(subject.name), visible(subject.node.name)) : visible(subject.name);
 }
 

@@ -1,4 +1,4 @@
-/** Finds the things to do. A failing machine is one trouble, however many services it takes along. */
+/** Finds the things to do. A failing machine is one trouble, however many services it has. */
 import {
   type Catalog,
   type Check,

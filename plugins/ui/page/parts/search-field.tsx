@@ -12,7 +12,7 @@ interface SearchProps {
   readonly tokens?: RegExp;
 }
 
-/** "/" leads into the field, Escape clears it, and Enter or the arrow down leave it for the list. */
+/** "/" enters the field, Escape clears it, and Enter or the arrow down leave it for the list. */
 export function SearchField({ label, placeholder = label, value, onInput, tokens }: SearchProps) {
   const input = useRef<HTMLInputElement>(null);
   const head = tokens?.exec(value)?.[0] ?? "";

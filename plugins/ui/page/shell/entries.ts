@@ -1,4 +1,4 @@
-/** The entries of the palette for a text. "@" asks for nodes only, "/" for keys, ">" for actions. */
+/** The entries of the palette. "@" asks for nodes only, "/" for keys, ">" for actions. */
 import { features } from "../base/agent.ts";
 import { type Command, isAllowed } from "../base/commands.ts";
 import { useLive } from "../base/live.ts";

@@ -89,7 +89,7 @@ function completeAddress(): void {
 const loaded = signal<ReadonlyMap<string, ComponentType>>(new Map());
 
 const begun = new Set<string>();
-/** These need only the catalog. They are fetched ahead, so they open even when the agent is lost. */
+/** These need only the catalog. They are fetched ahead, so they open when the agent is lost. */
 const fetchedAhead = ["overview", "services", "nodes"];
 
 async function load(name: string): Promise<void> {
