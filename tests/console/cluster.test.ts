@@ -1,4 +1,4 @@
-/** The pages Cluster and Events, while things happen to three servers. The tests build on each other. */
+/** The pages Cluster and Events, while one thing after another happens to three servers. */
 import { readFileSync } from "node:fs";
 import { after, before } from "node:test";
 import type { Page } from "playwright-core";
@@ -7,15 +7,15 @@ import { startConsole } from "../support/console-command.ts";
 import { until } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { accessible, needsChromium, sees, tabTo, timed, visit } from "./support/browser.ts";
+import { button } from "./support/hands.ts";
 import { hostile } from "./support/hostile.ts";
 import { Site } from "./support/site.ts";
 
 const hcl = 'encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=" reconnect_timeout = "9h"';
-const button = (page: Page, name: string | RegExp) => page.getByRole("button", { name, exact: true });
 const line = (page: Page, hasText: string | RegExp) => page.locator(".feed li").filter({ hasText });
 
 /** Presses a button by keyboard alone. */
-async function press(page: Page, name: string | RegExp): Promise<void> {
+async function pressButton(page: Page, name: string): Promise<void> {
   await tabTo(button(page, name));
   await page.keyboard.press("Enter");
 }
@@ -35,7 +35,7 @@ describe("the pages Cluster and Events", needsChromium, () => {
   let site: Site;
   before(async () => {
     site = await Site.start({ hcl });
-    const worker = await site.client("worker-04");
+    const worker = await site.client("worker-04", hcl);
     await site.put("/v1/agent/service/register", { Name: "search-indexer" }, worker);
     await until<unknown[]>(site.agent.ports.http, "/v1/catalog/service/search-indexer", (found) => found.length === 1);
     const { ID } = await site.put<{ ID: string }>("/v1/session/create", { Node: "worker-04" });
@@ -87,12 +87,12 @@ describe("the pages Cluster and Events", needsChromium, () => {
       for (const key of ["Home", "Shift+End"]) await page.keyboard.press(key);
       await sees(page, "ledger on db-01");
       assert.equal(minutes(), 48);
-      await press(page, "Leader");
+      await pressButton(page, "Leader");
       await sees(page, /consul-\d became leader term \d/);
       assert.equal(await line(page, "ledger").count(), 0);
       await page.keyboard.type("/ledger");
       await sees(page, "No event matches “ledger”");
-      await press(page, "Health");
+      await pressButton(page, "Health");
       for (const key of ["j", "j", "Enter"]) await page.keyboard.press(key);
       await page.waitForURL(site.url("services/ledger"));
     }));
@@ -125,26 +125,31 @@ describe("the pages Cluster and Events", needsChromium, () => {
       await page.getByLabel("seen from").selectOption("db-01");
       const dot = page.locator(".map g").filter({ hasText: `${hostile.markup}, 10.0 ms` });
       const [x, y] = (await dot.getAttribute("transform"))!.slice("translate(".length, -1).split(" ").map(Number);
-      const [rx, ry] = await Promise.all(["rx", "ry"].map((name) => page.locator(".map ellipse").nth(2).getAttribute(name)));
+      const [rx, ry] = await Promise.all(["rx", "ry"].map((name) => page.locator(".map ellipse").nth(1).getAttribute(name)));
       assert.equal(Math.hypot(x! / Number(rx), y! / Number(ry)).toFixed(2), "1.00", "the dot lies on the ring of 10 ms");
       await accessible(page);
       assert.equal((await site.agent.consul(["snapshot", "inspect", await saved(page, "Snapshot")])).code, 0);
 
-      await press(page, "Remove");
-      await press(page, "Remove worker-04");
+      await pressButton(page, "Remove");
+      await pressButton(page, "Remove worker-04");
       await sees(page, "Removed worker-04");
       const heir = await site.group.follower();
-      await press(page, `Actions: ${heir.name}`);
+      await pressButton(page, `Actions: ${heir.name}`);
       await page.getByRole("menuitem", { name: `Let ${heir.name} lead` }).press("Enter");
       await sees(page, `${heir.name} has been leading for`);
       await page.keyboard.type("ge");
       await sees(line(page, "worker-04 left"), "therefore search-indexer was removed");
     }));
 
-  it("keep 10,000 changes in a page of at most 60 rows", async () => {
-    await site.putKeys(Object.fromEntries(Array.from({ length: 10_000 }, (_, at) => [`flood/${at}.`, ""])));
+  it("keep 10,000 changes in at most 60 rows, and an old failure among them", async () => {
     await visit(site.url("events"), {}, async (page) => {
-      await timed("the first of 10,000 changes", () => sees(page, /^1–50 of 9,9\d\d$/));
+      await sees(page, "ledger on db-01");
+      await site.putKeys(Object.fromEntries(Array.from({ length: 10_000 }, (_, at) => [`flood/${at}.`, ""])));
+      await site.putKeys({ last: "" });
+      await sees(page, "last was created");
+      await button(page, "Health").click();
+      await sees(page, "ledger on db-01 became critical");
+      await timed("opening 10,000 changes", () => page.goto(site.url("events")).then(() => sees(page, /^1–50 of 9,9\d\d$/)));
       await page.keyboard.press("]");
       await sees(page, /^51–100 of/);
       assert.ok((await page.locator(".feed li").count()) <= 60);

@@ -53,6 +53,9 @@ export async function openShop(site: Site): Promise<Shop> {
     site.client("worker-04", 'node_meta { zone = "eu-central-1c" }'),
     fillCatalog(site),
   ]);
+  // Agents report their own coordinates only after half a minute.
+  for (const [at, name] of ["consul-1", "consul-2", "consul-3", "api-03", "worker-04"].entries())
+    await locate(site, name, { at, roundTrip: at * 0.35 });
   const health = { passes: true };
   const target = createServer((_, answer) => answer.writeHead(health.passes ? 200 : 503).end(health.passes ? "up" : outage));
   target.on("connection", (socket) => socket.unref());
@@ -108,9 +111,7 @@ async function fillCatalog(site: Site): Promise<void> {
   await Promise.all(
     nodes.map(async ([Node, Address, roundTrip], at) => {
       await site.put("/v1/catalog/register", { Node, Address, NodeMeta: { zone: `eu-central-1${"abc"[at % 3]}` } });
-      const angle = (at % 3) * 2.1 + at / 20;
-      const Vec = [Math.cos(angle), Math.sin(angle), 0, 0, 0, 0, 0, 0].map((part) => (part * Number(roundTrip)) / 1000);
-      await site.put("/v1/coordinate/update", { Node, Coord: { Vec, Error: 0.2, Adjustment: 0, Height: 0.00001 } });
+      await locate(site, Node, { at, roundTrip: Number(roundTrip) });
     }),
   );
   const instances = services
@@ -126,6 +127,12 @@ async function fillCatalog(site: Site): Promise<void> {
     .map((Service, at) => ({ Verb: "set", Node: nodes[at % nodes.length]![0], Service }));
   await site.transact(instances.map((Service) => ({ Service })));
   await site.transact(instances.map(({ Node, Service }) => check(Node, Service.ID, { Status: "passing", Output: "200 OK" })));
+}
+
+function locate(site: Site, Node: string, { at, roundTrip }: { at: number; roundTrip: number }): Promise<unknown> {
+  const angle = (at % 3) * 2.1 + at / 20;
+  const Vec = [Math.cos(angle), Math.sin(angle), 0, 0, 0, 0, 0, 0].map((part) => (part * roundTrip) / 1000);
+  return site.put("/v1/coordinate/update", { Node, Coord: { Vec, Error: 0.2, Adjustment: 0, Height: 0.00001 } });
 }
 
 function check(Node: string, ServiceID: string, rest: object): object {

@@ -18,7 +18,11 @@ interface Memory {
 
 async function readChanges(response: Response, before: Memory | undefined): Promise<Memory> {
   const all: Change[] = [...(before?.changes ?? []), ...(await response.json())];
-  const changes = all.slice(all.findLastIndex(({ Kind }) => Kind === "reset") + 1).slice(-changesMax);
+  const afterReset = all.slice(all.findLastIndex(({ Kind }) => Kind === "reset") + 1);
+  // The servers forget more wisely than by age alone. After an error, the query begins anew.
+  if (before && (afterReset.length < all.length || all.length > 2 * changesMax))
+    throw new Error("The memory has to be read again");
+  const changes = before ? all : afterReset.slice(-changesMax);
   const told = before?.knownFrom ?? Date.parse(response.headers.get("X-Consul-Changes-Since") ?? "");
   return { changes, knownFrom: changes.length === all.length ? told || 0 : Date.parse(changes[0]?.Time ?? "") || Date.now() };
 }

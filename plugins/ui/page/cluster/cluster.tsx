@@ -68,7 +68,7 @@ function Lede({ group, lost }: { group: Group; lost: readonly Node[] }) {
       <div class="grow">
         <h1>{headline}</h1>
         <p>
-          {leader && t.leads(visible(leader), reign)}
+          {leader && t.leads(visible(leader), reign.replace(" ", "\u00a0"))}
           {lost.length > 0 && t.areLost(lost.length, namesOf(lost))}
         </p>
       </div>

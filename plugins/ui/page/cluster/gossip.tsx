@@ -1,10 +1,8 @@
-import { useEffect, useState } from "preact/hooks";
 import { distance } from "../../../../core/catalog/coordinates.ts";
 import { self } from "../base/agent.ts";
-import { call } from "../base/api.ts";
 import { useLive } from "../base/live.ts";
 import { datacenter, href } from "../base/router.ts";
-import { hoursText, minute, now, timeText } from "../base/time.ts";
+import { hour, hoursText, minute, now, timeText } from "../base/time.ts";
 import { figure, visible } from "../base/words.ts";
 import { Card } from "../catalog/detail.tsx";
 import { type CoordinateRow, coordinateOf, memberStatus, reapTime, useMembers } from "../catalog/members.ts";
@@ -125,19 +123,16 @@ export function GossipKey() {
 }
 
 /** `holders` has, for each key, the number of members that hold it. The keys are not kept. */
-async function countKeys(): Promise<{ members: number; holders: number[] } | undefined> {
-  const rings = await call<{ WAN: boolean; NumNodes: number; Keys: Record<string, number> }[]>("GET", "operator/keyring", {
-    query: { "local-only": "true" },
-  });
+async function countKeys(response: Response): Promise<{ members: number; holders: number[] } | undefined> {
+  const rings: { WAN: boolean; NumNodes: number; Keys: Record<string, number> }[] = await response.json();
   const ring = rings.find(({ WAN }) => !WAN);
   return ring && { members: ring.NumNodes, holders: Object.values(ring.Keys) };
 }
 
-/** The question goes to every member of the pool, so it is asked once for each visit. */
+/** The question goes to every member of the pool, so it is seldom repeated. */
 function Keyring() {
-  const [ring, setRing] = useState<Awaited<ReturnType<typeof countKeys>>>();
-  useEffect(() => void countKeys().then(setRing, () => setRing(undefined)), []);
-  if (ring === undefined)
+  const ring = useLive("operator/keyring", { query: { "local-only": "true" }, every: hour, read: countKeys }).data;
+  if (!ring)
     return (
       <>
         <p>{t.encrypted}</p>

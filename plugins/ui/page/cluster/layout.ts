@@ -13,11 +13,13 @@ export interface Place {
   readonly roundTrip: number;
   /** The node's coordinates, less those of the node in the middle. */
   readonly offset: readonly number[];
+  /** True if later dots must leave room for its name. */
+  readonly standsOut: boolean;
 }
 
 export const half = { width: 378, height: 248 };
 export const flatness = 0.6923;
-/** Milliseconds and radius. The scale is logarithmic between neighbours, and widest where LANs are. */
+/** Milliseconds and radius. The scale is logarithmic between rings, and widest for LANs. */
 export const rings = [
   [0.5, 124.8],
   [2, 223.6],
@@ -27,6 +29,7 @@ export const rings = [
 const scale = [[0.25, 58], ...rings, [1000, 344]] as const;
 
 const dotGap = 20;
+const nameGap = 44;
 const sidestepsMax = 16;
 const axisRounds = 20;
 
@@ -50,11 +53,18 @@ export function arrange<Item extends Place>(places: readonly Item[]): (Item & Po
       const turned = angle + ((-1) ** step * Math.ceil(step / 2) * dotGap) / radius;
       return { x: radius * Math.cos(turned), y: radius * Math.sin(turned) * flatness };
     });
-    const free = spots.find(({ x, y }) => arranged.every((other) => (other.x - x) ** 2 + (other.y - y) ** 2 >= dotGap ** 2));
+    const free = spots
+      .filter((spot) => !isOnScale(spot))
+      .find(({ x, y }) =>
+        arranged.every((other) => (other.x - x) ** 2 + (other.y - y) ** 2 >= (other.standsOut ? nameGap : dotGap) ** 2),
+      );
     arranged.push({ ...place, ...(free ?? spots[0]!) });
   }
   return arranged;
 }
+
+/** The names of the rings stand below the middle. */
+const isOnScale = ({ x, y }: Point): boolean => y > 0 && Math.abs(x) < 50;
 
 type Vector = readonly number[];
 

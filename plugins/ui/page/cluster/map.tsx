@@ -15,11 +15,11 @@ const shapes = ["server", "lost", "client"] as const;
 type Dot = Place & Point & { readonly node: Node };
 
 const dotsMax = 300;
-const namesMax = 16;
+const namesMax = 13;
 const zonesMax = 6;
 const lettersMax = 18;
-/** The name of a zone stands this far outside of its middlemost node, at the first free distance. */
-const zoneGaps = [50, 75, 100];
+/** The name of a zone stands outside of its middlemost node, at the first free distance. */
+const zoneGaps = [80, 105, 55];
 
 const shapeOf = (node: Node) => (node.agent === "lost" ? "lost" : roleOf(node) === "server" ? "server" : "client");
 const rankOf = (node: Node): number => shapes.indexOf(shapeOf(node));
@@ -39,7 +39,12 @@ export function MapCard({ catalog, leader }: { catalog: Catalog; leader: string 
     const from = coordinates?.get(origin ?? "");
     const places = sampleOf(known.filter(({ name }) => name !== origin)).map((node) => {
       const to = coordinates!.get(node.name)!;
-      return { node, roundTrip: 1000 * distance(from, to), offset: to.vec.map((part, at) => part - (from?.vec[at] ?? 0)) };
+      return {
+        node,
+        standsOut: shapeOf(node) !== "client",
+        roundTrip: 1000 * distance(from, to),
+        offset: to.vec.map((part, at) => part - (from?.vec[at] ?? 0)),
+      };
     });
     return arrange(places.filter(({ roundTrip }) => Number.isFinite(roundTrip)));
   }, [catalog, coordinates, origin]);
@@ -121,7 +126,7 @@ function Drawing({ origin, dots, leader }: { origin: string; dots: readonly Dot[
       role="img"
       aria-label={t.mapOf(visible(origin))}
     >
-      {rings.map(([time, radius]) => (
+      {rings.toReversed().map(([time, radius]) => (
         <ellipse key={time} rx={radius} ry={radius * flatness} />
       ))}
       {rings.map(([time, radius]) => fixed(`${time} ms`, radius * flatness, "ring"))}

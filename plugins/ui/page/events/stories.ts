@@ -162,7 +162,7 @@ function tellCheck(
   const turn = [from ?? "lost", to] as const;
   if (CheckID === gossipCheck)
     return { ...about, topic: "members", turn, ...(to === "ok" ? { verb: "back", lasted } : { verb: "silent" }) };
-  if (to === "ok") return { ...about, verb: "recovered", turn, lasted, detail: Name };
+  if (to === "ok") return { ...about, verb: "recovered", turn, lasted, detail: `(${Name})` };
   return { ...about, verb: to === "warn" ? "warn" : "crit", turn, detail: gistOf(Output) || Name };
 }
 
