@@ -34,6 +34,9 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Undefined if the value is binary. */
 export function textOf(pair: Pick<Pair, "Value">): string | undefined {
+  // Most values are ASCII. They skip the decoder, because a search reads every value.
+  const ascii = atob(pair.Value ?? "");
+  if (!/[\0\x80-\xff]/.test(ascii)) return ascii;
   const bytes = bytesOf(pair);
   try {
     return bytes.includes(0) ? undefined : decoder.decode(bytes);
