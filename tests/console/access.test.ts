@@ -7,7 +7,8 @@ import { insist } from "../support/patience.ts";
 import { findPeer } from "../support/peer.ts";
 import { RunningAgent } from "../support/program.ts";
 import { accessible, closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
-import { button, choose, edit } from "./support/keys.ts";
+import { button } from "./support/hands.ts";
+import { choose, edit } from "./support/keys.ts";
 
 const peer = findPeer("consul");
 if ("missing" in peer) console.log(`SKIPPED: ${peer.missing}`);

@@ -1,6 +1,7 @@
 import { assert, it } from "../../support/harness.ts";
 import { accessible, sees, visit } from "../support/browser.ts";
-import { answer, button, choose, downloaded, importFile } from "../support/keys.ts";
+import { button, press } from "../support/hands.ts";
+import { answer, choose, downloaded, importFile } from "../support/keys.ts";
 import type { Site } from "../support/site.ts";
 
 export function folders(site: () => Site): void {
@@ -9,9 +10,9 @@ export function folders(site: () => Site): void {
       const { keyboard } = page;
       const tree = page.getByRole("navigation", { name: "Keys" });
       await sees(tree, "payments");
-      for (const key of ["j", "j", "ArrowDown", "ArrowRight"]) await keyboard.press(key);
+      await press(page, "j j ArrowDown ArrowRight");
       await sees(tree, "currencies.yaml");
-      for (const key of ["j", "Enter"]) await keyboard.press(key);
+      await press(page, "j o");
       await sees(page, "Valid YAML");
       await keyboard.press("]");
       await sees(page, "wechat_pay");

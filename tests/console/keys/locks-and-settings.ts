@@ -1,6 +1,6 @@
 import { assert, it } from "../../support/harness.ts";
 import { accessible, sees, tabTo, visit } from "../support/browser.ts";
-import { button } from "../support/keys.ts";
+import { button } from "../support/hands.ts";
 import { fillLocks } from "../support/shop-keys.ts";
 import type { Site } from "../support/site.ts";
 

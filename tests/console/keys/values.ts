@@ -1,7 +1,8 @@
 import { assert, it } from "../../support/harness.ts";
 import { consulPath, run } from "../../support/program.ts";
 import { accessible, sees, tabTo, visit } from "../support/browser.ts";
-import { button, choose, downloaded, edit } from "../support/keys.ts";
+import { button, clipboard, press } from "../support/hands.ts";
+import { choose, downloaded, edit } from "../support/keys.ts";
 import { limits, limitsKey, logo } from "../support/shop-keys.ts";
 import type { Site } from "../support/site.ts";
 
@@ -19,7 +20,7 @@ export function values(site: () => Site): void {
       assert.deepEqual(await site().readKeys("typed/"), {});
       await keyboard.press("Control+s");
       await sees(page, "All saved");
-      for (const key of ["Home", ",", "Control+s", "Control+s"]) await keyboard.press(key);
+      await press(page, "Home , Control+s Control+s");
       for (const text of ["Valid JSON", "All saved"]) await sees(page, text);
       await keyboard.press("Escape");
       await button(page, "Edit").waitFor();
@@ -105,7 +106,7 @@ export function values(site: () => Site): void {
     const line = await visit(site().url("kv/-it's $(false)"), {}, async (page) => {
       await choose(page, "Copy as command");
       await sees(page, "Copied");
-      return page.evaluate(() => navigator.clipboard.readText());
+      return clipboard(page);
     });
     await site().transact([{ KV: { Verb: "delete-tree", Key: "-it" } }]);
     await run("sh", ["-c", line.replace("consul", '"$0"'), consulPath], {

@@ -1,8 +1,7 @@
 /** Steps that the tests of keys share. */
 import { readFileSync } from "node:fs";
-import type { Locator, Page } from "playwright-core";
-
-export const button = (within: Page | Locator, name: string): Locator => within.getByRole("button", { name, exact: true });
+import type { Page } from "playwright-core";
+import { button } from "./hands.ts";
 
 /** Opens the editor of the key on screen, and replaces its text. */
 export async function edit(page: Page, text: string): Promise<void> {

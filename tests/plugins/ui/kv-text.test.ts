@@ -49,10 +49,10 @@ describe("a merge", () => {
     ));
 
   it("marks lines by their numbers on each side", () => {
-    const { marks } = merge({ base: lines("abc"), mine: lines("NabX"), theirs: lines("abY") });
+    const { marks } = merge({ base: lines("abc"), mine: lines("NabX"), theirs: lines("bY") });
     assert.deepEqual(
       sides.map((side) => Object.fromEntries(marks[side])),
-      [{ 0: "add", 3: "both" }, { 2: "both" }],
+      [{ 0: "add", 1: "del", 3: "both" }, { 1: "both" }],
     );
   });
 });

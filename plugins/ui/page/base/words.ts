@@ -25,4 +25,5 @@ export function visible(name: string): string {
 }
 
 /** Quotes a stranger's text, so that a copied command runs nothing else. */
-export const shellWord = (text: string): string => (/^[\w./:%-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
+export const shellWord = (text: string): string =>
+  /^(?!=)[\w./:%=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

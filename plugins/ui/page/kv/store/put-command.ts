@@ -1,6 +1,5 @@
+import { shellWord } from "../../base/words.ts";
 import { type Pair, textOf } from "./pairs.ts";
-
-const quoted = (word: string): string => (/^[\w./=+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
 /** A line for a POSIX shell that writes this pair. */
 export function putCommand(pair: Pair, datacenter: string): string {
@@ -12,5 +11,5 @@ export function putCommand(pair: Pair, datacenter: string): string {
     pair.Flags === "0" ? "" : `-flags=${pair.Flags}`,
     isPlain ? "" : "-base64",
   ];
-  return `consul kv put ${[...options.filter(Boolean), "--", pair.Key, isPlain ? text : (pair.Value ?? "")].map(quoted).join(" ")}`;
+  return `consul kv put ${[...options.filter(Boolean), "--", pair.Key, isPlain ? text : (pair.Value ?? "")].map(shellWord).join(" ")}`;
 }

@@ -38,7 +38,7 @@ export function editsOf({ before, after }: Versions): readonly Edit[] {
 }
 
 /** The numbers that the lines of each edit have in the new text. */
-export function newLinesOf(edits: readonly Edit[]): readonly (readonly [line: number, edit: Edit])[] {
+export function newLinesOf<Each extends Edit>(edits: readonly Each[]): readonly (readonly [line: number, edit: Each])[] {
   let shift = 0;
   return edits.flatMap((edit) => {
     const first = edit.start + shift;

@@ -29,18 +29,23 @@ interface Overlap extends Record<Side, Edit[]> {
 export function merge(texts: Readonly<Record<Side | "base", string>>): Merge {
   const base = texts.base.split("\n");
   const edits = bySide((side) => editsOf({ before: texts.base, after: texts[side] }).flatMap(lineByLine));
-  const verdicts = new Map<Edit, Region["verdict"]>();
   const regions = overlapsOf(edits).map((overlap) => {
     const lines = bySide((side) => applied(base, overlap[side], overlap));
-    const verdict = verdictOf(overlap, lines);
-    for (const edit of [...overlap.mine, ...overlap.theirs]) verdicts.set(edit, verdict);
-    return { ...overlap, ...lines, verdict };
+    return { ...overlap, ...lines, verdict: verdictOf(overlap, lines) };
   });
-  const marks = bySide((side): Marks => {
-    const differing = newLinesOf(edits[side]).filter(([, edit]) => verdicts.get(edit) !== "same");
-    return new Map(differing.map(([line, edit]) => [line, verdicts.get(edit) === "dispute" ? "both" : "add"]));
-  });
-  return { base, regions, marks };
+  return { base, regions, marks: bySide((side) => marksOn(side, regions)) };
+}
+
+/** A line that one side has removed is marked on the other, where it can still be seen. */
+function marksOn(side: Side, regions: readonly Region[]): Marks {
+  const marks = new Map<number, "add" | "del" | "both">();
+  for (const [line, region] of newLinesOf(regions.map((region) => ({ ...region, lines: region[side] })))) {
+    const { verdict } = region;
+    if (verdict === "dispute") marks.set(line, "both");
+    else if (verdict === side) marks.set(line, "add");
+    else if (verdict !== "same" && region[verdict].length < region[side].length) marks.set(line, "del");
+  }
+  return marks;
 }
 
 /** `choose` decides each dispute. */

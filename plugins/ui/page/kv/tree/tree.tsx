@@ -34,7 +34,13 @@ export function Tree({ path, names }: { path: string; names: object | null | und
     const neighbour = (await askWorker("locate", { view, path }))[to];
     if (neighbour !== undefined) navigate(keyHref(neighbour, { q: search || undefined }));
   };
-  useKeys({ j: () => focusRow(1), k: () => focusRow(-1), "[": turn("previous"), "]": turn("next") });
+  useKeys({
+    o: () => document.querySelector<HTMLElement>(".tree a:focus")?.click(),
+    j: () => focusRow(1),
+    k: () => focusRow(-1),
+    "[": turn("previous"),
+    "]": turn("next"),
+  });
   return (
     <div class={isFolder(path) ? "keys" : "keys no-phone"}>
       <SearchField label={t.search} placeholder={t.searchHint} value={typed} onInput={(q) => setQuery({ q })} />
