@@ -20,7 +20,7 @@ const deno = ".toolchain/deno/node_modules/.bin/deno";
 /** Source files of the program. */
 const program = sources(["core", "adapters", "plugins"], /\.tsx?$/);
 const everything = [...program, ...sources(["tests", "scripts", ".ci"])];
-const documents = [...sources(["docs"]), ...["README.md", "STYLE.md"].map(read)];
+const documents = [...sources(["docs"], /\.md$/), ...["README.md", "STYLE.md"].map(read)];
 const prose = [...documents, ...everything.filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file))];
 const examples = everything.filter(({ file }) => file.startsWith("tests/examples/"));
 

@@ -133,7 +133,7 @@ if (built.status !== 0) {
       { env: { CONSUL_RUNTIME: runtime }, atOnce: 2 },
     );
   await run("interop with real peers", "node", of("interop"), { atOnce: 2 });
-  // Every runtime serves the same bytes, so one is enough. A browser and its cluster fill two cores.
+  // Every runtime serves the same bytes, so one is enough. Browser and cluster fill two cores.
   await run("the console in a browser", "node", of("console"), { env: { CONSUL_RUNTIME: runtimes[0] } });
 }
 

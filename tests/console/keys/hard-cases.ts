@@ -26,7 +26,7 @@ export function hardCases(site: () => Site): void {
     assert.deepEqual(await site().readKeys("motd"), { motd: "Welcome to fra1" });
   });
 
-  it("holds 100,000 keys in a worker, and at most 60 of them in the page", async () => {
+  it("holds 100,000 keys in a worker, and draws at most 60 of them", async () => {
     await site().putKeys(
       Object.fromEntries(Array.from({ length: 100_000 }, (_, at) => [`big/key-${100_000 + at}`, `value-${at}.`])),
     );
@@ -44,12 +44,19 @@ export function hardCases(site: () => Site): void {
       await tree.evaluate((list) => list.scrollTo(0, list.scrollHeight));
       await shown("key-199999");
       assert.ok((await tree.locator("a").count()) <= 60);
-      await timed("100,000 keys, search for a name", () => search("key-154321", "key-154321"));
+      await timed("100,000 keys, search for a name", () => search("154321", "key-154321"));
       await timed("100,000 keys, first search for a value", () => search("value-777.", "key-100777"));
       await timed("100,000 keys, next search for a value", () => search("value-88888.", "key-188888"));
       await tree.locator("a").click();
       await button(page, "Edit").waitFor();
       await search("", "key-188889");
     });
+  });
+
+  it("searches only names in a store that is too large for a page, and says so", async () => {
+    for (let at = 0; at < 100; at++) await site().put(`/v1/kv/heavy/${at}`, "x".repeat(512 * 1024));
+    await visit(site().url("kv/?q=heavy"), {}, (page) =>
+      sees(page, "100 keys found · Only names were searched. These keys hold more than 64 MB"),
+    );
   });
 }
