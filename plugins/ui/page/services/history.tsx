@@ -2,7 +2,7 @@ import { useMemo } from "preact/hooks";
 import { href } from "../base/router.ts";
 import { day, durationText } from "../base/time.ts";
 import { Card } from "../catalog/detail.tsx";
-import { type Instance, isTroubled, type Service } from "../catalog/model.ts";
+import { grouped, type Instance, isTroubled, type Service } from "../catalog/model.ts";
 import { type Past, useChanges } from "../catalog/past.ts";
 import { t as common } from "../catalog/words.ts";
 import { Line } from "../events/line.tsx";
@@ -32,12 +32,14 @@ export function LeadUp({ service, past, since }: { service: Service; past: Past;
     (story) => story.at <= since && story.at > since - day && (isAbout(story, service) || nodes.has(story.node)),
   );
   if (!stories?.length) return null;
+  // A busy key or a flapping check must not crowd out the others.
+  const latest = [...grouped(stories, ({ name, verb }) => `${verb} ${name}`).values()].map(([story]) => story as Story);
   const endOf = ({ at }: Story) => (since - at >= 1000 ? t.before(durationText(since - at)) : undefined);
   return (
     <Card title={t.leadUp}>
       <div class="chronicle">
         <ul class="feed">
-          {stories.slice(0, leadUpMax).map((story) => (
+          {latest.slice(0, leadUpMax).map((story) => (
             <Line key={story.id} story={story} end={endOf(story)} />
           ))}
         </ul>
