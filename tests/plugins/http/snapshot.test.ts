@@ -220,7 +220,11 @@ describe("PUT /v1/snapshot", () => {
       const flipped = archive.slice();
       flipped[at] = (flipped[at] as number) ^ (1 << (at % 8));
       const response = await ask(agent, { method: "PUT", target, body: flipped });
-      assert.equal(response.status, 500, `byte ${at}`);
+      if (response.status === 200) {
+        // Deflate can say the same in several ways, for example within a run of zeros.
+        assert.deepEqual(gunzipSync(flipped), gunzipSync(archive), `byte ${at}`);
+        await putKey(agent, "a", "2");
+      } else assert.equal(response.status, 500, `byte ${at}`);
       assert.equal(await storedValue(agent, "a"), "2");
     }
   });
