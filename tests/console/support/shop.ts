@@ -79,7 +79,9 @@ export async function openShop(site: Site): Promise<Shop> {
   return { api, worker, health };
 }
 
-/** Makes payments fail on api-03, inventory and mail-relay warn, and reports go into maintenance. */
+/**
+ * Makes payments fail on api-03, inventory and mail-relay warn, and reports go into maintenance.
+ */
 export async function spoil(site: Site, shop: Shop): Promise<void> {
   shop.health.passes = false;
   await site.transact([
