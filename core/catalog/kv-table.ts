@@ -96,9 +96,8 @@ export class KvTable {
     return id === undefined ? undefined : this.#read(key, id);
   }
 
-  /** Copies the value. */
-  put(record: KvRecord): void {
-    const before = this.get(record.key);
+  /** Copies the value. A caller that has just read the key passes that record as `before`. */
+  put(record: KvRecord, before: KvRecord | undefined = this.get(record.key)): void {
     this.#replace(record.key, before, record);
     if (this.#journal.open) this.#journal.record(() => this.#replace(record.key, record, before));
   }
@@ -133,7 +132,7 @@ export class KvTable {
    * now. Must not be called while a command is open, because that may still be undone.
    */
   sweep(rowsMax: number): boolean {
-    for (let left = rowsMax; left > 0; left--) {
+    for (let left = rowsMax; left > 0 && this.#deletedTrees.length > 0; left--) {
       const at = this.#deletedTrees.findIndex(({ readers }) => !readers.some((reader) => this.#overlays.has(reader as never)));
       const next = this.#deletedTrees[at]?.entries.next();
       if (next === undefined) return false;

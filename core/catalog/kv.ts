@@ -192,7 +192,7 @@ function store(
     modifyIndex: index,
     time: tables.now,
   };
-  tables.kv.put(record);
+  tables.kv.put(record, before);
   // A large value is kept without a copy. So it must be the table's, and not a part of the log.
   tables.note({ kind: "key", before, after: hasOwnSlab(write.value.length) ? tables.kv.get(write.key) : record });
   tables.keyChanged(write.key, index);

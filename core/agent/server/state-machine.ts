@@ -19,6 +19,7 @@ import type { SnapshotContent } from "../../raft/snapshot-transfer.ts";
 import { Turns } from "../../time/turns.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { decodePlainWrite, encodePlainWrite } from "./plain-write.ts";
 import type { StoreMetrics } from "./store-metrics.ts";
 
 /** How much of a snapshot is written or read in one turn. It takes some milliseconds. */
@@ -26,14 +27,14 @@ const bytesBetween = 256 * 1024;
 
 /** Encodes a command for the log. */
 export function encodeCommand(command: Command): Bytes {
-  return encode(command, commandDepthMax);
+  return encodePlainWrite(command) ?? encode(command, commandDepthMax);
 }
 
 /**
  * Decodes a command. Its byte strings are views of `bytes`, and the catalog copies what it keeps.
  */
 export function decodeCommand(bytes: Bytes): Command {
-  return decodeInPlace(bytes) as Command;
+  return decodePlainWrite(bytes) ?? (decodeInPlace(bytes) as Command);
 }
 
 export interface StateMachineOptions {
