@@ -5,7 +5,16 @@
 import type { LogIndex } from "../types/ids.ts";
 import { changeBytesMax } from "../types/work-limits.ts";
 import { ChangeQueue, type LoggedChange } from "./change-queue.ts";
-import { defaultRetention, type Effect, type Leader, type LoggedKind, loggedKinds, type Retention } from "./changes.ts";
+import {
+  defaultRetention,
+  type Effect,
+  type Leader,
+  type LoggedKind,
+  loggedKinds,
+  type NamedRecord,
+  type Retention,
+  serviceNameOf,
+} from "./changes.ts";
 import type { Topic } from "./queries.ts";
 import type { LeaderTime } from "./records.ts";
 import { sizeOf } from "./size.ts";
@@ -87,6 +96,10 @@ export class ChangeLog {
     }
     // The table of keys wakes their readers, and only those of the right prefix.
     if (effect.kind !== "key") this.#watches.touch(track.topic);
+    if (effect.kind !== "key" && effect.kind !== "tree") {
+      this.#wakeReadersOf(effect.before);
+      this.#wakeReadersOf(effect.after);
+    }
     if (track.filled < milestoneShare) return;
     track.filled = 0;
     track.milestone = index;
@@ -148,6 +161,13 @@ export class ChangeLog {
     this.#trackOf(effect).queue.push(index, position, time, bytes, effect);
     this.#length++;
     this.#bytes += bytes;
+  }
+
+  #wakeReadersOf(record: NamedRecord | undefined): void {
+    if (record === undefined) return;
+    this.#watches.touch(topics.changesOfNode(record.node));
+    const service = serviceNameOf(record);
+    if (service !== undefined) this.#watches.touch(topics.changesOfService(service));
   }
 
   #trackOf({ kind }: Effect): Track {

@@ -94,6 +94,17 @@ export interface ChangeSelection {
   readonly withoutState?: boolean | undefined;
 }
 
+/** A record that the filters `node` and `service` can match. */
+export interface NamedRecord {
+  readonly node: string;
+  readonly service?: string;
+  readonly serviceName?: string;
+}
+
+export function serviceNameOf(record: NamedRecord): string | undefined {
+  return record.service ?? record.serviceName;
+}
+
 /** A place in the stream: after all changes of `index`, or after the one at `position` of them. */
 export interface Cursor {
   readonly index: LogIndex;

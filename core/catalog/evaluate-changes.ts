@@ -6,18 +6,26 @@
  *
  * The index of an answer is the reader's next cursor. It stays where it was if nothing was found,
  * so that a blocking query goes on waiting. It is lower than the cursor if this server has not come
- * that far.
+ * that far. A reader that is far behind gets a page at a time, which ends between two commands.
  */
 import { emptyBytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { rowsBetweenPauses } from "../types/steps.ts";
-import { shortBytesMax } from "../types/work-limits.ts";
+import { changesPageBytes, shortBytesMax } from "../types/work-limits.ts";
 import { atLeastOne } from "./at-least-one.ts";
 import type { FrozenChanges, LoggedChange } from "./change-queue.ts";
-import { type Change, type ChangeSelection, type Effect, type LoggedKind, loggedKinds } from "./changes.ts";
+import {
+  type Change,
+  type ChangeSelection,
+  type Effect,
+  type LoggedKind,
+  loggedKinds,
+  type NamedRecord,
+  serviceNameOf,
+} from "./changes.ts";
 import { versionsMaxOf } from "./kv-history.ts";
 import { serfHealth } from "./nodes.ts";
-import type { Answers, Evaluation, ItemOf, LongEvaluation, QueryOf } from "./queries.ts";
+import type { Answers, Evaluation, ItemOf, LongEvaluation, QueryOf, Topic } from "./queries.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
 
@@ -26,6 +34,8 @@ type Asked = QueryOf<"changes">;
 /** Changes from a frozen state, and `undefined` wherever other work may have its turn. */
 interface Source {
   readonly changes: Iterable<Change | undefined>;
+  /** Set once `changes` has ended at a full page: the index of its last command. */
+  pageEnd?: LogIndex;
   release(): void;
 }
 
@@ -52,7 +62,7 @@ export function changes(tables: Tables, query: Asked): Evaluation<Answers["chang
 }
 
 export function longChanges(tables: Tables, query: Asked): LongEvaluation {
-  const { after, prefix = "", withoutValues } = query;
+  const { after, withoutValues } = query;
   const kinds = kindsOf(query);
   const tracks = kinds.map((kind) => tables.changes.tracks[kind]);
   const latest = atLeastOne(tables.lastIndex);
@@ -60,10 +70,7 @@ export function longChanges(tables: Tables, query: Asked): LongEvaluation {
   const source = needsReset(tables, query, kinds) ? state(tables, query, kinds, latest) : logged(tables, query, kinds);
   const waits = after !== undefined && after.position === undefined && tracks.every(({ milestone }) => milestone <= after.index);
   return {
-    wakes: [
-      ...tracks.flatMap((track) => [track.topic, track.milestoneTopic]),
-      ...(kinds.includes("key") ? [topics.kvPrefix(prefix)] : []),
-    ],
+    wakes: [...tracks.map((track) => track.milestoneTopic), ...topicsOf(query, kinds)],
     stales: [topics.applied],
     *items() {
       let index = waits ? Math.min(atLeastOne(after.index), latest) : latest;
@@ -72,10 +79,21 @@ export function longChanges(tables: Tables, query: Asked): LongEvaluation {
         if (change !== undefined) index = latest;
         yield withoutValues === true && change?.kind === "key" ? emptied(change) : change;
       }
-      return index;
+      return source.pageEnd ?? index;
     },
     release: source.release,
   };
+}
+
+/** A reader with a filter sleeps through the changes of other keys, nodes and services. */
+function topicsOf(selection: ChangeSelection, kinds: readonly LoggedKind[]): Topic[] {
+  const { prefix = "", node, service } = selection;
+  return [
+    ...kinds.filter((kind) => kind === "key" || !isFiltered(selection)).map(topics.changes),
+    ...(kinds.includes("key") ? [topics.kvPrefix(prefix)] : []),
+    ...(node === undefined ? [] : [topics.changesOfNode(node)]),
+    ...(service === undefined ? [] : [topics.changesOfService(service)]),
+  ];
 }
 
 function needsReset(tables: Tables, { after, resets }: Asked, kinds: readonly LoggedKind[]): boolean {
@@ -91,17 +109,27 @@ function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[]): Sou
   const matches = matcher(query);
   function* selected(): Generator<Change | undefined> {
     let silent = 0;
-    for (const [index, position, time, , effect] of merged(queues)) {
-      if (matches(effect)) yield { id: `${index}-${position}`, index, time, isState: false, ...effect };
-      else if (++silent % rowsBetweenPauses === 0) yield undefined;
+    let room = query.after === undefined ? Number.POSITIVE_INFINITY : changesPageBytes;
+    let told: LogIndex = 0;
+    for (const [index, position, time, bytes, effect] of merged(queues)) {
+      if (room <= 0 && index > told) {
+        source.pageEnd = told;
+        return;
+      }
+      if (matches(effect)) {
+        room -= bytes;
+        told = index;
+        yield { id: `${index}-${position}`, index, time, isState: false, ...effect };
+      } else if (++silent % rowsBetweenPauses === 0) yield undefined;
     }
   }
-  return {
+  const source: Source = {
     changes: last === undefined ? selected() : newest(selected(), last),
     release() {
       for (const queue of queues) queue.release();
     },
   };
+  return source;
 }
 
 /** The changes of all queues in the order in which they happened. */
@@ -184,10 +212,9 @@ function matcher(selection: ChangeSelection): (effect: Effect) => boolean {
   const { kinds, prefix = "" } = selection;
   const [service, node] = [selection.service?.toLowerCase(), selection.node?.toLowerCase()];
   const wantsAllChecks = kinds === undefined || kinds.includes("check");
-  const isNamed = (record: { readonly node: string; readonly service?: string; readonly serviceName?: string } | undefined) =>
+  const isNamed = (record: NamedRecord | undefined) =>
     record !== undefined &&
-    (record.node.toLowerCase() === node ||
-      (service !== undefined && (record.service ?? record.serviceName)?.toLowerCase() === service));
+    (record.node.toLowerCase() === node || (service !== undefined && serviceNameOf(record)?.toLowerCase() === service));
   return ({ kind, before, after }) => {
     if (kind === "key") return (after ?? before)?.key.startsWith(prefix) === true;
     if (kind === "tree") return before !== undefined && (before.prefix.startsWith(prefix) || prefix.startsWith(before.prefix));

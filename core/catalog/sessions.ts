@@ -59,7 +59,7 @@ function setSessionChecks(
     (check) => check.type === sessionType && check.definition["SessionName"] === name && check.status !== status,
   );
   return before.map((old) => {
-    const check = { ...old, status, output, modifyIndex: index };
+    const check = { ...old, status, since: tables.now, output, modifyIndex: index };
     tables.checks.put(check);
     tables.note({ kind: "check", before: old, after: check });
     markCheck(tables, old, index);

@@ -22,6 +22,9 @@ const flag: Test = (value) => typeof value === "boolean";
 const whole: Test = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
 const bytes: Test = (value) => value instanceof Uint8Array;
 const wide: Test = (value) => whole(value) || (typeof value === "bigint" && value >= 0n && value < 1n << 64n);
+/** The last millisecond of the year 9999, where RFC 3339 ends. */
+const timeMax = 253_402_300_799_999;
+const time: Test = (value) => typeof value === "number" && value >= 0 && value <= timeMax;
 const object: Test = (value) =>
   typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
 const optional =
@@ -80,7 +83,7 @@ const check: Shape = {
   definition: object,
   serviceName: text,
   serviceTags: texts,
-  since: optional(number),
+  since: optional(time),
 };
 
 const session: Shape = {
@@ -133,9 +136,6 @@ const objects: Readonly<Record<string, Shape>> = {
   autopilot: { ...autopilot, ...indexed },
 };
 
-/** The last millisecond of the year 9999, where RFC 3339 ends. */
-const timeMax = 253_402_300_799_999;
-const time: Test = (value) => typeof value === "number" && value >= 0 && value <= timeMax;
 const key: readonly Test[] = [text, bytes, wide, whole, optional(text), whole, whole, optional(time)];
 
 /** For each table whose rows are lists, the type of each item. */

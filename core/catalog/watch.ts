@@ -41,6 +41,9 @@ export const topics = {
   /** The log of changes has a new one of this kind, or has reached a milestone (change-log.ts). */
   changes: (kind: string): Topic => `changes:${kind}`,
   milestone: (kind: string): Topic => `milestone:${kind}`,
+  /** It has a new change that the filter of this node or service may match. */
+  changesOfNode: (name: string): Topic => `changes:node:${name.toLowerCase()}`,
+  changesOfService: (name: string): Topic => `changes:service:${name.toLowerCase()}`,
   node: (name: string): Topic => `node:${name.toLowerCase()}`,
   nodeServices: (name: string): Topic => `node-services:${name.toLowerCase()}`,
   nodeChecks: (name: string): Topic => `node-checks:${name.toLowerCase()}`,

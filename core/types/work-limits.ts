@@ -18,6 +18,9 @@ export const turnMax: Millis = 2;
 export const shortRowsMax = 2000;
 export const shortBytesMax = 1024 * 1024;
 
+/** An answer with the changes after a cursor ends at this size. A slow reader holds on to it. */
+export const changesPageBytes = 4 * 1024 * 1024;
+
 /** Room for trees of keys. `bytes` counts all values together. */
 export interface TreeLimits {
   readonly rows: number;

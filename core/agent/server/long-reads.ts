@@ -21,7 +21,7 @@ import { type Cancel, clientGone } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { late } from "../../time/late-cancel.ts";
-import { inTurns } from "../../time/turns.ts";
+import { inTurns, Turns } from "../../time/turns.ts";
 
 /** The maximum number of waiting jobs. Each one has somebody who waits for its answer. */
 const jobsMax = 1024;
@@ -114,6 +114,7 @@ export class LongReads {
     const { clock } = this.#options;
     this.#working = true;
     this.#timer?.cancel();
+    const turns = new Turns(clock);
     for (let job = this.#next(); job !== undefined; job = this.#next()) {
       const begun = clock.monotonic();
       const isWatched = job.latest > begun;
@@ -126,6 +127,8 @@ export class LongReads {
       }
       const ended = clock.monotonic();
       if (isWatched) this.#pauseEnd = ended + pauseShare * (ended - begun);
+      // A job that ends within its first turn never pauses, and a thousand of them may be waiting.
+      if (this.#waiting.length > 0 && turns.over) await turns.next();
     }
     this.#working = false;
     if (this.#waiting.length === 0) return;

@@ -139,6 +139,45 @@ describe("the log of changes", () => {
     assert.ok(index > 980 && wakings <= 100, `index ${index} after ${wakings} wakings`);
   });
 
+  it("wakes the reader of a node or a service only for its own changes", () => {
+    const { catalog, apply } = remembering();
+    const woken: Asked[] = [];
+    for (const asked of [{ node: "A" }, { node: "b" }, { service: "WEB" }, { service: "db" }])
+      catalog.watches.watch(catalog.evaluate({ kind: "changes", ...asked }).wakes, () => void woken.push(asked));
+    apply(web("a"));
+    catalog.watches.flush();
+    assert.deepEqual(woken, [{ node: "A" }, { service: "WEB" }]);
+  });
+
+  it("gives a reader that is far behind one page at a time, and splits no command", () => {
+    const { catalog, kv, put } = remembering();
+    for (let count = 0; count < 8; count++) put(`${count % 2}/${count}`, "x".repeat(500_000));
+    for (const prefix of ["0/", "1/"]) kv({ op: "deleteTree", prefix });
+    const first = { after: { index: 1 } };
+    const second = { after: { index: catalog.evaluate({ kind: "changes", ...first }).index } };
+    assert.deepEqual([changesOf(catalog, first).length, changesOf(catalog, second).length], [12, 4]);
+  });
+
+  it("counts the memory of empty values", () => {
+    const { catalog, apply } = remembering({ changesBytesMax: 1_000_000 });
+    for (let port = 1; port <= 50; port++)
+      apply(registration("a", { service: serviceFields("web", { port, tags: Array(10_000).fill("") }) }));
+    assert.ok(catalog.past.changes < 10, `${catalog.past.changes} are kept`);
+  });
+
+  it("dates the status that a session gives to its check", () => {
+    const { catalog, apply } = remembering();
+    const check = checkFields("held", { status: "critical", type: "session", definition: { SessionName: "job" } });
+    apply(registration("a", { checks: [check], now: 10 }));
+    const id = "5e551011-0000-0000-0000-000000000001";
+    const unchecked = { nodeChecks: [], serviceChecks: undefined, checks: undefined };
+    const session = { id, name: "job", node: "a", lockDelay: 0, behavior: "release", ttl: "", ...unchecked } as const;
+    apply({ kind: "sessionCreate", session, now: 20 });
+    apply({ kind: "sessionDestroy", id, now: 30 });
+    const times = changesOf(catalog).flatMap(({ kind, after }) => (kind === "check" ? [after?.since] : []));
+    assert.deepEqual(times, [10, 20, 30]);
+  });
+
   it("lists the keys of a small deleted tree, and names a large one by its prefix", () => {
     const { catalog, kv, put, told } = remembering();
     for (let count = 0; count <= 1000; count++) put(`large/${count}`);

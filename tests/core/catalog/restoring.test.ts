@@ -8,6 +8,7 @@ import type { Command, CommandResult } from "../../../core/catalog/commands.ts";
 import { encode } from "../../../core/codec/cbor.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { checkFields } from "../../support/registration.ts";
 import { anyCommand } from "./random-commands.ts";
 
 const set = (key: string, value: string): Command => ({
@@ -244,6 +245,19 @@ describe("an operator's snapshot made by hand", () => {
       "with a key from the future",
       made("kv", ["a", emptyBytes, 0, 0, undefined, 1, 10]),
       "a row of kv has an index out of order",
+    ],
+    [
+      "with a check from before 1970",
+      made("checks", {
+        ...checkFields("c"),
+        node: "n",
+        serviceName: "",
+        serviceTags: [],
+        since: -1,
+        createIndex: 1,
+        modifyIndex: 1,
+      }),
+      "a row of checks has a wrong since",
     ],
     ["with a key that has too little", made("kv", ["a", emptyBytes]), "a row of kv is malformed"],
     ["with a topic from the future", made("indexes", ["nodes", 10]), "a row of indexes has an index out of order"],

@@ -91,6 +91,17 @@ class World {
 const nothingHeld = { entries: 0, waiters: 0, rendered: 0, renderedBytes: 0 };
 
 describe("a read whose answer is long", () => {
+  it("leaves turns to others, also among many that are quickly made", async () => {
+    const world = new World();
+    function* renderLong() {
+      yield;
+      return { keys: world.rendered++, bytes: 0 };
+    }
+    for (let at = 0; at < 100; at++) void world.shared.read({ ...world.list, key: `list ${at}`, renderLong });
+    assert.ok((await world.finish()) > 10);
+    assert.equal(world.rendered, 100);
+  });
+
   it("gives others their turn, and shows the state that it began with", async () => {
     const world = new World();
     const read = world.begin();
