@@ -9,6 +9,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { accessible, needsChromium, sees, timed, visit } from "./support/browser.ts";
 import { heading, lists, press } from "./support/hands.ts";
 import { hostile } from "./support/hostile.ts";
+import { measureChanges, measureOpening, measureScrolling, measureTyping } from "./support/measures.ts";
 import { Site } from "./support/site.ts";
 
 describe("the console under strain", needsChromium, () => {
@@ -24,6 +25,7 @@ describe("the console under strain", needsChromium, () => {
   it("stays within its budget of bytes", () =>
     visit(site.url("overview"), {}, async (page) => {
       await heading(page, "Both services are passing");
+      await measureOpening(page);
       // Files that the page fetches ahead for later use are no part of the first page.
       const loaded = await page.evaluate(() => {
         const ahead = performance.getEntriesByName("first page loaded")[0]!.startTime;
@@ -163,24 +165,19 @@ describe("the console under strain", needsChromium, () => {
       const few = async () => assert.ok((await page.locator("tr").count()) <= 60);
       await timed("console, first rows of 5,000 services", () => sees(page, "svc-1"));
       await few();
+      await measureScrolling(page);
+      await measureChanges(
+        page,
+        (at, round) => ({ Node: `host-${at % 50}`, Service: { ID: `i-${at}`, Service: `svc-${at}`, Tags: [`v${round}`] } }),
+        site,
+      );
       await page.evaluate(() => scrollTo(0, document.body.scrollHeight));
       await page.getByRole("link", { name: "svc-4999" }).click();
       await heading(page, "svc-4999");
       await page.goBack();
       await sees(page.locator("tr.here"), "svc-4999");
       await few();
-      const times = await page.getByLabel("Search services").evaluate(async (field: HTMLInputElement) => {
-        const times: number[] = [];
-        for (const key of "svc-4321") {
-          const begun = performance.now();
-          field.value += key;
-          field.dispatchEvent(new Event("input"));
-          await new Promise((drawn) => requestAnimationFrame(() => setTimeout(drawn)));
-          times.push(Math.round(performance.now() - begun));
-        }
-        return times;
-      });
-      console.log(`MEASURED: console, each key of a search over 5,000 services: ${times.join(", ")} ms`);
+      await measureTyping(page.getByLabel("Search services"), "svc-4321");
       await lists(page, "svc-4321");
       await page.goto(site.url("services/fleet"));
       await fill(() => "fleet");

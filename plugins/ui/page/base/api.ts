@@ -2,6 +2,7 @@
 import { facts, root } from "./base.ts";
 import { datacenter, type Query, queryText } from "./router.ts";
 import { settings } from "./settings.ts";
+import { visible, words } from "./words.ts";
 
 /** The message is the agent's own text. The status is 0 if the agent did not answer. */
 export interface ApiError extends Error {
@@ -25,6 +26,17 @@ interface RequestOptions {
 
 const requestTimeMax = 60_000;
 
+const t = words(
+  { astray: (path: string) => `Nothing was sent: the dots or slashes in ${path} would lead the request to something else.` },
+  { astray: (path) => `未发送请求：${path} 中的点或斜杠会使请求指向其他对象。` },
+);
+
+/**
+ * Agents decode a path, resolve its segments "", "." and "..", and redirect. A request about the
+ * node "../leave" would so stop the agent, with the visitor's token.
+ */
+export const leadsAstray = (path: string): boolean => /\/\/|\/\.\.?(?:\/|$)/.test(decodeURIComponent(path));
+
 /** The full address of a request, with the chosen datacenter. */
 function apiUrl(path: string, query: Query = {}): string {
   return new URL(facts.api, root).href + path + queryText({ dc: datacenter.peek() || undefined, ...query });
@@ -32,6 +44,7 @@ function apiUrl(path: string, query: Query = {}): string {
 
 /** Rejects with an {@link ApiError}. */
 export async function request(method: string, path: string, options: RequestOptions = {}): Promise<Response> {
+  if (leadsAstray(path)) throw apiError(400, t.astray(visible(decodeURIComponent(path))));
   const { body = null, token = settings.token.peek(), signal = AbortSignal.timeout(requestTimeMax) } = options;
   const raw = body === null || typeof body === "string" || body instanceof Blob || body instanceof Uint8Array;
   const response = await fetch(apiUrl(path, options.query), {

@@ -25,5 +25,9 @@ export function visible(name: string): string {
 }
 
 /** Quotes a stranger's text, so that a copied command runs nothing else. */
-export const shellWord = (text: string): string =>
-  /^(?!=)[\w./:%=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+export function shellWord(text: string): string {
+  if (/^(?!=)[\w./:%=-]+$/.test(text)) return text;
+  const octal = (mark: string) => [...new TextEncoder().encode(mark)].map((byte) => `\\${byte.toString(8)}`).join("");
+  // A terminal obeys a pasted control character even between quotes: Ctrl-U erases the line so far.
+  return `'${text.replaceAll("'", "'\\''").replace(/(?!\n)\p{Cc}/gu, (mark) => `'"$(printf '${octal(mark)}')"'`)}'`;
+}

@@ -3,8 +3,8 @@
  * catalog. A node without an agent is changed in the catalog.
  */
 import { features, self } from "../base/agent.ts";
-import { call, request } from "../base/api.ts";
-import { atHome } from "../base/router.ts";
+import { call, leadsAstray, request } from "../base/api.ts";
+import { atHome, datacenter } from "../base/router.ts";
 import type { Check, Instance, Node } from "./model.ts";
 
 export type Target = Instance | Node;
@@ -14,8 +14,8 @@ const nodeOf = (target: Target): Node => (target.kind === "node" ? target : targ
 
 /** The path of the node's agent. Undefined if it is out of reach: Consul passes nothing on. */
 function ownerPath({ name, agent }: Node): string | undefined {
-  // A browser would resolve the name "..", and the request would hit the agent behind the page.
-  if (agent !== "alive" || /^\.\.?$/.test(name)) return undefined;
+  // The name has to stay one segment of the path, or the request would reach another agent.
+  if (agent !== "alive" || /^\.\.?$|\//.test(name)) return undefined;
   if (features.value.repair) return `agent/on/${encode(name)}`;
   return atHome.value && name === self.value?.Config.NodeName ? "agent" : undefined;
 }
@@ -45,9 +45,10 @@ const maintenanceId = (target: Target) =>
 
 export const inMaintenance = (target: Target): boolean => target.checks.some(({ CheckID }) => CheckID === maintenanceId(target));
 
-const register = ({ record: { Node, Address } }: Node, fields: object) =>
-  call("PUT", "catalog/register", { body: { Node, Address, SkipNodeUpdate: true, ...fields } });
-const deregister = (node: Node, fields = {}) => call("PUT", "catalog/deregister", { body: { Node: node.name, ...fields } });
+const register = ({ record: { Node, Address } }: Node, fields: object, dc = datacenter.value) =>
+  call("PUT", "catalog/register", { query: { dc }, body: { Node, Address, SkipNodeUpdate: true, ...fields } });
+const deregister = (node: Node, fields = {}, dc = datacenter.value) =>
+  call("PUT", "catalog/deregister", { query: { dc }, body: { Node: node.name, ...fields } });
 
 export function setMaintenance(target: Target, enable: boolean, reason = ""): Promise<unknown> {
   const node = nodeOf(target);
@@ -63,9 +64,11 @@ export function setMaintenance(target: Target, enable: boolean, reason = ""): Pr
 
 export async function remove(target: Target): Promise<unknown> {
   if (target.kind === "node") {
+    const dc = datacenter.value;
+    const forceLeave = `agent/force-leave/${encode(target.name)}`;
     // The leader would register a failed member again.
-    if (target.agent === "lost") await request("PUT", `agent/force-leave/${encode(target.name)}`, { query: { prune: true } });
-    return deregister(target);
+    if (target.agent === "lost" && !leadsAstray(forceLeave)) await request("PUT", forceLeave, { query: { prune: true } });
+    return deregister(target, {}, dc);
   }
   const owner = ownerPath(target.node);
   const { ID } = target.record;
@@ -77,10 +80,10 @@ export const canRestore = (target: Target): boolean => nodeOf(target).agent === 
 
 export const ownChecks = (target: Target) => target.checks.filter((check) => target.kind === "node" || check.ServiceID !== "");
 
-export async function restore(target: Target): Promise<void> {
+export async function restore(target: Target, dc = datacenter.value): Promise<void> {
   if (target.kind === "instance")
-    return void (await register(target.node, { Service: target.record, Checks: ownChecks(target) }));
+    return void (await register(target.node, { Service: target.record, Checks: ownChecks(target) }, dc));
   const { Services: _, Meta, ...fields } = target.record;
-  await register(target, { ...fields, NodeMeta: Meta, Checks: target.machineChecks });
-  for (const instance of target.instances) await restore(instance);
+  await register(target, { ...fields, NodeMeta: Meta, Checks: target.machineChecks }, dc);
+  for (const instance of target.instances) await restore(instance, dc);
 }

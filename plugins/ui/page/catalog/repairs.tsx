@@ -124,8 +124,12 @@ export function removal(subjects: readonly Subject[]): Command | undefined {
   const beyond = all.length - targets.length;
   const title = titleOfAll(beyond > 0 ? targets : subjects);
   const run = async () => {
+    const within = datacenter.value;
     await inTurn(targets, owner.remove);
-    notify({ text: t.removed(title), undo: targets.every(owner.canRestore) ? () => inTurn(targets, owner.restore) : undefined });
+    notify(
+      { text: t.removed(title), undo: targets.every(owner.canRestore) ? () => inTurn(targets, owner.restore) : undefined },
+      within,
+    );
   };
   const ask = () => {
     const nodes = targets.filter((target) => target.kind === "node");

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type Marks, marksOf, type Versions } from "./text/diff.ts";
-import { colour, type Format, formatOf } from "./text/text.ts";
+import { colour, type Format, formatOf, lineEnds, withLineEnds } from "./text/text.ts";
 
 interface SourceProps {
   readonly label: string;
@@ -59,12 +59,11 @@ export function Source({ label, text, ...look }: SourceProps) {
 
 /** A transparent text area over the coloured lines, so that undo and input methods are native. */
 export function SourceInput({ label, text, onInput, ...look }: SourceProps & { onInput: (text: string) => void }) {
-  const lines = useLines(text);
+  const lines = useMemo(() => text.split(lineEnds), [text]);
   const input = useRef<HTMLTextAreaElement>(null);
   const [{ left, top }, setScroll] = useState({ left: 0, top: 0 });
   const first = Math.max(0, Math.floor(top / lineHeight) - 1);
-  // A text area turns every line end into "\n".
-  const [lineEnd] = useState(text.includes("\r\n") ? "\r\n" : "\n");
+  const [usualEnd] = useState(text.includes("\r\n") ? "\r\n" : "\n");
   useLayoutEffect(() => {
     input.current?.setSelectionRange(0, 0);
     input.current?.focus();
@@ -85,7 +84,7 @@ export function SourceInput({ label, text, onInput, ...look }: SourceProps & { o
         spellcheck={false}
         autocapitalize="off"
         value={lines.join("\n")}
-        onInput={({ currentTarget }) => onInput(currentTarget.value.replaceAll("\n", lineEnd))}
+        onInput={({ currentTarget }) => onInput(withLineEnds({ before: text, typed: currentTarget.value }, usualEnd))}
         onScroll={({ currentTarget }) => setScroll({ left: currentTarget.scrollLeft, top: currentTarget.scrollTop })}
       />
     </div>

@@ -12,7 +12,7 @@ export const sessionName = ({ Name, ID }: Session): string => visible(Name) || I
 export function releasing({ entry, session, path }: Claim): Command | undefined {
   if (entry === undefined) return undefined;
   const run = async () => {
-    const [fresh] = await readEntries(entry.Key);
+    const fresh = (await readEntries(entry.Key)).find(({ Key }) => Key === entry.Key);
     if (fresh?.Session !== session.ID) throw new Error(t.changed);
     // A release also writes the value, so it must carry the current one.
     const { Key, Value, Flags, ModifyIndex: Index } = fresh;

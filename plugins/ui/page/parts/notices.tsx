@@ -19,8 +19,9 @@ const noticesMax = 5;
 const lifetimes = { plain: 5000, detailed: minute / 2, undo: 10 * minute };
 const notices = signal<readonly (Notice & { readonly datacenter: string })[]>([]);
 
-export function notify(notice: Notice): void {
-  const shown = { ...notice, datacenter: datacenter.value };
+/** `within` is the datacenter of the deed, which the visitor may have left meanwhile. */
+export function notify(notice: Notice, within = datacenter.value): void {
+  const shown = { ...notice, datacenter: within };
   // A newer outcome replaces an older one, but must not take away a chance to undo.
   notices.value = [...notices.value.filter(({ undo }) => undo).slice(-noticesMax), shown];
   setTimeout(() => dismiss(shown), lifetimes[notice.undo ? "undo" : notice.details ? "detailed" : "plain"]);

@@ -1,4 +1,4 @@
-import { navigate } from "../../base/router.ts";
+import { datacenter, navigate } from "../../base/router.ts";
 import { visible } from "../../base/words.ts";
 import { Button, closeDialog, confirm, notify } from "../../parts/parts.ts";
 import { currentPath, keyHref } from "../address.ts";
@@ -16,14 +16,15 @@ const namedKeysMax = 3;
 /** Deletes exactly the versions that the question has counted, so the undo is complete. */
 export async function askToDelete(path: string): Promise<void> {
   const entries = await readEntries(path);
+  const within = datacenter.value;
   const count = entries.length;
   if (count === 0) throw new Error(t.gone(visible(path)));
   const names = entries.slice(0, namedKeysMax).map(({ Key }) => visible(Key.slice(path.length) || Key));
   const held = entries.filter(({ Session }) => Session).length;
   const onEnd = (done: number) => {
     closeDialog();
-    if (done > 0) notify({ text: t.deleted(done), undo: () => bringBack(path, entries) });
-    if (done === count && currentPath() === path) navigate(keyHref(parentOf(path)));
+    if (done > 0) notify({ text: t.deleted(done), undo: () => bringBack(path, entries) }, within);
+    if (done === count && datacenter.value === within && currentPath() === path) navigate(keyHref(parentOf(path)));
   };
   confirm({
     icon: isFolder(path) ? "folder" : "trash",

@@ -78,5 +78,7 @@ export function foldersOf(path: string): readonly string[] {
  * invisible characters.
  */
 export function addressablePart(path: string): string {
-  return path.slice(0, /(?<=^|\/)(\.{0,2}\/|\.{1,2}$)|(?! )[\p{C}\p{Z}]/u.exec(path)?.index);
+  const part = path.slice(0, /(?<=^|\/)(\.{0,2}\/|\.{1,2}$)|(?! )[\p{C}\p{Z}]/u.exec(path)?.index);
+  // The cut itself may leave dots at the end.
+  return part === path ? path : addressablePart(part);
 }

@@ -11,6 +11,7 @@ import { signal } from "@preact/signals";
 import { request } from "../../base/api.ts";
 import { type Live, useLive } from "../../base/live.ts";
 import { datacenter } from "../../base/router.ts";
+import { words } from "../../base/words.ts";
 import { readBounded } from "./bounded.ts";
 import { batchesOf, fitsTransaction, type Operation } from "./operations.ts";
 import { addressablePart, bytesOf, type Entry, isFolder, type Pair, parseWithFlags, stringifyWithFlags } from "./pairs.ts";
@@ -21,6 +22,11 @@ export interface Version extends Pair {
   readonly Time: string | null;
   readonly Deleted: boolean;
 }
+
+const t = words(
+  { left: (dc: string) => `You have left ${dc}, so the work on its keys has stopped.` },
+  { left: (dc) => `你已离开 ${dc}，对其键的操作已停止。` },
+);
 
 const apiPath = (path: string): string => `kv/${addressablePart(path).split("/").map(encodeURIComponent).join("/")}`;
 const isAddressable = (path: string): boolean => addressablePart(path) === path;
@@ -41,13 +47,18 @@ export function useVersions(key: string, isKept: boolean): readonly Version[] {
   );
 }
 
-/** Asks the leader for a key, or for all keys of a folder. */
+/**
+ * Asks the leader for a key, or for all keys of a folder. Every plan of writes begins here, so this
+ * rejects if the visitor turns to another datacenter meanwhile.
+ */
 export async function readEntries(path: string): Promise<readonly Entry[]> {
+  const dc = datacenter.value;
   const response = await request("GET", apiPath(path), {
     query: { recurse: isFolder(path) || !isAddressable(path) },
     accept: [404],
   });
   const entries = response.ok ? await read<Entry>(response) : [];
+  if (datacenter.value !== dc) throw new Error(t.left(dc));
   return entries.filter(({ Key }) => (isFolder(path) ? Key.startsWith(path) : Key === path));
 }
 

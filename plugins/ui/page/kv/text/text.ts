@@ -1,7 +1,7 @@
 /**
  * Values as text. Nothing in this folder knows the browser or the agent.
  *
- *   text.ts       the format of a value, and its colours
+ *   text.ts       the format of a value, its line ends and its colours
  *   mistakes.ts   the first mistake in JSON, YAML or HCL
  *   diff.ts       the lines in which two versions differ
  *   merge.ts      two edits of one version, joined
@@ -33,6 +33,17 @@ export function formatOf({ key, text }: { readonly key: string; readonly text: s
   if (text.length > colouredCharactersMax) return undefined;
   const start = text.slice(0, colouredLineMax);
   return (endings.find(([ending]) => ending.test(key)) ?? beginnings.find(([beginning]) => beginning.test(start)))?.[1];
+}
+
+export const lineEnds = /\r\n?|\n/g;
+
+/** A text area turns every line end into "\n". This gives each line of `typed` its own end back. */
+export function withLineEnds({ before, typed }: { readonly before: string; readonly typed: string }, usualEnd: string): string {
+  const [old, fresh, ends] = [before.split(lineEnds), typed.split("\n"), before.match(lineEnds) ?? []];
+  const changed = fresh.findIndex((line, at) => line !== old[at]);
+  const added = fresh.length - old.length;
+  const endOf = (at: number) => (changed < 0 || at < changed ? ends[at] : at - added >= changed ? ends[at - added] : undefined);
+  return fresh.map((line, at) => (at === fresh.length - 1 ? line : line + (endOf(at) ?? usualEnd))).join("");
 }
 
 export interface Piece {

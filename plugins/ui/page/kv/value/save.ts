@@ -9,7 +9,8 @@ let lastSave: Promise<unknown> = Promise.resolve();
 
 /** Saves the draft of a key, or gives it `theirs`. Saves take turns, or they would conflict. */
 export function save(key: string): Promise<void> {
-  const saved = lastSave.then(() => saveNow(key));
+  const within = datacenter.value;
+  const saved = lastSave.then(() => (datacenter.value === within ? saveNow(key) : undefined));
   lastSave = saved.catch(() => {});
   return saved;
 }

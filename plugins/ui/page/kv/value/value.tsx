@@ -8,7 +8,7 @@
  *   history.tsx    earlier versions, and facts about the key
  *   validity.tsx   the result of the syntax check
  */
-import { useLayoutEffect } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { features } from "../../base/agent.ts";
 import { navigate } from "../../base/router.ts";
 import { settings } from "../../base/settings.ts";
@@ -28,9 +28,11 @@ export function Value({ path }: { path: string }) {
   const entry = live.data ?? undefined;
   const versions = useVersions(path, features.value.changes === true);
   const draft = settings.readOnly.value ? undefined : draftOf(path);
+  const hasExisted = useRef(false);
+  hasExisted.current ||= entry !== undefined;
   useLayoutEffect(() => {
     // Consul's own page ends the address of a key in "/edit". A key of that very name comes first.
-    if (live.data === null && !draft && path.endsWith("/edit"))
+    if (live.data === null && !hasExisted.current && !draft && path.endsWith("/edit"))
       navigate(keyHref(path.slice(0, -"/edit".length)), { replace: true });
   }, [live.data]);
   useLayoutEffect(() => () => void (isUnsaved(draftOf(path)) || setDraft(path, undefined)), []);
