@@ -14,6 +14,15 @@ import { Site } from "./support/site.ts";
 const hcl = 'encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=" reconnect_timeout = "9h"';
 const line = (page: Page, hasText: string | RegExp) => page.locator(".feed li").filter({ hasText });
 
+async function comparesKeys(page: Page): Promise<void> {
+  const asked = async () => (await page.requests()).filter((request) => request.url().includes("/keyring")).length;
+  await sees(page, "sends them to this browser");
+  assert.equal(await asked(), 0);
+  await button(page, "Compare keys").click();
+  await sees(page, "All 3 members use the same key.");
+  assert.equal(await asked(), 1);
+}
+
 /** Presses a button by keyboard alone. */
 async function pressButton(page: Page, name: string): Promise<void> {
   await tabTo(button(page, name));
@@ -120,7 +129,7 @@ describe("the pages Cluster and Events", needsChromium, () => {
   it("map the nodes, save a snapshot, remove a member and hand over leadership", () =>
     visit(site.url("cluster"), {}, async (page) => {
       await sees(page, "The cluster is healthy and can lose one server");
-      await sees(page, "All 3 members use the same key.");
+      await comparesKeys(page);
       await sees(page, /Lost since \d\d:\d\d. It is removed by itself in 8 h \d+ min/);
       await page.getByLabel("seen from").selectOption("db-01");
       const dot = page.locator(".map g").filter({ hasText: `${hostile.markup}, 10.0 ms` });
@@ -186,8 +195,8 @@ describe("the pages Cluster and Events before real Consul servers", {
       await until<unknown[]>(site.agent.ports.http, "/v1/health/checks/ledger?stale", (checks) => checks.length === 1);
       await visit(served.url.href, {}, async (page) => {
         await page.getByRole("link", { name: "Cluster", exact: true }).first().click();
-        for (const text of ["can lose one server", /consul-\d is leading/, "All 3 members use the same key."])
-          await sees(page, text);
+        for (const text of ["can lose one server", /consul-\d is leading/]) await sees(page, text);
+        await comparesKeys(page);
         await button(page, "Hand over").click();
         await sees(page, "These servers cannot hand over leadership.");
         await page.keyboard.type("ge");

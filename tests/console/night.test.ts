@@ -138,6 +138,18 @@ describe("a night with the console", needsChromium, () => {
       await lists(page, "billing", "ledger", "payments");
     }));
 
+  it("a pulse names the time of an outage when it has the focus", () =>
+    visit(site.url("services?q=payments"), {}, async (page) => {
+      const shown = () =>
+        page
+          .locator(".timed")
+          .first()
+          .evaluate((pulse) => getComputedStyle(pulse, "::after").content);
+      assert.equal(await shown(), "none");
+      await page.locator(".pulse[tabindex='0']").first().focus();
+      assert.match(await shown(), /Critical \d\d:\d\d–\d\d:\d\d/);
+    }));
+
   it("several services are removed at once, and brought back as they were", () =>
     visit(site.url("services?q=pci"), {}, async (page) => {
       const ledger = async () => JSON.stringify(await site.agent.json("/v1/health/service/ledger")).replace(/Index":\d+/g, "");
@@ -147,7 +159,11 @@ describe("a night with the console", needsChromium, () => {
       await sees(page, "5 instances and 5 checks go with it.");
       await button(page, "Remove 2 services").click();
       await lists(page, "payments");
-      await button(page, "Bring back").click();
+      await button(page.locator("main"), "Bring back").waitFor();
+      await press(page, "g n");
+      await button(page.locator(".notices"), "Bring back").waitFor();
+      await page.goBack();
+      await button(page.locator("main"), "Bring back").click();
       await button(page, "Bring back").waitFor({ state: "detached" });
       assert.equal(await ledger(), before);
     }));

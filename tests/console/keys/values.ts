@@ -32,7 +32,7 @@ export function values(site: () => Site): void {
       await tabTo(button(page, "Delete 1 key"));
       await keyboard.press("Enter");
       await sees(page, "This folder has no keys.");
-      await tabTo(button(page, "Bring back"));
+      await tabTo(button(page.locator(".folder"), "Bring back"));
       await keyboard.press("Enter");
       await sees(page, "Brought back 1 key.");
       assert.deepEqual(await site().readKeys("typed/"), { "typed/a.json5": '{"a":1\n,  "b":2}' });

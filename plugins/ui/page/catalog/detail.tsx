@@ -5,7 +5,7 @@ import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { href, navigate } from "../base/router.ts";
 import { visible } from "../base/words.ts";
-import { CommandButton, Empty, Icon, Mark, Menu, NoPermission, Pending } from "../parts/parts.ts";
+import { CommandButton, Empty, Icon, Mark, Menu, NoPermission, Pending, Undos } from "../parts/parts.ts";
 import { hrefOf, useCatalog } from "./catalog.ts";
 import type { Catalog, Meta, Node, Service } from "./model.ts";
 import { commandsOf, maintenance } from "./repairs.tsx";
@@ -97,6 +97,7 @@ export function Absent({ kind, name, among }: { kind: Listed["kind"]; name: stri
       <h1 class="head">
         <a href={href([`${kind}s`])}>{t.title[kind]}</a>
       </h1>
+      <Undos />
       <Empty icon="search" title={t.absent(kind, visible(name))}>
         <p class="dim">{t.appears}</p>
         <Suggestion typed={name} among={among} />

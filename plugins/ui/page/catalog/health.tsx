@@ -81,6 +81,10 @@ export function Pips({ service: { instances, health } }: { service: Service }) {
   );
 }
 
+/** Steps in a row that have the same health. */
+type Run = { health: Health; from: number; to: number };
+
+const namedRunsMax = 3;
 const steps = 48;
 const stepTime = day / steps;
 const stepWidth = 3;
@@ -91,7 +95,7 @@ const strokes = { ok: ["p0", 15], warn: ["p1", 12], crit: ["p2", 8], maint: ["pm
 export function Pulse({ subject, past }: { subject: Service | Instance; past: Past }) {
   const spans = past.of(subject);
   const timeAt = (step: number) => past.start + step * stepTime;
-  const runs: { health: Health; from: number; to: number }[] = [];
+  const runs: Run[] = [];
   for (let step = 0; step < steps; step++) {
     // The last step is open, because the servers' clocks may be ahead of the browser's.
     const end = step === steps - 1 ? Infinity : timeAt(step + 1);
@@ -101,13 +105,31 @@ export function Pulse({ subject, past }: { subject: Service | Instance; past: Pa
     if (last?.health === health) last.to++;
     else runs.push({ health, from: step, to: step + 1 });
   }
+  const nameOf = ({ health, from, to }: Run) =>
+    `${healthWords[health]} ${timeText(timeAt(from), "clock")}–${timeText(timeAt(to), "clock")}`;
+  const times = runs
+    .filter(({ health }) => health !== "ok" && health !== "lost")
+    .slice(-namedRunsMax)
+    .map(nameOf)
+    .join(", ");
+  const outages = t.outages(joined(spans.filter(isTroubled)).length);
+  // A quiet day has no time to name, so the Tab key passes it.
   return (
-    <svg class="pulse" role="img" aria-label={t.outages(joined(spans.filter(isTroubled)).length)} viewBox="0 0 144 16">
-      {runs.map(({ health, from, to }) => (
-        <path key={from} class={strokes[health][0]} d={`M${from * stepWidth} ${strokes[health][1]}H${to * stepWidth}`}>
-          <title>{`${healthWords[health]} ${timeText(timeAt(from), "clock")}–${timeText(timeAt(to), "clock")}`}</title>
-        </path>
-      ))}
-    </svg>
+    <div class="timed" data-times={times}>
+      <svg
+        class="pulse"
+        role="img"
+        aria-label={outages}
+        aria-description={times}
+        tabindex={times ? 0 : undefined}
+        viewBox="0 0 144 16"
+      >
+        {runs.map(({ health, from, to }) => (
+          <path key={from} class={strokes[health][0]} d={`M${from * stepWidth} ${strokes[health][1]}H${to * stepWidth}`}>
+            <title>{nameOf({ health, from, to })}</title>
+          </path>
+        ))}
+      </svg>
+    </div>
   );
 }

@@ -7,7 +7,7 @@ import { useKeys } from "../base/keyboard.ts";
 import { useLive } from "../base/live.ts";
 import { route, setQuery } from "../base/router.ts";
 import { figure, visible } from "../base/words.ts";
-import { Button, Choice, type Column, CommandButton, Empty, Loading, Mark, SearchField, Table } from "../parts/parts.ts";
+import { Button, Choice, type Column, CommandButton, Empty, Loading, Mark, SearchField, Table, Undos } from "../parts/parts.ts";
 import { CatalogForbidden, lastListed, Suggestion } from "./detail.tsx";
 import { compareNames, countOf, type Node, type Service, severity } from "./model.ts";
 import { commandsOf, maintenance, namesOf, removal } from "./repairs.tsx";
@@ -80,6 +80,7 @@ export function Listing<Row extends Listed>({ kind, all, search, columns, cells,
           onChange={(state) => setQuery({ state })}
         />
       </div>
+      <Undos />
       {rows.length === 0 ? (
         nothing()
       ) : (

@@ -1,15 +1,17 @@
+import { useState } from "preact/hooks";
+import { call } from "../base/api.ts";
 import { distance } from "../../../../core/catalog/coordinates.ts";
 import { self } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { datacenter, href } from "../base/router.ts";
-import { hour, hoursText, minute, now, timeText } from "../base/time.ts";
+import { hoursText, minute, now, timeText } from "../base/time.ts";
 import { figure, visible } from "../base/words.ts";
 import { Card } from "../catalog/detail.tsx";
 import { type CoordinateRow, coordinateOf, memberStatus, reapTime, useMembers } from "../catalog/members.ts";
 import { gossipCheck, type Node } from "../catalog/model.ts";
 import { useSince } from "../catalog/past.ts";
 import { removal } from "../catalog/repairs.tsx";
-import { CommandButton, Copy, type Health, Mark } from "../parts/parts.ts";
+import { CommandButton, Copy, type Health, Mark, Button } from "../parts/parts.ts";
 import { t } from "./words.ts";
 
 const lostShownMax = 5;
@@ -122,24 +124,36 @@ export function GossipKey() {
   );
 }
 
-/** `holders` has, for each key, the number of members that hold it. The keys are not kept. */
-async function countKeys(response: Response): Promise<{ members: number; holders: number[] } | undefined> {
-  const rings: { WAN: boolean; NumNodes: number; Keys: Record<string, number> }[] = await response.json();
+interface KeyCounts {
+  readonly members: number;
+  /** For each key, the number of members that hold it. */
+  readonly holders: readonly number[];
+}
+
+async function countKeys(): Promise<KeyCounts | undefined> {
+  type Ring = { WAN: boolean; NumNodes: number; Keys: Record<string, number> };
+  const rings = await call<Ring[]>("GET", "operator/keyring", { query: { "local-only": "true" } });
   const ring = rings.find(({ WAN }) => !WAN);
   return ring && { members: ring.NumNodes, holders: Object.values(ring.Keys) };
 }
 
-/** The question goes to every member of the pool, so it is seldom repeated. */
+/** The agent's answer holds the secret keys, so only the visitor may ask for it. */
 function Keyring() {
-  const ring = useLive("operator/keyring", { query: { "local-only": "true" }, every: hour, read: countKeys }).data;
-  if (!ring)
-    return (
-      <>
-        <p>{t.encrypted}</p>
-        <Copy text="consul keyring -list" />
-      </>
-    );
-  const { members, holders } = ring;
+  const [counts, setCounts] = useState<KeyCounts>();
+  return (
+    <>
+      <div role="status">{counts ? <Comparison {...counts} /> : t.encrypted}</div>
+      <p>
+        <Button class="tiny" onClick={() => countKeys().then(setCounts)}>
+          {t.compareKeys}
+        </Button>
+      </p>
+      <Copy text="consul keyring -list" />
+    </>
+  );
+}
+
+function Comparison({ members, holders }: KeyCounts) {
   const fewest = Math.min(...holders);
   if (fewest < members)
     return (

@@ -63,7 +63,8 @@ export const t = words(
     sameKeys: (keys: number) => `Every member has the same ${keys} keys. Remove the old ones to end the rotation.`,
     missingKey: (holders: number, all: number) =>
       `One key is on only ${figure(holders)} of ${figure(all)} members. Install it again.`,
-    encrypted: "Gossip is encrypted. This command compares the keys of the members:",
+    encrypted: "Gossip is encrypted. Comparing the keys here sends them to this browser.",
+    compareKeys: "Compare keys",
   },
   {
     cluster: "集群",
@@ -121,6 +122,7 @@ export const t = words(
     sameKey: (count) => `${figure(count)} 个成员使用同一密钥。`,
     sameKeys: (keys) => `每个成员都有相同的 ${keys} 个密钥。移除旧密钥即可完成轮换。`,
     missingKey: (holders, all) => `有一个密钥仅存在于 ${figure(holders)} / ${figure(all)} 个成员上，需要重新安装。`,
-    encrypted: "Gossip 已加密。以下命令可比较各成员的密钥：",
+    encrypted: "Gossip 已加密。在此比较密钥，会将密钥传到本浏览器。",
+    compareKeys: "比较密钥",
   },
 );

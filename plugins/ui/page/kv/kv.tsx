@@ -13,7 +13,7 @@ import { useKeys } from "../base/keyboard.ts";
 import { useLive } from "../base/live.ts";
 import { navigate, route } from "../base/router.ts";
 import { figure } from "../base/words.ts";
-import { CommandButton, Copy, Empty, NoPermission, Pending } from "../parts/parts.ts";
+import { CommandButton, Copy, Empty, NoPermission, Pending, Undos } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { pageCommands } from "./actions/actions.ts";
 import { currentPath, keyHref } from "./address.ts";
@@ -61,7 +61,10 @@ export function Page() {
       ) : names.data === undefined ? (
         <Pending live={names} things={t.keys} rule={rule} />
       ) : (
-        <NoKeys />
+        <>
+          <Undos />
+          <NoKeys />
+        </>
       )}
     </>
   );

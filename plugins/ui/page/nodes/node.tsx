@@ -8,7 +8,7 @@ import { usePast, useSince } from "../catalog/past.ts";
 import { dnsName, removal, runCheck } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/words.ts";
 import { LocksOf } from "../locks/locks-of.tsx";
-import { CommandButton, Mark } from "../parts/parts.ts";
+import { CommandButton, Mark, Undos } from "../parts/parts.ts";
 import { RoundTrips } from "./round-trips.tsx";
 import { t } from "./words.ts";
 
@@ -38,6 +38,7 @@ export function NodePage({ node, catalog }: { node: Node; catalog: Catalog }) {
       <div class="cols two">
         <div class="stack">
           <Card title={t.servicesHere} beside={<span class="faint small">{figure(instances.length)}</span>}>
+            <Undos />
             {instances.length > 0 ? (
               <InstanceTable instances={instances} by="service" past={past} />
             ) : (

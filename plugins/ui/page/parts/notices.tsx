@@ -1,8 +1,9 @@
 /** The outcome of what the visitor has done: a failure, a success, or an offer to undo it. */
 import { signal } from "@preact/signals";
+import { useLayoutEffect } from "preact/hooks";
 import { statusOf } from "../base/api.ts";
 import { refresh } from "../base/live.ts";
-import { datacenter } from "../base/router.ts";
+import { datacenter, href, route } from "../base/router.ts";
 import { minute } from "../base/time.ts";
 import { type Health, Icon, Mark } from "./marks.tsx";
 import { t } from "./words.ts";
@@ -15,13 +16,17 @@ interface Notice {
   readonly undo?: (() => Promise<unknown>) | undefined;
 }
 
+/** A notice, with the place where it arose. */
+type Shown = Notice & { readonly datacenter: string; readonly path: string };
+
 const noticesMax = 5;
 const lifetimes = { plain: 5000, detailed: minute / 2, undo: 10 * minute };
-const notices = signal<readonly (Notice & { readonly datacenter: string })[]>([]);
+const notices = signal<readonly Shown[]>([]);
+const pathIn = (within: string): string => href([route.value.page, ...route.value.rest], {}, within);
 
 /** `within` is the datacenter of the deed, which the visitor may have left meanwhile. */
 export function notify(notice: Notice, within = datacenter.value): void {
-  const shown = { ...notice, datacenter: within };
+  const shown = { ...notice, datacenter: within, path: pathIn(within) };
   // A newer outcome replaces an older one, but must not take away a chance to undo.
   notices.value = [...notices.value.filter(({ undo }) => undo).slice(-noticesMax), shown];
   setTimeout(() => dismiss(shown), lifetimes[notice.undo ? "undo" : notice.details ? "detailed" : "plain"]);
@@ -61,12 +66,33 @@ export function Details({ text, details }: Notice) {
   );
 }
 
+/** The path of the page that shows its own offers to undo. */
+const hostingPath = signal<string | undefined>(undefined);
+const isHosted = ({ undo, path }: Shown): boolean => undo !== undefined && path === hostingPath.value;
+
+/** Offers to undo the removals that were made on this page. A page has one, at its list. */
+export function Undos() {
+  const path = pathIn(datacenter.value);
+  useLayoutEffect(() => {
+    hostingPath.value = path;
+    return () => {
+      hostingPath.value = undefined;
+    };
+  }, [path]);
+  return <Cards class="undos" shown={notices.value.filter(isHosted)} />;
+}
+
+/** Shows in a corner all notices that have no place on the page. */
 export function Notices() {
-  const undo = (notice: Notice) => attempt({ writes: true, run: () => notice.undo?.().then(() => dismiss(notice)) });
   // An undo writes to the chosen datacenter, so it is offered only in its own.
-  const shown = notices.value.filter((notice) => notice.datacenter === datacenter.value);
+  const shown = notices.value.filter((notice) => notice.datacenter === datacenter.value && !isHosted(notice));
+  return <Cards class="notices" shown={shown} />;
+}
+
+function Cards({ class: look, shown }: { class: string; shown: readonly Shown[] }) {
+  const undo = (notice: Notice) => attempt({ writes: true, run: () => notice.undo?.().then(() => dismiss(notice)) });
   return (
-    <div class="notices" role="status">
+    <div class={look} role="status">
       {shown.map((notice) => (
         <div key={notice} class="card pad row">
           <Mark health={notice.health ?? "ok"} />

@@ -8,7 +8,7 @@ export { Copy, copyText } from "./copy.tsx";
 export { closeDialog, confirm, Dialog, Modal, OpenDialog, openDialog } from "./dialog.tsx";
 export { type Health, healthWords, Icon, Logo, Mark, Time } from "./marks.tsx";
 export { Menu } from "./menu.tsx";
-export { attempt, notify } from "./notices.tsx";
+export { attempt, notify, Undos } from "./notices.tsx";
 export { SearchField } from "./search-field.tsx";
 export { Empty, Failure, Loading, NoPermission, Pending } from "./states.tsx";
 export { type Column, Table } from "./table.tsx";

@@ -9,7 +9,7 @@ import { Since, Tags } from "../catalog/health.tsx";
 import { answers, type Catalog, causesOf, countOf, isTroubled, keyOn, type Service } from "../catalog/model.ts";
 import { usePast, useSince } from "../catalog/past.ts";
 import { t as common } from "../catalog/words.ts";
-import { Icon, Tabs } from "../parts/parts.ts";
+import { Icon, Tabs, Undos } from "../parts/parts.ts";
 import { Aside, Json, Metadata } from "./aside.tsx";
 import { History, LeadUp } from "./history.tsx";
 import { Instances } from "./instances.tsx";
@@ -47,6 +47,7 @@ export function ServicePage({ service, catalog }: { service: Service; catalog: C
       </DetailHead>
       <Verdict service={service} since={since} />
       <Tabs tabs={tabs} />
+      <Undos />
       <div class="cols two">
         <div class="stack">
           {tab === "" && <Instances service={service} chosen={place.chosen} past={past} />}

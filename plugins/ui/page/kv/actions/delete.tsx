@@ -23,8 +23,8 @@ export async function askToDelete(path: string): Promise<void> {
   const held = entries.filter(({ Session }) => Session).length;
   const onEnd = (done: number) => {
     closeDialog();
-    if (done > 0) notify({ text: t.deleted(done), undo: () => bringBack(path, entries) }, within);
     if (done === count && datacenter.value === within && currentPath() === path) navigate(keyHref(parentOf(path)));
+    if (done > 0) notify({ text: t.deleted(done), undo: () => bringBack(path, entries) }, within);
   };
   confirm({
     icon: isFolder(path) ? "folder" : "trash",

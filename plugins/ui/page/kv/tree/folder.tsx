@@ -1,6 +1,6 @@
 import { useMemo } from "preact/hooks";
 import { useCommands } from "../../base/commands.ts";
-import { Menu } from "../../parts/parts.ts";
+import { Menu, Undos } from "../../parts/parts.ts";
 import { pageCommands, pathCommands } from "../actions/actions.ts";
 import { PathBar } from "../path-bar.tsx";
 import { t } from "../words.ts";
@@ -16,6 +16,7 @@ export function Folder({ path, names }: { path: string; names: unknown }) {
       <PathBar path={path}>
         <Menu class="btn icon tiny bare" label={t.more} commands={[importing, exporting, ...commands]} />
       </PathBar>
+      <Undos />
       <RowList label={t.content} view={view} caption={(total) => total === 0 && <p class="pad dim">{t.emptyFolder}</p>} />
     </div>
   );
