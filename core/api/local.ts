@@ -30,7 +30,7 @@ export interface CheckRuns {
   readonly lastRun: EpochMillis | undefined;
   /** Undefined during a run, and for a check that does not run. */
   readonly nextRun: EpochMillis | undefined;
-  /** The output of the run that was asked for. */
+  /** The output of the run that was asked for, or else the beginning of the latest output. */
   readonly output?: string;
   /** Holds no secrets. Fields that do not apply are "" or 0. */
   readonly definition: {

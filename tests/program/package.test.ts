@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { type Finished, root, run } from "../support/program.ts";
+import { type Finished, root, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 const installed = (name: string): string => join(root, `.toolchain/${name}/node_modules/.bin/${name}`);
@@ -118,6 +118,19 @@ await simulate({}).catch(() => {});
     assert.equal(stdout, "404 config-invalid true\n", stderr);
     assert.equal(code, 0, stderr);
   });
+
+  if (runtime === "deno")
+    it("serves the console from Deno's task", async () => {
+      const command = join(temporaryFolder(), "consul");
+      writeFileSync(command, `#!/bin/sh\ncd "${root}" && exec "${installed("deno")}" task -q consul "$@"\n`, { mode: 0o755 });
+      const agent = await RunningAgent.start({ command });
+      try {
+        assert.match((await agent.request("GET", "/ui/")).body, /main\.js/);
+      } finally {
+        await agent.request("PUT", "/v1/agent/leave");
+        await agent.stop();
+      }
+    });
 
   it("gives Deno's registry the same entries", () => {
     const manifest = (file: string) => JSON.parse(readFileSync(join(root, file), "utf8"));

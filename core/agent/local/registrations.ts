@@ -24,6 +24,10 @@ import { checkFields, checksOf, requireAllowed, serviceFields } from "./definiti
 import type { LocalState } from "./local.ts";
 import type { Persisted, TtlState } from "./persisted.ts";
 import { shownDefinition } from "./shown-definition.ts";
+import { keepFront } from "../checks/output.ts";
+
+/** Consoles poll the runs of a check through gossip datagrams, so the answer has to be small. */
+const polledOutputBytesMax = 512;
 
 const nodeMaintenanceId = "_node_maintenance";
 const serviceMaintenanceId = (serviceId: string): string => `_service_maintenance:${serviceId}`;
@@ -212,7 +216,8 @@ export class Registrations implements LocalApi {
     if (check === undefined || since === undefined) throw unknownId("check", checkId);
     const { failuresInARow = 0, lastRun, nextRun } = this.#runner?.progress(checkId) ?? {};
     const definition = shownDefinition(check.type, this.#runner?.definitionOf(checkId));
-    return { checkId, status: check.status, since, failuresInARow, lastRun, nextRun, definition };
+    const output = keepFront(check.output, polledOutputBytesMax);
+    return { checkId, status: check.status, since, failuresInARow, lastRun, nextRun, output, definition };
   }
 
   async runCheck(checkId: string): Promise<CheckRuns> {

@@ -109,7 +109,8 @@ async function getAcquainted(stop: AbortSignal): Promise<boolean> {
     const [changes, since, repair] = await Promise.all([
       has("changes", { last: 0 }),
       has("health/since", { node: "-" }),
-      has("agent/check/runs", {}),
+      // This question is about the agent itself, which refuses it for another datacenter.
+      has("agent/check/runs", { dc: undefined }),
     ]);
     features.value = { changes, since, repair };
     return true;

@@ -11,6 +11,7 @@ import { t } from "./words.ts";
 /** The answer of check/runs/ID. */
 interface Runs {
   readonly FailuresInARow: number;
+  readonly Output: string;
   readonly NextRun: string | null;
   readonly Definition: Readonly<Record<"Type" | "Target" | "Method" | "Interval" | "Timeout" | "TTL", string>> & {
     readonly FailuresBeforeCritical: number;
@@ -37,7 +38,9 @@ export function CheckCard({ check, node, asks, whole }: { check: Check; node: No
         </div>
       </div>
     );
-  const [first, ...rest] = check.Output.replace(/^(HTTP .*?) Output: /, "$1\n").split("\n");
+  // A check that fails from its start keeps its status, so its output reaches the catalog late.
+  const output = check.Output || runs?.Output || "";
+  const [first, ...rest] = output.replace(/^(HTTP .*?) Output: /, "$1\n").split("\n");
   return (
     <div class={`check ${health}`}>
       <div class="row wrap">
@@ -55,7 +58,7 @@ export function CheckCard({ check, node, asks, whole }: { check: Check; node: No
           </Button>
         )}
       </div>
-      {check.Output && (
+      {output && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
         <pre class="term" tabIndex={0}>
           {health === "ok" ? first : <b>{first}</b>}

@@ -113,11 +113,14 @@ function loadStyle(name: string): Promise<unknown> {
   });
 }
 
+/** Tutorials of Consul link to these. */
+const unbuiltPages = ["intentions", "acls"];
+
 function CurrentPage({ name }: { name: string }) {
   const [error] = useErrorBoundary((error) => reportError(error));
   const Page = loaded.value.get(name);
   useLayoutEffect(() => void load(name), [name]);
-  if (!pages.has(name)) return <h1>{t.noPage}</h1>;
+  if (!pages.has(name)) return <h1>{unbuiltPages.includes(name) ? t.unbuilt : t.noPage}</h1>;
   if (error) return <Broken error={error} />;
   return Page === undefined ? <Loading /> : <Page />;
 }

@@ -1,0 +1,35 @@
+/** Links that a visitor follows from elsewhere: into another datacenter, or out of a tutorial. */
+import { after, before } from "node:test";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist } from "../support/patience.ts";
+import { RunningAgent } from "../support/program.ts";
+import { closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
+import { button } from "./support/hands.ts";
+
+describe("a link into the console", needsChromium, () => {
+  let near: RunningAgent;
+  let far: RunningAgent;
+  const url = (page: string) => `http://127.0.0.1:${near.ports.http}/ui/${page}`;
+
+  before(async () => {
+    near = await RunningAgent.start();
+    far = await RunningAgent.start({ args: ["-dev", "-datacenter=dc2", `-retry-join-wan=127.0.0.1:${near.ports.serfWan}`] });
+    const service = { Name: "web", Check: { TCP: "127.0.0.1:1", Interval: "1h" } };
+    assert.equal((await far.request("PUT", "/v1/agent/service/register", JSON.stringify(service))).status, 200);
+    await insist(
+      () => near.request("GET", "/v1/health/checks/web?dc=dc2"),
+      ({ body }) => body.includes("service:web"),
+    );
+  });
+  after(() => Promise.all([closeBrowser(), near.stop(), far.stop()]));
+
+  it("repairs in another datacenter, and tells why a new check fails", () =>
+    visit(url("dc2/services/web"), {}, async (page) => {
+      await page.getByRole("main").getByText("History", { exact: true }).waitFor();
+      await button(page, "Run now").click();
+      await sees(page.locator(".check"), "connection refused");
+    }));
+
+  it("names a page of Consul that is not built", () =>
+    visit(url("dc1/intentions"), {}, (page) => sees(page, "no pages for intentions")));
+});
