@@ -23,7 +23,7 @@ import type { ChecksDriver } from "../checks/driver.ts";
 import { checkFields, checksOf, requireAllowed, serviceFields } from "./definition.ts";
 import type { LocalState } from "./local.ts";
 import type { Persisted, TtlState } from "./persisted.ts";
-import { shownDefinition } from "./shown-definition.ts";
+import { shownDefinition, withBareUrls } from "./shown-definition.ts";
 import { keepFront } from "../checks/output.ts";
 
 /** Consoles poll the runs of a check through gossip datagrams, so the answer has to be small. */
@@ -216,7 +216,7 @@ export class Registrations implements LocalApi {
     if (check === undefined || since === undefined) throw unknownId("check", checkId);
     const { failuresInARow = 0, lastRun, nextRun } = this.#runner?.progress(checkId) ?? {};
     const definition = shownDefinition(check.type, this.#runner?.definitionOf(checkId));
-    const output = keepFront(check.output, polledOutputBytesMax);
+    const output = withBareUrls(keepFront(check.output, polledOutputBytesMax));
     return { checkId, status: check.status, since, failuresInARow, lastRun, nextRun, output, definition };
   }
 

@@ -43,3 +43,8 @@ function targetOf(kind: CheckPlan["kind"], definition: CheckDefinition): string 
       return unreachable(kind);
   }
 }
+
+/** The output of a check quotes its URL. This leaves out the user and the query there, too. */
+export function withBareUrls(output: string): string {
+  return output.replace(/(:\/\/)(?:[^\s/?]*@)?([^\s?]*)\S*?(?="?:?(?:\s|$))/g, "$1$2");
+}

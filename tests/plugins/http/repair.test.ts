@@ -53,6 +53,7 @@ describe("a repair", () => {
     assert.deepEqual([failuresInARow, definition.target], [1, target]);
     assert.equal(output, owner.api.local.checks.get("a/b")?.check.output);
     for (const shown of [await ask("GET", "on/Owner/check/runs/a/b"), await ask("GET", "check/runs", owner)]) {
+      assert.match(shown, /missing: 404 Not Found/);
       assert.match(shown, /"FailuresInARow": ?1/);
       assert.doesNotMatch(shown, /secret/);
     }
