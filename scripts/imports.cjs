@@ -18,7 +18,7 @@ const floors = [
   ["core/plugin", "core/endpoints", "core/agent/events", "core/agent/members"],
   ["core/archive", "core/agent/local", "core/agent/leader", "core/agent/founding", "core/agent/repair", "plugins/dns"],
   ["core/agent/client", "plugins/http", "adapters/sim/group"],
-  ["core/agent/server", "plugins/watches", "plugins/ui"],
+  ["core/agent/server", "plugins/watches", "plugins/ui", "plugins/auto-join"],
   ["core/agent", "plugins/cli"],
   ["adapters/compose"],
   ["adapters/node", "adapters/bun", "adapters/deno"],

@@ -1,4 +1,5 @@
 /** The library `proconsul` on Bun. */
+import { autoJoinPlugin } from "../../plugins/auto-join/plugin.ts";
 import { dnsPlugin } from "../../plugins/dns/plugin.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
@@ -10,5 +11,5 @@ export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
 
 /** Starts an agent in this process. Resolves when it is ready. */
 export function createAgent(options?: CreateAgentOptions): Promise<AgentHandle> {
-  return createEmbeddedAgent({ createRuntime, httpPlugin, dnsPlugin, uiPlugin, watchesPlugin }, options);
+  return createEmbeddedAgent({ createRuntime, httpPlugin, dnsPlugin, uiPlugin, watchesPlugin, autoJoinPlugin }, options);
 }

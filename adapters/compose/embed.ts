@@ -115,6 +115,7 @@ export interface EmbeddedParts {
   }) => Runtime & { readonly host: Host; readonly logger: RootLogger };
   readonly httpPlugin: AnyPlugin;
   readonly dnsPlugin: AnyPlugin;
+  readonly autoJoinPlugin: AnyPlugin;
   readonly uiPlugin: AnyPlugin;
   readonly watchesPlugin: AnyPlugin;
 }
@@ -133,7 +134,12 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
   const http = captureHttp(listen === "none" ? undefined : runtime.httpServer);
   const { config, others } = await configure(options, listen, runtime.host);
   if (options.log !== undefined) runtime.logger.setLevel(config.logLevel);
-  const ours = [parts.httpPlugin, parts.uiPlugin, parts.watchesPlugin, ...(listen === "none" ? [] : [parts.dnsPlugin])];
+  const ours = [
+    parts.httpPlugin,
+    parts.uiPlugin,
+    parts.watchesPlugin,
+    ...(listen === "none" ? [] : [parts.dnsPlugin, parts.autoJoinPlugin]),
+  ];
   const plugins = [...ours, ...(options.plugins ?? [])];
   let fatal: AgentError | undefined;
   const agent = await compose({ ...runtime, httpServer: http }, config, plugins, {

@@ -18,15 +18,18 @@ export async function runConsul(runtime: FullRuntime): Promise<void> {
     clock: runtime.clock,
     crypto: runtime.crypto,
     processes: runtime.processes,
+    discovery: async () => (await import("./discover.ts")).cliDiscovery(runtime, []),
     runAgent: async ({ flags }) => {
-      const [{ runAgent }, { httpPlugin }, { dnsPlugin }, { uiPlugin }, { watchesPlugin }] = await Promise.all([
-        import("./run-agent.ts"),
-        import("../../plugins/http/plugin.ts"),
-        import("../../plugins/dns/plugin.ts"),
-        import("../../plugins/ui/plugin.ts"),
-        import("../../plugins/watches/plugin.ts"),
-      ]);
-      return runAgent({ runtime, flags, plugins: [dnsPlugin, httpPlugin, uiPlugin, watchesPlugin] });
+      const [{ runAgent }, { httpPlugin }, { dnsPlugin }, { uiPlugin }, { watchesPlugin }, { autoJoinPlugin }] =
+        await Promise.all([
+          import("./run-agent.ts"),
+          import("../../plugins/http/plugin.ts"),
+          import("../../plugins/dns/plugin.ts"),
+          import("../../plugins/ui/plugin.ts"),
+          import("../../plugins/watches/plugin.ts"),
+          import("../../plugins/auto-join/plugin.ts"),
+        ]);
+      return runAgent({ runtime, flags, plugins: [dnsPlugin, httpPlugin, uiPlugin, watchesPlugin, autoJoinPlugin] });
     },
   });
   runtime.host.exit(code);

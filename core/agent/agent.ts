@@ -54,6 +54,9 @@ import { createPersisted } from "./local/persisted.ts";
 import { Registrations } from "./local/registrations.ts";
 import { RemoteExec } from "./events/remote-exec.ts";
 import { Repairs } from "./repair/repair.ts";
+import type { AddressSource, Discovered } from "../api/discovery.ts";
+import { addressSources } from "../plugin/plugin.ts";
+import { discoveryStats } from "./members/discovery.ts";
 import { Joins } from "./members/retry-join.ts";
 import { type ChangesOptions, iterateChanges } from "../api/changes.ts";
 import type { Change } from "../catalog/changes.ts";
@@ -166,6 +169,8 @@ export class Agent implements AgentApi {
     this.#joins = new Joins({
       ...given,
       cluster,
+      random: random.fork("discovery"),
+      open: (entry, pool) => this.#openSource(entry, pool),
       onExhausted: () => dependencies.onEnd?.(1),
       onJoined: () => dependencies.onJoined?.(),
     });
@@ -295,9 +300,19 @@ export class Agent implements AgentApi {
     return agentStats({
       version: this.version,
       localState: this.#localState,
-      role: this.#role.stats(),
+      role: { ...this.#role.stats(), ...discoveryStats(this.discovered()) },
       runtime: { os: this.#dependencies.runtime.host?.platform ?? "", version: this.#dependencies.runtime.name },
     });
+  }
+
+  discovered(): readonly Discovered[] {
+    return this.#joins.discoveries.latest;
+  }
+
+  #openSource(entry: string, pool: "lan" | "wan"): AddressSource {
+    const [open] = this.#plugins.extensions(addressSources);
+    if (open === undefined) throw new AgentError("not-supported", { message: 'Providers need the plugin "auto-join"' });
+    return open(entry, pool);
   }
 
   async #stop(): Promise<void> {

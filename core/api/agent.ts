@@ -16,6 +16,7 @@ import type { SnapshotApi } from "./archive.ts";
 import type { AutopilotApi } from "./autopilot.ts";
 import type { ChangesOptions } from "./changes.ts";
 import type { ClusterApi } from "./cluster.ts";
+import type { Discovered } from "./discovery.ts";
 import type { EventsApi } from "./events.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LocalApi } from "./local.ts";
@@ -61,6 +62,8 @@ export interface AgentApi {
    * then stays, unless `force` is set.
    */
   leave(options?: { readonly force?: boolean }): Promise<void>;
+  /** The latest answer of each provider that the configuration names. */
+  discovered(): readonly Discovered[];
   /** The groups that `consul info` prints, which are also the Stats of /v1/agent/self. */
   stats(): Readonly<Record<string, StringMap>>;
 }

@@ -55,11 +55,11 @@ export function expandIp(key: string, text: string, host: Expander, problems: st
 }
 
 /**
- * Fills in the templates of a setting that may hold a name. Only a template's result is split at
- * its spaces: "provider=aws region=eu" is one entry.
+ * Fills in the templates of a setting that may hold a name. An entry with a provider stays as it
+ * is, because its command may have braces of its own.
  */
 export function expandHost(key: string, text: string, host: Expander, problems: string[]): readonly string[] {
-  if (text.includes("{{")) return expandWords(key, text, host, problems);
+  if (text.includes("{{") && !/^[^{]*=/.test(text)) return expandWords(key, text, host, problems);
   return text === "" ? [] : [text];
 }
 

@@ -16,6 +16,8 @@ import type { Settings } from "./decode.ts";
 import { checkFromFile, serviceFromFile } from "./definitions.ts";
 import { addressesOf, portMax, portsOf } from "./network.ts";
 import { expandTemplate } from "./sockaddr.ts";
+import { messageOf } from "../types/errors.ts";
+import { isDiscovery, parseDiscovery } from "./discovery-text.ts";
 import { retentionOf } from "./retention.ts";
 import { refuse, Values } from "./values.ts";
 
@@ -65,7 +67,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
     ...queries(values),
     ...raft(values),
     ...leaving(values),
-    ...joining(values, warnings),
+    ...joining(values),
     ...gossip(values),
     telemetry: telemetry(values, warnings),
     ...logging(values),
@@ -245,14 +247,14 @@ function leaving(values: Values) {
   } satisfies Partial<AgentConfig>;
 }
 
-function joining(values: Values, warnings: string[]) {
+function joining(values: Values) {
   return {
-    startJoin: values.hosts("start_join"),
-    retryJoin: withoutProviders(values, "retry_join", warnings),
+    startJoin: joinEntries(values, "start_join"),
+    retryJoin: joinEntries(values, "retry_join"),
     retryInterval: values.millis("retry_interval"),
     retryMax: values.number("retry_max"),
-    startJoinWan: values.hosts("start_join_wan"),
-    retryJoinWan: withoutProviders(values, "retry_join_wan", warnings),
+    startJoinWan: joinEntries(values, "start_join_wan"),
+    retryJoinWan: joinEntries(values, "retry_join_wan"),
     retryIntervalWan: values.millis("retry_interval_wan"),
     retryMaxWan: values.number("retry_max_wan"),
     reconnectTimeoutLan: values.millis("reconnect_timeout"),
@@ -263,14 +265,15 @@ function joining(values: Values, warnings: string[]) {
   } satisfies Partial<AgentConfig>;
 }
 
-/** Warns of cloud providers, without their credentials, and leaves them out. */
-function withoutProviders(values: Values, key: string, warnings: string[]): readonly string[] {
-  return values.hosts(key).filter((address) => {
-    const provider = /\bprovider=\S+/.exec(address)?.[0];
-    if (provider !== undefined)
-      warnings.push(`${key}: ${provider} is skipped; finding others through a cloud provider is not built yet`);
-    return provider === undefined;
-  });
+/** Checks only the grammar of entries with a provider. Plugins may add providers and keys. */
+function joinEntries(values: Values, key: string): readonly string[] {
+  const entries = values.hosts(key);
+  try {
+    for (const entry of entries.filter(isDiscovery)) parseDiscovery(entry);
+  } catch (error) {
+    throw refuse(`${key}: ${messageOf(error)}`);
+  }
+  return entries;
 }
 
 /** Reports all malformed networks of the first list that has any, as Consul does. */

@@ -52,6 +52,10 @@ export class PluginHost {
     return this.#addresses.get(surface) ?? [];
   }
 
+  extensions<Extension>(point: ExtensionPoint<Extension>): readonly Extension[] {
+    return (this.#extensions.get(point.name) ?? []) as Extension[];
+  }
+
   /** Sets all plugins up, so that their hooks and extensions are in place. Nothing runs yet. */
   setUp(): void {
     this.#lives ??= this.#ordered.map((plugin) => ({ name: plugin.name, life: this.#setUp(plugin) }));
@@ -96,7 +100,7 @@ export class PluginHost {
       agent,
       hooks,
       extend: (point, extension) => this.#extend(point, extension),
-      extensions: (point) => (this.#extensions.get(point.name) ?? []) as never[],
+      extensions: (point) => this.extensions(point),
       announce: (surface, address, networks = ["path" in address ? "unix" : "tcp"]) => {
         const shown = "path" in address ? address.path : formatAddress(address);
         for (const network of networks)

@@ -8,6 +8,7 @@ import type { Capability, Runtime } from "../ports/mod.ts";
 import type { Logger } from "../ports/telemetry.ts";
 import type { Millis } from "../types/ids.ts";
 import type { AgentApi } from "../api/agent.ts";
+import type { OpenSource } from "../api/discovery.ts";
 import type { Hooks } from "./hooks.ts";
 
 /**
@@ -75,3 +76,6 @@ export interface ExtensionPoint<Extension> {
   /** Called when an extension is registered. Throws if the extension does not fit. */
   readonly check?: (extension: Extension) => void;
 }
+
+/** The agent owns this point. It asks the first extension about entries that name a provider. */
+export const addressSources: ExtensionPoint<OpenSource> = { name: "address-sources" };

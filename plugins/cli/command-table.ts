@@ -19,7 +19,7 @@ export const sections: readonly { readonly title: string; readonly commands: rea
   { title: "Run an agent", commands: ["agent", "validate", "reload", "leave", "info", "maint", "monitor", "debug"] },
   {
     title: "Look after the cluster",
-    commands: ["console", "members", "join", "force-leave", "operator", "snapshot", "rtt", "troubleshoot"],
+    commands: ["console", "members", "join", "discover", "force-leave", "operator", "snapshot", "rtt", "troubleshoot"],
   },
   { title: "Services and data", commands: ["catalog", "services", "checks", "kv", "lock", "watch", "event", "exec"] },
   { title: "Connect", commands: ["connect", "intention", "config"] },
@@ -90,6 +90,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["do
   ["connect proxy", "Run the built-in sidecar"],
   ["console", "Serve the web console for any cluster", () => load(import("./commands/console.ts"))],
   ["debug", "Record what the agent does into an archive"],
+  ["discover", "Print the addresses that a provider finds", () => load(import("./commands/discover.ts"))],
   ["event", "Fire an event", () => load(import("./commands/event.ts"))],
   ["exec", "Run a command on many nodes", () => load(import("./commands/exec.ts"))],
   ["force-leave", "Declare a failed member as gone", () => load(import("./commands/force-leave.ts"))],

@@ -8,6 +8,7 @@ import type { Host } from "../../core/ports/host.ts";
 import type { HttpClient, HttpServer } from "../../core/ports/http.ts";
 import type { ProcessRunner } from "../../core/ports/process-runner.ts";
 import type { Streams } from "../../core/ports/streams.ts";
+import type { DiscoveryProvider } from "../auto-join/extension.ts";
 import type { FlagOccurrence } from "./flags.ts";
 
 export interface CliContext {
@@ -28,6 +29,16 @@ export interface CliContext {
    * `config-invalid` before anything starts if the configuration is invalid.
    */
   readonly runAgent: (invocation: AgentInvocation) => Promise<number>;
+  /** Loads the providers for `consul discover` and `consul join`. */
+  readonly discovery?: () => Promise<CliDiscovery>;
+}
+
+export interface CliDiscovery {
+  readonly names: readonly string[];
+  /** Rejects if there is none of this name. */
+  readonly provider: (name: string) => Promise<DiscoveryProvider>;
+  /** Resolves with at least one address. */
+  readonly find: (entry: string, pool: "lan" | "wan") => Promise<readonly string[]>;
 }
 
 /** The flags of `consul agent`. They are parsed, but not yet merged with configuration files. */

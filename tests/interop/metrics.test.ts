@@ -15,6 +15,7 @@ import { ServerCalls } from "../../core/agent/client/calls.ts";
 import type { ServerList } from "../../core/agent/client/server-list.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { RpcClient } from "../../core/rpc/client.ts";
+import { autoJoinPlugin } from "../../plugins/auto-join/plugin.ts";
 import { dnsPlugin } from "../../plugins/dns/plugin.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
@@ -214,6 +215,7 @@ async function askedFor(): Promise<ReadonlySet<string>> {
     httpPlugin,
     dnsPlugin,
     uiPlugin,
+    autoJoinPlugin,
     watchesPlugin,
   });
   await agent.stop();

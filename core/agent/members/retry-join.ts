@@ -20,6 +20,7 @@ import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { abreast } from "../../time/abreast.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import { Discoveries, type DiscoveriesOptions } from "./discovery.ts";
 import { serversAmong } from "./servers.ts";
 
 type PoolKind = "lan" | "wan";
@@ -163,9 +164,7 @@ export class RetryJoin {
   }
 }
 
-export interface JoinsOptions {
-  readonly clock: Clock;
-  readonly logger: Logger;
+export interface JoinsOptions extends DiscoveriesOptions {
   readonly config: AgentConfig;
   readonly cluster: Pick<RoleCluster, "join" | "joinQuietly" | "members" | "leader">;
   readonly onExhausted: () => void;
@@ -175,20 +174,22 @@ export interface JoinsOptions {
 
 /** All that the configuration asks to join. */
 export class Joins {
+  readonly discoveries: Discoveries;
   readonly #options: JoinsOptions;
   readonly #joins: RetryJoin[] = [];
 
   constructor(options: JoinsOptions) {
     this.#options = options;
+    this.discoveries = new Discoveries(options);
   }
 
   /** Rejects with `rejected` and Consul's text when nobody answers at the addresses of `start_join`. */
   async start(): Promise<void> {
-    const { config, cluster } = this.#options;
+    const { config } = this.#options;
     const started = { lan: config.startJoin, wan: config.startJoinWan };
     for (const pool of ["lan", "wan"] as const) {
       if (started[pool].length === 0) continue;
-      const joined = await cluster.join(started[pool], pool);
+      const joined = await this.discoveries.join(started[pool], pool, "join");
       this.#into(pool, started[pool]).lookOn(joined);
     }
     if (config.startJoin.length + config.retryJoin.length === 0) this.#options.onJoined();
@@ -199,18 +200,19 @@ export class Joins {
 
   stop(): void {
     for (const join of this.#joins) join.stop();
+    this.discoveries.stop();
   }
 
   #into(pool: PoolKind, addresses: readonly string[]): RetryJoin {
-    const { config, cluster, onJoined } = this.#options;
+    const { config, onJoined } = this.#options;
     const join = new RetryJoin({
       ...this.#options,
       pool,
       addresses,
       interval: pool === "lan" ? config.retryInterval : config.retryIntervalWan,
       retriesMax: pool === "lan" ? config.retryMax : config.retryMaxWan,
-      join: (known) => cluster.join(known, pool),
-      joinQuietly: (known) => cluster.joinQuietly(known, pool),
+      join: (known) => this.discoveries.join(known, pool, "join"),
+      joinQuietly: (known) => this.discoveries.join(known, pool, "joinQuietly"),
       hasCompany: () => hasCompany(pool, this.#options),
       wantsAll: config.server,
       onJoined: pool === "lan" ? onJoined : () => {},

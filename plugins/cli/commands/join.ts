@@ -1,8 +1,10 @@
 /** `consul join`: makes the agent join the cluster of other agents. */
+import { isDiscovery } from "../../../core/config/discovery-text.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { type Call, complain, CommandError, defineCommand, say } from "../command.ts";
+import { entryOf, namesProvider, openDiscovery } from "../discovery.ts";
 
 const flags = {
   wan: { kind: "bool", initial: false, help: "Join the pool of servers of all datacenters. Servers only." },
@@ -13,9 +15,15 @@ const usage = "consul join [options] address ...";
 
 export const command = defineCommand({
   usage,
-  description:
-    "Makes the agent join a cluster through any of its members. One address that answers is enough; the rest is gossip.",
-  examples: [{ purpose: "Join through a member", line: "consul join 10.0.0.5" }],
+  description: `
+Makes the agent join a cluster through any of its members. One address that answers is enough; the rest is gossip.
+
+An address may name a provider, as in retry_join. This command asks the provider, with your own files and credentials, and
+gives the agent only the addresses.`,
+  examples: [
+    { purpose: "Join through a member", line: "consul join 10.0.0.5" },
+    { purpose: "Join the agents on this network", line: "consul join provider=mdns" },
+  ],
   flags,
   run,
 });
@@ -25,7 +33,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
   if (args.length === 0) throw new CommandError(`At least one address to join must be specified.\n\nUsage: ${usage}\n`);
   const api = await openApi(call);
   let joined = 0;
-  for (const address of args) {
+  for (const address of await addressesOf(call)) {
     try {
       await api.put(`/v1/agent/join/${address}`, flags.wan ? { wan: "1" } : {});
       joined++;
@@ -36,4 +44,23 @@ async function run(call: Call<typeof flags>): Promise<number> {
   if (joined === 0) throw new CommandError("Failed to join any nodes.");
   say(context, `Successfully joined cluster by contacting ${joined} nodes.`);
   return 0;
+}
+
+/** Each address that does not answer may take ten seconds. */
+const foundMax = 16;
+
+async function addressesOf(call: Call<typeof flags>): Promise<readonly string[]> {
+  const { context, flags, args } = call;
+  const addresses = args.filter((word) => !isDiscovery(word));
+  const words = args.filter(isDiscovery);
+  if (words.length === 0) return addresses;
+  const discovery = await openDiscovery(call);
+  for (const entry of words.every(namesProvider) ? words : [entryOf(words)]) {
+    try {
+      addresses.push(...(await discovery.find(entry, flags.wan ? "wan" : "lan")).slice(0, foundMax));
+    } catch (error) {
+      complain(context, `Error discovering addresses: ${messageOf(error)}`);
+    }
+  }
+  return addresses;
 }

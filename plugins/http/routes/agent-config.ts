@@ -3,6 +3,7 @@
  * Keys of features that this agent does not have show what Consul shows if the feature is off.
  * Secrets are shown as "hidden".
  */
+import { withoutSecrets } from "../../../core/config/discovery-text.ts";
 import type { Json, JsonObject } from "../../../core/types/json.ts";
 import type { AgentConfig, GossipConfig, ListenAddress } from "../../../core/config/config.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
@@ -63,9 +64,9 @@ function identity(agent: AgentApi): JsonObject {
     ReconnectTimeoutWAN: duration(config.reconnectTimeoutWan),
     RejoinAfterLeave: config.rejoinAfterLeave,
     RetryJoinIntervalLAN: duration(config.retryInterval),
-    RetryJoinLAN: config.retryJoin,
+    RetryJoinLAN: config.retryJoin.map(withoutSecrets),
     RetryJoinMaxAttemptsLAN: config.retryMax,
-    StartJoinAddrsLAN: config.startJoin,
+    StartJoinAddrsLAN: config.startJoin.map(withoutSecrets),
     DataDir: config.dataDir ?? "",
     Datacenter: config.datacenter,
     PrimaryDatacenter: config.datacenter,

@@ -1,4 +1,5 @@
 /** /v1/agent/: the agent itself, its members, its metrics, joining, leaving and reloading. */
+import { isDiscovery } from "../../../core/config/discovery-text.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -54,6 +55,8 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
       path: "/v1/agent/join/",
       methods: ["PUT"],
       async handle(request) {
+        if (isDiscovery(request.rest))
+          throw new Refusal(400, 'The API takes no providers, because they run programs and read files. Use "consul join".');
         await agent.cluster.join([request.rest], request.query.get("wan") === "" ? "lan" : "wan");
         return emptyReply();
       },

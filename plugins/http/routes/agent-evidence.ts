@@ -3,6 +3,7 @@
  * grounds, which members confirmed that, and the result. Consul does not have this endpoint.
  */
 import type { Accusation, AccusationGrounds, Evidence } from "../../../core/api/cluster.ts";
+import type { Discovered } from "../../../core/api/discovery.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
@@ -18,13 +19,20 @@ function evidence({ agent }: ApiContext, request: HttpRequest): HttpReply {
   const { query } = request;
   if (agent.cluster.evidence === undefined) throw new Refusal(501, "This agent is in no gossip pool");
   const node = query.get("node");
-  const found = agent.cluster.evidence(query.get("wan") === "" ? "lan" : "wan", node === "" ? undefined : node);
-  return jsonReply(evidenceJson(found), isPretty(request, agent));
+  const pool = query.get("wan") === "" ? "lan" : "wan";
+  const discovered = agent.discovered().filter((one) => one.pool === pool);
+  const found = agent.cluster.evidence(pool, node === "" ? undefined : node);
+  return jsonReply(evidenceJson(found, discovered), isPretty(request, agent));
 }
 
-function evidenceJson({ health, accusations, stalls }: Evidence): string {
+function evidenceJson({ health, accusations, stalls }: Evidence, discovered: readonly Discovered[]): string {
+  const sources = discovered.length === 0 ? "" : `,"Discovered":${jsonArray(discovered, discoveredJson)}`;
   const stall = (one: Evidence["stalls"][number]): string => `{"Time":${timeJson(one.at)},"LateMillis":${whole(one.late)}}`;
-  return `{"HealthScore":${health},"Accusations":${jsonArray(accusations, accusationJson)},"Stalls":${jsonArray(stalls, stall)}}`;
+  return `{"HealthScore":${health},"Accusations":${jsonArray(accusations, accusationJson)},"Stalls":${jsonArray(stalls, stall)}${sources}}`;
+}
+
+function discoveredJson({ provider, at, addresses, error }: Discovered): string {
+  return `{"Provider":${jsonString(provider)},"Time":${timeJson(at)},"Addresses":${jsonArray(addresses, jsonString)},"Error":${jsonString(error)}}`;
 }
 
 function accusationJson(accusation: Accusation): string {

@@ -122,6 +122,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
       },
     }),
     changes: (options = {}) => iterateChanges(store, clock, options),
+    discovered: () => [],
     reload: async () => {},
     leave: async () => {},
     stats: () => ({ consul: { server: "true" } }),

@@ -1,0 +1,168 @@
+/**
+ * Joins entries that may name providers. retry-join.ts decides when.
+ *
+ *   announced attempt ──► ask the provider ──► join some of its addresses
+ *   quiet attempt ──────► its last answer, unless that is older than 1, 2, 4 … s
+ *   the provider reports a change ──► ask ──► join those that are no members; for the agent's whole life
+ *
+ * Quiet attempts come four times a second, and no cloud likes to be asked that often.
+ */
+import type { AddressSource, Discovered, OpenSource } from "../../api/discovery.ts";
+import type { RoleCluster } from "../../api/role.ts";
+import { isDiscovery, parseDiscovery } from "../../config/discovery-text.ts";
+import { pause } from "../../ports/clock.ts";
+import { type Clock, formatAddress, type Logger, type Random, shuffle } from "../../ports/mod.ts";
+import { CancelSource } from "../../time/cancel-source.ts";
+import { AgentError, messageOf } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+import { sameData } from "../../types/same.ts";
+
+type PoolKind = "lan" | "wan";
+
+/** One address that answers is enough, and each costs an exchange of the whole pool's state. */
+const joinedMax = 16;
+const restMin: Millis = 1000;
+const restMax: Millis = 30_000;
+
+export interface DiscoveriesOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly cluster: Pick<RoleCluster, "join" | "joinQuietly" | "members">;
+  readonly open: OpenSource;
+}
+
+interface Followed {
+  readonly pool: PoolKind;
+  readonly provider: string;
+  readonly source: AddressSource;
+  latest: Discovered | undefined;
+  asking: Promise<Discovered> | undefined;
+  /** Quiet attempts use `latest` until then. */
+  freshUntil: Millis;
+  rest: Millis;
+}
+
+export class Discoveries {
+  readonly #options: DiscoveriesOptions;
+  readonly #followed = new Map<string, Followed>();
+  readonly #stopping = new CancelSource();
+
+  constructor(options: DiscoveriesOptions) {
+    this.#options = options;
+  }
+
+  get latest(): readonly Discovered[] {
+    return [...this.#followed.values()].flatMap(({ latest }) => latest ?? []);
+  }
+
+  /**
+   * Resolves with the number of members that answered, as soon as the plain addresses or those of
+   * any provider have led to one. So a provider that hangs holds up no other way in.
+   */
+  join(entries: readonly string[], pool: PoolKind, how: "join" | "joinQuietly"): Promise<number> {
+    const { cluster } = this.#options;
+    const plain = entries.filter((entry) => !isDiscovery(entry));
+    if (plain.length === entries.length) return cluster[how](plain, pool);
+    const ways = entries.filter(isDiscovery).map((entry) => this.#joinFound(this.#follow(entry, pool), how));
+    if (plain.length > 0) ways.push(cluster[how](plain, pool));
+    return Promise.any(ways).catch(({ errors }: AggregateError) => {
+      throw new AgentError("rejected", { message: errors.map(messageOf).join("; ") });
+    });
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+  }
+
+  async #joinFound(followed: Followed, how: "join" | "joinQuietly"): Promise<number> {
+    const { clock, cluster } = this.#options;
+    const kept = how === "joinQuietly" && clock.monotonic() < followed.freshUntil ? followed.latest : undefined;
+    const { addresses, error } = kept ?? (await this.#ask(followed));
+    if (error !== "") throw new AgentError("rejected", { message: error });
+    return cluster[how](this.#someOf(addresses), followed.pool);
+  }
+
+  #someOf(addresses: readonly string[]): readonly string[] {
+    return addresses.length <= joinedMax ? addresses : shuffle(this.#options.random, [...addresses]).slice(0, joinedMax);
+  }
+
+  #follow(entry: string, pool: PoolKind): Followed {
+    const known = this.#followed.get(pool + entry);
+    if (known !== undefined) return known;
+    const source = this.#options.open(entry, pool);
+    const { provider } = parseDiscovery(entry);
+    const followed: Followed = { pool, provider, source, latest: undefined, asking: undefined, freshUntil: 0, rest: restMin };
+    this.#followed.set(pool + entry, followed);
+    this.#watch(followed);
+    return followed;
+  }
+
+  /** However often a provider reports changes, it is asked at most once a second for them. */
+  #watch(followed: Followed): void {
+    let [changed, working] = [false, false];
+    const work = async (): Promise<void> => {
+      working = true;
+      while (changed && !this.#stopping.aborted) {
+        await followed.asking; // that answer may be older than the change
+        changed = false;
+        await this.#joinStrangers(await this.#ask(followed));
+        await pause(this.#options.clock, restMin, this.#stopping);
+      }
+      working = false;
+    };
+    followed.source.watch(() => {
+      changed = true;
+      if (!working) void work(); // never rejects
+    }, this.#stopping);
+  }
+
+  async #joinStrangers({ pool, addresses, error }: Discovered): Promise<void> {
+    if (error !== "" || this.#stopping.aborted) return;
+    const { cluster } = this.#options;
+    const alive = cluster.members(pool).filter(({ status }) => status === "alive");
+    const known = new Set(alive.map(({ address, port }) => formatAddress({ host: address, port })));
+    const strangers = addresses.filter((address) => !known.has(address));
+    // An agent that does not listen yet will join this one by itself.
+    if (strangers.length > 0) await cluster.joinQuietly(this.#someOf(strangers), pool).catch(() => 0);
+  }
+
+  /** Never rejects. */
+  #ask(followed: Followed): Promise<Discovered> {
+    followed.asking ??= followed.source.find(this.#stopping).then(
+      (addresses) => this.#note(followed, [...addresses].sort(), ""),
+      (error: unknown) => this.#note(followed, followed.latest?.addresses ?? [], messageOf(error)),
+    );
+    return followed.asking;
+  }
+
+  #note(followed: Followed, addresses: readonly string[], error: string): Discovered {
+    const { clock, logger } = this.#options;
+    const { pool, provider, latest } = followed;
+    if (!this.#stopping.aborted && !sameData([latest?.addresses, latest?.error], [addresses, error])) {
+      const fields = { cluster: pool.toUpperCase(), provider };
+      if (error === "") logger.log("info", "Discovered servers", { ...fields, servers: listed(addresses) });
+      else logger.log("error", "Cannot discover address", { ...fields, error });
+    }
+    followed.asking = undefined;
+    followed.freshUntil = clock.monotonic() + followed.rest;
+    followed.rest = Math.min(2 * followed.rest, restMax);
+    followed.latest = { pool, provider, at: clock.wall(), addresses, error };
+    return followed.latest;
+  }
+}
+
+function listed(addresses: readonly string[]): string {
+  const more = addresses.length - joinedMax;
+  return addresses.slice(0, joinedMax).join(" ") + (more > 0 ? ` and ${more} more` : "");
+}
+
+/** The group "discovery" of `consul info`. Absent if no provider was asked. */
+export function discoveryStats(all: readonly Discovered[]): Readonly<Record<string, Record<string, string>>> {
+  const discovery: Record<string, string> = {};
+  for (const { pool, provider, addresses, error } of all) {
+    const name = `${pool}_${provider}`;
+    discovery[name] = [discovery[name], listed(addresses), error].filter(Boolean).join("; ");
+  }
+  return all.length === 0 ? {} : { discovery };
+}

@@ -1,0 +1,24 @@
+/** Finding other agents by a provider. The agent knows none of them: see plugins/auto-join. */
+import type { Cancel } from "../types/cancel.ts";
+import type { EpochMillis } from "../types/ids.ts";
+
+/** One entry of `retry_join` or `start_join` that names a provider. */
+export interface AddressSource {
+  /** Resolves with at least one address, or rejects, within a bounded time. */
+  find(cancel: Cancel): Promise<readonly string[]>;
+  /** Calls `changed` whenever `find` may have a new answer, until it is cancelled. Never throws. */
+  watch(changed: () => void, cancel: Cancel): void;
+}
+
+export type OpenSource = (entry: string, pool: "lan" | "wan") => AddressSource;
+
+/** The latest answer of a source. */
+export interface Discovered {
+  readonly pool: "lan" | "wan";
+  readonly provider: string;
+  readonly at: EpochMillis;
+  /** From the last answer that had any. */
+  readonly addresses: readonly string[];
+  /** "" if the latest answer had addresses. */
+  readonly error: string;
+}

@@ -1,0 +1,65 @@
+/**
+ * Entries of `retry_join` that name a provider instead of an address, in the grammar of go-discover:
+ *
+ *   provider=aws region=eu-west-1 tag_value="my \"own\" servers"
+ */
+import { goQuote, goUnquote } from "../go/text.ts";
+import { AgentError } from "../types/errors.ts";
+import type { StringMap } from "../types/json.ts";
+
+export interface DiscoveryText {
+  readonly provider: string;
+  /** All keys but `provider`. */
+  readonly options: StringMap;
+}
+
+/** No address has an equals sign. */
+export function isDiscovery(entry: string): boolean {
+  return entry.includes("=");
+}
+
+/** Throws `config-invalid`. The text names the key but never a value, which may be a secret. */
+export function parseDiscovery(entry: string): DiscoveryText {
+  const pairs = new Map<string, string>();
+  const nextKey = /("(?:[^"\\]|\\.)*"|[^\s="\\]+)\s*=/y;
+  // After a space, a word with an equals sign is the next pair and not this key's value.
+  const nextValue = /(\s*"(?:[^"\\]|\\.)*"|[^\s"\\]+|\s+[^\s="\\]+|)(?:\s+|$)/y;
+  const text = entry.trim();
+  for (let last = ""; nextKey.lastIndex < text.length; nextKey.lastIndex = nextValue.lastIndex) {
+    const key = unquoted(nextKey.exec(text)?.[1]);
+    if (key === undefined) throw invalid(`expected key=value${last}. Put a value with spaces in double quotes`);
+    if (pairs.has(key)) throw invalid(`${key}: duplicate key`);
+    nextValue.lastIndex = nextKey.lastIndex;
+    const value = unquoted(nextValue.exec(text)?.[1]?.trimStart());
+    if (value === undefined) throw invalid(`${key}: put the whole value in double quotes, and write \\" and \\\\ within them`);
+    pairs.set(key, value);
+    last = ` after the value of ${key}`;
+  }
+  const provider = pairs.get("provider") ?? "";
+  if (provider === "") throw invalid('provider: missing. Begin with provider=NAME; "consul discover" lists the names');
+  pairs.delete("provider");
+  return { provider, options: Object.fromEntries(pairs) };
+}
+
+/** Makes an entry of its parts. */
+export function formatDiscovery({ provider, options }: DiscoveryText): string {
+  const word = (text: string): string => (/^[^\s="\\]+$/.test(text) ? text : goQuote(text));
+  return Object.entries({ provider, ...options })
+    .map(([key, value]) => `${word(key)}=${word(value)}`)
+    .join(" ");
+}
+
+/** Hides all values, because any key of a plugin, any URL and any command may hold a secret. */
+export function withoutSecrets(entry: string): string {
+  if (!isDiscovery(entry)) return entry;
+  const { provider, options } = parseDiscovery(entry);
+  return formatDiscovery({ provider, options: Object.fromEntries(Object.keys(options).map((key) => [key, "hidden"])) });
+}
+
+function unquoted(word: string | undefined): string | undefined {
+  return word?.startsWith('"') === true ? goUnquote(word) : word;
+}
+
+function invalid(message: string): AgentError {
+  return new AgentError("config-invalid", { message });
+}

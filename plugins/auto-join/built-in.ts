@@ -1,0 +1,23 @@
+/** Our providers. Each is loaded when it is first named, so that the others cost no memory. */
+import { AgentError } from "../../core/types/errors.ts";
+import type { DiscoveryProvider } from "./extension.ts";
+
+const builtIn: Readonly<Record<string, () => Promise<{ readonly provider: DiscoveryProvider }>>> = {
+  // Anywhere
+  // In a cloud
+  // At a meeting point
+};
+
+/** `added` are the providers of plugins. */
+export function providerNames(added: readonly DiscoveryProvider[]): readonly string[] {
+  return [...new Set([...Object.keys(builtIn), ...added.map(({ name }) => name)])].sort();
+}
+
+/** Rejects with `config-invalid` if there is none of this name. */
+export async function loadProvider(name: string, added: readonly DiscoveryProvider[]): Promise<DiscoveryProvider> {
+  const load = Object.hasOwn(builtIn, name) ? builtIn[name] : undefined;
+  const found = added.findLast((provider) => provider.name === name) ?? (await load?.())?.provider;
+  if (found !== undefined) return found;
+  const message = `unknown provider. Use one of ${providerNames(added).join(", ")}, or load a plugin of this name`;
+  throw new AgentError("config-invalid", { message });
+}

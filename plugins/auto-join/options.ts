@@ -1,0 +1,37 @@
+/** The keys of an entry, as its provider declares them. */
+import { AgentError } from "../../core/types/errors.ts";
+import type { StringMap } from "../../core/types/json.ts";
+import type { DiscoveryOptions, DiscoveryProvider } from "./extension.ts";
+
+/** Fills in the defaults. Throws `config-invalid`, which names the key. */
+export function checkedOptions({ keys }: DiscoveryProvider, given: StringMap): DiscoveryOptions {
+  const options = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== ""));
+  if (keys === undefined) return options;
+  const unknown = Object.keys(given).find((name) => !Object.hasOwn(keys, name));
+  if (unknown !== undefined) throw invalid(`unknown key ${unknown}. The keys are: ${Object.keys(keys).join(", ") || "none"}`);
+  for (const [name, key] of Object.entries(keys)) {
+    const value = options[name] ?? key.default;
+    if (value === undefined && key.required === true) throw invalid(`the key ${name} is missing. ${key.help}`);
+    if (value === undefined) continue;
+    if (key.oneOf?.includes(value) === false) throw invalid(`${name} must be one of ${key.oneOf.join(", ")}`);
+    options[name] = value;
+  }
+  return options;
+}
+
+const namedLikeSecret = /token$|secret|password|api_?key/i;
+/** A shorter value would also be found within ordinary words. */
+const secretLengthMin = 4;
+
+/** Servers and libraries like to quote a request in their errors. */
+export function hideSecrets(message: string, given: StringMap, keys: DiscoveryProvider["keys"]): string {
+  let shown = message.replace(/(:\/\/)[^\s/@]{1,512}@/g, "$1hidden@");
+  for (const [name, value] of Object.entries(given))
+    if (value.length >= secretLengthMin && (keys?.[name]?.secret ?? namedLikeSecret.test(name)))
+      shown = shown.replaceAll(value, "hidden");
+  return shown;
+}
+
+function invalid(message: string): AgentError {
+  return new AgentError("config-invalid", { message });
+}

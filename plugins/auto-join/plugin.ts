@@ -1,0 +1,23 @@
+/**
+ * Finds other agents for the entries of `retry_join` that name a provider. docs/auto-join.md has the
+ * user's side, and core/agent/members/discovery.ts decides when a provider is asked.
+ *
+ *   extension.ts   the interface of a provider
+ *   source.ts      asks a provider, and bounds its time and its answer
+ *   options.ts     checks the keys of an entry, and keeps their secrets out of errors
+ *   built-in.ts    our providers, each loaded when it is first named
+ *   providers/     one file each
+ *
+ * Entries come from local configuration only. Over the API, `provider=exec` would let a stranger
+ * run programs.
+ */
+import { addressSources, type Plugin } from "../../core/plugin/plugin.ts";
+import { discoveryProviders } from "./extension.ts";
+import { openSource } from "./source.ts";
+
+export const autoJoinPlugin: Plugin = {
+  name: "auto-join",
+  setup({ agent, runtime, logger, extend, extensions }) {
+    extend(addressSources, (entry, pool) => openSource(entry, extensions(discoveryProviders), { runtime, logger, pool, agent }));
+  },
+};

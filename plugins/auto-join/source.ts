@@ -1,0 +1,123 @@
+/** Asks a provider. It may throw, hang, and return anything; its caller sees addresses or an error. */
+import type { AddressSource } from "../../core/api/discovery.ts";
+import { parseDiscovery } from "../../core/config/discovery-text.ts";
+import { parseSocketIp } from "../../core/go/ip.ts";
+import { type Clock, pause } from "../../core/ports/clock.ts";
+import type { Cancel } from "../../core/types/cancel.ts";
+import { AgentError, messageOf } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { loadProvider } from "./built-in.ts";
+import type { DiscoveryContext, DiscoveryProvider } from "./extension.ts";
+import { checkedOptions, hideSecrets } from "./options.ts";
+
+const answerTimeMax: Millis = 30_000;
+const addressesMax = 1000;
+const errorLengthMax = 1000;
+const watchAgainMin: Millis = 1000;
+const watchAgainMax: Millis = 60_000;
+
+/** `added` are the providers of plugins. Throws `config-invalid` if the entry is malformed. */
+export function openSource(entry: string, added: readonly DiscoveryProvider[], context: DiscoveryContext): AddressSource {
+  const { provider: name, options: given } = parseDiscovery(entry);
+  const { clock } = context.runtime;
+  let keys: DiscoveryProvider["keys"];
+  const loaded = loadProvider(name, added).then((provider) => {
+    keys = provider.keys;
+    return { provider, options: checkedOptions(provider, given) };
+  });
+  const usable = loaded.catch(() => undefined); // `find` reports the error
+  const told = (error: unknown): string => `provider=${name}: ${oneLine(hideSecrets(textOf(error), given, keys))}`;
+  const warn = (problem: unknown): void => context.logger.log("warn", told(problem));
+  return {
+    async find(cancel) {
+      try {
+        await usable; // lets `watch` begin first
+        const { provider, options } = await loaded;
+        return addressesIn(await inTime(clock, cancel, async (signal) => provider.discover(options, signal, context)), warn);
+      } catch (cause) {
+        throw new AgentError("rejected", { message: told(cause) });
+      }
+    },
+    async watch(changed, cancel) {
+      const { provider, options = {} } = (await usable) ?? {};
+      for (
+        let delay = watchAgainMin;
+        provider?.watch !== undefined && !cancel.aborted;
+        delay = Math.min(2 * delay, watchAgainMax)
+      ) {
+        const { signal, abort } = linkedTo(cancel);
+        try {
+          return await provider.watch(options, changed, signal, context);
+        } catch (error) {
+          abort();
+          if (!cancel.aborted) warn(`watching failed, and begins again in ${delay / 1000} s: ${textOf(error)}`);
+        }
+        await pause(clock, delay, cancel);
+      }
+    },
+  };
+}
+
+/** Providers get the platform's own signal, because they pass it to `fetch`. */
+function linkedTo(cancel: Cancel): { readonly signal: AbortSignal; abort(): void } {
+  const controller = new AbortController();
+  const abort = (): void => {
+    cancel.removeEventListener("abort", abort);
+    controller.abort();
+  };
+  cancel.addEventListener("abort", abort);
+  if (cancel.aborted) abort();
+  return { signal: controller.signal, abort };
+}
+
+async function inTime(clock: Clock, cancel: Cancel, ask: (signal: AbortSignal) => Promise<unknown>): Promise<unknown> {
+  const { signal, abort } = linkedTo(cancel);
+  const late = pause(clock, answerTimeMax, signal).then(() => {
+    throw new Error(cancel.aborted ? "cancelled" : `no answer within ${answerTimeMax / 1000} s`);
+  });
+  return Promise.race([ask(signal), late]).finally(abort);
+}
+
+/** Leaves out what is no address, so that one bad line does not keep an agent from joining. */
+function addressesIn(answer: unknown, warn: (problem: string) => void): readonly string[] {
+  if (!Array.isArray(answer))
+    throw new Error(
+      `discover must return a list such as ["10.0.0.1:8301"], but returned ${answer === null ? null : typeof answer}`,
+    );
+  if (answer.length === 0) throw new Error("found no addresses");
+  if (answer.length > addressesMax) warn(`found ${answer.length} addresses; only the first ${addressesMax} are used`);
+  const items = Array.from(answer.slice(0, addressesMax), (item: unknown) => (typeof item === "string" ? item.trim() : item));
+  const addresses = items.filter(isAddress);
+  if (addresses.length < items.length) {
+    const odd = items.find((item) => !isAddress(item));
+    const example = typeof odd === "string" ? JSON.stringify(odd.slice(0, 60)) : `one of type ${typeof odd}`;
+    const problem = `${items.length - addresses.length} of ${items.length} items are not HOST or HOST:PORT, such as ${example}`;
+    if (addresses.length === 0) throw new Error(problem);
+    warn(problem);
+  }
+  return [...new Set(addresses)];
+}
+
+function isAddress(item: unknown): item is string {
+  if (typeof item !== "string" || !/^[\w.:%[\]-]{1,262}$/.test(item)) return false;
+  const [whole, ip, port = "1"] = /^(?:\[(.+)\]|\w[\w.-]*)(?::(\d{1,5}))?$/.exec(item) ?? [];
+  if (whole === undefined) return parseSocketIp(item) !== undefined;
+  return Number(port) >= 1 && Number(port) <= 65_535 && (ip === undefined || parseSocketIp(ip) !== undefined);
+}
+
+/** `fetch` tells its reason only in the cause. A plugin may throw something that has no text. */
+function textOf(error: unknown): string {
+  try {
+    const cause = error instanceof TypeError && error.cause !== undefined ? `: ${messageOf(error.cause)}` : "";
+    return `${messageOf(error)}${cause}`.slice(0, 16 * errorLengthMax);
+  } catch {
+    return "it threw a value that cannot be shown";
+  }
+}
+
+function oneLine(text: string): string {
+  return text
+    .replace(/[\s\p{C}]+/gu, " ")
+    .trim()
+    .slice(0, errorLengthMax);
+}

@@ -1,0 +1,54 @@
+/** `consul discover`: prints the addresses that a provider finds, or its help. */
+import { isDiscovery } from "../../../core/config/discovery-text.ts";
+import type { DiscoveryKey, DiscoveryProvider } from "../../auto-join/extension.ts";
+import { type Call, defineCommand, orFail, say } from "../command.ts";
+import { entryOf, openDiscovery } from "../discovery.ts";
+import { table } from "../table.ts";
+
+const flags = {
+  wan: { kind: "bool", initial: false, help: "Ask as for retry_join_wan." },
+} as const;
+
+export const command = defineCommand({
+  usage: 'consul discover [options] [NAME | "provider=NAME key=value ..."]',
+  description: `
+Prints the addresses that an entry of retry_join would find on this machine, one in each line. It needs no agent, and joins
+nobody. With the name of a provider alone, prints its keys. Without an argument, lists the providers.`,
+  examples: [
+    { purpose: "See the keys of a provider", line: "consul discover aws" },
+    { purpose: "Try an entry", line: 'consul discover "provider=aws tag_key=role tag_value=consul"' },
+  ],
+  flags,
+  flagsAnywhere: true,
+  run,
+});
+
+async function run(call: Call<typeof flags>): Promise<number> {
+  const { context, flags, args } = call;
+  const discovery = await openDiscovery(call);
+  const entry = entryOf(args);
+  if (entry === "") {
+    const providers = await Promise.all(discovery.names.map(discovery.provider));
+    say(
+      context,
+      table([["Provider", "Finds"], ...providers.map(({ name, help = "" }) => [name, help.trim().split("\n")[0] ?? ""])]),
+    );
+  } else if (isDiscovery(entry))
+    say(context, (await orFail("Error discovering addresses", discovery.find(entry, flags.wan ? "wan" : "lan"))).join("\n"));
+  else say(context, helpOf(await orFail(entry, discovery.provider(entry))));
+  return 0;
+}
+
+function helpOf({ name, help = "", keys = {} }: DiscoveryProvider): string {
+  const lines = Object.entries(keys).map(([key, declared]) => `  ${key}\n      ${described(declared)}`);
+  return [`provider=${name}`, help.trim(), lines.join("\n")].filter(Boolean).join("\n\n");
+}
+
+function described(key: DiscoveryKey): string {
+  const notes = [
+    key.oneOf && `One of: ${key.oneOf.join(", ")}.`,
+    key.default && `Default: ${key.default}.`,
+    key.required && "Required.",
+  ];
+  return [key.help, ...notes].filter(Boolean).join(" ");
+}
