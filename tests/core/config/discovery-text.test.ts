@@ -1,0 +1,50 @@
+import { formatDiscovery, parseDiscovery, withoutSecrets } from "../../../core/config/discovery-text.ts";
+import { emptySources, loadConfig } from "../../../core/config/load.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
+import { configHost } from "./host.ts";
+
+describe("an entry with a provider", () => {
+  for (const [text, options] of [
+    ["  a=1   b=2 ", { a: "1", b: "2" }],
+    ['a = 1 b = "x y"', { a: "1", b: "x y" }],
+    [String.raw`"a b"="\"\\\t"`, { "a b": '"\\\t' }],
+    ["a= b=2 c=", { a: "", b: "2", c: "" }],
+    ["label_selector=app=consul key=c2VjcmV0==", { label_selector: "app=consul", key: "c2VjcmV0==" }],
+  ] as const)
+    it(`may have ${text}`, () => assert.deepEqual(parseDiscovery(`provider=p ${text}`), { provider: "p", options }));
+
+  for (const [text, message] of [
+    ["provider=p a=1 a=2", /^a: duplicate key$/],
+    ["provider=p token=half secret", /^expected key=value after the value of token\. Put/],
+    ['provider=p a="open', /^a: put the whole value in double quotes/],
+    ["provider=p a=c:\\x", /^a: put/],
+    ['provider=p a="\\q"', /^a: put/],
+    ["region=eu", /^provider: missing/],
+  ] as const)
+    it(`is refused as ${text}`, () => assert.throws(() => parseDiscovery(text), { message }));
+
+  it("is read as it was written, whatever its values are", () => {
+    fc.assert(
+      fc.property(fc.string({ unit: "grapheme" }), fc.string(), (a, b) => {
+        const entry = { provider: "p", options: { a, b } };
+        assert.deepEqual(parseDiscovery(formatDiscovery(entry)), entry);
+      }),
+    );
+  });
+
+  it("is shown without its values", () => {
+    assert.deepEqual(["10.0.0.1", 'provider=exec command="x -p y"'].map(withoutSecrets), [
+      "10.0.0.1",
+      "provider=exec command=hidden",
+    ]);
+  });
+
+  it("is checked with the configuration, and is no address template", async () => {
+    const load = (entry: string) =>
+      loadConfig({ ...emptySources, fragments: [JSON.stringify({ data_dir: "/data", retry_join: [entry] })] }, configHost());
+    const entry = 'provider=exec command="docker ps --format {{.Names}}"';
+    assert.deepEqual((await load(entry)).retryJoin, [entry]);
+    await assert.rejects(load("provider=p a=1 a=2"), /retry_join: a: duplicate key/);
+  });
+});

@@ -1,0 +1,122 @@
+/** An agent's joins with providers that behave and misbehave, in virtual time. */
+import { Joins } from "../../../core/agent/members/retry-join.ts";
+import { emptySources, loadConfig } from "../../../core/config/load.ts";
+import type { Logger, Runtime } from "../../../core/ports/mod.ts";
+import type { DiscoveryProvider } from "../../../plugins/auto-join/extension.ts";
+import { openSource } from "../../../plugins/auto-join/source.ts";
+import { configHost } from "../../core/config/host.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
+
+const server = {
+  name: "s",
+  address: "10.0.0.9",
+  port: 8301,
+  status: "alive",
+  tags: { role: "consul", dc: "dc1", id: "s", port: "8300" },
+};
+
+async function joining(provider: Omit<DiscoveryProvider, "name">, settings: object = {}) {
+  const clock = new VirtualClock();
+  const lines: string[] = [];
+  const logger: Logger = { log: (_level, message) => void lines.push(message), enabled: () => true, child: () => logger };
+  const joined: (readonly string[])[] = [];
+  const join = async (addresses: readonly string[]) => joined.push(addresses) && addresses.length;
+  const fragments = [JSON.stringify({ data_dir: "/data", retry_join: ["provider=mine"], ...settings })];
+  const joins = new Joins({
+    clock,
+    logger,
+    random: constantRandom(),
+    config: await loadConfig({ ...emptySources, fragments }, configHost()),
+    cluster: { join, joinQuietly: join, leader: () => "", members: () => (joined.length > 0 ? [server as never] : []) },
+    open: (entry, pool) =>
+      openSource(entry, [{ name: "mine", ...provider }], { runtime: { clock } as unknown as Runtime, logger, pool }),
+    onExhausted() {},
+    onJoined() {},
+  });
+  await joins.start();
+  await settle();
+  return { clock, lines, joined, joins, error: () => joins.discoveries.latest[0]?.error ?? "" };
+}
+
+const never = () => new Promise<never>(() => {});
+
+describe("a provider", () => {
+  it("is asked ever more seldom while it finds nothing, and no more after the join", async () => {
+    let [calls, found] = [0, [] as string[]];
+    const { clock, joined, error } = await joining({ discover: () => (++calls > 0 ? found : []) });
+    await clock.advance(29_000);
+    assert.deepEqual([calls, joined, error()], [5, [], "provider=mine: found no addresses"]);
+    found = [" 10.0.0.9:8301\r", "[fd00::1]:8301", "fd00::2", "a.example", "a.example"];
+    await clock.advance(600_000);
+    assert.deepEqual([calls, joined, error()], [6, [["10.0.0.9:8301", "[fd00::1]:8301", "a.example", "fd00::2"]], ""]);
+  });
+
+  for (const [fault, discover, message] of [
+    ["throws", () => assert.fail("no\n\x1b[2Jluck"), /^provider=mine: no \[2Jluck$/],
+    ["throws a value without text", () => Promise.reject(Object.create(null)), /cannot be shown/],
+    ["returns no list", () => "10.0.0.1", /must return a list .* but returned string/],
+    ["returns no addresses", () => ["a b", "provider=exec", "a:0", "a:65536", "[x]", "../x", 7], /7 of 7 items .* such as "a b"/],
+  ] as const)
+    it(`that ${fault} is named, and nothing is joined`, async () => {
+      const { joined, error } = await joining({ discover: discover as never });
+      assert.match(error(), message);
+      assert.deepEqual(joined, []);
+    });
+
+  it("that hangs is given up, and holds up no other address", async () => {
+    const signals: AbortSignal[] = [];
+    const discover = (_options: unknown, signal: AbortSignal) => (signals.push(signal) > 0 ? never() : []);
+    const { clock, joined, error } = await joining({ discover }, { retry_join: ["provider=mine", "10.0.0.9"] });
+    assert.deepEqual(joined, [["10.0.0.9"]]);
+    await clock.advance(30_000);
+    assert.deepEqual([error(), signals[0]?.aborted], ["provider=mine: no answer within 30 s", true]);
+  });
+
+  it("that returns a million addresses leads to few joins", async () => {
+    const { joined, lines } = await joining({
+      discover: () => Array.from({ length: 1e6 }, (_, at) => (at < 2000 ? `n${at}` : "")),
+    });
+    assert.equal(joined.flat().length, 16);
+    assert.ok(lines.includes("provider=mine: found 1000000 addresses; only the first 1000 are used"));
+  });
+
+  it("gets only the keys that it declares, and its errors show no secret", async () => {
+    const keys = {
+      pin: { help: "The PIN.", required: true, secret: true },
+      type: { help: "", oneOf: ["v4", "v6"], default: "v4" },
+    };
+    const discover = (options: unknown) => assert.fail(`https://me:pass@host refused ${JSON.stringify(options)}`);
+    for (const [entry, message] of [
+      ["mine pn=1", /unknown key pn. The keys are: pin, type$/],
+      ["mine pin=", /the key pin is missing. The PIN.$/],
+      ["mine pin=1 type=v5", /type must be one of v4, v6$/],
+      ["mine pin=4711", /hidden@host refused {"pin":"hidden","type":"v4"}$/],
+      ["constructor", /unknown provider. Use one of .*mine/],
+    ] as const)
+      await assert.rejects(joining({ keys, discover }, { start_join: [`provider=${entry}`] }), { message });
+  });
+
+  it("that reports changes has new addresses joined, at most once a second, until the agent stops", async () => {
+    const found = ["10.0.0.9:8301"];
+    const watches: { changed: () => void; signal: AbortSignal }[] = [];
+    const { clock, joined, joins } = await joining({
+      discover: () => found,
+      watch: (_options, changed, signal) => assert.ok(watches.push({ changed, signal }) > 1, "the first watch fails"),
+    });
+    await clock.advance(1000);
+    assert.deepEqual(
+      watches.map(({ signal }) => signal.aborted),
+      [true, false],
+    );
+    found.push("10.0.0.10:8301");
+    for (let count = 0; count < 50; count++) {
+      watches[1]?.changed();
+      await settle();
+    }
+    assert.deepEqual(joined, [["10.0.0.9:8301"], ["10.0.0.10:8301"]]);
+    joins.stop();
+    await clock.advance(5000);
+    assert.deepEqual([joined.length, watches[1]?.signal.aborted], [2, true]);
+  });
+});
