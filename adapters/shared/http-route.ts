@@ -42,7 +42,7 @@ const dialTimeout: Millis = 30_000;
 export function routeOf(request: HttpClientRequest, proxies: ProxyChoice): Route {
   const url = parseHttpUrl(request.url);
   const { socketPath } = request;
-  const proxy = socketPath === undefined ? proxies(url) : undefined;
+  const proxy = socketPath === undefined && request.withoutProxy !== true ? proxies(url) : undefined;
   if (socketPath !== undefined) return { url, to: { path: socketPath }, proxy, key: socketPath };
   const to = { host: url.host, port: url.port };
   // All requests for plain HTTP may share the connections to a proxy.

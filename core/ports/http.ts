@@ -102,6 +102,8 @@ export interface HttpClientRequest {
   readonly url: string;
   /** The Unix socket to connect to, instead of the URL's host. */
   readonly socketPath?: string;
+  /** Ignore HTTP_PROXY and its like, as for the metadata service of a cloud. */
+  readonly withoutProxy?: boolean;
   readonly headers?: Readonly<Record<string, string | readonly string[]>>;
   readonly body?: Bytes;
   /** Timeout for the whole exchange. Undefined: no limit. */

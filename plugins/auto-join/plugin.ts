@@ -6,6 +6,7 @@
  *   source.ts      asks a provider, and bounds its time and its answer
  *   options.ts     checks the keys of an entry, and keeps their secrets out of errors
  *   built-in.ts    our providers, each loaded when it is first named
+ *   request.ts     HTTP requests of providers
  *   providers/     one file each
  *
  * Entries come from local configuration only. Over the API, `provider=exec` would let a stranger

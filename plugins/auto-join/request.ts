@@ -1,0 +1,130 @@
+/** HTTP requests of providers: bounded, repeated while a server throttles, and with clear errors. */
+import { pause } from "../../core/ports/clock.ts";
+import { between, type HttpClientRequest, type HttpClientResponse, type Runtime } from "../../core/ports/mod.ts";
+import { text, utf8 } from "../../core/types/bytes.ts";
+import type { Cancel } from "../../core/types/cancel.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import type { Json, StringMap } from "../../core/types/json.ts";
+
+const defaults = { timeout: 15_000, bytesMax: 1024 * 1024, attemptsMax: 4, redirectsMax: 0 };
+const firstDelay: Millis = 250;
+/** If a server asks for a longer wait, the request fails, and `retry_join` tries again later. */
+const delayMax: Millis = 10_000;
+const quotedBytesMax = 400;
+
+export interface Caller {
+  readonly runtime: Runtime;
+  readonly signal: Cancel;
+}
+
+export interface ProviderRequest extends Pick<HttpClientRequest, "url" | "tls" | "withoutProxy" | "socketPath"> {
+  /** Default: GET, or POST if there is a body. */
+  readonly method?: string;
+  readonly headers?: StringMap;
+  readonly body?: string;
+  /** For each attempt. */
+  readonly timeout?: Millis;
+  /** A longer answer is an error. */
+  readonly bytesMax?: number;
+  /** Use 1 for a request that must not be repeated. */
+  readonly attemptsMax?: number;
+  /** Only for GET. Another origin gets neither the headers nor the client's certificate. */
+  readonly redirectsMax?: number;
+  /** Recognizes further answers that mean "try again", besides 429, 500, 502, 503 and 504. */
+  readonly isThrottled?: (answer: HttpClientResponse) => boolean;
+}
+
+/** Resolves with the last answer, whatever its status. Rejects if there is none, or a long one. */
+export async function send(caller: Caller, request: ProviderRequest): Promise<HttpClientResponse> {
+  const { clock, random } = caller.runtime;
+  const { attemptsMax = defaults.attemptsMax, redirectsMax = defaults.redirectsMax } = request;
+  for (let attempt = 1; ; attempt++) {
+    const answer = await exchange(caller, request);
+    const { location, "retry-after": seconds } = answer.headers;
+    if ([301, 302, 303, 307, 308].includes(answer.status) && location !== undefined && redirectsMax > 0)
+      return send(caller, { ...redirected(request, location), redirectsMax: redirectsMax - 1 });
+    const mayPass = [429, 500, 502, 503, 504].includes(answer.status) || request.isThrottled?.(answer) === true;
+    // Agents that were started together must not come back together.
+    const delay = Math.max(1000 * Number(seconds) || 0, between(random, 0.5, 1) * firstDelay * 2 ** (attempt - 1));
+    if (!mayPass || attempt >= attemptsMax || delay > delayMax) return answer;
+    await pause(clock, delay, caller.signal);
+  }
+}
+
+/** Like {@link send}, but any status other than 2xx is an error that quotes the server. */
+export async function fetchText(caller: Caller, request: ProviderRequest): Promise<string> {
+  const answer = await send(caller, request);
+  if (answer.status < 200 || answer.status > 299) throw refusal(request, answer);
+  return text(answer.body);
+}
+
+/** Like {@link fetchText}. The shape of the value is not checked. */
+export async function fetchJson(caller: Caller, request: ProviderRequest): Promise<Json> {
+  const body = await fetchText(caller, request);
+  try {
+    return JSON.parse(body) as Json;
+  } catch {
+    throw badAnswer(request, "is not JSON"); // The engine's message would quote secrets in it.
+  }
+}
+
+/** The error for an answer with a bad status. Its code is `permission-denied` for 401 and 403. */
+export function refusal(request: ProviderRequest, { status, body }: HttpClientResponse): AgentError {
+  const isDenied = status === 401 || status === 403;
+  const advice = isDenied ? " (check the credentials and their permissions)" : "";
+  const said = text(body.subarray(0, quotedBytesMax)).trim();
+  const message = `${shown(request.url)} answered with status ${status}${advice}${said === "" ? "" : `: ${said}`}`;
+  return new AgentError(isDenied ? "permission-denied" : "rejected", { message });
+}
+
+/** `problem` continues the sentence "the answer of URL …". */
+export function badAnswer({ url }: ProviderRequest, problem: string): AgentError {
+  return new AgentError("rejected", { message: `the answer of ${shown(url)} ${problem}` });
+}
+
+/** The request for the page at `link`. Throws if that would take credentials to another origin. */
+export function linkedPage(request: ProviderRequest, link: string): ProviderRequest {
+  const to = resolved(request, link);
+  if (to.origin !== new URL(request.url).origin) throw badAnswer(request, `links to another server, ${to.origin}`);
+  return { ...request, url: to.href };
+}
+
+async function exchange({ runtime, signal }: Caller, request: ProviderRequest): Promise<HttpClientResponse> {
+  if (runtime.httpClient === undefined)
+    throw new AgentError("not-supported", { message: `the runtime ${runtime.name} has no HTTP client` });
+  const { body, bytesMax = defaults.bytesMax, ...given } = request;
+  const sent: HttpClientRequest = {
+    timeout: defaults.timeout,
+    ...(body === undefined ? { method: "GET" } : { method: "POST", body: utf8(body) }),
+    ...given,
+    redirectsMax: 0,
+    responseBytesMax: bytesMax,
+    closeAfter: true,
+    cancel: signal,
+  };
+  const answer = await runtime.httpClient.request(sent).catch(({ code, message }: AgentError) => {
+    // The client quotes the whole URL, and a header's value if that has a line break.
+    throw new AgentError(code, { message: message.replace(/\?[^"\s]*/, "").replace(/(field value) ".*"/, "$1") });
+  });
+  if (answer.truncated) throw badAnswer(request, `is longer than ${bytesMax} bytes`);
+  return answer;
+}
+
+function redirected(request: ProviderRequest, location: string): ProviderRequest {
+  const [from, to] = [new URL(request.url), resolved(request, location)];
+  if (to.origin === from.origin) return { ...request, url: to.href };
+  if (from.protocol === "https:" && to.protocol !== "https:") throw badAnswer(request, "redirects to an address without TLS");
+  const { headers: _headers, body: _body, socketPath: _socketPath, tls, ...harmless } = request;
+  return { ...harmless, url: to.href, tls: tls?.caPem === undefined ? {} : { caPem: tls.caPem } };
+}
+
+function resolved(request: ProviderRequest, link: string): URL {
+  if (!URL.canParse(link, request.url)) throw badAnswer(request, "has a link that is no URL");
+  return new URL(link, request.url);
+}
+
+/** The user and the query of a URL may be secrets. */
+function shown(url: string): string {
+  return url.replace(/[?#].*/s, "").replace(/\/\/[^/]*@/, "//");
+}
