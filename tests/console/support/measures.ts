@@ -25,6 +25,18 @@ async function meterOf(page: Page) {
   };
 }
 
+/** Returns a function that ends the trace, and gives the CPU milliseconds of each task of the page. */
+async function traceTasks(page: Page): Promise<() => Promise<number[]>> {
+  type Traced = { name: string; tid: number; tdur?: number; args?: { name?: string } };
+  const browser = page.context().browser()!;
+  await browser.startTracing(page, { categories: ["disabled-by-default-devtools.timeline"] });
+  return async () => {
+    const events: Traced[] = JSON.parse(String(await browser.stopTracing())).traceEvents;
+    const threads = events.filter(({ args }) => args?.name === "CrRendererMain").map(({ tid }) => tid);
+    return events.filter(({ name, tid }) => name === "RunTask" && threads.includes(tid)).map(({ tdur = 0 }) => tdur / 1000);
+  };
+}
+
 export async function measureScrolling(page: Page): Promise<void> {
   const frames = 90;
   const meter = await meterOf(page);
@@ -68,8 +80,10 @@ export async function measureChanges(page: Page, instance: (at: number, round: n
     return seen;
   });
   const heaps: string[] = [];
+  const longest: string[] = [];
   let cost = 0;
   for (let round = 0; round < rounds; round++) {
+    const tasks = await traceTasks(page);
     cost -= await meter.milliseconds();
     for (let first = 0; first < 1000; first += batch) {
       const writes = Array.from({ length: batch }, (_, at) => ({ Service: { Verb: "set", ...instance(first + at, round) } }));
@@ -77,9 +91,11 @@ export async function measureChanges(page: Page, instance: (at: number, round: n
     }
     await page.waitForFunction((tag) => document.querySelector("tbody")?.textContent.includes(tag), `v${round}`);
     cost += await meter.milliseconds();
+    longest.push(Math.max(...(await tasks())).toFixed());
     heaps.push((await meter.megabytes()).toFixed(1));
   }
   const { count } = await drawings.jsonValue();
   print(`${rounds} times 1,000 changes in a second: ${count} drawings, ${(cost / count).toFixed()} ms of CPU each`);
+  print(`longest task during each 1,000 changes: ${longest.join(", ")} ms of CPU`);
   print(`heap after each 1,000 changes: ${heaps.join(", ")} MB`);
 }

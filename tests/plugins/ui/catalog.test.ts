@@ -1,4 +1,5 @@
 /** The console's reasoning about health, without a browser. */
+import { finish } from "../../../core/types/steps.ts";
 import { buildCatalog, type Check, type NodeRecord } from "../../../plugins/ui/page/catalog/model.ts";
 import { matcher, nearest } from "../../../plugins/ui/page/catalog/search.ts";
 import { type Change, joined, spansOf } from "../../../plugins/ui/page/catalog/spans.ts";
@@ -15,11 +16,13 @@ function node(Node: string, services: string[], ...Checks: Check[]): NodeRecord 
 }
 
 describe("the console's catalog", () => {
-  const catalog = buildCatalog([
-    node("api-1", ["web", "cart"], check("serfHealth", "critical"), check("a", "critical", "web")),
-    node("api-2", ["web", "auth"], check("a", "warning", "web")),
-    node("db-1", ["db"], check("a", "critical", "db"), check("_node_maintenance", "critical")),
-  ]);
+  const catalog = finish(
+    buildCatalog([
+      node("api-1", ["web", "cart"], check("serfHealth", "critical"), check("a", "critical", "web")),
+      node("api-2", ["web", "auth"], check("a", "warning", "web")),
+      node("db-1", ["db"], check("a", "critical", "db"), check("_node_maintenance", "critical")),
+    ]),
+  );
 
   it("rates a service by its worst instance, and lets maintenance hide a failure", () => {
     assert.equal(catalog.services.map(({ name, health }) => `${name} ${health}`).join(), "cart crit,web crit,db maint,auth ok");

@@ -12,9 +12,10 @@
  */
 import { type Live, useLive } from "../base/live.ts";
 import { href } from "../base/router.ts";
+import { betweenFrames } from "../base/turns.ts";
 import { buildCatalog, type Catalog, type Subject } from "./model.ts";
 
-const read = async (response: Response) => buildCatalog((await response.json()) ?? []);
+const read = async (response: Response) => betweenFrames(buildCatalog((await response.json()) ?? []));
 
 export const useCatalog = (): Live<Catalog> => useLive("internal/ui/nodes", { read });
 

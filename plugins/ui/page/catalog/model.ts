@@ -1,4 +1,5 @@
 /** The answer of /v1/internal/ui/nodes, as records with their health. Lists are worst first. */
+import { rowsBetweenPauses, type Steps, sorted } from "../../../../core/types/steps.ts";
 import type { Health } from "../parts/parts.ts";
 
 export interface Check {
@@ -113,22 +114,35 @@ export function rate(checks: readonly Check[]): Health {
   return all.includes("maint") ? "maint" : worst(all);
 }
 
-export function buildCatalog(records: readonly NodeRecord[]): Catalog {
-  const nodes = records.map(buildNode);
+/** Pauses, because thousands of instances take longer than a frame. */
+export function* buildCatalog(records: readonly NodeRecord[]): Steps<Catalog> {
+  const nodes: Node[] = [];
+  for (const record of records) {
+    yield;
+    nodes.push(buildNode(record));
+  }
   const instances = nodes.flatMap((node) => node.instances);
-  const services = [...grouped(instances, ({ name }) => name)].map(
-    ([name, own]): Service => ({
-      kind: "service",
-      name,
-      health: worst(own.map(({ health }) => health)),
-      checks: own.flatMap(causesOf),
-      tags: [...new Set(own.flatMap(({ record }) => record.Tags ?? []))],
-      instances: own.sort(worstFirst),
-    }),
-  );
+  const services: Service[] = [];
+  for (const [name, own] of grouped(instances, ({ name }) => name))
+    if (services.push(buildService(name, own)) % rowsBetweenPauses === 0) yield;
   // Lost nodes lead the list, and servers lead the nodes of equal health.
   const rank = (node: Node) => 2 * (node.agent === "lost" ? severity.crit + 1 : severity[node.health]) + Number(node.isServer);
-  return { nodes: nodes.sort((a, b) => rank(b) - rank(a) || worstFirst(a, b)), services: services.sort(worstFirst), instances };
+  return {
+    nodes: yield* sorted(nodes, (a, b) => rank(b) - rank(a) || worstFirst(a, b)),
+    services: yield* sorted(services, worstFirst),
+    instances,
+  };
+}
+
+function buildService(name: string, instances: Instance[]): Service {
+  return {
+    kind: "service",
+    name,
+    health: worst(instances.map(({ health }) => health)),
+    checks: instances.flatMap(causesOf),
+    tags: [...new Set(instances.flatMap(({ record }) => record.Tags ?? []))],
+    instances: instances.sort(worstFirst),
+  };
 }
 
 function buildNode(record: NodeRecord): Node {

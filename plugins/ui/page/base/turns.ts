@@ -1,0 +1,26 @@
+import type { Steps } from "../../../../core/types/steps.ts";
+
+/** In milliseconds: a quarter of a frame. */
+const turnMax = 4;
+
+/** Does long work in turns, so that the browser can scroll and draw meanwhile. */
+export async function betweenFrames<Result>(steps: Steps<Result>): Promise<Result> {
+  for (let end = 0; ; ) {
+    const step = steps.next();
+    // The caller's drawing gets a turn of its own, too.
+    if (step.done || performance.now() > end) end = (await nextTurn()) + turnMax;
+    if (step.done) return step.value;
+  }
+}
+
+/** Resolves with the time. It uses a message, because browsers delay a chain of timers. */
+function nextTurn(): Promise<number> {
+  const { port1, port2 } = new MessageChannel();
+  port2.postMessage(null);
+  return new Promise((resolve) => {
+    port1.onmessage = () => {
+      port1.close();
+      resolve(performance.now());
+    };
+  });
+}
