@@ -4,7 +4,7 @@
 //   gates (check.mjs) → build → tests/** except the following, on each runtime → tests/program and tests/clusters
 //   with the command `consul` on each runtime → tests/interop with real peers → tests/console in Chromium
 //
-// Two runtimes, or two test files on one runtime, run at the same time. This works because every
+// Two of these stages run at the same time, with up to two files each. This works because every
 // process has its own ports and addresses, and much of the time is spent waiting. A test whose
 // program is missing says so and counts as skipped. With CI=true a skipped test counts as failed.
 import { spawn, spawnSync } from "node:child_process";
@@ -120,19 +120,20 @@ if (built.status !== 0) {
   );
   // scripts/test has built the program. From here on nothing is built again, even if files change.
   process.env.CONSUL_AS_BUILT = "1";
-  for (const runtime of runtimes)
-    await run(`whole program on ${runtime}`, "node", of("program"), { env: { CONSUL_RUNTIME: runtime }, atOnce: 2 });
+  const programs = async () => {
+    for (const runtime of runtimes)
+      await run(`whole program on ${runtime}`, "node", of("program"), { env: { CONSUL_RUNTIME: runtime }, atOnce: 2 });
+  };
   // The first runtime runs all tests. The others run only those that depend on how a runtime
   // handles sockets, files and signals.
   const essential = /(crashes|pauses|disks)\.test/;
-  for (const runtime of runtimes)
-    await run(
-      `groups of servers on ${runtime}`,
-      "node",
-      of("clusters").filter((file) => runtime === runtimes[0] || essential.test(file)),
-      { env: { CONSUL_RUNTIME: runtime }, atOnce: 2 },
-    );
-  await run("interop with real peers", "node", of("interop"), { atOnce: 2 });
+  const groups = async () => {
+    for (const runtime of runtimes) {
+      const files = of("clusters").filter((file) => runtime === runtimes[0] || essential.test(file));
+      await run(`groups of servers on ${runtime}`, "node", files, { env: { CONSUL_RUNTIME: runtime }, atOnce: 2 });
+    }
+  };
+  await inPairs([programs, groups, () => run("interop with real peers", "node", of("interop"), { atOnce: 2 })]);
   // Every runtime serves the same bytes, so one is enough. Browser and cluster fill two cores.
   await run("the console in a browser", "node", of("console"), { env: { CONSUL_RUNTIME: runtimes[0] } });
 }
