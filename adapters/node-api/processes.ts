@@ -70,6 +70,7 @@ function run(clock: Clock, command: Command, cancel: Cancel | undefined): Promis
   }
   return new Promise((resolve) => {
     const output = new OutputTail(command.outputBytesMax);
+    const errors = command.errorBytesMax === undefined ? undefined : new OutputTail(command.errorBytesMax);
     let killedFor: "timeout" | "cancel" | undefined;
     const kill = (why: "timeout" | "cancel"): void => {
       killedFor ??= why;
@@ -84,7 +85,7 @@ function run(clock: Clock, command: Command, cancel: Cancel | undefined): Promis
       resolve(result);
     };
     child.stdout?.on("data", (chunk: Bytes) => output.add(chunk));
-    child.stderr?.on("data", (chunk: Bytes) => output.add(chunk));
+    child.stderr?.on("data", (chunk: Bytes) => (errors ?? output).add(chunk));
     child.on("error", (error) => finish({ kind: "failed", error: startError(file, error) }));
     feed(child, command.stdin);
     cutStrayOutput(
@@ -98,7 +99,7 @@ function run(clock: Clock, command: Command, cancel: Cancel | undefined): Promis
       if (killedFor === "timeout") finish({ kind: "timeout", ...said });
       else if (killedFor === "cancel") finish(cancelled(cancel));
       else if (signal !== null) finish({ kind: "signalled", signal, ...said });
-      else finish({ kind: "exited", code: code ?? -1, ...said });
+      else finish({ kind: "exited", code: code ?? -1, ...said, ...(errors && { errors: errors.bytes() }) });
     });
   });
 }

@@ -53,11 +53,19 @@ export interface Command {
   readonly timeout: Millis;
   /** The maximum number of bytes of stdout and stderr together that are kept: the last ones. */
   readonly outputBytesMax: number;
+  /** If given, stderr is no part of `output`. So many of its last bytes are kept in `errors`. */
+  readonly errorBytesMax?: number;
   readonly stdin?: Bytes;
 }
 
 export type CommandResult =
-  | { readonly kind: "exited"; readonly code: number; readonly output: Bytes; readonly outputBytesTotal: number }
+  | {
+      readonly kind: "exited";
+      readonly code: number;
+      readonly output: Bytes;
+      readonly outputBytesTotal: number;
+      readonly errors?: Bytes;
+    }
   /** Ended by a signal that this agent did not send. */
   | { readonly kind: "signalled"; readonly signal: string; readonly output: Bytes; readonly outputBytesTotal: number }
   | { readonly kind: "timeout"; readonly output: Bytes; readonly outputBytesTotal: number }

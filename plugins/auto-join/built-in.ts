@@ -4,6 +4,8 @@ import type { DiscoveryProvider } from "./extension.ts";
 
 const builtIn: Readonly<Record<string, () => Promise<{ readonly provider: DiscoveryProvider }>>> = {
   // Anywhere
+  exec: () => import("./providers/exec.ts"),
+  file: () => import("./providers/file.ts"),
   // In a cloud
   // At a meeting point
 };

@@ -23,6 +23,12 @@ export function processesContract(subject: Subject<"processes">): void {
       assert.equal(result.outputBytesTotal, 8);
     });
 
+    claim(subject, "standard error is kept apart on request", async () => {
+      const result = await shell("echo out; echo an error >&2", { errorBytesMax: 6 });
+      assert.ok(result.kind === "exited" && result.errors !== undefined);
+      assert.deepEqual([text(result.output), result.outputBytesTotal, text(result.errors)], ["out\n", 4, "error\n"]);
+    });
+
     claim(subject, "of much output the last bytes are kept, and all are counted", async () => {
       const result = await shell("i=0; while [ $i -lt 2000 ]; do echo line $i; i=$((i+1)); done", { outputBytesMax: 20 });
       assert.equal(result.kind, "exited");

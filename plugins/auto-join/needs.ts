@@ -1,0 +1,10 @@
+/** The ports that a provider cannot do without. */
+import type { Capability, Runtime } from "../../core/ports/mod.ts";
+import { AgentError } from "../../core/types/errors.ts";
+
+/** Throws `not-supported` if the runtime lacks the port. */
+export function need<Name extends Capability>(runtime: Runtime, name: Name): NonNullable<Runtime[Name]> {
+  const port = runtime[name];
+  if (port !== undefined) return port;
+  throw new AgentError("not-supported", { message: `the runtime ${runtime.name} has no ${name}. Use another provider` });
+}
