@@ -14,6 +14,7 @@ export async function runConsul(runtime: FullRuntime): Promise<void> {
     host: runtime.host,
     httpClient: runtime.httpClient,
     httpServer: runtime.httpServer,
+    openStorage: runtime.openStorage,
     streams: runtime.streams,
     clock: runtime.clock,
     crypto: runtime.crypto,

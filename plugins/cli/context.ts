@@ -7,6 +7,7 @@ import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { HttpClient, HttpServer } from "../../core/ports/http.ts";
 import type { ProcessRunner } from "../../core/ports/process-runner.ts";
+import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams } from "../../core/ports/streams.ts";
 import type { DiscoveryProvider } from "../auto-join/extension.ts";
 import type { FlagOccurrence } from "./flags.ts";
@@ -23,6 +24,8 @@ export interface CliContext {
   readonly processes?: ProcessRunner;
   /** For `consul console`, which fails with an error without it. */
   readonly httpServer?: HttpServer;
+  /** For `consul rendezvous`. Warnings go to standard error. */
+  readonly openStorage?: (dataDirectory: string) => Promise<Storage>;
   /**
    * Loads the configuration, runs an agent until it stops, and resolves with the exit code. The
    * agent's code is imported only here, so that other commands start quickly. Rejects with

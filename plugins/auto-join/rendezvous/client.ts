@@ -1,0 +1,50 @@
+/** Calls a meeting point, which may be slow, or something else altogether. */
+import type { HttpClient, HttpClientRequest } from "../../../core/ports/http.ts";
+import { text, utf8 } from "../../../core/types/bytes.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { isObject, type Json, type JsonObject } from "../../../core/types/json.ts";
+
+export interface RendezvousCall extends Pick<HttpClientRequest, "method" | "tls" | "cancel" | "responseBytesMax"> {
+  /** As `endpointUrl` returns it. */
+  readonly endpoint: string;
+  readonly path: string;
+  readonly token: string;
+  readonly body?: JsonObject | undefined;
+}
+
+const timeout: Millis = 10_000;
+const answerBytesMax = 64 * 1024;
+const reasonLengthMax = 300;
+
+/**
+ * Resolves with the answer, whose fields are not checked. Rejects as the client does, or with
+ * `rejected`. Follows no redirect, because that could take the token elsewhere.
+ */
+export async function callRendezvous(client: HttpClient, call: RendezvousCall): Promise<JsonObject> {
+  const { endpoint, path, token, body, ...rest } = call;
+  const response = await client.request({
+    url: endpoint + path,
+    headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" },
+    ...(body && { body: utf8(JSON.stringify(body)) }),
+    timeout,
+    responseBytesMax: answerBytesMax,
+    closeAfter: true,
+    ...rest,
+  });
+  const answer = response.truncated ? undefined : objectIn(text(response.body));
+  if (answer !== undefined && response.status < 300) return answer;
+  const error = answer?.["error"];
+  const reason = typeof error === "string" ? error : "This is no answer of a meeting point. Check the endpoint and its proxy.";
+  const shown = (token === "" ? reason : reason.replaceAll(token, "hidden")).slice(0, reasonLengthMax).replace(/\p{C}/gu, " ");
+  throw new AgentError("rejected", { message: `${shown} (status ${response.status})` });
+}
+
+function objectIn(json: string): JsonObject | undefined {
+  try {
+    const value: Json = JSON.parse(json);
+    return isObject(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,6 @@
+/** `proconsul/rendezvous`: the meeting point as a fetch handler. It needs only web standards. */
+export { fileStorage } from "./file-storage.ts";
+export { createRendezvous, type Rendezvous, type RendezvousOptions } from "./rendezvous.ts";
+export { durableObjectStorage, memoryStorage, type RendezvousStorage } from "./storage.ts";
+export { callRendezvous, type RendezvousCall } from "./client.ts";
+export type { TokenView } from "./tokens.ts";

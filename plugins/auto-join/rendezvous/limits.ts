@@ -1,0 +1,56 @@
+/** The bounds of a meeting point. docs/rendezvous.md explains each. */
+import { parseUnmappedIp } from "../../../core/go/ip.ts";
+import { RateLimit } from "../../../core/time/rate-limit.ts";
+import { toHex } from "../../../core/types/bytes.ts";
+import type { EpochMillis } from "../../../core/types/ids.ts";
+import { refusal } from "./request.ts";
+
+export const defaultLimits = {
+  /** In milliseconds. Agents renew after a third of it. */
+  leaseTime: 90_000,
+  requestsPerSecond: 50,
+  requestBurst: 500,
+  tokensMax: 10_000,
+  leasesMax: 10_000,
+  leasesPerInfrastructureMax: 1000,
+  waitingWritesMax: 256,
+};
+
+export type Limits = Readonly<typeof defaultLimits>;
+
+const clientsMax = 10_000;
+const ipv6NetworkBytes = 8;
+
+/** Returns a function that counts a client's request, and throws 429 beyond the rate. */
+export function rateLimiter(limits: Limits, now: () => EpochMillis): (from: string) => void {
+  const clients = new Map<string, RateLimit>();
+  let [before, elapsed] = [now(), 0];
+  return (from) => {
+    // A wall clock that is set back must not lock everybody out.
+    const at = now();
+    elapsed += Math.max(0, at - before);
+    before = at;
+    // One machine commonly owns a whole /64.
+    const ip = parseUnmappedIp(from);
+    const client = ip === undefined ? from : toHex(ip.subarray(0, ipv6NetworkBytes));
+    const rate = clients.get(client) ?? new RateLimit(limits.requestBurst, elapsed);
+    clients.delete(client);
+    clients.set(client, rate);
+    if (clients.size > clientsMax) clients.delete(clients.keys().next().value as string);
+    if (!rate.take(elapsed, limits.requestsPerSecond, limits.requestBurst))
+      throw refusal(429, "Too many requests from your address. Try again in a second.");
+  };
+}
+
+/** Returns a function that runs one change at a time, and throws 503 if too many wait. */
+export function writeQueue({ waitingWritesMax }: Limits): <Result>(change: () => Promise<Result>) => Promise<Result> {
+  let last: Promise<unknown> = Promise.resolve();
+  let waiting = 0;
+  return (change) => {
+    if (waiting >= waitingWritesMax) throw refusal(503, "The meeting point's storage is busy. Try again later.");
+    waiting++;
+    const result = last.then(change).finally(() => waiting--);
+    last = result.catch(() => undefined);
+    return result;
+  };
+}

@@ -1,0 +1,20 @@
+import type { Hono } from "hono";
+import type { EpochMillis } from "../../../core/types/ids.ts";
+import type { StringMap } from "../../../core/types/json.ts";
+import type { Limits, writeQueue } from "./limits.ts";
+import type { RendezvousStorage } from "./storage.ts";
+
+/** `from` is the client's IP address. */
+export type App = Hono<{ Bindings: { readonly from: string } }>;
+
+/** The parts that all routes share. */
+export interface Parts {
+  readonly storage: RendezvousStorage;
+  readonly limits: Limits;
+  /** Wall time, because leases outlast the process. */
+  readonly now: () => EpochMillis;
+  /** Writes one line. The fields never hold a secret. */
+  readonly audit: (event: string, fields: StringMap) => void;
+  /** Every write runs within this, together with the checks that it depends on. Do not nest it. */
+  readonly serially: ReturnType<typeof writeQueue>;
+}

@@ -1,0 +1,19 @@
+/** Secrets are long and random, so a fast hash without salt protects them. */
+import { toHex } from "../../../core/types/bytes.ts";
+
+export function randomHex(bytes: number): string {
+  return toHex(crypto.getRandomValues(new Uint8Array(bytes)));
+}
+
+/** SHA-256, in hexadecimal. */
+export async function hashOf(secret: string): Promise<string> {
+  return toHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(secret))));
+}
+
+/** Takes the same time wherever the hashes differ, and also if there is no `hash`. */
+export async function matchesHash(secret: string, hash = ""): Promise<boolean> {
+  const given = await hashOf(secret);
+  let difference = given.length ^ hash.length;
+  for (let at = 0; at < given.length; at++) difference |= given.charCodeAt(at) ^ hash.charCodeAt(at);
+  return difference === 0;
+}

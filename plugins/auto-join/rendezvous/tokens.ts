@@ -1,0 +1,80 @@
+/** A token is `ID.SECRET`, and opens one infrastructure. The ID is public: logs and lists show it. */
+import { infrastructureForm } from "../../../core/config/atlas-names.ts";
+import type { EpochMillis } from "../../../core/types/ids.ts";
+import type { App, Parts } from "./parts.ts";
+import { bodyOf, refusal, textField } from "./request.ts";
+import { hashOf, matchesHash, randomHex } from "./secrets.ts";
+import type { Table } from "./table.ts";
+
+export interface TokenView {
+  readonly id: string;
+  readonly infrastructure: string;
+  readonly description: string;
+  readonly createdAt: EpochMillis;
+}
+
+type TokenTable = Table<TokenView & { readonly hash: string }>;
+
+const idBytes = 8;
+const secretBytes = 24;
+
+export class Tokens {
+  readonly #parts: Parts;
+  readonly #table: TokenTable;
+
+  constructor(parts: Parts, table: TokenTable) {
+    this.#parts = parts;
+    this.#table = table;
+  }
+
+  /** Call it within `serially`. The result is the only place that ever has the token itself. */
+  async create(wanted: Pick<TokenView, "infrastructure" | "description">): Promise<TokenView & { readonly token: string }> {
+    const { limits, now } = this.#parts;
+    if (this.#table.rows.size >= limits.tokensMax) throw refusal(409, `There are ${limits.tokensMax} tokens. Revoke some first.`);
+    const view = { id: randomHex(idBytes), ...wanted, createdAt: now() };
+    const token = `${view.id}.${randomHex(secretBytes)}`;
+    await this.#table.put(view.id, { ...view, hash: await hashOf(token) });
+    return { ...view, token };
+  }
+
+  /** Call it within `serially`. */
+  async revoke(id: string): Promise<void> {
+    if (!this.has(id)) throw refusal(404, 'No token has this ID. "consul rendezvous token list" shows the IDs.');
+    await this.#table.delete(id);
+  }
+
+  has(id: string): boolean {
+    return this.#table.rows.has(id);
+  }
+
+  /** The oldest first. */
+  list(): readonly TokenView[] {
+    return [...this.#table.rows.values()].map(({ hash, ...view }) => view).sort((a, b) => a.createdAt - b.createdAt);
+  }
+
+  /** Resolves with the token's ID. The refusal does not tell which infrastructures exist. */
+  async authorize({ token, infrastructure }: { readonly token: string; readonly infrastructure: string }): Promise<string> {
+    const row = this.#table.rows.get(token.slice(0, 2 * idBytes));
+    if ((await matchesHash(token, row?.hash)) && row?.infrastructure === infrastructure) return row.id;
+    const mend = 'The admin of the meeting point makes one with "consul rendezvous token create".';
+    throw refusal(401, `The token is unknown, revoked, or for another infrastructure. ${mend}`);
+  }
+}
+
+export function tokenRoutes(app: App, { audit, serially }: Parts, tokens: Tokens): void {
+  app.get("/v1/admin/tokens", (context) => context.json({ tokens: tokens.list() }));
+  app.post("/v1/admin/tokens", async (context) => {
+    const body = await bodyOf(context);
+    const infrastructure = textField(body, "infrastructure", infrastructureForm, 'a name such as "me/infrastructure"');
+    const description = textField(body, "description", /^\P{C}{0,200}$/u, "one line of at most 200 characters");
+    const created = await serially(() => tokens.create({ infrastructure, description }));
+    audit("token created", { infrastructure, token_id: created.id, from: context.env.from });
+    return context.json(created, 201);
+  });
+  app.delete("/v1/admin/tokens/:id", async (context) => {
+    const id = context.req.param("id");
+    await serially(() => tokens.revoke(id));
+    audit("token revoked", { token_id: id, from: context.env.from });
+    return context.json({ id });
+  });
+}

@@ -1,0 +1,116 @@
+/** `consul rendezvous`: hosts the meeting point at which agents find each other. */
+import { inNetworks, parseUnmappedIp, parseNetwork } from "../../../core/go/ip.ts";
+import { type Address, formatAddress, type HttpListener, type HttpServeOptions } from "../../../core/ports/mod.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { text, utf8 } from "../../../core/types/bytes.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import type { StringMap } from "../../../core/types/json.ts";
+import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { adminFile, adminTokenVariable, dataDirectoryFlag, dataDirectoryOf, withRendezvous } from "../rendezvous/rendezvous.ts";
+
+const flags = {
+  "data-dir": dataDirectoryFlag,
+  bind: { kind: "string", initial: "0.0.0.0", placeholder: "address", help: "IP address to listen on." },
+  port: { kind: "int", initial: 7223, help: "Port to listen on. 0 picks a free one." },
+  "cert-file": { kind: "string", initial: "", placeholder: "path", help: "Certificate chain in PEM, to serve HTTPS." },
+  "key-file": { kind: "string", initial: "", placeholder: "path", help: "The certificate's private key in PEM." },
+  "trusted-proxy": { kind: "list", placeholder: "cidr", help: "Network of a proxy whose X-Forwarded-For names the client." },
+  lease: { kind: "duration", initial: 90_000, help: "How long an agent stays listed after its last sign of life." },
+} as const;
+
+export const command = defineCommand({
+  usage: "consul rendezvous [options]",
+  description: `
+Hosts the meeting point at which agents with -atlas-join find each other, until interrupted. It is no member of any cluster,
+and clusters go on without it. Each join is one line of its output.
+
+"consul rendezvous token" creates, lists and revokes the agents' tokens on this machine. To do that from elsewhere, start the
+host with a secret in ${adminTokenVariable}.`,
+  examples: [
+    { purpose: "Serve HTTPS", line: "consul rendezvous -cert-file=cert.pem -key-file=key.pem" },
+    { purpose: "Serve behind a proxy", line: "consul rendezvous -bind=127.0.0.1 -trusted-proxy=127.0.0.1/32" },
+  ],
+  flags,
+  run,
+});
+
+type HostCall = Call<typeof flags>;
+
+const portMax = 65_535;
+const leaseMin: Millis = 3000;
+const closeTimeMax: Millis = 2000;
+const limits = { headerBytesMax: 16 * 1024, connectionsPerClientMax: () => 500 };
+
+async function run(call: HostCall): Promise<number> {
+  checkFlags(call);
+  const { context, flags } = call;
+  const { host, httpServer, clock } = context;
+  if (httpServer === undefined) throw new CommandError("This runtime cannot serve HTTP.");
+  const secure = await orFail("Error reading the TLS files", tlsOf(call));
+  const directory = dataDirectoryOf(context, flags["data-dir"]);
+  const line = (event: string, fields: StringMap): string =>
+    JSON.stringify({ time: new Date(clock.wall()).toISOString(), event, ...fields });
+  const audit = (event: string, fields: StringMap): void => say(context, line(event, fields));
+  const options = { directory, audit, adminToken: host.env[adminTokenVariable], limits: { leaseTime: flags.lease } };
+  await withRendezvous(context, options, async (held) => {
+    const listeners: HttpListener[] = [];
+    const listen = async (at: Address, how: Pick<HttpServeOptions, "fetch" | "tls">): Promise<string> => {
+      const listener = await orFail("Error serving the meeting point", httpServer.serve({ at, limits, ...how }));
+      listeners.push(listener);
+      return `${how.tls ? "https" : "http"}://${formatAddress({ ...at, port: (listener.local as Address).port })}`;
+    };
+    const stop = new CancelSource();
+    try {
+      const fetch: HttpServeOptions["fetch"] = (request, from) =>
+        held.fetch(request as Request, clientOf(request as Request, from.host, flags["trusted-proxy"]));
+      const url = await listen({ host: flags.bind, port: flags.port }, { fetch, ...secure });
+      // The admin has a listener of its own, because the certificate is not for 127.0.0.1.
+      const endpoint = await listen(
+        { host: "127.0.0.1", port: 0 },
+        { fetch: (request) => held.fetch(request as Request, "local") },
+      );
+      await held.storage.files.put(adminFile, utf8(JSON.stringify({ endpoint, token: held.adminToken })));
+      host.outputInBackground((lines) => line("lines dropped", { lines: String(lines) }));
+      if (!secure.tls && flags["trusted-proxy"].length === 0)
+        host.stderr("Warning: tokens travel in the clear. Use -cert-file and -key-file, or a proxy with TLS.\n");
+      await new Promise<void>((resolve) => {
+        for (const signal of ["SIGINT", "SIGTERM"] as const) host.onSignal(signal, resolve, stop);
+        say(context, `The meeting point is at ${url} and keeps its data in ${directory}`);
+      });
+      await held.storage.files.delete(adminFile);
+    } finally {
+      stop.abort();
+      await Promise.all(listeners.map((listener) => listener.close(closeTimeMax)));
+    }
+  });
+  await host.outputWritten();
+  return 0;
+}
+
+function checkFlags({ flags, args }: HostCall): void {
+  if (args.length > 0)
+    throw new CommandError(`Unexpected "${args[0]}". Options follow the subcommand; see "consul rendezvous -h".`);
+  if (parseUnmappedIp(flags.bind) === undefined) throw new CommandError(`-bind must be an IP address, not "${flags.bind}".`);
+  if (flags.port < 0 || flags.port > portMax) throw new CommandError(`-port must be between 0 and ${portMax}.`);
+  if (flags.lease < leaseMin) throw new CommandError(`-lease must be at least ${leaseMin / 1000}s.`);
+  if ((flags["cert-file"] === "") !== (flags["key-file"] === "")) throw new CommandError("Give both -cert-file and -key-file.");
+  const odd = flags["trusted-proxy"].find((network) => parseNetwork(network) === undefined);
+  if (odd !== undefined) throw new CommandError(`-trusted-proxy must be a network such as 127.0.0.1/32, not "${odd}".`);
+}
+
+async function tlsOf({ context: { host }, flags }: HostCall): Promise<Pick<HttpServeOptions, "tls">> {
+  if (flags["cert-file"] === "") return {};
+  const [certificatePem, keyPem] = [text(await host.readFile(flags["cert-file"])), text(await host.readFile(flags["key-file"]))];
+  return { tls: { certificatePem, keyPem, verifyPeer: false } };
+}
+
+/** Each proxy appends its peer. All before the last trusted proxy's entry is the client's claim. */
+function clientOf(request: Request, peer: string, proxies: readonly string[]): string {
+  let client = peer;
+  for (const hop of (request.headers.get("x-forwarded-for") ?? "").split(",").reverse()) {
+    const ip = parseUnmappedIp(client);
+    if (ip === undefined || !inNetworks(ip, proxies) || parseUnmappedIp(hop.trim()) === undefined) break;
+    client = hop.trim();
+  }
+  return client;
+}

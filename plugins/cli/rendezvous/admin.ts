@@ -1,0 +1,80 @@
+/**
+ * Takes a call of the admin to the meeting point. All three ways end in the same routes.
+ *
+ *   -endpoint ─────────────────► over the network, with the admin token from the environment
+ *   the directory is free ─────► a meeting point in this process
+ *   a host has the directory ──► that host, as its admin.json says
+ */
+import { endpointUrl } from "../../../core/config/atlas-names.ts";
+import { pause } from "../../../core/ports/clock.ts";
+import type { HttpClient } from "../../../core/ports/http.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { text } from "../../../core/types/bytes.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import type { JsonObject, StringMap } from "../../../core/types/json.ts";
+import { callRendezvous, type Rendezvous, type RendezvousCall } from "../../auto-join/rendezvous/extension.ts";
+import { CommandError } from "../command.ts";
+import type { CliContext } from "../context.ts";
+import type { FlagValues } from "../flags.ts";
+import { adminFile, adminTokenVariable, dataDirectoryFlag, dataDirectoryOf, withRendezvous } from "./rendezvous.ts";
+
+export const adminFlags = {
+  "data-dir": dataDirectoryFlag,
+  endpoint: {
+    kind: "string",
+    initial: "",
+    placeholder: "url",
+    help: `A meeting point on another machine, instead of -data-dir. Needs its admin token in ${adminTokenVariable}.`,
+  },
+} as const;
+
+type AdminRequest = Pick<RendezvousCall, "method" | "path" | "body" | "responseBytesMax">;
+
+const responseBytesMax = 16 * 1024 * 1024;
+/** Another command, or a host that is starting, has the directory for a moment. */
+const attemptsMax = 100;
+const attemptPause: Millis = 100;
+
+/** Resolves with the answer of a route below /v1/admin/, and rejects with its error. */
+export async function askAsAdmin(
+  { context, flags }: { readonly context: CliContext; readonly flags: FlagValues<typeof adminFlags> },
+  asked: AdminRequest,
+): Promise<JsonObject> {
+  const request = { responseBytesMax, ...asked };
+  if (flags.endpoint === "") return askDirectory(context, dataDirectoryOf(context, flags["data-dir"]), request);
+  if (flags["data-dir"] !== "") throw new CommandError("Give either -endpoint or -data-dir.");
+  const [endpoint, token] = [endpointUrl(flags.endpoint), context.host.env[adminTokenVariable]];
+  if (endpoint === undefined) throw new CommandError("-endpoint must be a URL such as https://meet.example.com.");
+  if (!token) throw new CommandError(`-endpoint needs the meeting point's admin token in ${adminTokenVariable}.`);
+  return callRendezvous(context.httpClient, { ...request, endpoint, token });
+}
+
+async function askDirectory(context: CliContext, directory: string, request: AdminRequest): Promise<JsonObject> {
+  if ((await context.host.stat(directory)) === undefined) {
+    if (request.method !== "POST") throw new CommandError(`There is no meeting point in ${directory}. Name it with -data-dir.`);
+    context.host.stderr(`Creating a new meeting point in ${directory}\n`);
+  }
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await withRendezvous(context, { directory, audit: () => {} }, (held) =>
+        callRendezvous(clientOf(held), { ...request, endpoint: "http://localhost", token: held.adminToken }),
+      );
+    } catch (error) {
+      if (!/in use|is using/.test(messageOf(error)) || attempt === attemptsMax) throw error;
+    }
+    const host = await context.host.readFile(`${directory}/${adminFile}`).catch(() => undefined);
+    if (host !== undefined) return callRendezvous(context.httpClient, { ...request, ...JSON.parse(text(host)) });
+    await pause(context.clock, attemptPause, new CancelSource());
+  }
+}
+
+function clientOf({ fetch }: Rendezvous): HttpClient {
+  return {
+    async request({ url, method, headers, body }) {
+      const response = await fetch(new Request(url, { method, headers: headers as StringMap, body: body ? text(body) : null }));
+      const { status, statusText } = response;
+      return { status, statusText, headers: {}, body: new Uint8Array(await response.arrayBuffer()), truncated: false };
+    },
+  };
+}

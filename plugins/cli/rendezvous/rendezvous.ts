@@ -1,0 +1,56 @@
+/**
+ * A meeting point in a data directory, which one process holds at a time.
+ *
+ *   DATA/tokens/ID, DATA/leases/ID   the records
+ *   DATA/admin.json                  while a host runs: its port on 127.0.0.1, and the admin token
+ *
+ * admin.ts takes the admin's commands to the meeting point, whether or not a host runs.
+ */
+import type { Storage } from "../../../core/ports/storage.ts";
+import { toHex } from "../../../core/types/bytes.ts";
+import { createRendezvous, fileStorage, type Rendezvous, type RendezvousOptions } from "../../auto-join/rendezvous/extension.ts";
+import { CommandError } from "../command.ts";
+import type { CliContext } from "../context.ts";
+
+export const adminFile = "admin.json";
+export const adminTokenVariable = "CONSUL_RENDEZVOUS_ADMIN_TOKEN";
+const adminTokenBytes = 32;
+
+export const dataDirectoryFlag = {
+  kind: "string",
+  initial: "",
+  env: "CONSUL_RENDEZVOUS_DATA_DIR",
+  placeholder: "path",
+  help: "Directory of the meeting point's data. Default: .consul-rendezvous in the home directory.",
+} as const;
+
+export function dataDirectoryOf({ host: { env } }: CliContext, flag: string): string {
+  const home = env["HOME"] || env["USERPROFILE"];
+  const directory = flag || env[dataDirectoryFlag.env] || (home && `${home}/.consul-rendezvous`);
+  if (!directory) throw new CommandError("There is no home directory. Name a place for the data with -data-dir.");
+  return directory;
+}
+
+interface Held extends Rendezvous {
+  readonly storage: Storage;
+  readonly adminToken: string;
+}
+
+/** Holds the directory while `work` runs. Rejects if another process has it, or if it is damaged. */
+export async function withRendezvous<Result>(
+  context: CliContext,
+  { directory, ...options }: Omit<RendezvousOptions, "storage"> & { readonly directory: string },
+  work: (held: Held) => Promise<Result>,
+): Promise<Result> {
+  if (context.openStorage === undefined) throw new CommandError("This runtime has no disk.");
+  const storage = await context.openStorage(directory);
+  try {
+    await storage.files.delete(adminFile); // a host that was killed has left it behind
+    const adminToken = options.adminToken || toHex(context.crypto.randomBytes(adminTokenBytes));
+    const now = (): number => context.clock.wall();
+    const { fetch } = await createRendezvous({ ...options, adminToken, now, storage: fileStorage(storage.files, directory) });
+    return await work({ fetch, storage, adminToken });
+  } finally {
+    await storage.close();
+  }
+}
