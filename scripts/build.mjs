@@ -67,9 +67,12 @@ if (process.argv[2] === "tests") {
   // finds either the complete old build or the complete new one.
   const stampedBefore = Date.now() / 1000;
   rmSync("dist.new", { recursive: true, force: true });
+  // The meeting point is one file without `node:` imports, because it also runs at the edge.
+  const { rendezvous, ...sharing } = entryPoints;
+  await build({ ...common, entryPoints: { rendezvous }, outdir: "dist.new", platform: "neutral", splitting: false, banner: {} });
   await build({
     ...common,
-    entryPoints,
+    entryPoints: sharing,
     outdir: "dist.new",
     chunkNames: "chunks/[name]-[hash]",
     minifySyntax: true,

@@ -1,18 +1,14 @@
 /** The providers of plugins/auto-join for commands, which run without an agent. */
-import type { Logger, Runtime } from "../../core/ports/mod.ts";
+import type { Runtime } from "../../core/ports/mod.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { loadProvider, providerNames } from "../../plugins/auto-join/built-in.ts";
 import type { DiscoveryProvider } from "../../plugins/auto-join/extension.ts";
 import { openSource } from "../../plugins/auto-join/source.ts";
 import type { CliDiscovery } from "../../plugins/cli/context.ts";
+import { warningsOf } from "./warnings.ts";
 
 export function cliDiscovery(runtime: Runtime, added: readonly DiscoveryProvider[]): CliDiscovery {
-  // Standard output is for the addresses alone.
-  const logger: Logger = {
-    enabled: (level) => level === "warn" || level === "error",
-    log: (level, message) => void (logger.enabled(level) && runtime.host?.stderr(`Warning: ${message}\n`)),
-    child: () => logger,
-  };
+  const logger = warningsOf(runtime);
   return {
     names: providerNames(added),
     provider: (name) => loadProvider(name, added),

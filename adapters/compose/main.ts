@@ -14,7 +14,10 @@ export async function runConsul(runtime: FullRuntime): Promise<void> {
     host: runtime.host,
     httpClient: runtime.httpClient,
     httpServer: runtime.httpServer,
-    openStorage: runtime.openStorage,
+    openStorage: async (dataDirectory) => {
+      const [{ openStorage }, { warningsOf }] = await Promise.all([import("../node-api/storage.ts"), import("./warnings.ts")]);
+      return openStorage({ ...runtime, dataDirectory, logger: warningsOf(runtime) });
+    },
     streams: runtime.streams,
     clock: runtime.clock,
     crypto: runtime.crypto,

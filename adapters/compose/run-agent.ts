@@ -274,6 +274,8 @@ function banner(config: AgentConfig, nodeId: string): string {
     ["Cluster Addr", `${config.advertiseAddr} (LAN: ${config.ports.serfLan}, WAN: ${config.ports.serfWan})`],
     ["Encrypt", `Gossip: ${config.encrypt !== ""}, TLS-Outgoing: false, TLS-Incoming: false, Auto-Encrypt-TLS: false`],
   ];
+  if (config.atlasInfrastructure !== "")
+    lines.push(["Atlas", `(Infrastructure: '${config.atlasInfrastructure}' Join: ${config.atlasJoin})`]);
   const rows = lines.map(([name, value]) => `${(name as string).padStart(18)}: ${value}`);
   return `${rows.join("\n")}\n\n==> Log data will now stream in as it occurs:\n\n`;
 }

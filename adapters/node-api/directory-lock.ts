@@ -20,6 +20,7 @@
 import { readFileSync, readlinkSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Clock } from "../../core/ports/clock.ts";
+import { directoryInUse } from "../../core/ports/storage.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { utf8 } from "../../core/types/bytes.ts";
@@ -272,6 +273,7 @@ function namespace(): string | undefined {
 
 function inUse(path: string, pid: string): AgentError {
   return new AgentError("storage-failed", {
+    cause: directoryInUse,
     message: `The data directory is in use by process ${pid} (${path}). Stop that agent, or give this one another data directory`,
   });
 }

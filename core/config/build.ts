@@ -11,6 +11,7 @@ import type { HclObject } from "../hcl/hcl.ts";
 import type { Millis } from "../types/ids.ts";
 import { consulVersion } from "../version.ts";
 import { type Expander, listenAddresses } from "./addresses.ts";
+import { atlasEntries, type AtlasOptions } from "./atlas.ts";
 import type { AgentConfig, DnsConfig, GossipConfig, TelemetryConfig } from "./config.ts";
 import type { Settings } from "./decode.ts";
 import { checkFromFile, serviceFromFile } from "./definitions.ts";
@@ -22,7 +23,8 @@ import { retentionOf } from "./retention.ts";
 import { refuse, Values } from "./values.ts";
 
 export interface BuildOptions {
-  readonly host: Expander & { hostname(): string };
+  readonly host: Expander & AtlasOptions["host"] & { hostname(): string };
+  readonly validateOnly: boolean;
   readonly devMode: boolean;
   readonly freePorts: boolean;
   readonly sections: readonly string[];
@@ -67,7 +69,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
     ...queries(values),
     ...raft(values),
     ...leaving(values),
-    ...joining(values),
+    ...joining(values, options),
     ...gossip(values),
     telemetry: telemetry(values, warnings),
     ...logging(values),
@@ -247,10 +249,12 @@ function leaving(values: Values) {
   } satisfies Partial<AgentConfig>;
 }
 
-function joining(values: Values) {
+function joining(values: Values, options: AtlasOptions) {
   return {
+    atlasInfrastructure: values.text("atlas_infrastructure"),
+    atlasJoin: values.flag("atlas_join"),
     startJoin: joinEntries(values, "start_join"),
-    retryJoin: joinEntries(values, "retry_join"),
+    retryJoin: [...joinEntries(values, "retry_join"), ...atlasEntries(values, options)],
     retryInterval: values.millis("retry_interval"),
     retryMax: values.number("retry_max"),
     startJoinWan: joinEntries(values, "start_join_wan"),

@@ -124,6 +124,9 @@ export interface AgentConfig {
    * of 0 means no limit.
    */
   readonly retryJoin: readonly string[];
+  /** For the banner. With `atlasJoin`, the last entry of `retryJoin` names the meeting point. */
+  readonly atlasInfrastructure: string;
+  readonly atlasJoin: boolean;
   readonly retryInterval: Millis;
   readonly retryMax: number;
   /** The same four settings for servers of other datacenters. */

@@ -72,7 +72,8 @@ export interface ConfigSources {
 }
 
 /** The part of {@link Host} that reading a configuration needs. */
-export type ConfigHost = Pick<Host, "readFile" | "stat" | "readDirectory" | "interfaces" | "hostname" | "fileDescriptorsMax">;
+export type ConfigHost = Pick<Host, "readFile" | "stat" | "readDirectory" | "interfaces" | "hostname" | "fileDescriptorsMax"> &
+  Partial<Pick<Host, "env">>;
 
 /** No flags and no files. Callers spread it and add their own. */
 export const emptySources: ConfigSources = {
@@ -115,6 +116,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
   const config = buildConfig(merged, {
     host,
     devMode: sources.devMode,
+    validateOnly: sources.validateOnly ?? false,
     freePorts: sources.freePorts ?? false,
     sections: sources.sections ?? [],
     warnings,

@@ -94,6 +94,9 @@ export interface FileStore {
   list(prefix: string): Promise<readonly string[]>;
 }
 
+/** The `cause` of the `storage-failed` for a data directory that another process has open. */
+export const directoryInUse = "directory-in-use";
+
 /** The three stores of one data directory. A lock file keeps it from being opened twice. */
 export interface Storage {
   readonly raft: RaftStore;

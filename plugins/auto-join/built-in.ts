@@ -8,6 +8,7 @@ const builtIn: Readonly<Record<string, () => Promise<{ readonly provider: Discov
   file: () => import("./providers/file.ts"),
   // In a cloud
   // At a meeting point
+  atlas: () => import("./providers/atlas.ts"),
 };
 
 /** `added` are the providers of plugins. */

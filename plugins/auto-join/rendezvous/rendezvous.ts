@@ -16,6 +16,7 @@ import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { HTTPException } from "hono/http-exception";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { leaseRoutes, Leases } from "./leases.ts";
 import { defaultLimits, type Limits, rateLimiter, writeQueue } from "./limits.ts";
 import type { App, Parts } from "./parts.ts";
 import { bearerOf, refusal } from "./request.ts";
@@ -53,6 +54,7 @@ export async function createRendezvous(options: RendezvousOptions): Promise<Rend
   const parts: Parts = { storage, limits, now, audit, serially: writeQueue(limits) };
   const app = guardedApp(parts, adminToken && (await hashOf(adminToken)));
   const tokens = new Tokens(parts, await openTable(storage, "tokens"));
+  leaseRoutes(app, parts, tokens, new Leases(parts, tokens, await openTable(storage, "leases")));
   app.get("/v1/health", (context) => context.json({ status: "ok" }));
   tokenRoutes(app, parts, tokens);
   // Runtimes that take this function as their handler pass objects of their own in second place.

@@ -8,9 +8,10 @@
 import { endpointUrl } from "../../../core/config/atlas-names.ts";
 import { pause } from "../../../core/ports/clock.ts";
 import type { HttpClient } from "../../../core/ports/http.ts";
+import { directoryInUse } from "../../../core/ports/storage.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { text } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { JsonObject, StringMap } from "../../../core/types/json.ts";
 import { callRendezvous, type Rendezvous, type RendezvousCall } from "../../auto-join/rendezvous/extension.ts";
@@ -61,10 +62,15 @@ async function askDirectory(context: CliContext, directory: string, request: Adm
         callRendezvous(clientOf(held), { ...request, endpoint: "http://localhost", token: held.adminToken }),
       );
     } catch (error) {
-      if (!/in use|is using/.test(messageOf(error)) || attempt === attemptsMax) throw error;
+      if (!(error instanceof AgentError) || error.cause !== directoryInUse || attempt === attemptsMax) throw error;
     }
     const host = await context.host.readFile(`${directory}/${adminFile}`).catch(() => undefined);
-    if (host !== undefined) return callRendezvous(context.httpClient, { ...request, ...JSON.parse(text(host)) });
+    try {
+      if (host !== undefined) return await callRendezvous(context.httpClient, { ...request, ...JSON.parse(text(host)) });
+    } catch (error) {
+      // The file may be that of a host that has just ended.
+      if (!(error instanceof AgentError) || error.code !== "connection-refused") throw error;
+    }
     await pause(context.clock, attemptPause, new CancelSource());
   }
 }

@@ -498,6 +498,8 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   sessionTtlMin: 10_000,
   startJoin: [],
   retryJoin: [],
+  atlasInfrastructure: "",
+  atlasJoin: false,
   retryInterval: 30_000,
   retryMax: 0,
   startJoinWan: [],

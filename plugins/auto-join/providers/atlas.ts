@@ -1,0 +1,102 @@
+/**
+ * `provider=atlas`: holds a lease at a meeting point, and asks it for the others.
+ *
+ * An agent asks after it has registered. So of two that start together, at least one sees the other.
+ */
+import type { AgentApi } from "../../../core/api/agent.ts";
+import { endpointUrl, infrastructureForm } from "../../../core/config/atlas-names.ts";
+import { pause } from "../../../core/ports/clock.ts";
+import { between, formatAddress } from "../../../core/ports/mod.ts";
+import { text } from "../../../core/types/bytes.ts";
+import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import type { JsonObject } from "../../../core/types/json.ts";
+import type { DiscoveryContext, DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
+import { need } from "../needs.ts";
+import { callRendezvous, type RendezvousCall } from "../rendezvous/client.ts";
+
+const renewalsPerLease = 3;
+const renewPauseMin: Millis = 1000;
+const renewPauseMax: Millis = 300_000;
+const retryPauseMax: Millis = 30_000;
+
+const registering = new WeakMap<DiscoveryContext, Promise<unknown>>();
+
+export const provider: DiscoveryProvider = {
+  name: "atlas",
+  help: `The agents that are registered at a meeting point ("consul rendezvous").
+An agent also registers itself. -atlas-join is short for this entry.`,
+  keys: {
+    infrastructure: { help: "A name such as me/infrastructure.", required: true },
+    endpoint: { help: "The URL of the meeting point. Default: ATLAS_ENDPOINT." },
+    token: { help: 'A token from "consul rendezvous token create". Default: ATLAS_TOKEN.', secret: true },
+    datacenter: { help: "The datacenter to look in. Default: the agent's own, or dc1." },
+    ca_file: { help: "The authority of the meeting point's certificate, in PEM. Default: those of the machine." },
+  },
+
+  async discover(options, cancel, context) {
+    await registering.get(context)?.catch(() => undefined); // `watch` reports the error
+    const datacenter = options["datacenter"] ?? context.agent?.config.datacenter ?? "dc1";
+    const path = `/addresses?${new URLSearchParams({ pool: context.pool, datacenter })}`;
+    const { addresses } = await call(options, context, { method: "GET", path, cancel });
+    if (!Array.isArray(addresses)) throw failure("the answer has no addresses. Is the endpoint a meeting point?");
+    return addresses;
+  },
+
+  async watch(options, changed, cancel, context) {
+    const { agent, pool, logger, runtime } = context;
+    if (agent === undefined) return;
+    let failures = 0;
+    for (let isFirst = true; !cancel.aborted; isFirst = false) {
+      const answer = call(options, context, { method: "PUT", path: "/lease", body: registrationOf(agent, pool), cancel });
+      registering.set(context, answer);
+      let delay = Math.min(renewPauseMin * 2 ** failures, retryPauseMax);
+      try {
+        delay = renewPause(await answer);
+        if (isFirst || failures > 0) logger.log("info", "Registered at the meeting point", { cluster: pool.toUpperCase() });
+        failures = 0;
+        // Groups that formed apart, while the meeting point was away, find each other this way.
+        if (!isFirst) changed();
+      } catch (error) {
+        if (failures++ === 0 && !cancel.aborted)
+          logger.log("warn", "Cannot register at the meeting point, will retry", { error: messageOf(error) });
+      }
+      // Agents that were started together drift apart.
+      await pause(runtime.clock, between(runtime.random, 0.8 * delay, delay), cancel);
+    }
+  },
+};
+
+function renewPause({ leaseTime }: JsonObject): Millis {
+  if (typeof leaseTime !== "number") throw failure("the answer has no lease. Is the endpoint a meeting point?");
+  return Math.min(Math.max(leaseTime / renewalsPerLease, renewPauseMin), renewPauseMax);
+}
+
+function registrationOf({ config, cluster }: AgentApi, pool: "lan" | "wan"): JsonObject {
+  const { nodeName: node, datacenter, server } = config;
+  const self = pool === "lan" ? cluster.self() : cluster.members(pool).find(({ name }) => name === `${node}.${datacenter}`);
+  if (self === undefined) throw failure("this agent is not in the WAN pool. Give it a port in ports.serf_wan");
+  const address = formatAddress({ host: self.address, port: self.port });
+  return { pool, datacenter, node, address, role: server ? "server" : "client" };
+}
+
+async function call(
+  options: DiscoveryOptions,
+  { runtime }: DiscoveryContext,
+  request: Omit<RendezvousCall, "endpoint" | "token">,
+): Promise<JsonObject> {
+  const env = runtime.host?.env ?? {};
+  const { infrastructure = "", ca_file: caFile } = options;
+  const token = (options["token"] ?? env["ATLAS_TOKEN"] ?? "").trim();
+  const endpoint = endpointUrl(options["endpoint"] ?? env["ATLAS_ENDPOINT"] ?? "");
+  if (!infrastructureForm.test(infrastructure)) throw failure("infrastructure must be a name such as me/infrastructure");
+  if (endpoint === undefined) throw failure('endpoint or ATLAS_ENDPOINT must be the URL of a running "consul rendezvous"');
+  if (!/^[!-~]+$/.test(token)) throw failure('token or ATLAS_TOKEN must be the output of "consul rendezvous token create"');
+  const trust = caFile === undefined ? {} : { tls: { caPem: [text(await need(runtime, "host").readFile(caFile))] } };
+  const path = `/v1/infrastructures/${infrastructure}${request.path}`;
+  return callRendezvous(need(runtime, "httpClient"), { ...request, ...trust, endpoint, token, path });
+}
+
+function failure(message: string): AgentError {
+  return new AgentError("rejected", { message });
+}
