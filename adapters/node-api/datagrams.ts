@@ -1,6 +1,6 @@
 import type { Socket } from "node:dgram";
 import type { Clock } from "../../core/ports/clock.ts";
-import type { Datagrams, DatagramSocket, Packet } from "../../core/ports/datagrams.ts";
+import type { Datagrams, DatagramSocket, GroupInterface, Packet } from "../../core/ports/datagrams.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
@@ -34,7 +34,7 @@ export function createDatagrams(clock: Clock): Datagrams {
   return datagramsOver(clock, (at, receive, shared) => open(clock, at, receive, shared));
 }
 
-function open(clock: Clock, at: Address, receive: (packet: Packet) => void, shared: boolean): Promise<DatagramSocket> {
+function open(clock: Clock, at: Address, receive: (packet: Packet) => void, shared: boolean): Promise<NodeDatagramSocket> {
   return new Promise((resolve, reject) => {
     const socket = dgram().createSocket({ type: at.host.includes(":") ? "udp6" : "udp4", reuseAddr: shared });
     const refuse = (error: Error): void => {
@@ -48,6 +48,24 @@ function open(clock: Clock, at: Address, receive: (packet: Packet) => void, shar
       resolve(new NodeDatagramSocket(socket, clock, receive));
     });
   });
+}
+
+/** {@link Datagrams.joinGroup}. */
+export async function joinGroup(
+  clock: Clock,
+  group: Address,
+  via: GroupInterface,
+  receive: (packet: Packet) => void,
+): Promise<DatagramSocket> {
+  const isIpv6 = group.host.includes(":");
+  const socket = await open(clock, { host: isIpv6 ? "::" : "0.0.0.0", port: group.port }, receive, true);
+  try {
+    socket.join(group, isIpv6 ? `::%${via.name}` : via.address);
+    return socket;
+  } catch (cause) {
+    await socket.close();
+    throw new AgentError("not-supported", { message: `join ${group.host} on ${via.name}: ${goText(cause)}`, cause });
+  }
 }
 
 /** {@link Datagrams.ask}. Only a connected socket hears that nobody listens. */
@@ -126,6 +144,11 @@ class NodeDatagramSocket implements DatagramSocket {
 
   send(to: Address, payload: Bytes): void {
     this.#post({ host: toSocketHost(this.local, to.host), port: to.port }, payload, sendAttemptsMax);
+  }
+
+  join(group: Address, via: string): void {
+    this.#socket.addMembership(group.host, via);
+    this.#socket.setMulticastInterface(via);
   }
 
   close(): Promise<void> {

@@ -27,7 +27,7 @@ import { proxiesOf } from "../../core/go/http-proxy.ts";
 import { Admission } from "./admission.ts";
 import { createClock } from "./clock.ts";
 import { createCrypto } from "./crypto.ts";
-import { ask, createDatagrams } from "./datagrams.ts";
+import { ask, createDatagrams, joinGroup } from "./datagrams.ts";
 import { createFileWatchOfDisk } from "./file-watch.ts";
 import { createHttpServer } from "./http-server.ts";
 import { createHost } from "./host.ts";
@@ -97,6 +97,7 @@ export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOption
   const sockets = parts.createDatagrams?.(clock) ?? createDatagrams(clock);
   const datagrams: Datagrams = {
     bind: (at, receive, options) => shortages.outlast(() => sockets.bind(at, receive, options), bindPatience),
+    joinGroup: (group, via, receive) => joinGroup(clock, group, via, receive),
     ask: (to, payload, options) =>
       shortages.outlast(
         (timeout) =>

@@ -21,7 +21,7 @@ export interface ResolverSettings {
   readonly rotate: boolean;
 }
 
-const dnsPort = 53;
+export const dnsPort = 53;
 const serversMax = 3;
 
 export function parseHosts(text: string): Hosts {

@@ -27,12 +27,15 @@ import {
   type ResolverSettings,
   type Services,
 } from "./machine-files.ts";
-import { addressesIn, addressTypes, encodeQuery } from "./packets.ts";
+import { encodeQuery, recordTypes } from "./packets.ts";
+import { addressesAmong, type DnsMessage, readMessage } from "./read-message.ts";
 
 export interface NamesGround extends DnsPorts {
   /** Undefined if the file cannot be read. */
   readonly readText: (path: string) => Promise<string | undefined>;
   readonly host: Pick<Host, "hostname"> & { interfaces(): readonly { readonly address: string }[] };
+  /** Replaces those of /etc/resolv.conf. */
+  readonly settings?: Partial<ResolverSettings>;
   /** Asks the system instead of DNS servers, where names have further sources. */
   readonly askSystem?: (name: string) => Promise<readonly string[]>;
 }
@@ -68,7 +71,10 @@ export class Names {
   constructor(ground: NamesGround) {
     this.#ground = ground;
     this.#hosts = new MachineFile(ground, "/etc/hosts", parseHosts);
-    this.#settings = new MachineFile(ground, "/etc/resolv.conf", (text) => parseResolverSettings(text, ground.host.hostname()));
+    this.#settings = new MachineFile(ground, "/etc/resolv.conf", (text) => ({
+      ...parseResolverSettings(text, ground.host.hostname()),
+      ...ground.settings,
+    }));
     this.#services = new MachineFile(ground, "/etc/services", parseServices);
   }
 
@@ -86,6 +92,19 @@ export class Names {
     const key = bare(name);
     const here = (await this.#hosts.now()).get(key) ?? (/(^|\.)localhost$/.test(key) ? ["127.0.0.1", "::1"] : undefined);
     return this.#promisingFirst(here ?? (await unlessCancelled(this.#shared(name, key), cancel)));
+  }
+
+  /** The first reply that has SRV records among its answers. Rejects as {@link resolve} does. */
+  async srv(name: string, cancel: Cancel): Promise<DnsMessage> {
+    const settings = await this.#settings.now();
+    let failure = noSuchHost();
+    for (const fullName of candidates(name, settings)) {
+      const reply = await this.#question(fullName, recordTypes.SRV, settings, cancel);
+      if ("answers" in reply && reply.answers.some(({ kind }) => kind === "srv")) return reply;
+      failure = "reason" in reply ? reply : noSuchHost(settings.servers[0]);
+      if (codeOf(failure.reason) === "timeout") break;
+    }
+    throw lookupFailed(name, failure);
   }
 
   #shared(name: string, key: string): Promise<readonly string[]> {
@@ -117,9 +136,7 @@ export class Names {
       // Servers that do not answer will not answer for a longer name either.
       if (ending.aborted || codeOf(failure.reason) === "timeout") break;
     }
-    const { server, reason } = ending.aborted ? { server: undefined, reason: ending.reason } : failure;
-    const where = server === undefined ? "" : ` on ${formatAddress(server)}`;
-    throw new AgentError(codeOf(reason), { message: `lookup ${name}${where}: ${messageOf(reason)}`, cause: reason });
+    throw lookupFailed(name, ending.aborted ? { server: undefined, reason: ending.reason } : failure);
   }
 
   /** Asks for addresses of both families at the same time. Never rejects. */
@@ -141,9 +158,10 @@ export class Names {
         stop.abort(new AgentError("cancelled", { message: "the other family has answered" }));
         resolve({ addresses: found.flatMap((addresses) => addresses ?? []), failure });
       };
-      [addressTypes.A, addressTypes.AAAA].forEach((type, at) => {
+      [recordTypes.A, recordTypes.AAAA].forEach((type, at) => {
         void this.#question(name, type, settings, stop).then((answer) => {
-          found[at] = "reason" in answer ? [] : answer.addresses;
+          // Aliases need not be followed, because a recursive server answers with the whole chain.
+          found[at] = "reason" in answer ? [] : addressesAmong(answer.answers);
           // A name without addresses is a weaker statement than a server that fails.
           if ("reason" in answer && !stop.aborted) failure ??= answer;
           if (found.every((addresses) => addresses !== undefined)) finish();
@@ -155,12 +173,7 @@ export class Names {
   }
 
   /** Asks one server after the other. Never rejects. */
-  async #question(
-    name: string,
-    type: number,
-    settings: ResolverSettings,
-    cancel: Cancel,
-  ): Promise<{ readonly addresses: readonly string[] } | Failure> {
+  async #question(name: string, type: number, settings: ResolverSettings, cancel: Cancel): Promise<DnsMessage | Failure> {
     const query = encodeQuery(name, type);
     if (query === undefined) return noSuchHost();
     const { timeout, attempts } = settings;
@@ -178,7 +191,7 @@ export class Names {
         }
         this.#silentSince.delete(server.host);
         const rcode = (reply[3] as number) & 15;
-        if (rcode === rcodes.success) return { addresses: addressesIn(reply, query.length) };
+        if (rcode === rcodes.success) return readMessage(reply);
         if (rcode === rcodes.nameError) return noSuchHost(server);
         failure = { server, reason: new AgentError("connection-refused", { message: "server misbehaving" }) };
       }
@@ -225,6 +238,11 @@ interface Failure {
 }
 
 const rcodes = { success: 0, nameError: 3 } as const;
+
+function lookupFailed(name: string, { server, reason }: Failure): AgentError {
+  const where = server === undefined ? "" : ` on ${formatAddress(server)}`;
+  return new AgentError(codeOf(reason), { message: `lookup ${name}${where}: ${messageOf(reason)}`, cause: reason });
+}
 
 function noSuchHost(server?: Address): Failure {
   return { server, reason: new AgentError("connection-refused", { message: "no such host" }) };

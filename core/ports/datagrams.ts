@@ -1,6 +1,7 @@
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
+import type { NetworkAddress } from "./host.ts";
 import type { Address } from "./net.ts";
 
 export interface Datagrams {
@@ -16,7 +17,18 @@ export interface Datagrams {
    * with `cancelled`. Left out where there are no such sockets.
    */
   ask?(to: Address, payload: Bytes, options: { readonly timeout: Millis; readonly cancel?: Cancel }): Promise<Bytes | undefined>;
+  /**
+   * Opens a socket at the port of a multicast group, which other sockets and programs may share.
+   * A datagram that it sends to `group` leaves through the interface of `via`, and reaches all
+   * members there, including this socket. It may also receive from other interfaces, and datagrams
+   * that were sent to its port directly. Rejects as `bind` does, and with `not-supported` if the
+   * interface cannot join. Left out where there is no multicast.
+   */
+  joinGroup?(group: Address, via: GroupInterface, receive: (packet: Packet) => void): Promise<DatagramSocket>;
 }
+
+/** An interface, and one of its addresses in the group's family. */
+export type GroupInterface = Pick<NetworkAddress, "name" | "address">;
 
 interface BindOptions {
   /**

@@ -6,6 +6,11 @@ const builtIn: Readonly<Record<string, () => Promise<{ readonly provider: Discov
   // Anywhere
   exec: () => import("./providers/exec.ts"),
   file: () => import("./providers/file.ts"),
+  srv: () => import("./providers/srv.ts"),
+  dns: () => import("./providers/dns.ts"),
+  mdns: () => import("./providers/mdns.ts"),
+  http: () => import("./providers/http.ts"),
+  consul: () => import("./providers/consul.ts"),
   // In a cloud
   // At a meeting point
   atlas: () => import("./providers/atlas.ts"),

@@ -1,5 +1,5 @@
 /**
- * Decodes DNS messages. Only this file uses the package `dns-packet`.
+ * Decodes DNS messages. In this plugin, only this file uses the package `dns-packet`.
  *
  * The header and the question of a query are decoded by hand, because this must be fast, and
  * because an answer must repeat the name exactly as it was sent. `dns-packet` decodes everything

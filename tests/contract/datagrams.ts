@@ -165,3 +165,37 @@ export function bothFamiliesContract(subject: Subject<"datagrams">): void {
     });
   });
 }
+
+/** For hosts with multicast. */
+export function multicastContract(subject: Subject<"datagrams" | "host">): void {
+  const { datagrams, host } = subject.runtime;
+  describe(`multicast on ${subject.name}`, () => {
+    const { joinGroup } = datagrams;
+    assert.ok(joinGroup !== undefined);
+    // Linux has no IPv6 multicast on loopback.
+    const usable = host
+      .interfaces()
+      .filter((via) => (via.internal ? via.family === 4 : via.hasDefaultRoute && via.flags.includes("multicast")));
+    for (const via of usable)
+      claim(subject, `all members on ${via.name} (${via.address}) share a port, and hear one of them`, async () => {
+        const group = { host: via.family === 4 ? "239.255.83.1" : "ff12::8301", port: await subject.port() };
+        const heard = [deferred<Packet["from"]>(), deferred<Packet["from"]>()];
+        const members = await Promise.all(heard.map(({ resolve }) => joinGroup(group, via, ({ from }) => resolve(from))));
+        members[0]?.send(group, utf8("all"));
+        for (const from of await Promise.all(heard.map(({ promise }) => promise))) {
+          assert.equal(from.port, group.port);
+          assert.equal(host.interfaces().find(({ address }) => address === from.host.split("%")[0])?.name, via.name);
+        }
+        await Promise.all(members.map((member) => member.close()));
+      });
+
+    claim(subject, "an interface that does not exist is refused, and the port stays free", async () => {
+      const port = await subject.port();
+      const error = await rejection(
+        joinGroup({ host: "239.255.83.1", port }, { name: "none", address: "203.0.113.9" }, () => {}),
+      );
+      assert.equal(error.code, "not-supported");
+      await (await datagrams.bind({ host: "0.0.0.0", port }, () => {})).close();
+    });
+  });
+}

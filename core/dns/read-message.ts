@@ -1,0 +1,106 @@
+/**
+ * Reads those records of a DNS message that lead to an address. The work is linear in the size of
+ * the message, however its names point at each other.
+ */
+import { formatIp } from "../go/ip.ts";
+import { type Bytes, text } from "../types/bytes.ts";
+import { headerBytes, labelBytesMax, nameBytesMax, recordTypes, word } from "./packets.ts";
+
+/** Names are in lower case, without the dot at the end. */
+export interface DnsMessage {
+  readonly id: number;
+  readonly isResponse: boolean;
+  readonly questions: readonly { readonly name: string; readonly type: number }[];
+  readonly answers: readonly ReadRecord[];
+  /** The authority and the additional section. */
+  readonly extras: readonly ReadRecord[];
+}
+
+export type ReadRecord = RecordData & { readonly name: string; readonly ttlSeconds: number };
+
+type RecordData =
+  | { readonly kind: "address"; readonly address: string }
+  | { readonly kind: "ptr"; readonly target: string }
+  | { readonly kind: "srv"; readonly target: string; readonly port: number }
+  | { readonly kind: "txt"; readonly strings: readonly string[] };
+
+/** A record has type, class, TTL and length after its owner. */
+const recordHeadBytes = 10;
+/** The labels and pointers of one name. */
+const namePartsMax = 128;
+const questionsMax = 256;
+const recordsMax = 2048;
+
+/** Never throws. Leaves out records of other types, and stops where the message is malformed. */
+export function readMessage(bytes: Bytes): DnsMessage {
+  const questions: DnsMessage["questions"][number][] = [];
+  const answers: ReadRecord[] = [];
+  const extras: ReadRecord[] = [];
+  const message = { id: word(bytes, 0), isResponse: word(bytes, 2) >= 0x8000, questions, answers, extras };
+  let at = headerBytes;
+  while (questions.length < word(bytes, 4)) {
+    const asked = nameAt(bytes, at);
+    if (asked === undefined || questions.length === questionsMax) return message;
+    questions.push({ name: asked.name, type: word(bytes, asked.end) });
+    at = asked.end + 4;
+  }
+  const count = Math.min(word(bytes, 6) + word(bytes, 8) + word(bytes, 10), recordsMax);
+  for (let read = 0; read < count; read++) {
+    const owner = nameAt(bytes, at);
+    if (owner === undefined) break;
+    const { name, end: head } = owner;
+    at = head + recordHeadBytes + word(bytes, head + 8);
+    if (at > bytes.length) break;
+    const data = dataAt(bytes.subarray(0, at), head + recordHeadBytes, word(bytes, head));
+    const ttlSeconds = word(bytes, head + 4) * 0x10000 + word(bytes, head + 6);
+    if (data !== undefined) (read < word(bytes, 6) ? answers : extras).push({ ...data, name, ttlSeconds });
+  }
+  return message;
+}
+
+export function addressesAmong(records: readonly ReadRecord[]): readonly string[] {
+  return records.flatMap((record) => (record.kind === "address" ? record.address : []));
+}
+
+/** `bytes` ends with the record. */
+function dataAt(bytes: Bytes, at: number, type: number): RecordData | undefined {
+  const data = bytes.subarray(at);
+  if ((type === recordTypes.A && data.length === 4) || (type === recordTypes.AAAA && data.length === 16))
+    return { kind: "address", address: formatIp(data) as string };
+  if (type === recordTypes.TXT) return { kind: "txt", strings: stringsIn(data) };
+  if (type === recordTypes.PTR) {
+    const target = nameAt(bytes, at);
+    return target && { kind: "ptr", target: target.name };
+  }
+  // Priority, weight and port come before the target.
+  const target = type === recordTypes.SRV ? nameAt(bytes, at + 6) : undefined;
+  return target && { kind: "srv", target: target.name, port: word(data, 4) };
+}
+
+function stringsIn(data: Bytes): readonly string[] {
+  const strings: string[] = [];
+  for (let at = 0; at < data.length; ) {
+    const length = data[at++] as number;
+    if (length > 0) strings.push(text(data.subarray(at, at + length)));
+    at += length;
+  }
+  return strings;
+}
+
+/** A name ends with an empty label, or with a pointer to the rest of it. */
+function nameAt(bytes: Bytes, from: number): { readonly name: string; readonly end: number } | undefined {
+  const dotted: number[] = [];
+  let end: number | undefined;
+  for (let at = from, parts = 0; parts < namePartsMax && at < bytes.length && dotted.length < nameBytesMax; parts++) {
+    const length = bytes[at] as number;
+    if (length === 0) return { name: text(new Uint8Array(dotted)).slice(0, -1).toLowerCase(), end: end ?? at + 1 };
+    if (length > labelBytesMax) {
+      end ??= at + 2;
+      at = word(bytes, at) & 0x3fff;
+    } else {
+      for (const last = at++ + length; at <= last; at++) dotted.push(bytes[at] ?? 0);
+      dotted.push(0x2e);
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,31 @@
+/** The keys with which the providers `http` and `consul` get access to a server of the user's own. */
+import type { Runtime } from "../../core/ports/mod.ts";
+import { text } from "../../core/types/bytes.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import type { DiscoveryKey, DiscoveryOptions } from "./extension.ts";
+import { need } from "./needs.ts";
+import type { ProviderRequest } from "./request.ts";
+
+export const accessKeys: Readonly<Record<string, DiscoveryKey>> = {
+  token: { help: 'Sent as "Authorization: Bearer TOKEN".' },
+  token_file: { help: "A file with the token, if that is not given. It is read for each request." },
+  ca_file: { help: "The authorities to trust, as PEM. Default: those of this machine." },
+  cert_file: { help: "A client certificate, as PEM." },
+  key_file: { help: "The key of the client certificate, as PEM." },
+};
+
+/** Rejects if a file cannot be read. */
+export async function accessOf(options: DiscoveryOptions, runtime: Runtime): Promise<Pick<ProviderRequest, "headers" | "tls">> {
+  const { token_file, ca_file, cert_file, key_file } = options;
+  if ((cert_file === undefined) !== (key_file === undefined))
+    throw new AgentError("config-invalid", { message: "give both cert_file and key_file, or neither" });
+  const read = async (path: string): Promise<string> => text(await need(runtime, "host").readFile(path));
+  const token = options["token"] ?? (token_file && (await read(token_file)).trim());
+  return {
+    headers: { Accept: "application/json", ...(token && { Authorization: `Bearer ${token}` }) },
+    tls: {
+      ...(ca_file && { caPem: [await read(ca_file)] }),
+      ...(cert_file && key_file && { certificatePem: await read(cert_file), keyPem: await read(key_file) }),
+    },
+  };
+}

@@ -1,0 +1,102 @@
+/**
+ * Service discovery (RFC 6763) over multicast DNS (RFC 6762).
+ *
+ *   _consul._tcp.local ─PTR─► instance ─SRV─► port, host ─A, AAAA─► address
+ *                                      └TXT─► pool=lan dc=dc1
+ *
+ *   mdns.ts       the sockets: one link for each interface and family
+ *   announce.ts   answers questions about this agent
+ *   browse.ts     asks for the others
+ *   heard.ts      puts their records together
+ *
+ * The newcomer asks and joins. So an agent that has its cluster only answers.
+ */
+import { type DnsMessage, readMessage } from "../../../core/dns/read-message.ts";
+import { type Network, networkContains, parseNetwork, parseSocketIp } from "../../../core/go/ip.ts";
+import type { Host, NetworkAddress } from "../../../core/ports/host.ts";
+import type { Address, Runtime } from "../../../core/ports/mod.ts";
+import { RateLimit } from "../../../core/time/rate-limit.ts";
+import type { Bytes } from "../../../core/types/bytes.ts";
+import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { need } from "../needs.ts";
+
+export const mdnsPort = 5353;
+const groups = { 4: "224.0.0.251", 6: "ff02::fb" };
+/** RFC 6762, section 17. */
+const packetBytesMax = 9000;
+/** For each link. Further packets are dropped unread. */
+const packetsPerSecondMax = 200;
+const linksMax = 32;
+const loopback = networksOf(["127.0.0.0/8", "::1/128"]);
+
+export interface Link {
+  /** Sends to the whole group, unless `to` is given. */
+  send(payload: Bytes, to?: Address): void;
+  close(): Promise<void>;
+}
+
+type Receive = (message: DnsMessage, from: Address, link: Link) => void;
+
+/**
+ * The addresses of the interface on which `self` can be reached. So an agent on loopback stays
+ * invisible to the LAN. If no interface has the address, as behind NAT, all but loopback are used.
+ */
+export function interfacesFor(host: Pick<Host, "interfaces">, self: Address | undefined): readonly NetworkAddress[] {
+  // Linux has no IPv6 multicast on loopback.
+  const all = host.interfaces().filter(({ internal, family }) => !internal || family === 4);
+  if (self === undefined) return all;
+  const own = all.find(({ address }) => address === self.host);
+  return all.filter(({ name, internal }) => (own === undefined ? internal === isLoopback(self.host) : name === own.name));
+}
+
+/** Rejects only if no link can be opened. */
+export async function openLinks(
+  runtime: Runtime,
+  interfaces: readonly NetworkAddress[],
+  receive: Receive,
+): Promise<readonly Link[]> {
+  const distinct = [...new Map(interfaces.map((via) => [`${via.family} ${via.name}`, via])).values()].slice(0, linksMax);
+  const links: Link[] = [];
+  let problem = "no network interface is up";
+  for (const via of distinct) {
+    const own = interfaces.filter(({ name, family }) => name === via.name && family === via.family);
+    const networks = networksOf(own.map(({ address, prefixLength }) => `${address}/${prefixLength}`));
+    try {
+      links.push(await openLink(runtime, via, networks, receive));
+    } catch (error) {
+      problem = messageOf(error);
+    }
+  }
+  if (links.length === 0) throw new AgentError("not-supported", { message: `cannot use multicast: ${problem}` });
+  return links;
+}
+
+async function openLink(runtime: Runtime, via: NetworkAddress, networks: readonly Network[], receive: Receive): Promise<Link> {
+  const group = { host: groups[via.family], port: mdnsPort };
+  const reads = new RateLimit(packetsPerSecondMax, runtime.clock.monotonic());
+  let link: Link | undefined;
+  const socket = await need(runtime, "datagrams").joinGroup?.(group, via, ({ from, payload, receivedAt }) => {
+    // Senders beyond the link must neither name addresses nor use the agent as a reflector
+    // (RFC 6762, section 11).
+    const [, zone = via.name] = from.host.split("%");
+    if (link === undefined || payload.length > packetBytesMax || zone !== via.name || !isWithin(from.host, networks)) return;
+    if (reads.take(receivedAt, packetsPerSecondMax, packetsPerSecondMax)) receive(readMessage(payload), from, link);
+  });
+  if (socket === undefined) throw new AgentError("not-supported", { message: `the runtime ${runtime.name} has none` });
+  link = { send: (payload, to = group) => socket.send(to, payload), close: () => socket.close() };
+  return link;
+}
+
+export function isLoopback(host: string): boolean {
+  return isWithin(host, loopback);
+}
+
+/** Parses networks such as "10.0.0.0/8" once, instead of for each packet. */
+export function networksOf(texts: readonly string[]): readonly Network[] {
+  return texts.flatMap((text) => parseNetwork(text) ?? []);
+}
+
+export function isWithin(host: string, networks: readonly Network[]): boolean {
+  const ip = parseSocketIp(host);
+  return ip !== undefined && networks.some((network) => networkContains(network, ip));
+}

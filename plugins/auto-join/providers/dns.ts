@@ -1,0 +1,22 @@
+/** `provider=dns`: the A and AAAA records of a name. */
+import type { DiscoveryProvider } from "../extension.ts";
+import { parsePort, withPort } from "../port-key.ts";
+import { openResolver, serverKey } from "../resolver.ts";
+
+export const provider: DiscoveryProvider = {
+  name: "dns",
+  help: "All IPv4 and IPv6 addresses of a DNS name.",
+  keys: {
+    name: { help: "The name, such as consul.example.com.", required: true },
+    port: { help: "The gossip port of the agents. Default: this agent's own." },
+    server: serverKey,
+  },
+
+  async discover({ name = "", port: given, server }, signal, { runtime }) {
+    const port = parsePort(given);
+    // The runtime also knows the sources of names that macOS and Windows have besides DNS.
+    const ofRuntime = server === undefined ? runtime.streams?.resolve?.(name) : undefined;
+    const hosts = await (ofRuntime ?? (await openResolver(runtime, server)).resolve(name, signal));
+    return hosts.map((host) => withPort(host, port));
+  },
+};

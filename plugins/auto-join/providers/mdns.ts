@@ -1,0 +1,87 @@
+/** `provider=mdns`: agents on one LAN, or on one machine, find each other by multicast. */
+import { bare } from "../../../core/dns/machine-files.ts";
+import { encodeQuery, recordTypes } from "../../../core/dns/packets.ts";
+import { parseDuration } from "../../../core/go/duration.ts";
+import { parseBool } from "../../../core/go/numbers.ts";
+import { type Address, formatAddress } from "../../../core/ports/mod.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import type { StringMap } from "../../../core/types/json.ts";
+import type { DiscoveryContext, DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
+import { announce } from "../mdns/announce.ts";
+import { browse } from "../mdns/browse.ts";
+import { interfacesFor } from "../mdns/mdns.ts";
+import { need } from "../needs.ts";
+
+/** Shorter than the limit for all providers. */
+const timeoutMax: Millis = 25_000;
+
+export const provider: DiscoveryProvider = {
+  name: "mdns",
+  help: `Agents on this LAN or this machine, by multicast DNS. It needs no keys.
+
+An agent with this provider also announces itself, and finds only agents of its own datacenter.
+Anybody on the LAN can answer, so set a gossip key on a network that you share.`,
+  keys: {
+    service: { help: "The mDNS service. Give each cluster on a LAN its own.", default: "_consul._tcp" },
+    domain: { help: "The mDNS domain.", default: "local" },
+    timeout: { help: "How long to wait if nobody answers.", default: "5s" },
+    v6: { help: "Whether IPv6 addresses are allowed. They are then preferred.", default: "true" },
+    v4: { help: "Whether IPv4 addresses are allowed.", default: "true" },
+  },
+
+  async discover(options, signal, context) {
+    const { runtime, agent } = context;
+    const [service, timeout, self] = [serviceOf(options), timeoutOf(options), selfOf(context)];
+    const families = ([6, 4] as const).filter((family) => flagOf(options, `v${family}`));
+    if (families.length === 0) throw invalid("v4 and v6 cannot both be false");
+    const interfaces = interfacesFor(need(runtime, "host"), self);
+    const others = await browse(runtime, interfaces, { service, tags: tagsOf(context), families, self, timeout }, signal);
+    if (others.length > 0) return others;
+    // The first server finds itself, as it does in a list of all servers. It goes on looking.
+    if (self !== undefined && agent?.config.server === true) return [formatAddress(self)];
+    const names = [...new Set(interfaces.map(({ name }) => name))].join(", ");
+    const message = `nobody answered for ${service} on ${names}. The others need provider=mdns too, and UDP port 5353 open`;
+    throw new AgentError("not-found", { message });
+  },
+
+  async watch(options, _changed, signal, context) {
+    const { runtime } = context;
+    const self = selfOf(context);
+    if (self === undefined) return;
+    const instance = { service: serviceOf(options), tags: tagsOf(context), address: self };
+    await announce(runtime, interfacesFor(need(runtime, "host"), self), instance, signal);
+  },
+};
+
+function selfOf({ agent, pool }: DiscoveryContext): Address | undefined {
+  const [gossip] = agent?.addresses(`serf_${pool}`) ?? [];
+  if (agent === undefined || gossip === undefined || "path" in gossip) return undefined;
+  return { host: pool === "lan" ? agent.config.advertiseAddr : agent.config.advertiseAddrWan, port: gossip.port };
+}
+
+function tagsOf({ agent, pool }: DiscoveryContext): StringMap {
+  return pool === "lan" && agent !== undefined ? { pool, dc: agent.config.datacenter } : { pool };
+}
+
+function serviceOf({ service = "", domain = "" }: DiscoveryOptions): string {
+  const name = `${bare(service)}.${bare(domain)}`;
+  if (encodeQuery(name, recordTypes.PTR) === undefined) throw invalid("service and domain must form a DNS name");
+  return name;
+}
+
+function timeoutOf({ timeout = "" }: DiscoveryOptions): Millis {
+  const parsed = parseDuration(timeout);
+  if (parsed.kind === "duration" && parsed.millis > 0 && parsed.millis <= timeoutMax) return parsed.millis;
+  throw invalid(`timeout must be a duration such as 5s, and at most ${timeoutMax / 1000}s`);
+}
+
+function flagOf(options: DiscoveryOptions, key: string): boolean {
+  const parsed = parseBool(options[key] ?? "");
+  if ("error" in parsed) throw invalid(`${key} must be true or false`);
+  return parsed.value;
+}
+
+function invalid(message: string): AgentError {
+  return new AgentError("config-invalid", { message });
+}

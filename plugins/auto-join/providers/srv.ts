@@ -1,0 +1,48 @@
+/** `provider=srv`: hosts and ports from SRV records (RFC 2782). */
+import { addressesAmong } from "../../../core/dns/read-message.ts";
+import { abreast } from "../../../core/time/abreast.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import type { DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
+import { parsePort, withPort } from "../port-key.ts";
+import { openResolver, serverKey } from "../resolver.ts";
+
+const targetsMax = 64;
+const targetAddressesMax = 8;
+/** Two rounds of lookups that get no answer still fit into a provider's time. */
+const lookupsAtOnceMax = 32;
+
+export const provider: DiscoveryProvider = {
+  name: "srv",
+  help: `Hosts and ports from the DNS SRV records of _SERVICE._PROTO.DOMAIN.
+
+Priorities and weights play no part, because an agent joins many targets.`,
+  keys: {
+    service: { help: "The service, such as consul." },
+    proto: { help: "The protocol.", default: "tcp" },
+    domain: { help: "The domain, such as example.com." },
+    name: { help: "The whole name, instead of service and domain." },
+    port: { help: "The gossip port of the agents. Default: the port of each record." },
+    server: serverKey,
+  },
+
+  async discover(options, signal, { runtime }) {
+    const [name, port] = [nameOf(options), parsePort(options["port"])];
+    const resolver = await openResolver(runtime, options["server"]);
+    const { answers, extras } = await resolver.srv(name, signal);
+    // The target "." says that the domain does not have the service.
+    const records = answers.flatMap((record) => (record.kind === "srv" && record.target !== "" ? record : []));
+    const found = await abreast(records.slice(0, targetsMax), lookupsAtOnceMax, async ({ target, port: own }) => {
+      const attached = addressesAmong(extras.filter((extra) => extra.name === target));
+      // A target that this server does not know is left to the machine's resolver, at the join.
+      const hosts = attached.length > 0 ? attached : await resolver.resolve(`${target}.`, signal).catch(() => [target]);
+      return hosts.slice(0, targetAddressesMax).map((host) => withPort(host, port ?? own));
+    });
+    return found.flat();
+  },
+};
+
+function nameOf({ name, service, proto, domain }: DiscoveryOptions): string {
+  if (name !== undefined && service === undefined && domain === undefined) return name;
+  if (name === undefined && service !== undefined && domain !== undefined) return `_${service}._${proto}.${domain}`;
+  throw new AgentError("config-invalid", { message: "give either the keys service and domain, or the key name" });
+}

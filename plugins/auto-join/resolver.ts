@@ -1,0 +1,31 @@
+/** The DNS servers that the providers `srv` and `dns` ask. */
+import { dnsPort } from "../../core/dns/machine-files.ts";
+import { Names } from "../../core/dns/names.ts";
+import { parseSocketIp } from "../../core/go/ip.ts";
+import type { Address, Runtime } from "../../core/ports/mod.ts";
+import { text } from "../../core/types/bytes.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import type { DiscoveryKey } from "./extension.ts";
+import { need } from "./needs.ts";
+import { parsePort } from "./port-key.ts";
+
+export const serverKey: DiscoveryKey = { help: "The DNS server to ask, as HOST or HOST:PORT. Default: those of this machine." };
+
+/** With a `server`, the machine's hosts file and search domains play no part. */
+export async function openResolver(runtime: Runtime, server: string | undefined): Promise<Names> {
+  const { clock, crypto } = runtime;
+  const host = need(runtime, "host");
+  const ports = { clock, crypto, host, datagrams: need(runtime, "datagrams"), streams: need(runtime, "streams") };
+  const machine = new Names({ ...ports, readText: (path) => host.readFile(path).then(text, () => undefined) });
+  if (server === undefined) return machine;
+  const named = parseServer(server);
+  const servers = (await machine.resolve(named.host)).map((ip) => ({ host: ip, port: named.port }));
+  return new Names({ ...ports, readText: async () => undefined, settings: { servers, search: [] } });
+}
+
+function parseServer(server: string): Address {
+  if (parseSocketIp(server) !== undefined) return { host: server, port: dnsPort };
+  const [, bracketed, host = bracketed, port] = /^(?:\[(.+)\]|([\w.-]+))(?::(\d+))?$/.exec(server) ?? [];
+  if (host === undefined) throw new AgentError("config-invalid", { message: "server must be HOST or HOST:PORT" });
+  return { host, port: parsePort(port) ?? dnsPort };
+}
