@@ -63,6 +63,20 @@ export function expandHost(key: string, text: string, host: Expander, problems: 
   return text === "" ? [] : [text];
 }
 
+/**
+ * Fills in templates that stand for one address within a longer text, such as a URL. Consul takes
+ * these settings literally, so braces that call none of the Get functions stay as they are.
+ */
+export function expandWithin(key: string, text: string, host: Expander, problems: string[]): string {
+  return text.replace(/\{\{[-\s(]*Get.*?\}\}/gs, (template) => {
+    const known = problems.length;
+    const words = expandWords(key, template, host, problems);
+    if (words.length !== 1 && problems.length === known)
+      problems.push(`${key}: ${goQuote(template)} must find one address on this machine, but finds ${words.length}`);
+    return words[0] ?? "";
+  });
+}
+
 function expandWords(key: string, text: string, host: Expander, problems: string[]): readonly string[] {
   const expanded = expandTemplate(text, host);
   if (expanded.kind === "text") return expanded.text.split(/\s+/).filter((word) => word !== "");

@@ -14,6 +14,7 @@ import { type Expander, listenAddresses } from "./addresses.ts";
 import { atlasEntries, type AtlasOptions } from "./atlas.ts";
 import type { AgentConfig, DnsConfig, GossipConfig, TelemetryConfig } from "./config.ts";
 import type { Settings } from "./decode.ts";
+import { fillCheck, fillService } from "./definition-addresses.ts";
 import { checkFromFile, serviceFromFile } from "./definitions.ts";
 import { addressesOf, portMax, portsOf } from "./network.ts";
 import { expandTemplate } from "./sockaddr.ts";
@@ -197,8 +198,8 @@ function http(values: Values) {
 function checks(values: Values) {
   const scripts = values.flag("enable_script_checks");
   return {
-    services: values.elements("services").map((service) => serviceFromFile(service, values.problems)),
-    checks: values.elements("checks").map((check) => checkFromFile(check, values.problems)),
+    services: values.elements("services").map((service) => fillService(serviceFromFile(service, values.problems), values.filled)),
+    checks: values.elements("checks").map((check) => fillCheck(checkFromFile(check, values.problems), values.filled)),
     enableScriptChecks: scripts,
     enableLocalScriptChecks: values.flag("enable_local_script_checks", scripts),
     checkUpdateInterval: values.millis("check_update_interval"),
@@ -327,7 +328,7 @@ function telemetry(values: Values, warnings: string[]): TelemetryConfig {
 }
 
 function collector(key: string, values: Values, warnings: string[]): TelemetryConfig["statsdAddress"] {
-  const given = values.text(key);
+  const given = values.filled(key);
   if (given === "") return undefined;
   const [, bracketed, plain, digits] = /^(?:\[([^\]]*)\]|([^:]*)):([0-9]{1,5})$/.exec(given) ?? [];
   const host = bracketed ?? plain ?? "";

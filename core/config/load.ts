@@ -18,6 +18,8 @@ import type { AgentConfig } from "./config.ts";
 import { decodeConfig, type Settings } from "./decode.ts";
 import { defaultSettings, devSettings, fixedSettings } from "./defaults.ts";
 import type { ServiceDefinition } from "../definitions/definitions.ts";
+import { expandWithin } from "./addresses.ts";
+import { fillService } from "./definition-addresses.ts";
 import { serviceFromFile } from "./definitions.ts";
 import { errorList } from "../go/text.ts";
 import { type HclObject, parseHcl, sourceCharactersMax } from "../hcl/hcl.ts";
@@ -131,7 +133,10 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
 /**
  * Reads the services of one file, for `services register FILE`. Rejects as {@link loadConfig} does.
  */
-export async function loadServices(path: string, host: Pick<Host, "readFile">): Promise<readonly ServiceDefinition[]> {
+export async function loadServices(
+  path: string,
+  host: Pick<Host, "readFile" | "interfaces">,
+): Promise<readonly ServiceDefinition[]> {
   let content: Bytes;
   try {
     content = await host.readFile(path);
@@ -140,7 +145,9 @@ export async function loadServices(path: string, host: Pick<Host, "readFile">): 
   }
   const settings = decodeSource({ name: path, content, format: path.endsWith(".json") ? "json" : "hcl" }, [], []);
   const problems: string[] = [];
-  const services = ((settings.get("services") ?? []) as readonly Settings[]).map((service) => serviceFromFile(service, problems));
+  const services = ((settings.get("services") ?? []) as readonly Settings[]).map((service) =>
+    fillService(serviceFromFile(service, problems), (key, text) => expandWithin(key, text, host, problems)),
+  );
   if (problems.length > 0) throw refuse(errorList(problems));
   return services;
 }

@@ -110,7 +110,11 @@ function taggedAddresses(values: Values, lan: string, wan: string): StringMap {
     // The WAN address defaults to the LAN address of the same family.
     detected[tag.replace("lan", "wan")] ??= address;
   }
-  return { ...values.map("tagged_addresses"), ...detected };
+  const given = Object.entries(values.map("tagged_addresses")).map(([tag, text]) => [
+    tag,
+    values.filled(`tagged_addresses.${tag}`, text),
+  ]);
+  return { ...Object.fromEntries(given), ...detected };
 }
 
 /** True for 0.0.0.0 and ::, in any notation. */

@@ -7,7 +7,7 @@ import { errorList, goQuote } from "../go/text.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
-import { type ExpandedAddress, type Expander, expandAddresses, expandHost, expandIp } from "./addresses.ts";
+import { type ExpandedAddress, type Expander, expandAddresses, expandHost, expandIp, expandWithin } from "./addresses.ts";
 import type { Settings } from "./decode.ts";
 import { configKeys } from "./keys.ts";
 
@@ -73,6 +73,9 @@ export class Values {
   hosts(key: string): readonly string[] {
     return this.list(key).flatMap((text) => expandHost(key, text, this.#host, this.problems));
   }
+
+  /** A text with an address in it, such as a URL, with templates filled in. */
+  readonly filled = (key: string, given = this.text(key)): string => expandWithin(key, given, this.#host, this.problems);
 
   refuseProblems(): void {
     if (this.problems.length > 0) throw refuse(errorList(this.problems));

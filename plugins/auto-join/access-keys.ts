@@ -1,4 +1,4 @@
-/** The keys with which the providers `http` and `consul` get access to a server of the user's own. */
+/** The keys with which the providers `http` and `consul` get access to their server. */
 import type { Runtime } from "../../core/ports/mod.ts";
 import { text } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";

@@ -37,6 +37,8 @@ export interface DiscoveryKey {
   readonly default?: string;
   /** The only values that the key takes. */
   readonly oneOf?: readonly string[];
+  /** Its value holds an address, so templates such as `{{ GetPrivateIP }}` are filled in. */
+  readonly isAddress?: boolean;
   /** Its value is removed from errors. That also holds for every key that is named like a secret. */
   readonly secret?: boolean;
 }

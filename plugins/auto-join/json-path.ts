@@ -2,7 +2,7 @@
 import type { Json, JsonObject } from "../../core/types/json.ts";
 
 /**
- * The values at a path such as "servers.ip". A list on the way, or at the end, stands for all of its
+ * The values at a path such as "servers.ip". A list on the way, or at the end, stands for all its
  * items. Missing fields and null are left out. The empty path names `json` itself.
  */
 export function valuesAt(json: Json, path: string): readonly Json[] {

@@ -7,7 +7,11 @@
  *   options.ts     checks the keys of an entry, and keeps their secrets out of errors
  *   built-in.ts    our providers, each loaded when it is first named
  *   request.ts     HTTP requests of providers
+ *   mdns/          multicast DNS, for the provider of that name
  *   providers/     one file each
+ *
+ * Providers share needs.ts (ports), address-list.ts and json-path.ts (answers), resolver.ts (DNS
+ * servers), port-key.ts and access-keys.ts (keys that several of them have).
  *
  * Entries come from local configuration only. Over the API, `provider=exec` would let a stranger
  * run programs.

@@ -9,7 +9,10 @@ import type { DiscoveryKey } from "./extension.ts";
 import { need } from "./needs.ts";
 import { parsePort } from "./port-key.ts";
 
-export const serverKey: DiscoveryKey = { help: "The DNS server to ask, as HOST or HOST:PORT. Default: those of this machine." };
+export const serverKey: DiscoveryKey = {
+  help: "The DNS server to ask, as HOST or HOST:PORT. Default: those of this machine.",
+  isAddress: true,
+};
 
 /** With a `server`, the machine's hosts file and search domains play no part. */
 export async function openResolver(runtime: Runtime, server: string | undefined): Promise<Names> {

@@ -23,7 +23,7 @@ export function openSource(entry: string, added: readonly DiscoveryProvider[], c
   let keys: DiscoveryProvider["keys"];
   const loaded = loadProvider(name, added).then((provider) => {
     keys = provider.keys;
-    return { provider, options: checkedOptions(provider, given) };
+    return { provider, options: checkedOptions(provider, given, context.runtime.host) };
   });
   const usable = loaded.catch(() => undefined); // `find` reports the error
   const told = (error: unknown): string => `provider=${name}: ${oneLine(hideSecrets(textOf(error), given, keys))}`;

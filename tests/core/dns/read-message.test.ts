@@ -1,0 +1,37 @@
+import dnsPacket from "dns-packet";
+import { readMessage } from "../../../core/dns/read-message.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
+
+const whole = dnsPacket.encode({
+  type: "response",
+  questions: [{ name: "S.test", type: "SRV" }],
+  answers: [
+    { name: "S.test", type: "CNAME", data: "t.test" },
+    { name: "T.test", type: "SRV", ttl: 70_000, data: { target: "H.test", port: 81 } },
+  ],
+  additionals: [{ name: "h.test", type: "AAAA", data: "fd00::1" }],
+});
+
+describe("reading a DNS message", () => {
+  it("gives the known records of each section, and none that is cut off", () => {
+    const { answers, extras } = readMessage(whole);
+    assert.deepEqual(answers, [{ kind: "srv", name: "t.test", ttlSeconds: 70_000, target: "h.test", port: 81 }]);
+    assert.deepEqual(extras, [{ kind: "address", name: "h.test", ttlSeconds: 0, address: "fd00::1" }]);
+    for (let length = 0; length < whole.length; length++) assert.deepEqual(readMessage(whole.subarray(0, length)).extras, []);
+  });
+
+  it("ends at a name that points at itself", () => {
+    assert.deepEqual(readMessage(Uint8Array.of(...whole.subarray(0, 12), 0xc0, 12, 0, 1, 0, 1)).questions, []);
+  });
+
+  it("never throws, whichever bytes are damaged", () => {
+    fc.assert(
+      fc.property(fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255))), (damages) => {
+        const bytes = new Uint8Array(whole);
+        for (const [at, byte] of damages) bytes[at] = byte;
+        readMessage(bytes);
+      }),
+    );
+  });
+});

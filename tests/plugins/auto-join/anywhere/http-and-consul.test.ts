@@ -1,0 +1,105 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { formatAddress, type TlsOptions } from "../../../../core/ports/mod.ts";
+import { text, utf8 } from "../../../../core/types/bytes.ts";
+import { tlsOptions } from "../../../contract/certificates.ts";
+import { assert, describe } from "../../../support/harness.ts";
+import { temporaryFolder } from "../../../support/program.ts";
+import { find, play, runtime, type Scene, threeJoin } from "./scene.ts";
+
+/** A server with one answer. `status` may have further lines of the head after it. */
+async function serve(scene: Scene, body: string, status = "200 OK", tls?: TlsOptions) {
+  const requests: string[] = [];
+  const listener = await runtime.streams.listen({ host: "127.0.0.1", port: 0 }, (plain) => {
+    const answer = async (): Promise<void> => {
+      const stream = tls === undefined ? plain : await runtime.tls.wrap(plain, "server", tls);
+      requests.push(text((await stream.read()) ?? utf8("")));
+      stream.write(utf8(`HTTP/1.1 ${status}\r\nContent-Length: ${body.length}\r\n\r\n${body}`));
+    };
+    answer().catch((error: Error) => plain.abort(error));
+  });
+  scene.defer(() => listener.close());
+  return { url: `${tls === undefined ? "http" : "https"}://${formatAddress(listener.local)}`, requests };
+}
+
+describe("provider=http", () => {
+  play("joins three agents", (scene) =>
+    threeJoin(scene, async (port) => `provider=http url=${(await serve(scene, `["127.0.0.1:${port}"]`)).url}`),
+  );
+
+  play("follows the field through lists, at a URL with an address template", async (scene) => {
+    const { url } = await serve(scene, JSON.stringify({ all: [{ ip: "a" }, { ip: ["b", 7] }, { ip: null }, null, "c", {}] }));
+    const template = url.replace("127.0.0.1", "{{ GetAllInterfaces | include `network` `127.0.0.1/32` | attr `address` }}");
+    assert.deepEqual(await find(`provider=http url="${template}" field=all.ip`), ["a", "b"]);
+    await assert.rejects(find(`provider=http url=${url} field=constructor.name`), /no strings in the field/);
+  });
+
+  play("shows its token and certificate only to a server that it trusts", async (scene) => {
+    const { url, requests } = await serve(scene, '["a"]', "200 OK", tlsOptions("server", { verifyPeer: true }));
+    const [folder, { caPem, certificatePem, keyPem }] = [temporaryFolder(), tlsOptions("client")];
+    const [ca, ...others] = Object.entries({ ca: caPem?.[0], cert: certificatePem, key: keyPem, token: "sesame\n" }).map(
+      ([name, content = ""]) => {
+        writeFileSync(join(folder, name), content);
+        return `${name}_file=${join(folder, name)}`;
+      },
+    );
+    await assert.rejects(find(`provider=http url=${url} ${others.join(" ")}`), /certificate/);
+    assert.equal(requests.join(""), "");
+    assert.deepEqual(await find(`provider=http url=${url} ${others.join(" ")} ${ca}`), ["a"]);
+    assert.match(requests.join(""), /authorization: Bearer sesame\r/i);
+  });
+});
+
+describe("provider=consul", () => {
+  play("joins three agents", (scene) =>
+    threeJoin(scene, async (port) => {
+      const other = await scene.agent();
+      await other.local.registerService({ name: "seed", port });
+      return `provider=consul address=${other.url} service=seed`;
+    }),
+  );
+
+  play("chooses instances by tag and health, and addresses by pool", async (scene) => {
+    const other = await scene.agent();
+    for (const node of [
+      { Node: "a", Address: "10.0.0.1", TaggedAddresses: { wan: "192.0.2.1" }, Service: { Service: "s", Port: 81 } },
+      {
+        Node: "b",
+        Address: "10.0.0.2",
+        Service: { Service: "s", Address: "fd00::2", Port: 82, Tags: ["a&b"] },
+        Check: { Name: "down", Status: "critical" },
+      },
+    ])
+      await other.fetch("/v1/catalog/register", { method: "PUT", body: JSON.stringify(node) });
+    const entry = `provider=consul address=${other.url?.replace("http://", "")}`;
+    assert.deepEqual(await find(`${entry} service=s`), ["10.0.0.1:81", "[fd00::2]:82"]);
+    assert.deepEqual(await find(`${entry} service=s tag=a&b port=9`), ["[fd00::2]:9"]);
+    assert.deepEqual(await find(`${entry} service=s passing=true`, "wan"), ["192.0.2.1:81"]);
+    assert.deepEqual(await find(entry), ["127.0.0.1"], "servers are listed without their RPC port");
+  });
+
+  play("asks for the datacenter, and leaves out instances of another shape", async (scene) => {
+    const { url, requests } = await serve(
+      scene,
+      '[null, 1, {"Node": {"Address": {}}}, {"Node": {"Address": "a"}, "Service": 2}]',
+    );
+    assert.deepEqual(await find(`provider=consul address=${url}/ service=../s datacenter=dc2`), ["a"]);
+    assert.equal(requests[0]?.split(" ")[1], "/v1/health/service/..%2Fs?stale=&dc=dc2");
+  });
+});
+
+describe("the providers http and consul report", () => {
+  for (const [name, body, status, error] of [
+    ["a web page", "<html>", "200 OK", /is not JSON/],
+    ["an object", "{}", "200 OK", /is no list/],
+    ["an empty list", "[]", "200 OK", /found no addresses/],
+    ["a huge answer", " ".repeat(2 ** 20 + 1), "200 OK", /is longer than/],
+    ["a refusal, without the token", "sesame is unknown", "403 Forbidden", /403.*: hidden is unknown/],
+    ["endless redirects", "", "302 Found\r\nLocation: /", /status 302/],
+  ] as const)
+    play(name, async (scene) => {
+      const { url } = await serve(scene, body, status);
+      for (const entry of ["http url", "consul address"])
+        await assert.rejects(find(`provider=${entry}=${url} token=sesame`), error);
+    });
+});
