@@ -24,8 +24,9 @@ export const mdnsPort = 5353;
 const groups = { 4: "224.0.0.251", 6: "ff02::fb" };
 /** RFC 6762, section 17. */
 const packetBytesMax = 9000;
-/** For each link. Further packets are dropped unread. */
-const packetsPerSecondMax = 200;
+/** A link drops further packets unread. A long packet counts once for each `usualPacketBytes`. */
+const packetsPerSecondMax = 128;
+const usualPacketBytes = 512;
 const linksMax = 32;
 const loopback = networksOf(["127.0.0.0/8", "::1/128"]);
 
@@ -80,7 +81,9 @@ async function openLink(runtime: Runtime, via: NetworkAddress, networks: readonl
     // (RFC 6762, section 11).
     const [, zone = via.name] = from.host.split("%");
     if (link === undefined || payload.length > packetBytesMax || zone !== via.name || !isWithin(from.host, networks)) return;
-    if (reads.take(receivedAt, packetsPerSecondMax, packetsPerSecondMax)) receive(readMessage(payload), from, link);
+    for (let counted = 0; counted <= payload.length; counted += usualPacketBytes)
+      if (!reads.take(receivedAt, packetsPerSecondMax, packetsPerSecondMax)) return;
+    receive(readMessage(payload), from, link);
   });
   if (socket === undefined) throw new AgentError("not-supported", { message: `the runtime ${runtime.name} has none` });
   link = { send: (payload, to = group) => socket.send(to, payload), close: () => socket.close() };

@@ -123,6 +123,14 @@ describe("asking by mDNS", () => {
     assert.deepEqual(await lan.find(), ["10.0.0.2:81"]);
   });
 
+  it("reads no more after a burst of long packets", async () => {
+    const lan = new Lan((_packet, link) => {
+      for (let count = 0; count < 8; count++) link.deliver(new Uint8Array(9000));
+      link.deliver({ answers: instance("late", ["10.0.0.2"]) });
+    });
+    await assert.rejects(lan.find(), /nobody answered/);
+  });
+
   it("keeps 256 instances of a flood", async () => {
     const lan = new Lan((_packet, link) => {
       for (let packet = 0; packet < 30; packet++)
