@@ -7,7 +7,7 @@ const rule = (name, from, to) => ({ name, severity: "error", from, to });
 const floors = [
   ["core/types", "core/version[.]ts", "core/globals[.]d[.]ts"],
   ["core/ports", "core/go", "core/structures", "core/codec", "core/machine[.]ts"],
-  ["core/time"],
+  ["core/time", "core/invites"],
   ["core/dns"],
   ["core/hcl", "core/raft", "core/swim", "core/catalog", "core/peers", "adapters/shared"],
   ["core/rpc", "core/definitions", "core/watch", "adapters/node-api/http-connection", "adapters/sim/judges"],
@@ -17,7 +17,7 @@ const floors = [
   ["core/api", "adapters/sim/gossip"],
   ["core/plugin", "core/endpoints", "core/agent/events", "core/agent/members"],
   ["core/archive", "core/agent/local", "core/agent/leader", "core/agent/founding", "core/agent/repair", "plugins/dns"],
-  ["core/agent/client", "plugins/http", "adapters/sim/group"],
+  ["core/agent/client", "core/agent/newcomer", "plugins/http", "adapters/sim/group"],
   ["core/agent/server", "plugins/watches", "plugins/ui", "plugins/auto-join"],
   ["core/agent", "plugins/cli"],
   ["adapters/compose"],

@@ -10,6 +10,7 @@
 import type { CipherGCMTypes } from "node:crypto";
 import { gcm } from "@noble/ciphers/aes.js";
 import type { Crypto, Sha256 } from "../../core/ports/crypto.ts";
+import type { WebCrypto } from "../../core/ports/web-crypto.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
 import { builtin } from "./builtin.ts";
@@ -26,6 +27,7 @@ export function createCrypto(): Crypto {
     randomBytes: (length) => plain(crypto().randomBytes(length)),
     md5: (content) => plain(crypto().createHash("md5").update(content).digest()),
     sha256: () => new NodeSha256(),
+    web: () => globalThis.crypto as WebCrypto,
     seal(key, nonce, content, extra) {
       assert(nonce.length === nonceLength, "the nonce is of 12 bytes");
       if (key.length === 24 && !hasAes192) return gcm(key, nonce, extra).encrypt(content);

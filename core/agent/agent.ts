@@ -11,7 +11,7 @@
  *
  *   local/    what was registered here        checks/    is it healthy        events/   small messages to all
  *   members/  gossip                          server/ or client/  the role    leader/, founding/  parts of a server
- *   repair/   changes at another agent
+ *   repair/   changes at another agent        newcomer/  a join code, before the start
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.
@@ -24,6 +24,7 @@ import type { AgentApi } from "../api/agent.ts";
 import type { EventsApi, UserEvent } from "../api/events.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
 import type { LocalApi } from "../api/local.ts";
+import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { SnapshotApi } from "../api/archive.ts";
 import type { StoreApi } from "../api/store.ts";
@@ -108,6 +109,7 @@ export class Agent implements AgentApi {
   readonly repair: Repairs;
   readonly snapshots?: SnapshotApi;
   readonly keyring?: KeyringApi;
+  readonly invites?: InvitesApi;
   readonly autopilot: AutopilotApi;
   readonly hooks: Hooks;
 
@@ -145,7 +147,7 @@ export class Agent implements AgentApi {
 
     const events = this.#createEvents();
     this.#role = this.#createRole(events);
-    const { cluster, autopilot, snapshots, keyring } = this.#role;
+    const { cluster, autopilot, snapshots, keyring, invites } = this.#role;
     const store = new LimitedStore(this.#role.store, clock, () => this.#config.limits, metrics);
     this.store = store;
     this.cluster = cluster;
@@ -153,6 +155,7 @@ export class Agent implements AgentApi {
     this.autopilot = autopilot;
     if (snapshots !== undefined) this.snapshots = snapshots;
     if (keyring !== undefined) this.keyring = keyring;
+    if (invites !== undefined) this.invites = invites;
 
     this.#registrations = this.#createRegistrations();
     this.local = this.#registrations;

@@ -6,7 +6,7 @@
  *   local.ts     this agent's own services and checks
  *   cluster.ts   members, joining, leaving, the leader
  *   changes.ts   the stream of changes
- *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts
+ *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts
  *   role.ts      a server or a client, as the agent uses it
  */
 import type { StringMap } from "../types/json.ts";
@@ -18,6 +18,7 @@ import type { ChangesOptions } from "./changes.ts";
 import type { ClusterApi } from "./cluster.ts";
 import type { Discovered } from "./discovery.ts";
 import type { EventsApi } from "./events.ts";
+import type { InvitesApi } from "./invites.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LocalApi } from "./local.ts";
 import type { RepairApi } from "./repair.ts";
@@ -42,6 +43,8 @@ export interface AgentApi {
   readonly snapshots?: SnapshotApi;
   /** Absent on a client agent, because only servers manage the keys. */
   readonly keyring?: KeyringApi;
+  /** Absent on a client agent, because only servers issue join codes. */
+  readonly invites?: InvitesApi;
   /** Absent if this agent cannot reach the settings of autopilot. */
   readonly autopilot?: AutopilotApi;
   /**

@@ -6,6 +6,7 @@ import type { StringMap } from "../types/json.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import type { AutopilotApi } from "./autopilot.ts";
 import type { ClusterApi, Member } from "./cluster.ts";
+import type { InvitesApi } from "./invites.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { SnapshotApi } from "./archive.ts";
 import type { Repair, Repaired } from "./repair.ts";
@@ -22,6 +23,8 @@ export interface Role {
   readonly autopilot: AutopilotApi;
   /** Undefined on a client, because only servers manage the keys of gossip. */
   readonly keyring: KeyringApi | undefined;
+  /** Absent on a client. */
+  readonly invites?: InvitesApi;
   /**
    * Asks a server to gossip an encoded user event in the LAN pool of a datacenter. `name` is
    * without prefix. Rejects with `no-datacenter`, or with `rejected` and Consul's text if the event

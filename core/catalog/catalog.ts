@@ -21,11 +21,12 @@
  * - Each check with a service and each session names a node that exists.
  *
  * The files of this folder: catalog (applying commands), nodes, services, checks, sessions, kv,
- * txn, coordinates, autopilot (the commands), evaluate* (the queries), filter* (filter
+ * txn, coordinates, autopilot, invites (the commands), evaluate* (the queries), filter* (filter
  * expressions), watch (waiting for changes), snapshot (the state as bytes), restoring (an
  * operator's snapshot that arrives through the log), changes (the memory of the past). Tests:
  * tests/core/catalog, tests/cases/catalog.
  */
+import type { Invite } from "../invites/invites.ts";
 import { AgentError, assert, unreachable } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { setAutopilot } from "./autopilot.ts";
@@ -35,6 +36,7 @@ import { updateCoordinates } from "./coordinates.ts";
 import { evaluate } from "./evaluate.ts";
 import { evaluateLong, isLong } from "./evaluate-long.ts";
 import { refusalOf } from "./excess.ts";
+import { applyInvite } from "./invites.ts";
 import { applyKv } from "./kv.ts";
 import { deregister, register } from "./nodes.ts";
 import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "./queries.ts";
@@ -93,6 +95,10 @@ export class Catalog {
   /** Autopilot's settings. Undefined until a leader has written those of its own configuration. */
   get autopilot(): AutopilotRecord | undefined {
     return this.#tables.autopilot.get("");
+  }
+
+  get invites(): readonly Invite[] {
+    return this.#tables.invites.rows();
   }
 
   /** How much of the past may be kept, and how much is. */
@@ -208,6 +214,10 @@ export class Catalog {
         return done;
       case "autopilot":
         return setAutopilot(tables, index, command) ? took : tookNot;
+      case "inviteCreate":
+      case "inviteUse":
+      case "inviteRevoke":
+        return applyInvite(tables, command) ? took : tookNot;
       case "tombstonesReap":
         tables.kv.reap(command.index);
         tables.touch(topics.tombstones);
@@ -294,7 +304,7 @@ export class Catalog {
     }
     this.#snapshots++;
     const restoring = reader === "server" ? (this.#restoring?.rows() ?? []) : [];
-    const extras = { lastIndex: this.lastIndex, offset: this.#offset, restoring, withoutChanges: reader === "operator" };
+    const extras = { lastIndex: this.lastIndex, offset: this.#offset, restoring, isForArchive: reader === "operator" };
     return takeSnapshot(this.#tables, extras, () => {
       this.#snapshots--;
     });

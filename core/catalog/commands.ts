@@ -5,6 +5,7 @@
  * that every server and every replay arrives at the same state. The proposer puts in everything
  * that depends on them, such as IDs and times.
  */
+import type { InviteKeys, Terms, Use } from "../invites/invites.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { Leader, Retention } from "./changes.ts";
@@ -46,6 +47,7 @@ export type Command =
   /** Drops KV tombstones up to and including `index`. */
   | { readonly kind: "tombstonesReap"; readonly index: LogIndex }
   | AutopilotCommand
+  | InviteCommand
   | RestoreCommand
   | BarrierCommand;
 
@@ -55,6 +57,12 @@ export interface BarrierCommand {
   /** The leader names itself here, for the stream of changes. */
   readonly office?: { readonly leader: Leader; readonly time: LeaderTime; readonly retention: Retention };
 }
+
+/** Changes the invites of join codes. */
+export type InviteCommand =
+  | { readonly kind: "inviteCreate"; readonly keys: InviteKeys; readonly terms: Terms; readonly now: LeaderTime }
+  | { readonly kind: "inviteUse"; readonly id: string; readonly use: Use; readonly now: LeaderTime }
+  | { readonly kind: "inviteRevoke"; readonly id: string };
 
 /** Replaces autopilot's settings. */
 export interface AutopilotCommand {
@@ -189,7 +197,7 @@ export type TxnResult =
 /** The result of applying a command. `rejected` is an expected outcome, with Consul's own text. */
 export type CommandResult =
   | { readonly kind: "done" }
-  /** For KV operations and autopilot's settings: whether the command took effect. */
+  /** For KV operations, invites and autopilot's settings: whether the command took effect. */
   | { readonly kind: "took"; readonly effect: boolean }
   | { readonly kind: "session"; readonly id: string }
   | {

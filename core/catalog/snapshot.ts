@@ -13,6 +13,7 @@
  * the keys that a session has locked.
  */
 import { decodeInPlace, encode } from "../codec/cbor.ts";
+import type { Invite } from "../invites/invites.ts";
 import { hasOwnSlab } from "../structures/packed-rows.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
@@ -85,8 +86,11 @@ export interface SnapshotExtras {
   readonly offset: number;
   /** The parts of an operator's snapshot that is being restored. */
   readonly restoring: readonly RestoringRow[];
-  /** Leaves the latest changes out. They mean nothing to the cluster that restores an archive. */
-  readonly withoutChanges?: boolean;
+  /**
+   * Leaves out the latest changes, which mean nothing to the cluster that restores an archive, and
+   * the invites, because a restore would bring spent join codes back.
+   */
+  readonly isForArchive?: boolean;
 }
 export type RestoringRow = readonly [id: string, bytes: Bytes];
 
@@ -95,7 +99,7 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
   const { kvIndex, indexes } = tables.freezeIndexes();
   const kv = tables.kv.freeze();
   const history = tables.history.freeze();
-  const log = extras.withoutChanges === true ? undefined : tables.changes.freeze();
+  const log = extras.isForArchive === true ? undefined : tables.changes.freeze();
   const lockDelays = tables.lockDelays.entries();
   const plain = [
     ["nodes", tables.nodes.freeze()],
@@ -104,6 +108,7 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
     ["sessions", tables.sessions.freeze()],
     ["coordinates", tables.coordinates.freeze()],
     ["autopilot", tables.autopilot.freeze()],
+    ["invites", extras.isForArchive === true ? [] : tables.invites.freeze()],
   ] as const;
   let open = true;
   const release = (): void => {
@@ -324,6 +329,9 @@ export class SnapshotReader {
         return;
       case "autopilot":
         for (const row of value as AutopilotRecord[]) tables.autopilot.put(row);
+        return;
+      case "invites":
+        if (this.#trusted) for (const row of value as Invite[]) tables.invites.put(row);
         return;
       case "lockDelays":
         for (const [key, until] of value as [string, number][]) tables.lockDelays.set(String(key), Number(until));

@@ -4,6 +4,7 @@
  * An index belongs to a topic (core/catalog/watch.ts): a table ("nodes", "kv"…), a service
  * ("service:web"), or "extinctions". Whenever a topic's index is raised, its watchers are woken.
  */
+import type { Invite } from "../invites/invites.ts";
 import { OrderedMap } from "../structures/ordered-map.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { listedTreesMax, type TreeLimits } from "../types/work-limits.ts";
@@ -58,6 +59,7 @@ export class Tables {
   readonly coordinates = new Table<CoordinateEntry>(this.journal, (entry) => foldedKey(entry.node, entry.segment), {});
   /** At most one row. */
   readonly autopilot = new Table<AutopilotRecord>(this.journal, () => "", {});
+  readonly invites = new Table<Invite>(this.journal, (invite) => invite.id, {});
   readonly kv = new KvTable(this.journal);
   readonly lockDelays = new LockDelays(this.journal);
   readonly history = new KvHistory();

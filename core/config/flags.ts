@@ -69,6 +69,7 @@ const rows: readonly Row[] = [
   ["http-port", "int", "ports.http", "The port of the HTTP interface; -1 turns it off."],
   ["https-port", "int", "ports.https", "The port of the HTTPS interface; -1 turns it off."],
   ["join", "list", "start_join", "The address of an agent to join at start; failing to is fatal. May be given several times."],
+  ["join-code", "string", "join_code", "A code from `consul invite`, which brings all that is needed to join. Also read from CONSUL_JOIN_CODE."],
   ["join-wan", "list", "start_join_wan", "The address of a server of another datacenter to join at start. May be given several times."],
   ["log-file", "string", "log_file", "A file, or the beginning of a file's name, to write the log to as well."],
   ["log-json", "bool", "log_json", "Write each log line as a JSON object."],

@@ -224,6 +224,7 @@ const rows: readonly Row[] = [
   ["http_config.allow_write_http_from", "strings", [], "no", "built", "allow-write-http-from"],
   ["http_config.response_headers", "map", {}, "no", "built"],
   ["http_config.use_cache", "bool", true, "no", "built"],
+  ["join_code", "string", "", "no", "built", "join-code"], // Consul does not have it
   ["key_file", "string", "", "yes", "unbuilt"],
   ["leave_on_terminate", "bool", none, "no", "built"],
   ["limits.http_max_conns_per_client", "int", 200, "yes", "built"],

@@ -71,6 +71,8 @@ export interface ConfigSources {
    * setting.
    */
   readonly inMemory?: boolean;
+  /** Adds defaults that depend on what the sources say: those that a join code brings. */
+  readonly defaultsFor?: (given: Settings) => Promise<Settings>;
 }
 
 /** The part of {@link Host} that reading a configuration needs. */
@@ -113,7 +115,8 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
   const decode = (source: Source): Settings => decodeSource(source, sources.sections ?? [], warnings);
 
   const given = mergeSettings([sources.lists, ...files.map(decode), underKnownNames(sources.scalars), ...fragments.map(decode)]);
-  const merged = mergeSettings([defaultSettings, sources.devMode ? devSettings : new Map(), given, fixedSettings]);
+  const brought = (await sources.defaultsFor?.(given)) ?? new Map();
+  const merged = mergeSettings([defaultSettings, sources.devMode ? devSettings : new Map(), brought, given, fixedSettings]);
   warnEnterprise(given, warnings);
   const config = buildConfig(merged, {
     host,
@@ -123,7 +126,8 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
     sections: sources.sections ?? [],
     warnings,
   });
-  const { validateOnly = false, inMemory = false } = sources;
+  // `validate` redeems no code, so it lacks the data directory that a code brings.
+  const { validateOnly = false, inMemory = validateOnly && Boolean(given.get("join_code")) } = sources;
   await validateConfig(config, { settings: merged, host, warnings, validateOnly, inMemory });
   reportUnbuilt(given, config, warnings);
   // Consul treats `bootstrap_expect = 1` as `bootstrap = true`.

@@ -1,4 +1,5 @@
 import type { Bytes } from "../types/bytes.ts";
+import type { WebCrypto } from "./web-crypto.ts";
 
 /**
  * Synchronous on purpose: WebCrypto completes its operations out of order, differently on each
@@ -17,6 +18,8 @@ export interface Crypto {
   seal(key: Bytes, nonce: Bytes, plain: Bytes, extra: Bytes): Bytes;
   /** Decrypts. Undefined when the content is not authentic. */
   open(key: Bytes, nonce: Bytes, sealed: Bytes, extra: Bytes): Bytes | undefined;
+  /** For rare work that must also run where only the standards of the web exist. */
+  web(): WebCrypto;
 }
 
 export interface Sha256 {

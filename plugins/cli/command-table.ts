@@ -113,6 +113,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["do
   ["intention delete", "Delete an intention"],
   ["intention get", "Show an intention"],
   ["intention match", "List the intentions about a service"],
+  ["invite", "Print a code with which a new agent joins", () => load(import("./commands/invite.ts"))],
   ["join", "Make the agent join a cluster", () => load(import("./commands/join.ts"))],
   ["keygen", "Make a gossip encryption key", () => load(import("./commands/keygen.ts"))],
   ["keyring", "Manage gossip encryption keys", () => load(import("./commands/keyring.ts"))],

@@ -141,6 +141,11 @@ export class Members {
     return this.#lan?.coordinate() ?? origin;
   }
 
+  /** The key that encrypts gossip in the LAN pool, in base64. Empty if there is none. */
+  gossipKey(): string {
+    return this.#lan?.ownKeys()[0] ?? "";
+  }
+
   /** The address at which other agents reach this server's RPC. */
   serverAddress(): Address {
     return { host: this.#options.config.advertiseAddr, port: this.#ports.server };

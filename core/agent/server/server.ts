@@ -40,6 +40,7 @@ import { Datacenters } from "./datacenters.ts";
 import { serverGauges } from "./gauges.ts";
 import { Group } from "./group.ts";
 import { GroupCalls, raftStatsOf } from "./group-calls.ts";
+import { Invites } from "./invites.ts";
 import { leaveFault } from "./leave.ts";
 import { createListener } from "./listener.ts";
 import { answerPeer } from "./peer-answers.ts";
@@ -55,6 +56,7 @@ export class Server implements Role {
   readonly cluster: Cluster;
   readonly autopilot: AutopilotOperations;
   readonly keyring: KeyringOperations;
+  readonly invites: Invites;
   readonly snapshots: SnapshotApi | undefined;
 
   readonly #options: RoleOptions;
@@ -77,6 +79,7 @@ export class Server implements Role {
     this.cluster = parts.cluster;
     this.autopilot = parts.autopilotOperations;
     this.keyring = parts.keyring;
+    this.invites = parts.invites;
     this.snapshots = parts.snapshots;
   }
 
@@ -307,6 +310,7 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
   const cluster = new Cluster({ ...given, ...parts });
   const autopilotOperations = new AutopilotOperations({ ...given, ...parts });
   const keyring = new KeyringOperations({ config, members, datacenters });
+  const invites = new Invites({ ...given, ...parts });
   const archives = new Archives({ ...given, ...parts, raft: group, onRestored: onCatalogDoubtful });
   const { compression } = runtime;
   const snapshots = compression && new RoutedArchives({ config, here: new ArchiveFiles(archives, compression), datacenters });
@@ -317,11 +321,12 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
     cluster,
     autopilot: autopilotOperations,
     keyring,
+    invites,
     raftStats: () => raftStatsOf(group),
     fireEvent: (name, payload) => members.fireEvent(name, payload),
   });
   const listener = sockets ? createListener({ ...given, endpoints, datacenters, peers, snapshots }) : undefined;
-  return { cluster, autopilotOperations, keyring, archives, snapshots, endpoints, listener };
+  return { cluster, autopilotOperations, keyring, invites, archives, snapshots, endpoints, listener };
 }
 
 /** Reads "ip:port", as {@link formatAddress} writes it. */

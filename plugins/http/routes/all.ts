@@ -12,6 +12,7 @@ import { coordinateRoutes } from "./coordinate.ts";
 import { eventRoutes } from "./event.ts";
 import { healthRoutes } from "./health.ts";
 import { internalUiRoutes } from "./internal-ui.ts";
+import { inviteRoutes } from "./invites.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
 import { operatorRoutes } from "./operator.ts";
@@ -37,6 +38,7 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...eventRoutes(context),
     ...healthRoutes(context),
     ...internalUiRoutes(context),
+    ...inviteRoutes(context),
     ...keyringRoutes(context),
     ...kvRoutes(context),
     ...operatorRoutes(context),

@@ -1,0 +1,34 @@
+/** Connects a join code to the loading of the configuration. */
+import type { NewcomerOptions } from "../../core/agent/newcomer/newcomer.ts";
+import type { Settings } from "../../core/config/decode.ts";
+import type { ConfigSources } from "../../core/config/load.ts";
+import { refuse } from "../../core/config/values.ts";
+import { parseCode } from "../../core/invites/code.ts";
+import type { Runtime } from "../../core/ports/mod.ts";
+import { assert } from "../../core/types/errors.ts";
+
+interface JoinCodeOptions extends Pick<NewcomerOptions, "tell"> {
+  readonly runtime: Runtime;
+  /** Counts if no source sets `join_code`. */
+  readonly fallback: string | undefined;
+}
+
+/** The first load of the returned sources redeems their code, if any. Reloads reuse the result. */
+export function withJoinCode(sources: ConfigSources, { runtime, fallback, tell }: JoinCodeOptions): ConfigSources {
+  const redeem = async (given: Settings): Promise<Settings> => {
+    const code = String(given.get("join_code") ?? fallback ?? "");
+    if (code === "") return new Map();
+    const parsed = parseCode(code);
+    // The first server at a rendezvous does begin the cluster.
+    const begins = sources.devMode || given.get("bootstrap") === true || given.get("bootstrap_expect") === 1;
+    if (begins && parsed.issuer.kind === "server")
+      throw refuse("The join code leads to a cluster that exists, but -dev and -bootstrap begin a new one. Leave them out");
+    const { clock, crypto, host, streams, httpClient, openStorage } = runtime;
+    assert(!!host && !!streams && !!httpClient && !!openStorage, "an agent with a join code runs on a machine");
+    const machine = { clock, crypto, host, streams, httpClient, openStorage };
+    const { defaultsFromCode } = await import("../../core/agent/newcomer/newcomer.ts");
+    return defaultsFromCode(parsed, { runtime: machine, given, inMemory: sources.inMemory ?? false, tell });
+  };
+  let defaults: Promise<Settings> | undefined;
+  return { ...sources, defaultsFor: (given) => (defaults ??= redeem(given)) };
+}

@@ -1,0 +1,93 @@
+/**
+ * An agent that starts with a join code. Before the agent exists, the code becomes defaults for its
+ * configuration.
+ *
+ *   no record ──► record with a key pair ── redeem.ts, placement.ts ──► record with the settings
+ *
+ * The record is DATA/join-codes/ID.json. The key pair is durable before the first request, so a lost
+ * answer or a crash costs no use. The settings replace it, and later starts ask nobody.
+ */
+import type { Setting, Settings } from "../../config/decode.ts";
+import { refuse } from "../../config/values.ts";
+import { createKeyPair, type KeyPair } from "../../invites/ciphers.ts";
+import type { JoinCode } from "../../invites/code.ts";
+import { type Grant, keysOf } from "../../invites/exchange.ts";
+import type { FileStore, Host } from "../../ports/mod.ts";
+import { text, utf8 } from "../../types/bytes.ts";
+import { isOwnAddress, placement } from "./placement.ts";
+import { type NewcomerRuntime, redeem } from "./redeem.ts";
+
+export interface NewcomerOptions {
+  readonly runtime: NewcomerRuntime;
+  /** The settings from flags and files. */
+  readonly given: Settings;
+  /** Whether an agent without `data_dir` keeps nothing. Otherwise a directory is chosen. */
+  readonly inMemory: boolean;
+  /** Receives sentences for the person who started the agent. */
+  readonly tell: (sentence: string) => void;
+}
+
+type Chosen = Readonly<Record<string, Setting>>;
+type JoinRecord = { readonly pair: KeyPair } | { readonly settings: Chosen };
+
+/** Rejects with `config-invalid` if the code is of no use, and with `storage-failed`. */
+export async function defaultsFromCode(code: JoinCode, options: NewcomerOptions): Promise<Settings> {
+  const { runtime, given, inMemory, tell } = options;
+  const { id } = await keysOf(runtime.crypto.web(), code.secret);
+  const dataDir = (given.get("data_dir") as string | undefined) || (inMemory ? undefined : defaultDataDir(runtime.host, id));
+  const storage = await runtime.openStorage(dataDir);
+  const kept = await keptOrRedeemed(code, storage.files, `join-codes/${id}.json`, options).finally(() => storage.close());
+  const settings: Settings = new Map(Object.entries(kept));
+  const datacenter = String(given.get("datacenter") ?? kept["datacenter"]).toLowerCase();
+  if (datacenter !== kept["datacenter"])
+    throw refuse(`The join code is for the datacenter "${kept["datacenter"]}", not "${datacenter}". Leave \`datacenter\` out`);
+  // The machine may have got another address since.
+  if (!isOwnAddress(String(kept["bind_addr"]), runtime.host)) settings.delete("bind_addr");
+  if (dataDir !== undefined && !given.has("data_dir")) {
+    tell(`This agent keeps its data in ${dataDir}`);
+    settings.set("data_dir", dataDir);
+  }
+  return settings;
+}
+
+async function keptOrRedeemed(code: JoinCode, files: FileStore, name: string, options: NewcomerOptions): Promise<Chosen> {
+  const { runtime, given, tell } = options;
+  const keep = (record: JoinRecord): Promise<void> => files.put(name, utf8(JSON.stringify(record, null, 2)));
+  const record = (await readRecord(files, name)) ?? { pair: await createKeyPair(runtime.crypto.web()) };
+  if ("settings" in record) return record.settings;
+  await keep(record);
+  const place = await placement(code.issuer, given, runtime);
+  const node = String(given.get("node_name") ?? place["node_name"] ?? runtime.host.hostname());
+  const grant = await redeem({ ...code, pair: record.pair, node }, runtime, tell);
+  const settings = { ...place, ...settingsOf(grant, code) };
+  await keep({ settings });
+  tell(`The join code admits this agent to the datacenter "${grant.datacenter}"`);
+  return settings;
+}
+
+function settingsOf({ datacenter, gossipKey, servers, infrastructure, token }: Grant, { issuer }: JoinCode): Chosen {
+  // An agent that remembers the members comes back even if all of `servers` have been replaced.
+  const common = { datacenter, encrypt: gossipKey, rejoin_after_leave: true };
+  if (issuer.kind === "server") return { ...common, retry_join: servers };
+  return { ...common, atlas_join: true, atlas_endpoint: issuer.url, atlas_infrastructure: infrastructure, atlas_token: token };
+}
+
+async function readRecord(files: FileStore, name: string): Promise<JoinRecord | undefined> {
+  const content = await files.get(name);
+  if (content === undefined) return undefined;
+  try {
+    const record = JSON.parse(text(content)) as JoinRecord;
+    if (typeof ("settings" in record ? record.settings["datacenter"] : record.pair.privateKey) === "string") return record;
+  } catch {
+    // Reported below, like a record of the wrong shape.
+  }
+  throw refuse(`The file ${name} in the data directory is damaged. Restore it, or start with a new join code`);
+}
+
+/** Each code has its own directory, so that the data of two clusters never mix. */
+function defaultDataDir({ env }: Host, id: string): string {
+  const home = env["HOME"] || env["USERPROFILE"];
+  const base = env["XDG_STATE_HOME"] || (home && `${home}/.local/state`);
+  if (!base) throw refuse("Cannot choose a data directory, because HOME is not set. Add -data-dir");
+  return `${base}/consul/${id}`;
+}

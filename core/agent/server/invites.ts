@@ -1,0 +1,101 @@
+/** A server as the issuer of join codes (core/invites). The log decides who gets the last use. */
+import type { InvitesApi } from "../../api/invites.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
+import type { InviteCommand } from "../../catalog/commands.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import type { Redeemer } from "../../endpoints/invites.ts";
+import { createCode, type Grant, grantedServersMax, openRequest, type RedeemAnswer, type RedeemRequest } from "../../invites/exchange.ts";
+import { type Denial, defaultTerms, type Invite, type Terms, termsFault, type Use, withUse } from "../../invites/invites.ts";
+import { type ListedInvite, listed } from "../../invites/listing.ts";
+import { type Address, type Crypto, formatAddress, type Logger } from "../../ports/mod.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { Members } from "../members/members.ts";
+import { serverOf } from "../members/servers.ts";
+import type { ServerStore } from "./store.ts";
+
+interface InvitesOptions {
+  readonly config: AgentConfig;
+  readonly sockets: boolean;
+  readonly crypto: Crypto;
+  readonly logger: Logger;
+  readonly catalog: Catalog;
+  readonly store: ServerStore;
+  readonly members: Members;
+}
+
+export class Invites implements InvitesApi, Redeemer {
+  readonly #options: InvitesOptions;
+
+  constructor(options: InvitesOptions) {
+    this.#options = options;
+  }
+
+  async create({ ttl = defaultTerms.ttl, usesMax = defaultTerms.usesMax }: Partial<Terms> = {}): ReturnType<InvitesApi["create"]> {
+    const { sockets, crypto, logger, store, members } = this.#options;
+    const terms = { ttl, usesMax };
+    const fault = sockets ? termsFault(terms) : "An agent without sockets cannot be joined";
+    if (fault !== undefined) throw new AgentError("bad-request", { message: fault });
+    const { code, keys } = await createCode(crypto.web(), { kind: "server", address: members.serverAddress() });
+    await this.#write({ kind: "inviteCreate", keys, terms, now: store.now() });
+    logger.log("info", "Join code created", { id: keys.id, uses: usesMax });
+    return { id: keys.id, code, isEncrypted: members.gossipKey() !== "" };
+  }
+
+  async list(): Promise<readonly ListedInvite[]> {
+    return (await this.#current()).map((invite) => listed(invite, this.#options.store.now()));
+  }
+
+  async revoke(id: string): Promise<void> {
+    if (!(await this.#write({ kind: "inviteRevoke", id })))
+      throw new AgentError("not-found", { message: "No join code has this ID. `consul invite -list` shows the IDs" });
+    this.#options.logger.log("info", "Join code revoked", { id });
+  }
+
+  async redeem({ ID: id, Sealed }: RedeemRequest, caller: Address): Promise<RedeemAnswer> {
+    const { crypto, logger } = this.#options;
+    // Only a proven request causes a write, or a line in the log.
+    const request = await openRequest(crypto.web(), await this.#find(id), Sealed);
+    if (request === undefined) return { Denied: "unknown" };
+    const reason = await this.#count(id, request.use);
+    const who = { id, node: request.use.node, from: caller.host };
+    if (reason !== undefined) {
+      logger.log("warn", "Join code denied", { ...who, reason });
+      return { Denied: reason };
+    }
+    logger.log("info", "Join code redeemed", who);
+    return request.answer(this.#grant());
+  }
+
+  async #count(id: string, use: Use): Promise<Denial | undefined> {
+    const { store } = this.#options;
+    if (await this.#write({ kind: "inviteUse", id, use, now: store.now() })) return undefined;
+    const outcome = withUse(await this.#find(id), use, store.now());
+    // If the invite looks open here, the leader's clock is ahead of this server's.
+    return typeof outcome === "string" ? outcome : "expired";
+  }
+
+  #grant(): Partial<Grant> {
+    const { members, config } = this.#options;
+    const servers = members
+      .members("lan")
+      .filter((member) => member.status === "alive" && serverOf(member, config.datacenter) !== undefined)
+      .slice(0, grantedServersMax)
+      .map(({ address, port }) => formatAddress({ host: address, port }));
+    return { datacenter: config.datacenter, gossipKey: members.gossipKey(), servers };
+  }
+
+  async #find(id: string): Promise<Invite | undefined> {
+    return (await this.#current()).find((invite) => invite.id === id);
+  }
+
+  async #current(): Promise<readonly Invite[]> {
+    await this.#options.store.fresh("consistent");
+    return this.#options.catalog.invites;
+  }
+
+  async #write(command: InviteCommand): Promise<boolean> {
+    const result = await this.#options.store.write(command);
+    if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
+    return result.kind === "took" && result.effect;
+  }
+}

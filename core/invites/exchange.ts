@@ -1,0 +1,120 @@
+/**
+ * The two messages that redeem a code. They need no protection from the connection.
+ *
+ *   secret ──► id, request key, proof ──► verifier          the issuer keeps neither secret nor proof
+ *
+ *   newcomer ──► id, { proof, public key, node } sealed with the request key
+ *   issuer   ──► its own fresh public key, { grant } sealed with a key from ECDH and the proof
+ *
+ * The secret alone would not do as the grant's key: an eavesdropper could record the answer, and
+ * open it when the used code turns up in a shell's history.
+ */
+import type { WebCrypto } from "../ports/web-crypto.ts";
+import { type Bytes, toHex } from "../types/bytes.ts";
+import type { JsonObject } from "../types/json.ts";
+import { agree, createKeyPair, derive, type KeyPair, seal, unseal } from "./ciphers.ts";
+import { formatCode, type Issuer, type JoinCode, secretBytes } from "./code.ts";
+import type { Denial, InviteKeys, Use } from "./invites.ts";
+
+/** All that a newcomer needs to join. Texts that do not apply are empty. */
+export interface Grant {
+  readonly datacenter: string;
+  /** In base64. */
+  readonly gossipKey: string;
+  /** From a server: the addresses at which the servers gossip. */
+  readonly servers: readonly string[];
+  /** From a rendezvous, like the token. */
+  readonly infrastructure: string;
+  readonly token: string;
+}
+
+export type RedeemRequest = { readonly ID: string; readonly Sealed: string };
+export type RedeemAnswer = { readonly Denied: Denial } | { readonly PublicKey: string; readonly Sealed: string };
+
+/** A request of somebody who knows the code. */
+export interface ProvenRequest {
+  readonly use: Use;
+  /** Call it only after the use is durable. `deposit` comes from {@link sealDeposit}. */
+  answer(grant: Partial<Grant> & { readonly deposit?: string }): Promise<RedeemAnswer>;
+}
+
+/** The path below the URL of a rendezvous that takes a {@link RedeemRequest}. */
+export const redeemPath = "/v1/redeem";
+
+const idCharacters = 12;
+const nodeCharactersMax = 64;
+/** The maximum length of a sealed value, in hex. */
+export const sealedCharactersMax = 4096;
+/** The maximum number of servers in a grant. */
+export const grantedServersMax = 16;
+
+export async function createCode(web: WebCrypto, issuer: Issuer): Promise<{ code: string; secret: Bytes; keys: InviteKeys }> {
+  const secret = web.getRandomValues(new Uint8Array(secretBytes));
+  return { code: formatCode({ issuer, secret }), secret, keys: await keysOf(web, secret) };
+}
+
+export async function keysOf(web: WebCrypto, secret: Bytes): Promise<InviteKeys> {
+  return {
+    id: (await derive(web, toHex(secret), "id")).slice(0, idCharacters),
+    requestKey: await derive(web, toHex(secret), "request"),
+    verifier: await derive(web, await derive(web, toHex(secret), "proof"), "verifier"),
+  };
+}
+
+/** Seals a part of the grant, so that a rendezvous can keep it and hand it out, but not read it. */
+export async function sealDeposit(web: WebCrypto, secret: Bytes, part: Pick<Grant, "datacenter" | "gossipKey">): Promise<string> {
+  return seal(web, await derive(web, toHex(secret), "deposit"), part);
+}
+
+export interface Newcomer extends JoinCode {
+  readonly pair: KeyPair;
+  readonly node: string;
+}
+
+export async function sealRequest(web: WebCrypto, { secret, pair, node }: Newcomer): Promise<RedeemRequest> {
+  const { id, requestKey } = await keysOf(web, secret);
+  const proof = await derive(web, toHex(secret), "proof");
+  return { ID: id, Sealed: await seal(web, requestKey, { proof, publicKey: pair.publicKey, node }) };
+}
+
+/** Undefined unless the sender knows the code of this invite. */
+export async function openRequest(web: WebCrypto, invite: InviteKeys | undefined, sealed: string): Promise<ProvenRequest | undefined> {
+  if (invite === undefined || sealed.length > sealedCharactersMax) return undefined;
+  const { proof, publicKey, node } = (await unseal(web, invite.requestKey, sealed)) ?? {};
+  if (typeof proof !== "string" || proof === "" || typeof publicKey !== "string" || typeof node !== "string") return undefined;
+  // The time of this comparison tells only about a hash, which does not lead to the proof.
+  if ((await derive(web, proof, "verifier")) !== invite.verifier) return undefined;
+  const pair = await createKeyPair(web);
+  const shared = await agree(web, pair, publicKey);
+  if (shared === undefined) return undefined;
+  const key = await derive(web, shared + proof, "answer");
+  return {
+    use: { claim: await derive(web, publicKey, "claim"), node: node.slice(0, nodeCharactersMax).replace(/[^\w.-]/g, "?") },
+    answer: async (grant) => ({ PublicKey: pair.publicKey, Sealed: await seal(web, key, grant) }),
+  };
+}
+
+/** Undefined if the answer is malformed, or is not the issuer's answer to this newcomer. */
+export async function openAnswer(web: WebCrypto, { issuer, secret, pair }: Newcomer, answer: JsonObject): Promise<Grant | Denial | undefined> {
+  const { Denied, PublicKey, Sealed } = answer;
+  if (Denied === "unknown" || Denied === "expired" || Denied === "used-up") return Denied;
+  if (typeof PublicKey !== "string" || typeof Sealed !== "string") return undefined;
+  if (PublicKey.length + Sealed.length > 2 * sealedCharactersMax) return undefined;
+  const shared = await agree(web, pair, PublicKey);
+  if (shared === undefined) return undefined;
+  const proof = await derive(web, toHex(secret), "proof");
+  const content = await unseal(web, await derive(web, shared + proof, "answer"), Sealed);
+  if (content === undefined || issuer.kind === "server") return content && grantOf(content);
+  // A rendezvous must not be able to choose the gossip key by leaving the deposit out.
+  const deposit = await unseal(web, await derive(web, toHex(secret), "deposit"), content["deposit"]);
+  return deposit && grantOf({ ...content, ...deposit });
+}
+
+function grantOf({ datacenter, gossipKey = "", servers = [], infrastructure = "", token = "" }: JsonObject): Grant | undefined {
+  if (typeof datacenter !== "string" || typeof gossipKey !== "string") return undefined;
+  if (typeof infrastructure !== "string" || typeof token !== "string") return undefined;
+  // Any other entry of retry_join could name a provider that runs a program.
+  const isAddress = (entry: unknown): boolean => typeof entry === "string" && /^[\da-f.:[\]]+$/.test(entry);
+  if (!Array.isArray(servers) || !servers.every(isAddress)) return undefined;
+  return { datacenter, gossipKey, servers, infrastructure, token };
+}

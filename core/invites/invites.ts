@@ -1,0 +1,74 @@
+/**
+ * Join codes. An issuer, which is a server or a rendezvous, keeps an invite for each code. A
+ * newcomer redeems the code there, and gets a grant: all that it needs to join.
+ *
+ *   code = the issuer's address + a secret ──► newcomer ── request ──► issuer: is the invite open?
+ *                                                 ▲                       │ counts the use, durably
+ *                                                 └──── sealed grant ◄────┘
+ *
+ * Invariants
+ * - A code contains nothing of the grant, so it is worthless once its invite is closed.
+ * - An invite does not contain enough to redeem its code.
+ * - A use belongs to one key pair. Only its owner can read the grant, and may ask again for free.
+ *
+ * This file has the rules of counting, which both kinds of issuers share. code.ts has the text of a
+ * code, exchange.ts the two messages, ciphers.ts the primitives, and listing.ts what operators see.
+ */
+import type { Millis } from "../types/ids.ts";
+
+/** The values that an issuer keeps instead of a code's secret, in hex. */
+export interface InviteKeys {
+  /** Public. It names the invite in lists and logs. */
+  readonly id: string;
+  readonly requestKey: string;
+  /** A hash of the proof that a request must carry. */
+  readonly verifier: string;
+}
+
+export interface Invite extends InviteKeys {
+  /** Wall time of the issuer. */
+  readonly expires: Millis;
+  readonly usesMax: number;
+  readonly uses: readonly Use[];
+}
+
+export interface Use {
+  /** A hash of the newcomer's public key. */
+  readonly claim: string;
+  /** The name that the newcomer gave. It is only shown to people. */
+  readonly node: string;
+}
+
+export interface Terms {
+  readonly ttl: Millis;
+  readonly usesMax: number;
+}
+
+export const defaultTerms: Terms = { ttl: 3_600_000, usesMax: 1 };
+const termsMax: Terms = { ttl: 720 * 3_600_000, usesMax: 1000 };
+/** The maximum number of invites of a datacenter or an infrastructure that have not expired. */
+export const invitesMax = 256;
+export const tooManyInvites = `${invitesMax} join codes have not expired yet, which is the limit. Revoke some of them`;
+
+/** Says what is wrong with the terms, if anything. */
+export function termsFault({ ttl, usesMax }: Terms): string | undefined {
+  if (!(ttl > 0 && ttl <= termsMax.ttl)) return `The TTL of a join code must be above 0 and at most ${termsMax.ttl / 3_600_000}h`;
+  if (Number.isInteger(usesMax) && usesMax >= 1 && usesMax <= termsMax.usesMax) return undefined;
+  return `A join code must have between 1 and ${termsMax.usesMax} uses`;
+}
+
+/** The reasons for which a code is refused. A wrong secret is "unknown", too. */
+export type Denial = "unknown" | "expired" | "used-up";
+
+export function statusOf(invite: Invite, now: Millis): "open" | "expired" | "used-up" {
+  if (now >= invite.expires) return "expired";
+  return invite.uses.length < invite.usesMax ? "open" : "used-up";
+}
+
+/** Returns the invite with `use` counted, or the same object if it was counted before. */
+export function withUse<Kept extends Invite>(invite: Kept | undefined, use: Use, now: Millis): Kept | Denial {
+  if (invite === undefined) return "unknown";
+  const status = statusOf(invite, now);
+  if (status !== "expired" && invite.uses.some(({ claim }) => claim === use.claim)) return invite;
+  return status === "open" ? { ...invite, uses: [...invite.uses, use] } : status;
+}

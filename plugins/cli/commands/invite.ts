@@ -1,0 +1,37 @@
+/** `consul invite`: makes, lists and revokes the join codes of a datacenter. */
+import type { ListedInvite } from "../../../core/invites/listing.ts";
+import { openApi, readBody } from "../api/api.ts";
+import { clientFlags } from "../client-flags.ts";
+import { type Call, defineCommand, refuseArguments } from "../command.ts";
+import { type InviteDesk, inviteFlags, runInvite } from "../invites.ts";
+
+const flags = { ...inviteFlags, ...clientFlags } as const;
+const path = "/v1/operator/invites";
+
+export const command = defineCommand({
+  usage: "consul invite [options]",
+  description: `
+Prints a join code. A new machine needs nothing else: \`consul agent -join-code=CODE\` trades the code for the datacenter, the
+gossip key and the addresses of the servers.
+
+Run it at a server. The new machine must reach that server's server port (8300). A code is shown only once.`,
+  examples: [
+    { purpose: "Admit one agent within an hour", line: "consul invite" },
+    { purpose: "Admit twenty agents within ten minutes", line: "consul invite -uses=20 -ttl=10m" },
+    { purpose: "See who has used the codes", line: "consul invite -list" },
+  ],
+  flags,
+  run,
+});
+
+async function run(call: Call<typeof flags>): Promise<number> {
+  refuseArguments(call.args);
+  const api = await openApi(call);
+  return runInvite(call, {
+    create: async ({ ttl, usesMax }) =>
+      readBody(await api.put(path, { ttl: `${ttl}ms`, uses: String(usesMax) })) as Awaited<ReturnType<InviteDesk["create"]>>,
+    list: async () => (await api.getJson(path)) as readonly ListedInvite[],
+    revoke: (id) => api.delete(`${path}/${id}`),
+    remedies: { loopback: "For them, start it with -bind=ITS_ADDRESS.", unencrypted: "Start the agents with -encrypt." },
+  });
+}

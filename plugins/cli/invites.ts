@@ -1,0 +1,62 @@
+/** The flags and the output that `consul invite` and `consul rendezvous invite` share. */
+import { formatDuration } from "../../core/go/duration.ts";
+import { describeIssuer, isOnLoopback, parseCode } from "../../core/invites/code.ts";
+import { defaultTerms, type Terms, termsFault } from "../../core/invites/invites.ts";
+import type { ListedInvite } from "../../core/invites/listing.ts";
+import { type Call, CommandError, complain, orFail, say } from "./command.ts";
+import { table } from "./table.ts";
+
+export const inviteFlags = {
+  ttl: { kind: "duration", initial: defaultTerms.ttl, help: "How long the code can be used, up to 720h." },
+  uses: { kind: "int", initial: defaultTerms.usesMax, help: "How many agents the code admits, up to 1000." },
+  list: { kind: "bool", initial: false, help: "List the codes by ID, with the agents that used them." },
+  revoke: { kind: "string", initial: "", placeholder: "ID", help: "Revoke a code. Agents that have joined stay." },
+} as const;
+
+/** An issuer, as a command reaches it. */
+export interface InviteDesk {
+  create(terms: Terms): Promise<{ readonly ID: string; readonly Code: string; readonly Encrypted: boolean }>;
+  list(): Promise<readonly ListedInvite[]>;
+  revoke(id: string): Promise<unknown>;
+  /** The sentences that end the two warnings. */
+  readonly remedies: { readonly loopback: string; readonly unencrypted: string };
+}
+
+type InviteCall = Pick<Call<typeof inviteFlags>, "context" | "flags" | "given">;
+
+export async function runInvite(call: InviteCall, desk: InviteDesk): Promise<number> {
+  const { context, flags, given } = call;
+  if ([flags.list, given.has("revoke"), given.has("ttl") || given.has("uses")].filter(Boolean).length > 1)
+    throw new CommandError("Only a single action is allowed: -list, -revoke, or a new code with -ttl and -uses");
+  if (flags.list) {
+    const invites = await orFail("Error listing the join codes", desk.list());
+    const head = ["ID", "Status", "Expires in", "Uses", "Used by"];
+    say(context, invites.length === 0 ? "There are no join codes" : table([head, ...invites.map(rowOf)]));
+  } else if (given.has("revoke")) {
+    // A code in the place of its ID would end up in the logs of requests.
+    if (!/^[\da-f]{12}$/.test(flags.revoke)) throw new CommandError("-revoke takes the ID of a code, as -list shows it");
+    await orFail("Error revoking the join code", desk.revoke(flags.revoke));
+    say(context, `Revoked the join code ${flags.revoke}`);
+  } else await create(call, desk);
+  return 0;
+}
+
+/** Standard output gets the code alone, for `$(consul invite)`. */
+async function create({ context, flags: { ttl, uses } }: InviteCall, desk: InviteDesk): Promise<void> {
+  const terms = { ttl, usesMax: uses };
+  const fault = termsFault(terms);
+  if (fault !== undefined) throw new CommandError(fault);
+  const { ID, Code, Encrypted } = await orFail("Error creating a join code", desk.create(terms));
+  const { issuer } = parseCode(Code);
+  say(context, Code);
+  const agents = uses === 1 ? "1 agent" : `${uses} agents`;
+  complain(context, `This code (ID ${ID}) admits ${agents} within ${formatDuration(ttl)}: consul agent -join-code=CODE`);
+  if (isOnLoopback(issuer))
+    complain(context, `Warning: other machines cannot reach ${describeIssuer(issuer)}. ${desk.remedies.loopback}`);
+  if (!Encrypted)
+    complain(context, `Warning: without a gossip key, anyone who reaches an agent can join with no code. ${desk.remedies.unencrypted}`);
+}
+
+function rowOf({ ID, Status, SecondsLeft, Uses, UsedBy }: ListedInvite): readonly string[] {
+  return [ID, Status, SecondsLeft === 0 ? "-" : formatDuration(SecondsLeft * 1000), `${UsedBy.length}/${Uses}`, UsedBy.join(",") || "-"];
+}
