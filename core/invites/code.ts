@@ -21,6 +21,7 @@ export interface JoinCode {
 
 export const secretBytes = 16;
 const checksumBytes = 4;
+export const urlCharactersMax = 256;
 const charactersMax = 1024;
 const alphabet = "0123456789abcdefghjkmnpqrstvwxyz";
 const forms = { server: 0x90, http: 0x91, https: 0x92 } as const;

@@ -44,7 +44,7 @@ export const redeemPath = "/v1/redeem";
 const idCharacters = 12;
 const nodeCharactersMax = 64;
 /** The maximum length of a sealed value, in hex. */
-export const sealedCharactersMax = 4096;
+const sealedCharactersMax = 4096;
 /** The maximum number of servers in a grant. */
 export const grantedServersMax = 16;
 

@@ -14,7 +14,7 @@
  * This file has the rules of counting, which both kinds of issuers share. code.ts has the text of a
  * code, exchange.ts the two messages, ciphers.ts the primitives, and listing.ts what operators see.
  */
-import type { Millis } from "../types/ids.ts";
+import type { EpochMillis, Millis } from "../types/ids.ts";
 
 /** The values that an issuer keeps instead of a code's secret, in hex. */
 export interface InviteKeys {
@@ -27,7 +27,7 @@ export interface InviteKeys {
 
 export interface Invite extends InviteKeys {
   /** Wall time of the issuer. */
-  readonly expires: Millis;
+  readonly expires: EpochMillis;
   readonly usesMax: number;
   readonly uses: readonly Use[];
 }
@@ -44,9 +44,10 @@ export interface Terms {
   readonly usesMax: number;
 }
 
+export const inviteIdForm = /^[\da-f]{12}$/;
 export const defaultTerms: Terms = { ttl: 3_600_000, usesMax: 1 };
 const termsMax: Terms = { ttl: 720 * 3_600_000, usesMax: 1000 };
-/** The maximum number of invites of a datacenter or an infrastructure that have not expired. */
+/** The maximum number of invites of a datacenter or a rendezvous that have not expired. */
 export const invitesMax = 256;
 export const tooManyInvites = `${invitesMax} join codes have not expired yet, which is the limit. Revoke some of them`;
 
@@ -60,13 +61,13 @@ export function termsFault({ ttl, usesMax }: Terms): string | undefined {
 /** The reasons for which a code is refused. A wrong secret is "unknown", too. */
 export type Denial = "unknown" | "expired" | "used-up";
 
-export function statusOf(invite: Invite, now: Millis): "open" | "expired" | "used-up" {
+export function statusOf(invite: Invite, now: EpochMillis): "open" | "expired" | "used-up" {
   if (now >= invite.expires) return "expired";
   return invite.uses.length < invite.usesMax ? "open" : "used-up";
 }
 
 /** Returns the invite with `use` counted, or the same object if it was counted before. */
-export function withUse<Kept extends Invite>(invite: Kept | undefined, use: Use, now: Millis): Kept | Denial {
+export function withUse<Kept extends Invite>(invite: Kept | undefined, use: Use, now: EpochMillis): Kept | Denial {
   if (invite === undefined) return "unknown";
   const status = statusOf(invite, now);
   if (status !== "expired" && invite.uses.some(({ claim }) => claim === use.claim)) return invite;

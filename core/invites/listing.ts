@@ -1,9 +1,11 @@
 /** An invite as the HTTP APIs of both kinds of issuers show it: without its keys. */
-import type { Millis } from "../types/ids.ts";
+import type { EpochMillis } from "../types/ids.ts";
 import { type Invite, statusOf } from "./invites.ts";
 
 export type ListedInvite = {
   readonly ID: string;
+  /** Only at a rendezvous. */
+  readonly Infrastructure?: string;
   readonly Status: ReturnType<typeof statusOf>;
   readonly SecondsLeft: number;
   readonly Uses: number;
@@ -11,7 +13,7 @@ export type ListedInvite = {
   readonly UsedBy: readonly string[];
 }
 
-export function listed(invite: Invite, now: Millis): ListedInvite {
+export function listed(invite: Invite, now: EpochMillis): ListedInvite {
   return {
     ID: invite.id,
     Status: statusOf(invite, now),

@@ -22,6 +22,7 @@ export const sections: readonly { readonly title: string; readonly commands: rea
     commands: [
       "console",
       "members",
+      "invite",
       "join",
       "discover",
       "rendezvous",
@@ -154,6 +155,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["do
   ["operator usage instances", "Count services and instances", () => load(import("./commands/operator-usage-instances.ts"))],
   ["reload", "Read the configuration files again", () => load(import("./commands/reload.ts"))],
   ["rendezvous", "Host a meeting point for agents", () => load(import("./commands/rendezvous.ts"))],
+  ["rendezvous invite", "Print a code with which a new agent joins", () => load(import("./commands/rendezvous-invite.ts"))],
   ["rendezvous token", "Tokens of the meeting point", "group"],
   ["rendezvous token create", "Create a token", () => load(import("./commands/rendezvous-token-create.ts"))],
   ["rendezvous token list", "List tokens", () => load(import("./commands/rendezvous-token-list.ts"))],

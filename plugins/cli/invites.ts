@@ -1,7 +1,7 @@
 /** The flags and the output that `consul invite` and `consul rendezvous invite` share. */
 import { formatDuration } from "../../core/go/duration.ts";
 import { describeIssuer, isOnLoopback, parseCode } from "../../core/invites/code.ts";
-import { defaultTerms, type Terms, termsFault } from "../../core/invites/invites.ts";
+import { defaultTerms, inviteIdForm, type Terms, termsFault } from "../../core/invites/invites.ts";
 import type { ListedInvite } from "../../core/invites/listing.ts";
 import { type Call, CommandError, complain, orFail, say } from "./command.ts";
 import { table } from "./table.ts";
@@ -30,11 +30,11 @@ export async function runInvite(call: InviteCall, desk: InviteDesk): Promise<num
     throw new CommandError("Only a single action is allowed: -list, -revoke, or a new code with -ttl and -uses");
   if (flags.list) {
     const invites = await orFail("Error listing the join codes", desk.list());
-    const head = ["ID", "Status", "Expires in", "Uses", "Used by"];
+    const head = ["ID", ...(invites[0]?.Infrastructure ? ["Infrastructure"] : []), "Status", "Expires in", "Uses", "Used by"];
     say(context, invites.length === 0 ? "There are no join codes" : table([head, ...invites.map(rowOf)]));
   } else if (given.has("revoke")) {
     // A code in the place of its ID would end up in the logs of requests.
-    if (!/^[\da-f]{12}$/.test(flags.revoke)) throw new CommandError("-revoke takes the ID of a code, as -list shows it");
+    if (!inviteIdForm.test(flags.revoke)) throw new CommandError("-revoke takes the ID of a code, as -list shows it");
     await orFail("Error revoking the join code", desk.revoke(flags.revoke));
     say(context, `Revoked the join code ${flags.revoke}`);
   } else await create(call, desk);
@@ -57,6 +57,6 @@ async function create({ context, flags: { ttl, uses } }: InviteCall, desk: Invit
     complain(context, `Warning: without a gossip key, anyone who reaches an agent can join with no code. ${desk.remedies.unencrypted}`);
 }
 
-function rowOf({ ID, Status, SecondsLeft, Uses, UsedBy }: ListedInvite): readonly string[] {
-  return [ID, Status, SecondsLeft === 0 ? "-" : formatDuration(SecondsLeft * 1000), `${UsedBy.length}/${Uses}`, UsedBy.join(",") || "-"];
+function rowOf({ ID, Infrastructure, Status, SecondsLeft, Uses, UsedBy }: ListedInvite): readonly string[] {
+  return [ID, ...(Infrastructure ? [Infrastructure] : []), Status, SecondsLeft === 0 ? "-" : formatDuration(SecondsLeft * 1000), `${UsedBy.length}/${Uses}`, UsedBy.join(",") || "-"];
 }

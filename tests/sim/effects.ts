@@ -129,12 +129,16 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   ],
   tombstonesReap: () => [[{ kind: "tombstonesReap", index: 1_000_000 }]],
   autopilot: () => [[{ kind: "autopilot", settings: autopilot, index: undefined }]],
+  inviteCreate: () => [[invite]],
+  inviteUse: () => [[invite, { kind: "inviteUse", id: "i", use: { claim: "c", node: "n" }, now: 0 }]],
+  inviteRevoke: () => [[invite, { kind: "inviteRevoke", id: "i" }]],
   restoreBegin: () => [[{ kind: "restoreBegin", id: "r" }]],
   restoreChunk: (snapshot) => [restoring(snapshot).slice(0, -1)],
   restoreEnd: (snapshot) => [restoring(snapshot)],
   restoreDiscard: () => [[{ kind: "restoreDiscard", id: "r" }]],
   barrier: () => [[{ kind: "barrier" }]],
 };
+const invite: Command = { kind: "inviteCreate", keys: { id: "i", requestKey: "k", verifier: "v" }, terms: { ttl: 1, usesMax: 1 }, now: 0 };
 const autopilot = {
   cleanupDeadServers: true,
   lastContactThreshold: 200,

@@ -70,7 +70,7 @@ async function askRendezvous(url: string, request: RedeemRequest, { httpClient }
     headers: { "Content-Type": "application/json" },
     body: utf8(JSON.stringify(request)),
     timeout,
-    bodyBytesMax: answerBytesMax,
+    responseBytesMax: answerBytesMax,
     closeAfter: true,
   });
   if (status !== 200) throw refuse(`the answer has the status ${status}`);

@@ -69,7 +69,7 @@ async function run(call: HostCall): Promise<number> {
         { host: "127.0.0.1", port: 0 },
         { fetch: (request) => held.fetch(request as Request, "local") },
       );
-      await held.storage.files.put(adminFile, utf8(JSON.stringify({ endpoint, token: held.adminToken })));
+      await held.storage.files.put(adminFile, utf8(JSON.stringify({ endpoint, token: held.adminToken, listensAt: url })));
       host.outputInBackground((lines) => line("lines dropped", { lines: String(lines) }));
       if (!secure.tls && flags["trusted-proxy"].length === 0)
         host.stderr("Warning: tokens travel in the clear. Use -cert-file and -key-file, or a proxy with TLS.\n");

@@ -2,7 +2,8 @@
  * A meeting point in a data directory, which one process holds at a time.
  *
  *   DATA/tokens/ID, DATA/leases/ID   the records
- *   DATA/admin.json                  while a host runs: its port on 127.0.0.1, and the admin token
+ *   DATA/invites/, DATA/answers/     those of join codes
+ *   DATA/admin.json                  while a host runs: its addresses, and the admin token
  *
  * admin.ts takes the admin's commands to the meeting point, whether or not a host runs.
  */

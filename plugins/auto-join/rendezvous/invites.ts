@@ -1,0 +1,110 @@
+/**
+ * The meeting point as the issuer of join codes (core/invites). The admin's command makes the code,
+ * so the meeting point sees neither its secret nor the gossip key. Each use gets its own token.
+ */
+import { infrastructureForm } from "../../../core/config/atlas-names.ts";
+import { openRequest, type ProvenRequest, type RedeemAnswer, redeemPath } from "../../../core/invites/exchange.ts";
+import { type Invite, inviteIdForm, invitesMax, statusOf, termsFault, tooManyInvites, withUse } from "../../../core/invites/invites.ts";
+import { listed } from "../../../core/invites/listing.ts";
+import type { WebCrypto } from "../../../core/ports/web-crypto.ts";
+import type { EpochMillis } from "../../../core/types/ids.ts";
+import type { JsonObject } from "../../../core/types/json.ts";
+import type { App, Parts } from "./parts.ts";
+import { bodyOf, refusal, textField } from "./request.ts";
+import { openTable, type Table } from "./table.ts";
+import type { Tokens } from "./tokens.ts";
+
+interface Row extends Invite {
+  readonly infrastructure: string;
+  /** The datacenter and the gossip key, sealed under the code's secret. */
+  readonly deposit: string;
+}
+
+interface Records {
+  readonly invites: Table<Row>;
+  /**
+   * By invite and claim. A repeated request gets the same answer, so a replay makes no second token.
+   * Only the newcomer can open an answer.
+   */
+  readonly answers: Table<RedeemAnswer>;
+  readonly tokens: Tokens;
+}
+
+export async function inviteRoutes(app: App, { storage, now, audit, serially }: Parts, tokens: Tokens): Promise<void> {
+  const records: Records = { invites: await openTable(storage, "invites"), answers: await openTable(storage, "answers"), tokens };
+  const { rows } = records.invites;
+  app.get("/v1/admin/invites", (context) =>
+    context.json({ invites: [...rows.values()].map((row) => ({ ...listed(row, now()), Infrastructure: row.infrastructure })) }),
+  );
+  app.post("/v1/admin/invites", async (context) => {
+    const row = rowOf(await bodyOf(context), now());
+    await serially(() => add(records, row, now()));
+    audit("join code created", { infrastructure: row.infrastructure, code_id: row.id, from: context.env.from });
+    return context.json({ id: row.id }, 201);
+  });
+  app.delete("/v1/admin/invites/:id", async (context) => {
+    const id = context.req.param("id");
+    await serially(() => remove(records, id));
+    audit("join code revoked", { code_id: id, from: context.env.from });
+    return context.json({ id });
+  });
+  app.post(redeemPath, async (context) => {
+    const body = await bodyOf(context);
+    const id = textField(body, "ID", inviteIdForm, "12 hex digits");
+    const request = await openRequest(crypto as WebCrypto, rows.get(id), textField(body, "Sealed", /^[\da-f]+$/, "in hex"));
+    const answer = request === undefined ? { Denied: "unknown" } : await serially(() => redeem(records, id, request, now()));
+    const who = { code_id: id, node: request?.use.node ?? "", from: context.env.from };
+    if ("Denied" in answer) audit("join code denied", { ...who, reason: answer.Denied });
+    else audit("join code redeemed", who);
+    return context.json(answer);
+  });
+}
+
+/** Counts first, so that no crash leaves a token that was not counted. */
+async function redeem({ invites, answers, tokens }: Records, id: string, request: ProvenRequest, now: EpochMillis): Promise<RedeemAnswer> {
+  const { claim, node } = request.use;
+  const before = invites.rows.get(id);
+  const row = withUse(before, request.use, now);
+  if (typeof row === "string") return { Denied: row };
+  if (row !== before) await invites.put(id, row);
+  const given = answers.rows.get(`${id}-${claim}`);
+  if (given !== undefined) return given;
+  const { infrastructure, deposit } = row;
+  const { token } = await tokens.create({ infrastructure, description: `${node}, by the join code ${id}` });
+  const answer = await request.answer({ infrastructure, token, deposit });
+  await answers.put(`${id}-${claim}`, answer);
+  return answer;
+}
+
+async function add(records: Records, row: Row, now: EpochMillis): Promise<void> {
+  const { rows } = records.invites;
+  if (rows.has(row.id)) throw refusal(409, "A join code with this ID exists.");
+  for (const old of [...rows.values()]) if (statusOf(old, now) === "expired") await remove(records, old.id);
+  if (rows.size >= invitesMax) throw refusal(409, `${tooManyInvites}.`);
+  await records.invites.put(row.id, row);
+}
+
+async function remove({ invites, answers }: Records, id: string): Promise<void> {
+  const row = invites.rows.get(id);
+  if (row === undefined) throw refusal(404, 'No join code has this ID. "consul rendezvous invite -list" shows the IDs.');
+  await invites.delete(id);
+  for (const { claim } of row.uses) await answers.delete(`${id}-${claim}`);
+}
+
+function rowOf(body: JsonObject, now: EpochMillis): Row {
+  const { ttl, usesMax } = body;
+  if (typeof ttl !== "number" || typeof usesMax !== "number") throw refusal(400, "ttl and usesMax must be numbers.");
+  const fault = termsFault({ ttl, usesMax });
+  if (fault !== undefined) throw refusal(400, `${fault}.`);
+  const key = (name: string): string => textField(body, name, /^[\da-f]{64}$/, "64 hex digits");
+  return {
+    id: textField(body, "id", inviteIdForm, "12 hex digits"),
+    requestKey: key("requestKey"),
+    verifier: key("verifier"),
+    expires: now + ttl,
+    usesMax,
+    uses: [],
+    infrastructure: textField(body, "infrastructure", infrastructureForm, 'a name such as "me/infrastructure"'),
+    deposit: textField(body, "deposit", /^[\da-f]{1,1024}$/, "at most 1024 hex digits"),
+  };
+}

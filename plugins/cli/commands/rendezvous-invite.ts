@@ -1,0 +1,80 @@
+/** `consul rendezvous invite`: makes, lists and revokes the join codes of a meeting point. */
+import { detectAddress } from "../../../core/config/addresses.ts";
+import { endpointUrl } from "../../../core/config/atlas-names.ts";
+import { urlCharactersMax } from "../../../core/invites/code.ts";
+import { createCode, sealDeposit } from "../../../core/invites/exchange.ts";
+import type { Terms } from "../../../core/invites/invites.ts";
+import type { ListedInvite } from "../../../core/invites/listing.ts";
+import { Keyring } from "../../../core/swim/keyring.ts";
+import { fromBase64, text } from "../../../core/types/bytes.ts";
+import { type Call, CommandError, defineCommand, refuseArguments } from "../command.ts";
+import { type InviteDesk, inviteFlags, runInvite } from "../invites.ts";
+import { adminFlags, askAsAdmin } from "../rendezvous/admin.ts";
+import { adminFile, dataDirectoryOf } from "../rendezvous/rendezvous.ts";
+
+const flags = {
+  datacenter: { kind: "string", initial: "dc1", help: "The datacenter that the agents join." },
+  encrypt: { kind: "string", initial: "", placeholder: "key", help: "The cluster's gossip key. The meeting point cannot read it." },
+  url: {
+    kind: "string",
+    initial: "",
+    placeholder: "url",
+    help: "The meeting point as the agents reach it. Default: -endpoint, or the address of the running host.",
+  },
+  ...inviteFlags,
+  ...adminFlags,
+} as const;
+const path = "/v1/admin/invites";
+
+export const command = defineCommand({
+  usage: "consul rendezvous invite [options] INFRASTRUCTURE",
+  description: `
+Prints a join code. A new machine needs nothing else: \`consul agent -join-code=CODE\` trades the code for the datacenter, the
+gossip key and a token of its own, and finds the others at the meeting point. A code is shown only once.`,
+  examples: [
+    { purpose: "Admit three agents within an hour", line: "consul rendezvous invite -uses=3 -encrypt=$KEY me/infrastructure" },
+    { purpose: "See who has used the codes", line: "consul rendezvous invite -list" },
+  ],
+  flags,
+  flagsAnywhere: true,
+  run(call) {
+    if (call.flags.list || call.given.has("revoke")) refuseArguments(call.args);
+    return runInvite(call, {
+      create: (terms) => create(call, terms),
+      list: async () => (await askAsAdmin(call, { method: "GET", path }))["invites"] as readonly ListedInvite[],
+      revoke: (id) => askAsAdmin(call, { method: "DELETE", path: `${path}/${id}` }),
+      remedies: { loopback: "Name its address for them with -url.", unencrypted: "Give the cluster's key with -encrypt." },
+    });
+  },
+});
+
+async function create(call: Call<typeof flags>, terms: Terms): ReturnType<InviteDesk["create"]> {
+  const [infrastructure, ...more] = call.args;
+  if (infrastructure === undefined || more.length > 0) throw new CommandError("Name one infrastructure, such as me/infrastructure.");
+  const [datacenter, gossipKey] = [call.flags.datacenter.toLowerCase(), call.flags.encrypt];
+  if (!/^[\w-]{1,64}$/.test(datacenter)) throw new CommandError("-datacenter takes up to 64 letters, digits, dashes and underscores.");
+  const key = fromBase64(gossipKey);
+  if (call.given.has("encrypt") && !("bytes" in key && Keyring.isKey(key.bytes)))
+    throw new CommandError('-encrypt must be a gossip key, as "consul keygen" makes it.');
+  const url = endpointUrl(call.flags.url || call.flags.endpoint || (await urlOfHost(call)));
+  if (url === undefined || url.length > urlCharactersMax)
+    throw new CommandError(`-url must be a URL such as https://meet.example.com, of at most ${urlCharactersMax} characters.`);
+  const web = call.context.crypto.web();
+  const { code, secret, keys } = await createCode(web, { kind: "rendezvous", url });
+  const deposit = await sealDeposit(web, secret, { datacenter, gossipKey });
+  await askAsAdmin(call, { method: "POST", path, body: { ...keys, ...terms, infrastructure, deposit } });
+  return { ID: keys.id, Code: code, Encrypted: gossipKey !== "" };
+}
+
+/** Throws if no host runs, or if its address is ambiguous. A certificate is for a name that only the admin knows. */
+async function urlOfHost({ context, flags: given }: Call<typeof flags>): Promise<string> {
+  const file = await context.host.readFile(`${dataDirectoryOf(context, given["data-dir"])}/${adminFile}`).catch(() => undefined);
+  const url = file === undefined ? "" : String(JSON.parse(text(file)).listensAt);
+  const everywhere = /(?<=\/)(?:0\.0\.0\.0|\[::\])/;
+  if (url.startsWith("http:")) {
+    if (!everywhere.test(url)) return url;
+    const own = detectAddress(4, context.host);
+    if (own.kind !== "problem") return url.replace(everywhere, own.address);
+  }
+  throw new CommandError("Cannot tell at which address agents reach the meeting point. Name it: -url=https://meet.example.com");
+}

@@ -1,0 +1,105 @@
+/** Join codes without a network: their text, the exchange, and the catalog's count. */
+import { createCrypto } from "../../../adapters/node-api/crypto.ts";
+import { Catalog } from "../../../core/catalog/catalog.ts";
+import type { Command } from "../../../core/catalog/commands.ts";
+import { createKeyPair, seal } from "../../../core/invites/ciphers.ts";
+import { formatCode, type Issuer, parseCode } from "../../../core/invites/code.ts";
+import { createCode, openAnswer, openRequest, sealRequest } from "../../../core/invites/exchange.ts";
+import { invitesMax } from "../../../core/invites/invites.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+const web = createCrypto().web();
+const server: Issuer = { kind: "server", address: { host: "10.0.0.1", port: 8300 } };
+const rendezvous: Issuer = { kind: "rendezvous", url: "https://meet.example.com/a" };
+
+describe("the text of a join code", () => {
+  const secret = Uint8Array.from({ length: 16 }, (_, at) => at * 17);
+  const code = formatCode({ issuer: server, secret });
+
+  it("keeps every kind of address, however it is spelled", () => {
+    assert.equal(code.length, 44);
+    for (const issuer of [server, rendezvous, { ...server, address: { host: "fd00::1", port: 65535 } }]) {
+      const spelled = formatCode({ issuer, secret }).toUpperCase().replace(/0/g, "O").replace(/1/g, "l").replace(/..../g, "$&-");
+      assert.deepEqual(parseCode(`${spelled}\n`), { issuer, secret });
+    }
+  });
+
+  it("is refused with any one character wrong, missing, doubled or swapped, and when it is cut", () => {
+    for (let at = 0; at < code.length; at++) {
+      const [head, own, tail] = [code.slice(0, at), code.charAt(at), code.slice(at + 1)];
+      const wrong = [..."0123456789abcdefghjkmnpqrstuvwxyz!", "", own + own].map((other) => head + other + tail);
+      for (const typed of [...wrong, head, head + tail.charAt(0) + own + tail.slice(1)])
+        if (typed !== code) assert.throws(() => parseCode(typed), /mistyped/);
+    }
+  });
+});
+
+describe("the exchange", () => {
+  const grant = { datacenter: "east", gossipKey: "key", servers: ["10.0.0.1:8301"], infrastructure: "", token: "" };
+  async function begin(issuer: Issuer) {
+    const { secret, keys } = await createCode(web, issuer);
+    const newcomer = { issuer, secret, pair: await createKeyPair(web), node: "new\n" };
+    const request = await openRequest(web, keys, (await sealRequest(web, newcomer)).Sealed);
+    if (request === undefined) throw new Error("the request was refused");
+    return { keys, newcomer, request };
+  }
+
+  it("keeps the grant from an eavesdropper who also has the code", async () => {
+    const { newcomer, request } = await begin(server);
+    const answer = await request.answer(grant);
+    assert.equal(request.use.node, "new?");
+    assert.deepEqual(await openAnswer(web, newcomer, answer), grant);
+    const pair = { ...(await createKeyPair(web)), publicKey: newcomer.pair.publicKey };
+    assert.equal(await openAnswer(web, { ...newcomer, pair }, answer), undefined);
+  });
+
+  it("refuses a request made from the issuer's records, or from another secret", async () => {
+    const { keys, newcomer } = await begin(server);
+    const forged = ["", ...Object.values(keys)].map((proof) => seal(web, keys.requestKey, { proof, ...newcomer.pair, node: "" }));
+    const other = await sealRequest(web, { ...newcomer, secret: new Uint8Array(16) });
+    const offCurve = await sealRequest(web, { ...newcomer, pair: { privateKey: "", publicKey: `04${"01".repeat(64)}` } });
+    for (const sealed of [...(await Promise.all(forged)), other.Sealed, offCurve.Sealed, "", "zz"])
+      assert.equal(await openRequest(web, keys, sealed), undefined);
+  });
+
+  it("lets no server name a provider, and no meeting point choose the gossip key", async () => {
+    for (const [issuer, servers] of [[server, ["provider=exec command=evil"]], [rendezvous, []]] as const) {
+      const { newcomer, request } = await begin(issuer);
+      assert.equal(await openAnswer(web, newcomer, await request.answer({ ...grant, servers })), undefined);
+    }
+  });
+});
+
+describe("the catalog's invites", () => {
+  const apply = (catalog: Catalog, command: Command) => catalog.apply(catalog.lastIndex + 1, command);
+  const create = (catalog: Catalog, id: string, now = 0) =>
+    apply(catalog, { kind: "inviteCreate", keys: { id, requestKey: "", verifier: "" }, terms: { ttl: 100, usesMax: 2 }, now });
+  const use = (catalog: Catalog, claim: string, now = 99): boolean => {
+    const result = apply(catalog, { kind: "inviteUse", id: "a", use: { claim, node: "" }, now });
+    return result.kind === "took" && result.effect;
+  };
+  function copyOf(catalog: Catalog, reader: "server" | "operator"): Catalog {
+    const copy = new Catalog();
+    const restore = copy.restore();
+    for (const frame of catalog.snapshot(reader)) restore.push(frame);
+    restore.finish();
+    return copy;
+  }
+
+  it("count each claim once until they expire, across a snapshot, and stay out of archives", () => {
+    const catalog = new Catalog();
+    create(catalog, "a");
+    assert.deepEqual([use(catalog, "x"), use(catalog, "x")], [true, true]);
+    const copy = copyOf(catalog, "server");
+    assert.deepEqual([use(copy, "y"), use(copy, "z"), use(copy, "x"), use(copy, "x", 100)], [true, false, true, false]);
+    assert.deepEqual(copyOf(catalog, "operator").invites, []);
+  });
+
+  it("are limited in number, and expired ones make room", () => {
+    const catalog = new Catalog();
+    for (let at = 0; at < invitesMax; at++) create(catalog, String(at));
+    assert.equal(create(catalog, "more", 99).kind, "rejected");
+    create(catalog, "more", 100);
+    assert.deepEqual(catalog.invites.map(({ id }) => id), ["more"]);
+  });
+});

@@ -1,0 +1,228 @@
+/** Embedded agents redeem join codes over real sockets. Both kinds of issuers pass one suite. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import net from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/embed.ts";
+import { createCrypto } from "../../adapters/node-api/crypto.ts";
+import { formatCode, parseCode } from "../../core/invites/code.ts";
+import { createCode, sealDeposit } from "../../core/invites/exchange.ts";
+import { defaultTerms, type Terms } from "../../core/invites/invites.ts";
+import type { ListedInvite } from "../../core/invites/listing.ts";
+import { toHex } from "../../core/types/bytes.ts";
+import { createRendezvous, memoryStorage } from "../../plugins/auto-join/rendezvous/extension.ts";
+import { createAgent } from "../support/embedded.ts";
+import { freePorts } from "../support/free-ports.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist } from "../support/patience.ts";
+
+const gossipKey = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+const first = { node_name: "first", datacenter: "east", encrypt: gossipKey, bootstrap: true };
+const web = createCrypto().web();
+
+/** The agents, listeners and files of one test. */
+class Scene {
+  readonly folder = mkdtempSync(join(tmpdir(), "proconsul-"));
+  readonly #ends: (() => unknown)[] = [];
+
+  async agent(options: CreateAgentOptions): Promise<AgentHandle> {
+    const agent = await createAgent(options);
+    this.#ends.push(agent.stop);
+    return agent;
+  }
+
+  join(node_name: string, joinCode: string): Promise<AgentHandle> {
+    return this.agent({ joinCode, dataDir: join(this.folder, node_name), config: { node_name } });
+  }
+
+  async listen(server: net.Server): Promise<number> {
+    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+    this.#ends.push(() => server.close());
+    return (server.address() as net.AddressInfo).port;
+  }
+
+  async end(): Promise<void> {
+    for (const end of this.#ends.reverse()) await end();
+    rmSync(this.folder, { recursive: true });
+  }
+}
+
+const inScene = (test: (scene: Scene) => Promise<void>) => (): Promise<void> => {
+  const scene = new Scene();
+  return test(scene).finally(() => scene.end());
+};
+
+interface Desk {
+  readonly port: number;
+  create(terms?: Partial<Terms>): Promise<{ readonly id: string; readonly code: string }>;
+  list(): Promise<readonly ListedInvite[]>;
+  revoke(id: string): Promise<unknown>;
+  restart(): Promise<void>;
+  /** The records in which invites are kept. */
+  stored(): Promise<string>;
+}
+
+function invitesOf({ api }: AgentHandle) {
+  if (api.invites === undefined) throw new Error("not a server");
+  return api.invites;
+}
+
+async function serverDesk(scene: Scene): Promise<Desk> {
+  const [port, serf_lan] = (await freePorts(2)) as [number, number];
+  const options = { dataDir: join(scene.folder, "first"), config: { ...first, ports: { server: port, serf_lan } } };
+  const log = join(options.dataDir, "raft/wal");
+  let agent = await scene.agent(options);
+  return {
+    port,
+    create: (terms) => invitesOf(agent).create(terms),
+    list: () => invitesOf(agent).list(),
+    revoke: (id) => invitesOf(agent).revoke(id),
+    async restart() {
+      await agent.stop();
+      agent = await scene.agent(options);
+    },
+    stored: async () => readdirSync(log).map((name) => readFileSync(join(log, name), "latin1")).join(),
+  };
+}
+
+async function rendezvousDesk(scene: Scene): Promise<Desk> {
+  const options = { storage: memoryStorage(), adminToken: "the-token-of-the-admin", audit: () => {} };
+  let point = await createRendezvous(options);
+  const ask = (method: string, path: string, authorization: string, body: string | undefined) =>
+    point.fetch(new Request(`http://point${path}`, { method, headers: { authorization }, body: body || null }));
+  const admin = async (method: string, path: string, body?: object) =>
+    JSON.parse(await (await ask(method, `/v1/admin/${path}`, `Bearer ${options.adminToken}`, JSON.stringify(body))).text());
+  const port = await scene.listen(
+    createServer(async (request, response) => {
+      let body = "";
+      for await (const chunk of request) body += chunk;
+      const answer = await ask(request.method ?? "", request.url ?? "", request.headers.authorization ?? "", body);
+      response.writeHead(answer.status).end(await answer.text());
+    }),
+  );
+  const [url, infrastructure] = [`http://127.0.0.1:${port}`, "me/shop"];
+  const { token } = await admin("POST", "tokens", { infrastructure });
+  await scene.agent({ config: { ...first, atlas_join: true, atlas_endpoint: url, atlas_infrastructure: infrastructure, atlas_token: token } });
+  return {
+    port,
+    async create(terms) {
+      const { code, secret, keys } = await createCode(web, { kind: "rendezvous", url });
+      const deposit = await sealDeposit(web, secret, { datacenter: "east", gossipKey });
+      await admin("POST", "invites", { ...keys, ...defaultTerms, ...terms, infrastructure, deposit });
+      return { id: keys.id, code };
+    },
+    async list() {
+      const invites: ListedInvite[] = (await admin("GET", "invites")).invites;
+      const uses = invites.flatMap(({ UsedBy }) => UsedBy).length;
+      assert.equal((await admin("GET", "tokens")).tokens.length, 1 + uses, "each use makes one token");
+      return invites;
+    },
+    revoke: (id) => admin("DELETE", `invites/${id}`),
+    async restart() {
+      point = await createRendezvous(options);
+    },
+    stored: async () => JSON.stringify([...(await options.storage.list(""))]),
+  };
+}
+
+/** Leads a code through a proxy that records the traffic, and loses the first grant. */
+async function tapped(scene: Scene, desk: Desk, code: string, onLoss: () => void) {
+  let [heard, isLost] = ["", false];
+  const port = await scene.listen(
+    net.createServer((near) => {
+      const far = net.connect(desk.port, "127.0.0.1");
+      near.on("error", () => {}).on("close", () => far.destroy());
+      far.on("error", () => {}).on("close", () => near.end());
+      near.on("data", (chunk) => {
+        heard += chunk.toString("latin1");
+        far.write(chunk);
+      });
+      far.on("data", (chunk) => {
+        heard += chunk.toString("latin1");
+        if (isLost || !heard.includes("PublicKey")) return void near.write(chunk);
+        isLost = true;
+        onLoss();
+        near.destroy();
+      });
+    }),
+  );
+  const { issuer, secret } = parseCode(code);
+  const proxy = { ...issuer, address: { host: "127.0.0.1", port }, url: `http://127.0.0.1:${port}` };
+  return { code: formatCode({ issuer: proxy, secret }), heard: () => heard };
+}
+
+async function assertJoined(agent: AgentHandle): Promise<void> {
+  assert.deepEqual([agent.config.datacenter, agent.config.encrypt, agent.config.server], ["east", gossipKey, false]);
+  await insist(async () => (await agent.fetch("/v1/catalog/nodes")).text(), (nodes) => nodes.includes('"first"'));
+}
+
+for (const [kind, open] of Object.entries({ server: serverDesk, rendezvous: rendezvousDesk })) {
+  describe(`a join code of a ${kind}`, () => {
+    it("admits one of two that race for its last use, and no thief after a restart", inScene(async (scene) => {
+      const desk = await open(scene);
+      const { code } = await desk.create({ usesMax: 2 });
+      await assertJoined(await scene.join("early", code));
+      const racers = [scene.join("a", code), scene.join("b", code)];
+      await Promise.allSettled(racers);
+      await assert.rejects(Promise.all(racers), /is used up/);
+      const winner = await Promise.any(racers);
+      const name = winner.config.nodeName;
+      await winner.stop();
+      await desk.restart();
+      await assert.rejects(scene.join(name, formatCode({ ...parseCode(code), secret: new Uint8Array(16) })), /is not known/);
+      await assert.rejects(scene.join("thief", code), /is used up/);
+      assert.deepEqual((await desk.list()).map(({ UsedBy }) => UsedBy), [["early", name]]);
+    }));
+
+    it("admits nobody when it has expired, is revoked or is mistyped", inScene(async (scene) => {
+      const desk = await open(scene);
+      const [revoked, expired] = [await desk.create(), await desk.create({ ttl: 1 })];
+      await desk.revoke(revoked.id);
+      await insist(desk.list, ([only]) => only?.Status === "expired");
+      await assert.rejects(scene.join("thief", expired.code), /code has expired/);
+      await assert.rejects(scene.join("thief", revoked.code), /is not known/);
+      await assert.rejects(scene.join("clumsy", expired.code.slice(1)), /mistyped/);
+    }));
+
+    it("costs no use when the answer is lost, and shows no secret on the wire or in records", inScene(async (scene) => {
+      const desk = await open(scene);
+      const { id, code } = await desk.create();
+      const file = join(scene.folder, `new/join-codes/${id}.json`);
+      let atLoss = "";
+      const tap = await tapped(scene, desk, code, () => {
+        atLoss = readFileSync(file, "utf8");
+      });
+      await assertJoined(await scene.join("new", tap.code));
+      assert.match(atLoss, /privateKey/);
+      assert.doesNotMatch(readFileSync(file, "utf8"), /privateKey/);
+      assert.deepEqual((await desk.list()).map(({ UsedBy }) => UsedBy), [["new"]]);
+      for (const seen of [tap.heard(), await desk.stored()]) {
+        assert.ok(seen.includes(id));
+        for (const secret of [gossipKey, Buffer.from(gossipKey).toString("hex"), code, toHex(parseCode(code).secret)])
+          assert.ok(!seen.includes(secret));
+      }
+    }));
+  });
+}
+
+describe("join codes among several servers", () => {
+  it("bring a second server, and count a use once across both", inScene(async (scene) => {
+    const leader = await scene.agent({ config: first });
+    const join_code = (await invitesOf(leader).create()).code;
+    await assert.rejects(scene.agent({ config: { join_code, server: true, bootstrap: true } }), /begin a new one/);
+    const follower = await scene.agent({ config: { join_code, server: true } });
+    const { code } = await invitesOf(follower).create();
+    const atLeader = formatCode({ ...parseCode(code), issuer: parseCode(join_code).issuer });
+    const racers = [scene.join("a", code), scene.join("b", atLeader)];
+    await Promise.allSettled(racers);
+    await assert.rejects(Promise.all(racers), /is used up/);
+    const client = await Promise.any(racers);
+    await assertJoined(client);
+    assert.equal((await client.fetch("/v1/operator/invites", { method: "PUT" })).status, 400);
+    for (const query of ["uses=0", "uses=x", "ttl=721h", "ttl=soon", "dc=west"])
+      assert.equal((await leader.fetch(`/v1/operator/invites?${query}`, { method: "PUT" })).status, 400);
+    const joinCode = (await invitesOf(leader).create()).code;
+    await assert.rejects(scene.agent({ joinCode, config: { datacenter: "west" } }), /for the datacenter "east", not "west"/);
+  }));
+});
