@@ -25,6 +25,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import { captureHttp } from "../shared/capture-http.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import { compose } from "./container.ts";
+import { withJoinCode } from "./join-code.ts";
 import { type NodeHandle, nodeHandle } from "./repair.ts";
 
 /**
@@ -46,6 +47,8 @@ export interface CreateAgentOptions {
   readonly listen?: "random" | "none" | "configured";
   /** The folder in which the data are kept. Without it, everything stays in memory. */
   readonly dataDir?: string;
+  /** A code from `consul invite`. The agent joins that cluster, as a client by default. */
+  readonly joinCode?: string;
   /** Run in addition to the built-in ones. */
   readonly plugins?: readonly AnyPlugin[];
   /** Receives log lines in Consul's format. Without it, the agent is silent. */
@@ -132,7 +135,7 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
     logLevel: options.log === undefined ? "error" : "info",
   });
   const http = captureHttp(listen === "none" ? undefined : runtime.httpServer);
-  const { config, others } = await configure(options, listen, runtime.host);
+  const { config, others } = await configure(options, listen, runtime);
   if (options.log !== undefined) runtime.logger.setLevel(config.logLevel);
   const ours = [
     parts.httpPlugin,
@@ -216,9 +219,9 @@ type Listen = NonNullable<CreateAgentOptions["listen"]>;
 async function configure(
   options: CreateAgentOptions,
   listen: Listen,
-  host: Host,
+  runtime: Runtime & { readonly host: Host },
 ): Promise<{ readonly config: AgentConfig; readonly others: Others }> {
-  const config = await loadConfig(
+  const sources = withJoinCode(
     {
       ...emptySources,
       inMemory: options.dataDir === undefined,
@@ -227,8 +230,9 @@ async function configure(
       fragmentsName: "the config of createAgent",
       fragments: [JSON.stringify(defaults(options, listen)), JSON.stringify(options.config ?? {})],
     },
-    host,
+    { runtime, fallback: options.joinCode, tell: (sentence) => runtime.logger.child("agent").log("info", sentence) },
   );
+  const config = await loadConfig(sources, runtime.host);
   const others = listen === "none" ? "none" : othersOf(config);
   return { config: others === "none" && config.server ? { ...config, bootstrap: true } : config, others };
 }
@@ -269,5 +273,6 @@ async function readyWithOthers(agent: Agent, clock: Clock): Promise<void> {
 function defaults(options: CreateAgentOptions, listen: Listen): Record<string, unknown> {
   const data = options.dataDir === undefined ? {} : { data_dir: options.dataDir };
   const ports = listen === "configured" ? {} : { ports: { http: 0, dns: 0, server: 0, serf_lan: 0, serf_wan: 0 } };
-  return { server: true, ...data, ...ports, bind_addr: "127.0.0.1", client_addr: "127.0.0.1" };
+  const alone = options.joinCode || options.config?.["join_code"] ? {} : { server: true, bind_addr: "127.0.0.1" };
+  return { ...alone, ...data, ...ports, client_addr: "127.0.0.1" };
 }

@@ -28,6 +28,7 @@ import type { RootLogger } from "../shared/logger.ts";
 import type { MetricsReader } from "../shared/metrics.ts";
 import { metricsText } from "../shared/metrics-text.ts";
 import { compose } from "./container.ts";
+import { withJoinCode } from "./join-code.ts";
 import { followBySyslog } from "./syslog.ts";
 import { ServiceStates } from "./service-state.ts";
 
@@ -52,7 +53,8 @@ export interface RunAgentOptions {
 export async function runAgent(options: RunAgentOptions): Promise<number> {
   const { runtime } = options;
   const { host, logger } = runtime;
-  const sources = sourcesFromFlags(options.flags);
+  const tell = (sentence: string): void => host.stdout(`==> ${sentence}\n`);
+  const sources = withJoinCode(sourcesFromFlags(options.flags), { runtime, fallback: host.env["CONSUL_JOIN_CODE"], tell });
   const config = await loadConfig(sources, host);
   const log = logger.child("agent");
   logger.setLevel(config.logLevel);

@@ -89,6 +89,9 @@ export const emptySources: ConfigSources = {
   fragments: [],
 };
 
+/** `validate` redeems no join code. This stands in for the address that the code would bring. */
+const unredeemed: Settings = new Map([["bind_addr", "127.0.0.1"]]);
+
 interface Source {
   readonly name: string;
   readonly content: Bytes | string;
@@ -115,7 +118,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
   const decode = (source: Source): Settings => decodeSource(source, sources.sections ?? [], warnings);
 
   const given = mergeSettings([sources.lists, ...files.map(decode), underKnownNames(sources.scalars), ...fragments.map(decode)]);
-  const brought = (await sources.defaultsFor?.(given)) ?? new Map();
+  const brought = (await sources.defaultsFor?.(given)) ?? (given.get("join_code") ? unredeemed : new Map());
   const merged = mergeSettings([defaultSettings, sources.devMode ? devSettings : new Map(), brought, given, fixedSettings]);
   warnEnterprise(given, warnings);
   const config = buildConfig(merged, {
@@ -126,7 +129,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
     sections: sources.sections ?? [],
     warnings,
   });
-  // `validate` redeems no code, so it lacks the data directory that a code brings.
+  // A join code brings a data directory.
   const { validateOnly = false, inMemory = validateOnly && Boolean(given.get("join_code")) } = sources;
   await validateConfig(config, { settings: merged, host, warnings, validateOnly, inMemory });
   reportUnbuilt(given, config, warnings);

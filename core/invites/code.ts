@@ -12,7 +12,9 @@ import { type Address, formatAddress } from "../ports/net.ts";
 import { type Bytes, concat, text, utf8 } from "../types/bytes.ts";
 import { AgentError, assert } from "../types/errors.ts";
 
-export type Issuer = { readonly kind: "server"; readonly address: Address } | { readonly kind: "rendezvous"; readonly url: string };
+export type Issuer =
+  | { readonly kind: "server"; readonly address: Address }
+  | { readonly kind: "rendezvous"; readonly url: string };
 
 export interface JoinCode {
   readonly issuer: Issuer;

@@ -78,7 +78,11 @@ export async function sealRequest(web: WebCrypto, { secret, pair, node }: Newcom
 }
 
 /** Undefined unless the sender knows the code of this invite. */
-export async function openRequest(web: WebCrypto, invite: InviteKeys | undefined, sealed: string): Promise<ProvenRequest | undefined> {
+export async function openRequest(
+  web: WebCrypto,
+  invite: InviteKeys | undefined,
+  sealed: string,
+): Promise<ProvenRequest | undefined> {
   if (invite === undefined || sealed.length > sealedCharactersMax) return undefined;
   const { proof, publicKey, node } = (await unseal(web, invite.requestKey, sealed)) ?? {};
   if (typeof proof !== "string" || proof === "" || typeof publicKey !== "string" || typeof node !== "string") return undefined;
@@ -95,7 +99,11 @@ export async function openRequest(web: WebCrypto, invite: InviteKeys | undefined
 }
 
 /** Undefined if the answer is malformed, or is not the issuer's answer to this newcomer. */
-export async function openAnswer(web: WebCrypto, { issuer, secret, pair }: Newcomer, answer: JsonObject): Promise<Grant | Denial | undefined> {
+export async function openAnswer(
+  web: WebCrypto,
+  { issuer, secret, pair }: Newcomer,
+  answer: JsonObject,
+): Promise<Grant | Denial | undefined> {
   const { Denied, PublicKey, Sealed } = answer;
   if (Denied === "unknown" || Denied === "expired" || Denied === "used-up") return Denied;
   if (typeof PublicKey !== "string" || typeof Sealed !== "string") return undefined;

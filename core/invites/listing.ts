@@ -11,7 +11,7 @@ export type ListedInvite = {
   readonly Uses: number;
   /** One node name for each use that is spent. */
   readonly UsedBy: readonly string[];
-}
+};
 
 export function listed(invite: Invite, now: EpochMillis): ListedInvite {
   return {

@@ -54,9 +54,19 @@ async function create({ context, flags: { ttl, uses } }: InviteCall, desk: Invit
   if (isOnLoopback(issuer))
     complain(context, `Warning: other machines cannot reach ${describeIssuer(issuer)}. ${desk.remedies.loopback}`);
   if (!Encrypted)
-    complain(context, `Warning: without a gossip key, anyone who reaches an agent can join with no code. ${desk.remedies.unencrypted}`);
+    complain(
+      context,
+      `Warning: without a gossip key, anyone who reaches an agent can join with no code. ${desk.remedies.unencrypted}`,
+    );
 }
 
 function rowOf({ ID, Infrastructure, Status, SecondsLeft, Uses, UsedBy }: ListedInvite): readonly string[] {
-  return [ID, ...(Infrastructure ? [Infrastructure] : []), Status, SecondsLeft === 0 ? "-" : formatDuration(SecondsLeft * 1000), `${UsedBy.length}/${Uses}`, UsedBy.join(",") || "-"];
+  return [
+    ID,
+    ...(Infrastructure ? [Infrastructure] : []),
+    Status,
+    SecondsLeft === 0 ? "-" : formatDuration(SecondsLeft * 1000),
+    `${UsedBy.length}/${Uses}`,
+    UsedBy.join(",") || "-",
+  ];
 }

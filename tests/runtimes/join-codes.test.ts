@@ -82,7 +82,10 @@ async function serverDesk(scene: Scene): Promise<Desk> {
       await agent.stop();
       agent = await scene.agent(options);
     },
-    stored: async () => readdirSync(log).map((name) => readFileSync(join(log, name), "latin1")).join(),
+    stored: async () =>
+      readdirSync(log)
+        .map((name) => readFileSync(join(log, name), "latin1"))
+        .join(),
   };
 }
 
@@ -103,7 +106,9 @@ async function rendezvousDesk(scene: Scene): Promise<Desk> {
   );
   const [url, infrastructure] = [`http://127.0.0.1:${port}`, "me/shop"];
   const { token } = await admin("POST", "tokens", { infrastructure });
-  await scene.agent({ config: { ...first, atlas_join: true, atlas_endpoint: url, atlas_infrastructure: infrastructure, atlas_token: token } });
+  await scene.agent({
+    config: { ...first, atlas_join: true, atlas_endpoint: url, atlas_infrastructure: infrastructure, atlas_token: token },
+  });
   return {
     port,
     async create(terms) {
@@ -154,75 +159,96 @@ async function tapped(scene: Scene, desk: Desk, code: string, onLoss: () => void
 
 async function assertJoined(agent: AgentHandle): Promise<void> {
   assert.deepEqual([agent.config.datacenter, agent.config.encrypt, agent.config.server], ["east", gossipKey, false]);
-  await insist(async () => (await agent.fetch("/v1/catalog/nodes")).text(), (nodes) => nodes.includes('"first"'));
+  await insist(
+    async () => (await agent.fetch("/v1/catalog/nodes")).text(),
+    (nodes) => nodes.includes('"first"'),
+  );
 }
 
 for (const [kind, open] of Object.entries({ server: serverDesk, rendezvous: rendezvousDesk })) {
   describe(`a join code of a ${kind}`, () => {
-    it("admits one of two that race for its last use, and no thief after a restart", inScene(async (scene) => {
-      const desk = await open(scene);
-      const { code } = await desk.create({ usesMax: 2 });
-      await assertJoined(await scene.join("early", code));
-      const racers = [scene.join("a", code), scene.join("b", code)];
-      await Promise.allSettled(racers);
-      await assert.rejects(Promise.all(racers), /is used up/);
-      const winner = await Promise.any(racers);
-      const name = winner.config.nodeName;
-      await winner.stop();
-      await desk.restart();
-      await assert.rejects(scene.join(name, formatCode({ ...parseCode(code), secret: new Uint8Array(16) })), /is not known/);
-      await assert.rejects(scene.join("thief", code), /is used up/);
-      assert.deepEqual((await desk.list()).map(({ UsedBy }) => UsedBy), [["early", name]]);
-    }));
+    it(
+      "admits one of two that race for its last use, and no thief after a restart",
+      inScene(async (scene) => {
+        const desk = await open(scene);
+        const { code } = await desk.create({ usesMax: 2 });
+        await assertJoined(await scene.join("early", code));
+        const racers = [scene.join("a", code), scene.join("b", code)];
+        await Promise.allSettled(racers);
+        await assert.rejects(Promise.all(racers), /is used up/);
+        const winner = await Promise.any(racers);
+        const name = winner.config.nodeName;
+        await winner.stop();
+        await desk.restart();
+        await assert.rejects(scene.join(name, formatCode({ ...parseCode(code), secret: new Uint8Array(16) })), /is not known/);
+        await assert.rejects(scene.join("thief", code), /is used up/);
+        assert.deepEqual(
+          (await desk.list()).map(({ UsedBy }) => UsedBy),
+          [["early", name]],
+        );
+      }),
+    );
 
-    it("admits nobody when it has expired, is revoked or is mistyped", inScene(async (scene) => {
-      const desk = await open(scene);
-      const [revoked, expired] = [await desk.create(), await desk.create({ ttl: 1 })];
-      await desk.revoke(revoked.id);
-      await insist(desk.list, ([only]) => only?.Status === "expired");
-      await assert.rejects(scene.join("thief", expired.code), /code has expired/);
-      await assert.rejects(scene.join("thief", revoked.code), /is not known/);
-      await assert.rejects(scene.join("clumsy", expired.code.slice(1)), /mistyped/);
-    }));
+    it(
+      "admits nobody when it has expired, is revoked or is mistyped",
+      inScene(async (scene) => {
+        const desk = await open(scene);
+        const [revoked, expired] = [await desk.create(), await desk.create({ ttl: 1 })];
+        await desk.revoke(revoked.id);
+        await insist(desk.list, ([only]) => only?.Status === "expired");
+        await assert.rejects(scene.join("thief", expired.code), /code has expired/);
+        await assert.rejects(scene.join("thief", revoked.code), /is not known/);
+        await assert.rejects(scene.join("clumsy", expired.code.slice(1)), /mistyped/);
+      }),
+    );
 
-    it("costs no use when the answer is lost, and shows no secret on the wire or in records", inScene(async (scene) => {
-      const desk = await open(scene);
-      const { id, code } = await desk.create();
-      const file = join(scene.folder, `new/join-codes/${id}.json`);
-      let atLoss = "";
-      const tap = await tapped(scene, desk, code, () => {
-        atLoss = readFileSync(file, "utf8");
-      });
-      await assertJoined(await scene.join("new", tap.code));
-      assert.match(atLoss, /privateKey/);
-      assert.doesNotMatch(readFileSync(file, "utf8"), /privateKey/);
-      assert.deepEqual((await desk.list()).map(({ UsedBy }) => UsedBy), [["new"]]);
-      for (const seen of [tap.heard(), await desk.stored()]) {
-        assert.ok(seen.includes(id));
-        for (const secret of [gossipKey, Buffer.from(gossipKey).toString("hex"), code, toHex(parseCode(code).secret)])
-          assert.ok(!seen.includes(secret));
-      }
-    }));
+    it(
+      "costs no use when the answer is lost, and shows no secret on the wire or in records",
+      inScene(async (scene) => {
+        const desk = await open(scene);
+        const { id, code } = await desk.create();
+        const file = join(scene.folder, `new/join-codes/${id}.json`);
+        let atLoss = "";
+        const tap = await tapped(scene, desk, code, () => {
+          atLoss = readFileSync(file, "utf8");
+        });
+        await assertJoined(await scene.join("new", tap.code));
+        assert.match(atLoss, /privateKey/);
+        assert.doesNotMatch(readFileSync(file, "utf8"), /privateKey/);
+        assert.deepEqual(
+          (await desk.list()).map(({ UsedBy }) => UsedBy),
+          [["new"]],
+        );
+        for (const seen of [tap.heard(), await desk.stored()]) {
+          assert.ok(seen.includes(id));
+          for (const secret of [gossipKey, Buffer.from(gossipKey).toString("hex"), code, toHex(parseCode(code).secret)])
+            assert.ok(!seen.includes(secret));
+        }
+      }),
+    );
   });
 }
 
 describe("join codes among several servers", () => {
-  it("bring a second server, and count a use once across both", inScene(async (scene) => {
-    const leader = await scene.agent({ config: first });
-    const join_code = (await invitesOf(leader).create()).code;
-    await assert.rejects(scene.agent({ config: { join_code, server: true, bootstrap: true } }), /begin a new one/);
-    const follower = await scene.agent({ config: { join_code, server: true } });
-    const { code } = await invitesOf(follower).create();
-    const atLeader = formatCode({ ...parseCode(code), issuer: parseCode(join_code).issuer });
-    const racers = [scene.join("a", code), scene.join("b", atLeader)];
-    await Promise.allSettled(racers);
-    await assert.rejects(Promise.all(racers), /is used up/);
-    const client = await Promise.any(racers);
-    await assertJoined(client);
-    assert.equal((await client.fetch("/v1/operator/invites", { method: "PUT" })).status, 400);
-    for (const query of ["uses=0", "uses=x", "ttl=721h", "ttl=soon", "dc=west"])
-      assert.equal((await leader.fetch(`/v1/operator/invites?${query}`, { method: "PUT" })).status, 400);
-    const joinCode = (await invitesOf(leader).create()).code;
-    await assert.rejects(scene.agent({ joinCode, config: { datacenter: "west" } }), /for the datacenter "east", not "west"/);
-  }));
+  it(
+    "bring a second server, and count a use once across both",
+    inScene(async (scene) => {
+      const leader = await scene.agent({ config: first });
+      const join_code = (await invitesOf(leader).create()).code;
+      await assert.rejects(scene.agent({ config: { join_code, server: true, bootstrap: true } }), /begin a new one/);
+      const follower = await scene.agent({ config: { join_code, server: true } });
+      const { code } = await invitesOf(follower).create();
+      const atLeader = formatCode({ ...parseCode(code), issuer: parseCode(join_code).issuer });
+      const racers = [scene.join("a", code), scene.join("b", atLeader)];
+      await Promise.allSettled(racers);
+      await assert.rejects(Promise.all(racers), /is used up/);
+      const client = await Promise.any(racers);
+      await assertJoined(client);
+      assert.equal((await client.fetch("/v1/operator/invites", { method: "PUT" })).status, 400);
+      for (const query of ["uses=0", "uses=x", "ttl=721h", "ttl=soon", "dc=west"])
+        assert.equal((await leader.fetch(`/v1/operator/invites?${query}`, { method: "PUT" })).status, 400);
+      const joinCode = (await invitesOf(leader).create()).code;
+      await assert.rejects(scene.agent({ joinCode, config: { datacenter: "west" } }), /for the datacenter "east", not "west"/);
+    }),
+  );
 });

@@ -138,7 +138,12 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   restoreDiscard: () => [[{ kind: "restoreDiscard", id: "r" }]],
   barrier: () => [[{ kind: "barrier" }]],
 };
-const invite: Command = { kind: "inviteCreate", keys: { id: "i", requestKey: "k", verifier: "v" }, terms: { ttl: 1, usesMax: 1 }, now: 0 };
+const invite: Command = {
+  kind: "inviteCreate",
+  keys: { id: "i", requestKey: "k", verifier: "v" },
+  terms: { ttl: 1, usesMax: 1 },
+  now: 0,
+};
 const autopilot = {
   cleanupDeadServers: true,
   lastContactThreshold: 200,

@@ -22,7 +22,11 @@ const routeTimeout: Millis = 3000;
 const loopback = "127.0.0.1";
 
 /** Returns values by their keys in the configuration. */
-export async function placement(issuer: Issuer, given: Settings, runtime: NewcomerRuntime): Promise<Record<string, string | number>> {
+export async function placement(
+  issuer: Issuer,
+  given: Settings,
+  runtime: NewcomerRuntime,
+): Promise<Record<string, string | number>> {
   const { host, streams, crypto } = runtime;
   const target = issuer.kind === "server" ? issuer.address : parseHttpUrl(issuer.url);
   const isHere = isOnLoopback(issuer) || isOwnAddress(target.host, host);
@@ -44,7 +48,8 @@ export async function placement(issuer: Issuer, given: Settings, runtime: Newcom
     return { bind_addr: address, ...ports, ...name };
   }
   throw new AgentError("config-invalid", {
-    message: "Cannot find free ports for one more agent. Set -http-port, -dns-port, -server-port, -serf-lan-port and -serf-wan-port",
+    message:
+      "Cannot find free ports for one more agent. Set -http-port, -dns-port, -server-port, -serf-lan-port and -serf-wan-port",
   });
 }
 

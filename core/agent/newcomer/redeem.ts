@@ -51,7 +51,8 @@ async function ask(newcomer: Newcomer, runtime: NewcomerRuntime): Promise<Grant 
   const { issuer } = newcomer;
   const web = runtime.crypto.web();
   const request = await sealRequest(web, newcomer);
-  const asked = issuer.kind === "server" ? askServer(issuer.address, request, runtime) : askRendezvous(issuer.url, request, runtime);
+  const asked =
+    issuer.kind === "server" ? askServer(issuer.address, request, runtime) : askRendezvous(issuer.url, request, runtime);
   const outcome = await openAnswer(web, newcomer, await asked);
   if (outcome === undefined) throw refuse("the answer does not come from the code's issuer");
   return outcome;

@@ -4,7 +4,14 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import type { InviteCommand } from "../../catalog/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Redeemer } from "../../endpoints/invites.ts";
-import { createCode, type Grant, grantedServersMax, openRequest, type RedeemAnswer, type RedeemRequest } from "../../invites/exchange.ts";
+import {
+  createCode,
+  type Grant,
+  grantedServersMax,
+  openRequest,
+  type RedeemAnswer,
+  type RedeemRequest,
+} from "../../invites/exchange.ts";
 import { type Denial, defaultTerms, type Invite, type Terms, termsFault, type Use, withUse } from "../../invites/invites.ts";
 import { type ListedInvite, listed } from "../../invites/listing.ts";
 import { type Address, type Crypto, formatAddress, type Logger } from "../../ports/mod.ts";
@@ -30,7 +37,10 @@ export class Invites implements InvitesApi, Redeemer {
     this.#options = options;
   }
 
-  async create({ ttl = defaultTerms.ttl, usesMax = defaultTerms.usesMax }: Partial<Terms> = {}): ReturnType<InvitesApi["create"]> {
+  async create({
+    ttl = defaultTerms.ttl,
+    usesMax = defaultTerms.usesMax,
+  }: Partial<Terms> = {}): ReturnType<InvitesApi["create"]> {
     const { sockets, crypto, logger, store, members } = this.#options;
     const terms = { ttl, usesMax };
     const fault = sockets ? termsFault(terms) : "An agent without sockets cannot be joined";

@@ -4,7 +4,15 @@
  */
 import { infrastructureForm } from "../../../core/config/atlas-names.ts";
 import { openRequest, type ProvenRequest, type RedeemAnswer, redeemPath } from "../../../core/invites/exchange.ts";
-import { type Invite, inviteIdForm, invitesMax, statusOf, termsFault, tooManyInvites, withUse } from "../../../core/invites/invites.ts";
+import {
+  type Invite,
+  inviteIdForm,
+  invitesMax,
+  statusOf,
+  termsFault,
+  tooManyInvites,
+  withUse,
+} from "../../../core/invites/invites.ts";
 import { listed } from "../../../core/invites/listing.ts";
 import type { WebCrypto } from "../../../core/ports/web-crypto.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
@@ -61,7 +69,12 @@ export async function inviteRoutes(app: App, { storage, now, audit, serially }: 
 }
 
 /** Counts first, so that no crash leaves a token that was not counted. */
-async function redeem({ invites, answers, tokens }: Records, id: string, request: ProvenRequest, now: EpochMillis): Promise<RedeemAnswer> {
+async function redeem(
+  { invites, answers, tokens }: Records,
+  id: string,
+  request: ProvenRequest,
+  now: EpochMillis,
+): Promise<RedeemAnswer> {
   const { claim, node } = request.use;
   const before = invites.rows.get(id);
   const row = withUse(before, request.use, now);

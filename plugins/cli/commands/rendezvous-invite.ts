@@ -14,7 +14,12 @@ import { adminFile, dataDirectoryOf } from "../rendezvous/rendezvous.ts";
 
 const flags = {
   datacenter: { kind: "string", initial: "dc1", help: "The datacenter that the agents join." },
-  encrypt: { kind: "string", initial: "", placeholder: "key", help: "The cluster's gossip key. The meeting point cannot read it." },
+  encrypt: {
+    kind: "string",
+    initial: "",
+    placeholder: "key",
+    help: "The cluster's gossip key. The meeting point cannot read it.",
+  },
   url: {
     kind: "string",
     initial: "",
@@ -50,9 +55,11 @@ gossip key and a token of its own, and finds the others at the meeting point. A 
 
 async function create(call: Call<typeof flags>, terms: Terms): ReturnType<InviteDesk["create"]> {
   const [infrastructure, ...more] = call.args;
-  if (infrastructure === undefined || more.length > 0) throw new CommandError("Name one infrastructure, such as me/infrastructure.");
+  if (infrastructure === undefined || more.length > 0)
+    throw new CommandError("Name one infrastructure, such as me/infrastructure.");
   const [datacenter, gossipKey] = [call.flags.datacenter.toLowerCase(), call.flags.encrypt];
-  if (!/^[\w-]{1,64}$/.test(datacenter)) throw new CommandError("-datacenter takes up to 64 letters, digits, dashes and underscores.");
+  if (!/^[\w-]{1,64}$/.test(datacenter))
+    throw new CommandError("-datacenter takes up to 64 letters, digits, dashes and underscores.");
   const key = fromBase64(gossipKey);
   if (call.given.has("encrypt") && !("bytes" in key && Keyring.isKey(key.bytes)))
     throw new CommandError('-encrypt must be a gossip key, as "consul keygen" makes it.');

@@ -63,7 +63,10 @@ describe("the exchange", () => {
   });
 
   it("lets no server name a provider, and no meeting point choose the gossip key", async () => {
-    for (const [issuer, servers] of [[server, ["provider=exec command=evil"]], [rendezvous, []]] as const) {
+    for (const [issuer, servers] of [
+      [server, ["provider=exec command=evil"]],
+      [rendezvous, []],
+    ] as const) {
       const { newcomer, request } = await begin(issuer);
       assert.equal(await openAnswer(web, newcomer, await request.answer({ ...grant, servers })), undefined);
     }
@@ -100,6 +103,9 @@ describe("the catalog's invites", () => {
     for (let at = 0; at < invitesMax; at++) create(catalog, String(at));
     assert.equal(create(catalog, "more", 99).kind, "rejected");
     create(catalog, "more", 100);
-    assert.deepEqual(catalog.invites.map(({ id }) => id), ["more"]);
+    assert.deepEqual(
+      catalog.invites.map(({ id }) => id),
+      ["more"],
+    );
   });
 });

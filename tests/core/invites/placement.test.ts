@@ -1,0 +1,54 @@
+/** The address, ports and name that a newcomer chooses, on a machine that exists only here. */
+import { placement } from "../../../core/agent/newcomer/placement.ts";
+import type { NewcomerRuntime } from "../../../core/agent/newcomer/redeem.ts";
+import type { Issuer } from "../../../core/invites/code.ts";
+import type { Address } from "../../../core/ports/net.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+function machine(address: string, isTaken = (_port: number) => false): NewcomerRuntime {
+  return {
+    host: { hostname: () => "laptop", interfaces: () => [{ address: "172.17.0.1" }, { address }] },
+    crypto: { randomBytes: () => Uint8Array.of(0x3f, 0xa9) },
+    streams: {
+      connect: async () => ({ local: { host: address }, abort() {} }),
+      listen: async ({ port }: Address) => (isTaken(port) ? Promise.reject(new Error("in use")) : { close() {} }),
+    },
+  } as unknown as NewcomerRuntime;
+}
+
+const server: Issuer = { kind: "server", address: { host: "10.0.0.1", port: 8300 } };
+const rendezvous: Issuer = { kind: "rendezvous", url: "https://meet.example.com" };
+
+describe("a newcomer", () => {
+  it("binds to its way to the issuer, unless that leads to a meeting point through the internet", async () => {
+    assert.deepEqual(await placement(server, new Map(), machine("8.8.4.4")), { bind_addr: "8.8.4.4" });
+    assert.deepEqual(await placement(rendezvous, new Map(), machine("10.0.0.2")), { bind_addr: "10.0.0.2" });
+    assert.deepEqual(await placement(rendezvous, new Map(), machine("8.8.4.4")), {});
+  });
+
+  it("takes the next free ports and another name on the server's own machine", async () => {
+    assert.deepEqual(
+      await placement(
+        server,
+        new Map([["ports.dns", -1]]),
+        machine("10.0.0.1", (port) => port === 8311),
+      ),
+      {
+        bind_addr: "10.0.0.1",
+        node_name: "laptop-3fa9",
+        "ports.http": 8520,
+        "ports.server": 8320,
+        "ports.serf_lan": 8321,
+        "ports.serf_wan": 8322,
+      },
+    );
+    await assert.rejects(
+      placement(
+        server,
+        new Map(),
+        machine("10.0.0.1", () => true),
+      ),
+      /Cannot find free ports/,
+    );
+  });
+});
