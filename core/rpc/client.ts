@@ -209,6 +209,8 @@ class Session {
     this.#clock = options.clock;
     this.#idleTimeout = options.idleTimeout ?? 127_000;
     this.#idleStreamsMax = options.idleStreamsMax ?? 32;
+    // The client forgets a session that the server has ended, so nobody else would cancel its timer.
+    mux.closed.addEventListener("abort", () => this.#timer?.cancel());
   }
 
   take(): Lane {

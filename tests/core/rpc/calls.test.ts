@@ -9,6 +9,7 @@ import { createRpcServer, type RpcHandler, type RpcServerOptions } from "../../.
 import { type Bytes, concat, text, toHex } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { bytesOf, vectors } from "../swim/support.ts";
 
@@ -268,6 +269,16 @@ describe("the server port", () => {
     await world.pass(128_000);
     await world.settle(client.call(at, "Status.Ping", {}));
     await client.close();
+  });
+
+  it("a session that the server ends leaves no timer behind", async () => {
+    const { world, server } = await serving({ "Status.Ping": async () => ({}) });
+    const clock = new VirtualClock();
+    const client = new RpcClient({ streams: world.streams("127.0.0.9"), clock });
+    await world.settle(client.call(at, "Status.Ping", {}));
+    await world.settle(server.stop());
+    await world.pass(1000);
+    assert.equal(clock.pending, 0);
   });
 
   it("nobody listens: the error is Consul's", async () => {
