@@ -12,6 +12,12 @@ const builtIn: Readonly<Record<string, () => Promise<{ readonly provider: Discov
   http: () => import("./providers/http.ts"),
   consul: () => import("./providers/consul.ts"),
   // In a cloud
+  aws: () => import("./providers/aws.ts"),
+  azure: () => import("./providers/azure.ts"),
+  digitalocean: () => import("./providers/digitalocean.ts"),
+  gce: () => import("./providers/gce.ts"),
+  hetzner: () => import("./providers/hetzner.ts"),
+  k8s: () => import("./providers/k8s.ts"),
   // At a meeting point
   atlas: () => import("./providers/atlas.ts"),
 };

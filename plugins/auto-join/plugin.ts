@@ -8,6 +8,8 @@
  *   built-in.ts    our providers, each loaded when it is first named
  *   request.ts     HTTP requests of providers
  *   mdns/          multicast DNS, for the provider of that name
+ *   long-json.ts   reads their long answers in turns
+ *   cloud/         pages and credentials of clouds
  *   providers/     one file each
  *
  * Providers share needs.ts (ports), address-list.ts and json-path.ts (answers), resolver.ts (DNS

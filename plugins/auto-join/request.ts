@@ -1,17 +1,21 @@
 /** HTTP requests of providers: bounded, repeated while a server throttles, and with clear errors. */
 import { pause } from "../../core/ports/clock.ts";
 import { between, type HttpClientRequest, type HttpClientResponse, type Runtime } from "../../core/ports/mod.ts";
-import { text, utf8 } from "../../core/types/bytes.ts";
+import { inTurns } from "../../core/time/turns.ts";
+import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { Json, StringMap } from "../../core/types/json.ts";
+import type { Steps } from "../../core/types/steps.ts";
+import { need } from "./needs.ts";
 
 const defaults = { timeout: 15_000, bytesMax: 1024 * 1024, attemptsMax: 4, redirectsMax: 0 };
 const firstDelay: Millis = 250;
 /** If a server asks for a longer wait, the request fails, and `retry_join` tries again later. */
 const delayMax: Millis = 10_000;
-const quotedBytesMax = 400;
+const quotedLengthMax = 400;
+const parsedAtOnceMax = 64 * 1024;
 
 export interface Caller {
   readonly runtime: Runtime;
@@ -53,27 +57,44 @@ export async function send(caller: Caller, request: ProviderRequest): Promise<Ht
 }
 
 /** Like {@link send}, but any status other than 2xx is an error that quotes the server. */
-export async function fetchText(caller: Caller, request: ProviderRequest): Promise<string> {
+export async function fetchBytes(caller: Caller, request: ProviderRequest): Promise<Bytes> {
   const answer = await send(caller, request);
   if (answer.status < 200 || answer.status > 299) throw refusal(request, answer);
-  return text(answer.body);
+  return answer.body;
 }
 
-/** Like {@link fetchText}. The shape of the value is not checked. */
+/** Like {@link fetchBytes}. */
+export async function fetchText(caller: Caller, request: ProviderRequest): Promise<string> {
+  return text(await fetchBytes(caller, request));
+}
+
+/** Like {@link fetchBytes}. The shape of the value is not checked. */
 export async function fetchJson(caller: Caller, request: ProviderRequest): Promise<Json> {
-  const body = await fetchText(caller, request);
+  const body = await fetchBytes(caller, request);
+  const long = body.length > parsedAtOnceMax ? await import("./long-json.ts") : undefined;
   try {
-    return JSON.parse(body) as Json;
-  } catch {
-    throw badAnswer(request, "is not JSON"); // The engine's message would quote secrets in it.
+    return long === undefined ? (JSON.parse(text(body)) as Json) : await workFor(caller, long.parseLongJson(body));
+  } catch (error) {
+    if (error instanceof AgentError) throw error;
+    // A parser's own message would quote the answer, which may hold secrets.
+    throw badAnswer(request, error instanceof RangeError ? "has too many values" : "is not JSON");
   }
+}
+
+/** Runs `steps` in turns. Rejects with `cancelled` as soon as the caller has given up. */
+export function workFor<Result>({ runtime, signal }: Caller, steps: Steps<Result>): Promise<Result> {
+  return inTurns(runtime.clock, steps, () => {
+    if (signal.aborted) throw new AgentError("cancelled", { message: "cancelled" });
+  });
 }
 
 /** The error for an answer with a bad status. Its code is `permission-denied` for 401 and 403. */
 export function refusal(request: ProviderRequest, { status, body }: HttpClientResponse): AgentError {
   const isDenied = status === 401 || status === 403;
   const advice = isDenied ? " (check the credentials and their permissions)" : "";
-  const said = text(body.subarray(0, quotedBytesMax)).trim();
+  const said = withoutCredentials(text(body.subarray(0, parsedAtOnceMax)), request)
+    .trim()
+    .slice(0, quotedLengthMax);
   const message = `${shown(request.url)} answered with status ${status}${advice}${said === "" ? "" : `: ${said}`}`;
   return new AgentError(isDenied ? "permission-denied" : "rejected", { message });
 }
@@ -91,8 +112,7 @@ export function linkedPage(request: ProviderRequest, link: string): ProviderRequ
 }
 
 async function exchange({ runtime, signal }: Caller, request: ProviderRequest): Promise<HttpClientResponse> {
-  if (runtime.httpClient === undefined)
-    throw new AgentError("not-supported", { message: `the runtime ${runtime.name} has no HTTP client` });
+  const client = need(runtime, "httpClient");
   const { body, bytesMax = defaults.bytesMax, ...given } = request;
   const sent: HttpClientRequest = {
     timeout: defaults.timeout,
@@ -103,7 +123,7 @@ async function exchange({ runtime, signal }: Caller, request: ProviderRequest): 
     closeAfter: true,
     cancel: signal,
   };
-  const answer = await runtime.httpClient.request(sent).catch(({ code, message }: AgentError) => {
+  const answer = await client.request(sent).catch(({ code, message }: AgentError) => {
     // The client quotes the whole URL, and a header's value if that has a line break.
     throw new AgentError(code, { message: message.replace(/\?[^"\s]*/, "").replace(/(field value) ".*"/, "$1") });
   });
@@ -127,4 +147,11 @@ function resolved(request: ProviderRequest, link: string): URL {
 /** The user and the query of a URL may be secrets. */
 function shown(url: string): string {
   return url.replace(/[?#].*/s, "").replace(/\/\/[^/]*@/, "//");
+}
+
+/** Some servers quote the request that they refuse. */
+function withoutCredentials(said: string, { headers = {} }: ProviderRequest): string {
+  return Object.entries(headers)
+    .flatMap(([name, value]) => (/(authorization|token)$/i.test(name) ? (/\S{8,}$/.exec(value) ?? []) : []))
+    .reduce((rest, secret) => rest.replaceAll(secret, "hidden"), said);
 }

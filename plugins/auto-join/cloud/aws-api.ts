@@ -1,0 +1,64 @@
+/** Calls of AWS's services, with Signature Version 4. */
+import { AwsV4Signer } from "aws4fetch";
+import type { Json, StringMap } from "../../../core/types/json.ts";
+import { badAnswer, type Caller, fetchBytes, type ProviderRequest, workFor } from "../request.ts";
+import { encodeForm, type Form, formHeaders, misconfigured, pageBytesMax, throttledBy } from "./cloud.ts";
+import { fieldAt } from "./fields.ts";
+import { variable } from "./surroundings.ts";
+import { parseXml } from "./xml.ts";
+
+export interface AwsCredentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string;
+}
+
+export interface AwsCaller extends Caller {
+  readonly region: string;
+  /** Without them, requests are not signed. */
+  readonly credentials?: AwsCredentials;
+  readonly endpoint?: string | undefined;
+}
+
+type Service = "ec2" | "ecs" | "sts";
+
+const isThrottled = throttledBy(400, /Throttl|RequestLimitExceeded/);
+
+/** Calls an action of the Query protocol, and returns the content of `<ACTIONResponse>`. */
+export async function callAction(caller: AwsCaller, service: Service, form: Form & { Action: string }): Promise<Json> {
+  const request = await signedRequest(caller, service, formHeaders, encodeForm(form));
+  const answer = fieldAt(await workFor(caller, parseXml(await fetchBytes(caller, request))), `${form.Action}Response`);
+  if (answer === undefined) throw badAnswer(request, `is not the XML of a ${form.Action}Response`);
+  return answer;
+}
+
+/** A POST to the service's endpoint in the caller's region. */
+export async function signedRequest(
+  caller: AwsCaller,
+  service: Service,
+  headers: StringMap,
+  body: string,
+): Promise<ProviderRequest> {
+  const { region, credentials, runtime } = caller;
+  const request = { url: endpointOf(caller, service), headers, body, bytesMax: pageBytesMax, isThrottled };
+  if (credentials === undefined) return request;
+  const datetime = new Date(runtime.clock.wall()).toISOString().replace(/[-:]|\.\d+/g, "");
+  const signed = await new AwsV4Signer({ ...request, ...credentials, service, region, datetime, allHeaders: true }).sign();
+  return { ...request, url: signed.url.href, headers: Object.fromEntries(signed.headers) };
+}
+
+function endpointOf(caller: AwsCaller, service: Service): string {
+  const { region, endpoint = variable(caller, `AWS_ENDPOINT_URL_${service.toUpperCase()}`, "AWS_ENDPOINT_URL") } = caller;
+  // The region becomes part of the name of the host that gets the credentials.
+  if (!/^[a-z0-9-]{1,63}$/.test(region)) misconfigured(`${JSON.stringify(region)} is no region such as us-east-1`);
+  if (endpoint !== undefined) return endpoint.includes("://") ? endpoint : `https://${endpoint}`;
+  const [ipv4, dualStack] = region.startsWith("cn-")
+    ? ["amazonaws.com.cn", "api.amazonwebservices.com.cn"]
+    : ["amazonaws.com", "api.aws"];
+  return `https://${service}.${region}.${isSwitchedOn(caller, "AWS_USE_DUALSTACK_ENDPOINT") ? dualStack : ipv4}/`;
+}
+
+/** Whether the environment variable `name` is "true", in any case. */
+export function isSwitchedOn(caller: Caller, name: string): boolean {
+  return variable(caller, name)?.toLowerCase() === "true";
+}

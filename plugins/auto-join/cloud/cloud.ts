@@ -1,0 +1,94 @@
+/**
+ * A cloud's provider gets credentials, reads a list page by page, and picks addresses from it.
+ * Credentials are never kept: an agent asks rarely, and so it never holds expired ones.
+ *
+ *   cloud.ts             reads lists
+ *   fields.ts, xml.ts    read answers of any shape
+ *   surroundings.ts      variables, files, programs and metadata services of this machine
+ *   oauth.ts             access tokens, for google-credentials.ts and azure-credentials.ts
+ *   aws-api.ts           signed calls, with aws-credentials.ts, aws-profiles.ts and aws-metadata.ts
+ *   kubeconfig.ts        the way to Kubernetes' API server
+ */
+import type { HttpClientResponse } from "../../../core/ports/mod.ts";
+import { text } from "../../../core/types/bytes.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import type { Json } from "../../../core/types/json.ts";
+import type { Steps } from "../../../core/types/steps.ts";
+import { badAnswer, type Caller, fetchJson, type ProviderRequest, workFor } from "../request.ts";
+import { fieldAt, listAt } from "./fields.ts";
+
+/** Azure lets nobody choose the size of its pages, and they have several megabytes. */
+export const pageBytesMax = 16 * 1024 * 1024;
+const errorBytesMax = 4096;
+const pagesMax = 200;
+/** No further page is read after this many results. */
+export const pickedMax = 10_000;
+
+export interface Page {
+  readonly items: readonly Json[];
+  /** Leads to the next page. Undefined on the last. */
+  readonly next: string | undefined;
+}
+
+/** Reads all pages, and returns what `pick` finds in their items. Only one page is in memory. */
+export async function pickFromPages(
+  caller: Caller,
+  read: (next: string | undefined) => Promise<Page>,
+  pick: (item: Json) => readonly (string | undefined)[],
+): Promise<readonly string[]> {
+  const picked: string[] = [];
+  function* pickFrom({ items }: Page): Steps<void> {
+    for (const item of items) {
+      for (const one of pick(item)) if (one !== undefined) picked.push(one);
+      yield;
+    }
+  }
+  let next: string | undefined;
+  for (let count = 0; count < pagesMax; count++) {
+    const page = await read(next);
+    await workFor(caller, pickFrom(page));
+    if (page.next === undefined || picked.length >= pickedMax) return picked;
+    if (page.next === next) throw new AgentError("rejected", { message: "the server repeats the same page" });
+    next = page.next;
+  }
+  throw new AgentError("too-large", { message: `the list has more than ${pagesMax} pages. Select fewer machines` });
+}
+
+/** Reads a page whose items are in the field `list`. Rejects if there is no such list. */
+export async function fetchPage(
+  caller: Caller,
+  request: ProviderRequest,
+  list: string,
+  nextIn: (answer: Json) => string | undefined,
+): Promise<Page> {
+  const answer = await fetchJson(caller, { ...request, bytesMax: pageBytesMax });
+  if (!Array.isArray(fieldAt(answer, list))) throw badAnswer(request, `has no list "${list}"`);
+  return { items: listAt(answer, list), next: nextIn(answer) };
+}
+
+/** For clouds that throttle with the status of other errors, and tell them apart in the body. */
+export function throttledBy(status: number, code: RegExp): (answer: HttpClientResponse) => boolean {
+  return (answer) => answer.status === status && code.test(text(answer.body.subarray(0, errorBytesMax)));
+}
+
+export type Form = Readonly<Record<string, string | number | undefined>>;
+
+export const formHeaders = { "content-type": "application/x-www-form-urlencoded" };
+
+/** The text of a query or of a posted form. Leaves out the fields that are undefined. */
+export function encodeForm(form: Form): string {
+  return Object.entries(form)
+    .flatMap(([name, value]) => (value === undefined ? [] : `${name}=${encodeURIComponent(value)}`))
+    .join("&");
+}
+
+/** `base` may end in a slash. Each part of `path` is escaped. */
+export function urlOf(base: string, path: readonly string[], query: Form = {}): string {
+  const url = [base.replace(/\/$/, ""), ...path.map(encodeURIComponent)].join("/");
+  return [url, encodeForm(query)].filter(Boolean).join("?");
+}
+
+/** Throws `config-invalid`. */
+export function misconfigured(message: string): never {
+  throw new AgentError("config-invalid", { message });
+}

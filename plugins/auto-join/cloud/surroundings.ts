@@ -1,0 +1,80 @@
+/** The places of this machine where clouds keep credentials. */
+import type { Command } from "../../../core/ports/mod.ts";
+import { emptyBytes, text } from "../../../core/types/bytes.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import type { Json } from "../../../core/types/json.ts";
+import { need } from "../needs.ts";
+import type { Caller } from "../request.ts";
+import { misconfigured } from "./cloud.ts";
+
+const fileBytesMax = 1024 * 1024;
+const commandTimeMax: Millis = 20_000;
+const errorBytesMax = 400;
+const outputBytesMax = 64 * 1024;
+
+/**
+ * For requests to a metadata service. A proxy would answer with its own machine's credentials, or
+ * see ours. Outside a cloud nobody answers, hence the short wait.
+ */
+export const toMetadata = { withoutProxy: true, timeout: 5000, bytesMax: 64 * 1024 } as const;
+
+/** The first of these environment variables that is not empty. */
+export function variable({ runtime }: Caller, ...names: readonly string[]): string | undefined {
+  return names.map((name) => runtime.host?.env[name]).find(Boolean);
+}
+
+export function isWindows({ runtime }: Caller): boolean {
+  return runtime.host?.platform.startsWith("win") === true;
+}
+
+/** Undefined if the user has no home directory. */
+export function inHome(caller: Caller, path: string): string | undefined {
+  const home = variable(caller, "HOME", "USERPROFILE");
+  return home && `${home}/${path}`;
+}
+
+/** `path`, if a file can be seen there. A service often has a home that it may not enter. */
+export async function ifPresent({ runtime }: Caller, path: string | undefined): Promise<string | undefined> {
+  const found = path === undefined ? undefined : await runtime.host?.stat(path).catch(() => undefined);
+  return found?.kind === "file" ? path : undefined;
+}
+
+/** Without the white space at its end. Rejects if the file is missing or too long. */
+export async function readText({ runtime: { host } }: Caller, path: string): Promise<string> {
+  const found = await host?.stat(path);
+  if (host === undefined || found?.kind !== "file") misconfigured(`there is no file ${path}`);
+  if (found.size > fileBytesMax) misconfigured(`${path} is longer than ${fileBytesMax} bytes`);
+  return text(await host.readFile(path)).trimEnd();
+}
+
+/** The error names `source`, and quotes nothing. */
+export function parseSecretJson(json: string, source: string): Json {
+  try {
+    return JSON.parse(json) as Json;
+  } catch {
+    return misconfigured(`${source} is not JSON`);
+  }
+}
+
+/** Runs a program that prints credentials as JSON. Errors call it `name`. */
+export async function askProgram(
+  { runtime, signal }: Caller,
+  name: string,
+  command: Pick<Command, "argv" | "env">,
+): Promise<Json> {
+  const result = await need(runtime, "processes").run(
+    { ...command, timeout: commandTimeMax, outputBytesMax, errorBytesMax },
+    signal,
+  );
+  if (result.kind === "failed") misconfigured(`cannot run ${name}: ${messageOf(result.error)}`);
+  if (result.kind === "timeout") misconfigured(`${name} did not end within ${commandTimeMax / 1000} s`);
+  if (result.kind === "signalled") misconfigured(`${name} was ended by ${result.signal}`);
+  if (result.code === 0) return parseSecretJson(text(result.output), `the output of ${name}`);
+  return misconfigured(`${name} ended with code ${result.code}: ${text(result.errors ?? emptyBytes)}`);
+}
+
+/** For `catch` at the last of several sources: puts `advice` before that source's error. */
+export function advise(advice: string): (error: unknown) => never {
+  return (error) => misconfigured(`${advice} (${messageOf(error)})`);
+}

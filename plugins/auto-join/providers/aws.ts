@@ -1,0 +1,114 @@
+import type { Json } from "../../../core/types/json.ts";
+import { type AwsCaller, callAction, signedRequest } from "../cloud/aws-api.ts";
+import { awsCredentials } from "../cloud/aws-credentials.ts";
+import { ownRegion } from "../cloud/aws-metadata.ts";
+import { currentProfileName, readProfile } from "../cloud/aws-profiles.ts";
+import { fetchPage, type Page, pickedMax, pickFromPages } from "../cloud/cloud.ts";
+import { itemWith, listAt, textAt } from "../cloud/fields.ts";
+import { advise, variable } from "../cloud/surroundings.ts";
+import type { DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
+import type { Caller } from "../request.ts";
+
+const instancesPerPage = 500;
+/** The most that DescribeTasks takes. */
+const tasksPerPage = 100;
+
+export const provider: DiscoveryProvider = {
+  name: "aws",
+  help: `Finds running EC2 instances or ECS tasks by a tag.
+Credentials come from the keys, the environment, a web identity, ~/.aws, or the machine's role.
+Needs ec2:DescribeInstances, or ecs:ListClusters, ecs:ListTasks and ecs:DescribeTasks.`,
+  keys: {
+    tag_key: { help: "The name of the tag.", required: true },
+    tag_value: { help: "The value of the tag. Default: the empty value." },
+    region: { help: "Default: this machine's region, $AWS_REGION, the profile's region." },
+    addr_type: { help: "The address of an instance.", default: "private_v4", oneOf: ["private_v4", "public_v4", "public_v6"] },
+    service: { help: "The service to search.", default: "ec2", oneOf: ["ec2", "ecs"] },
+    ecs_cluster: { help: "The name or ARN of a cluster. Default: all." },
+    ecs_family: { help: "The family of the task definition. Default: all." },
+    access_key_id: { help: "An access key." },
+    secret_access_key: { help: "Its secret.", secret: true },
+    session_token: { help: "Its token, if the key is temporary.", secret: true },
+    endpoint: { help: "The URL of the service. Default: that of the region." },
+  },
+  async discover(options, signal, { runtime }) {
+    const anonymous = { runtime, signal, region: options.region ?? (await usualRegion({ runtime, signal })) };
+    const caller = { ...anonymous, credentials: await awsCredentials(anonymous, options), endpoint: options.endpoint };
+    return options.service === "ecs" ? findTasks(caller, options) : findInstances(caller, options);
+  },
+};
+
+/** The machine's own region comes first, because go-discover knows no other. */
+function usualRegion(caller: Caller): Promise<string> {
+  return ownRegion(caller).catch(
+    async (error: unknown) =>
+      variable(caller, "AWS_REGION", "AWS_DEFAULT_REGION") ??
+      (await readProfile(caller, currentProfileName(caller))).region ??
+      advise("cannot tell the region. Set region")(error),
+  );
+}
+
+function findInstances(caller: AwsCaller, options: DiscoveryOptions): Promise<readonly string[]> {
+  const read = async (next: string | undefined): Promise<Page> => {
+    const answer = await callAction(caller, "ec2", {
+      Action: "DescribeInstances",
+      Version: "2016-11-15",
+      "Filter.1.Name": `tag:${options.tag_key}`,
+      "Filter.1.Value.1": options.tag_value ?? "",
+      "Filter.2.Name": "instance-state-name",
+      "Filter.2.Value.1": "running",
+      MaxResults: instancesPerPage,
+      NextToken: next,
+    });
+    const items = listAt(answer, "reservationSet").flatMap((reservation) => listAt(reservation, "instancesSet"));
+    return { items, next: textAt(answer, "nextToken") };
+  };
+  return pickFromPages(caller, read, (instance) => {
+    if (options.addr_type === "private_v4") return [textAt(instance, "privateIpAddress")];
+    if (options.addr_type === "public_v4") return [textAt(instance, "ipAddress")];
+    const addresses = listAt(instance, "networkInterfaceSet").flatMap((card) => listAt(card, "ipv6AddressesSet"));
+    return addresses.map((address) => textAt(address, "ipv6Address"));
+  });
+}
+
+async function findTasks(caller: AwsCaller, options: DiscoveryOptions): Promise<readonly string[]> {
+  let found: readonly string[] = [];
+  for (const cluster of options.ecs_cluster === undefined ? await allClusters(caller) : [options.ecs_cluster]) {
+    const read = async (nextToken: string | undefined): Promise<Page> => {
+      const wanted = { cluster, family: options.ecs_family, desiredStatus: "RUNNING", maxResults: tasksPerPage, nextToken };
+      const listed = await callEcs(caller, "ListTasks", wanted);
+      if (listed.items.length === 0) return listed;
+      const { items } = await callEcs(caller, "DescribeTasks", { cluster, tasks: listed.items, include: ["TAGS"] });
+      return { items, next: listed.next };
+    };
+    found = found.concat(await pickFromPages(caller, read, (task) => (isWanted(task, options) ? [addressOf(task)] : [])));
+    if (found.length >= pickedMax) break;
+  }
+  return found;
+}
+
+function allClusters(caller: AwsCaller): Promise<readonly string[]> {
+  const read = (nextToken: string | undefined): Promise<Page> => callEcs(caller, "ListClusters", { nextToken });
+  return pickFromPages(caller, read, (arn) => [textAt(arn)]);
+}
+
+function isWanted(task: Json, options: DiscoveryOptions): boolean {
+  const tag = itemWith(listAt(task, "tags"), "key", options.tag_key);
+  return tag !== undefined && textAt(tag, "value") === options.tag_value && textAt(task, "desiredStatus") === "RUNNING";
+}
+
+function addressOf(task: Json): string | undefined {
+  const details = listAt(task, "attachments").flatMap((attachment) => listAt(attachment, "details"));
+  return textAt(itemWith(details, "name", "privateIPv4Address"), "value");
+}
+
+const ecsLists = { ListClusters: "clusterArns", ListTasks: "taskArns", DescribeTasks: "tasks" };
+
+async function callEcs(caller: AwsCaller, action: keyof typeof ecsLists, input: object): Promise<Page> {
+  const headers = {
+    "content-type": "application/x-amz-json-1.1",
+    "x-amz-target": `AmazonEC2ContainerServiceV20141113.${action}`,
+  };
+  const request = await signedRequest(caller, "ecs", headers, JSON.stringify(input));
+  return fetchPage(caller, request, ecsLists[action], (answer) => textAt(answer, "nextToken"));
+}

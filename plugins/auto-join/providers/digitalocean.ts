@@ -1,0 +1,33 @@
+import { fetchPage, misconfigured, type Page, pickFromPages, urlOf } from "../cloud/cloud.ts";
+import { itemWith, listAt, textAt } from "../cloud/fields.ts";
+import { bearer } from "../cloud/oauth.ts";
+import { variable } from "../cloud/surroundings.ts";
+import type { DiscoveryProvider } from "../extension.ts";
+import { linkedPage } from "../request.ts";
+
+const dropletsPerPage = 200;
+
+export const provider: DiscoveryProvider = {
+  name: "digitalocean",
+  help: `Finds the private addresses of DigitalOcean's droplets.
+Needs a token with the scope droplet:read.`,
+  keys: {
+    tag_name: { help: "The tag of the droplets. Default: all droplets." },
+    region: { help: 'Such as "fra1". Default: all.' },
+    api_token: { help: "Default: $DIGITALOCEAN_TOKEN.", secret: true },
+  },
+  discover({ tag_name, region, api_token }, signal, { runtime }) {
+    const caller = { runtime, signal };
+    const token = api_token ?? variable(caller, "DIGITALOCEAN_TOKEN", "DIGITALOCEAN_ACCESS_TOKEN");
+    const first = {
+      url: urlOf("https://api.digitalocean.com/v2", ["droplets"], { tag_name, per_page: dropletsPerPage }),
+      headers: bearer(token ?? misconfigured("set api_token or DIGITALOCEAN_TOKEN")),
+    };
+    const read = (link = first.url): Promise<Page> =>
+      fetchPage(caller, linkedPage(first, link), "droplets", (answer) => textAt(answer, "links", "pages", "next"));
+    return pickFromPages(caller, read, (droplet) => {
+      if (region !== undefined && textAt(droplet, "region", "slug") !== region) return [];
+      return [textAt(itemWith(listAt(droplet, "networks", "v4"), "type", "private"), "ip_address")];
+    });
+  },
+};

@@ -1,0 +1,71 @@
+import { isObject, type Json } from "../../../core/types/json.ts";
+import { type Form, misconfigured, type Page, pageBytesMax, pickFromPages, throttledBy, urlOf } from "../cloud/cloud.ts";
+import { fieldAt, listAt, textAt } from "../cloud/fields.ts";
+import { googleToken, ownProject } from "../cloud/google-credentials.ts";
+import { bearer } from "../cloud/oauth.ts";
+import type { DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
+import { badAnswer, fetchJson } from "../request.ts";
+
+const projects = "https://compute.googleapis.com/compute/v1/projects";
+/** Leaves out the metadata of instances, which can have half a megabyte for each. */
+const fields = "kind,nextPageToken,items/*/instances(tags,labels,networkInterfaces)";
+const isThrottled = throttledBy(403, /rateLimitExceeded/i);
+
+export const provider: DiscoveryProvider = {
+  name: "gce",
+  help: `Finds instances of Google Compute Engine by a network tag, a label, or both.
+Needs compute.instances.list, and compute.zones.list for zone_pattern.`,
+  keys: {
+    tag_value: { help: "A network tag." },
+    label_key: { help: "The name of a label." },
+    label_value: { help: "The value of that label." },
+    project_name: { help: "The ID of the project. Default: this machine's." },
+    zone_pattern: { help: 'A regular expression for zones, such as "us-west1-.*". Default: all.' },
+    credentials_file: { help: "Default: $GOOGLE_APPLICATION_CREDENTIALS, gcloud's file, this machine's service account." },
+  },
+  async discover(options, signal, { runtime }) {
+    const caller = { runtime, signal };
+    const { tag_value: tag, label_key: label, zone_pattern: pattern } = options;
+    if ((label === undefined) !== (options.label_value === undefined) || (tag ?? label) === undefined)
+      misconfigured("set tag_value, or label_key and label_value, or all three");
+    const project = options.project_name ?? (await ownProject(caller));
+    const headers = bearer(await googleToken(caller, options.credentials_file));
+    const pagesOf =
+      (path: readonly string[], query: Form, itemsIn: (answer: Json) => readonly Json[]) =>
+      async (pageToken: string | undefined): Promise<Page> => {
+        const url = urlOf(projects, [project, ...path], { ...query, pageToken });
+        const answer = await fetchJson(caller, { url, headers, bytesMax: pageBytesMax, isThrottled });
+        // Google leaves out an empty list.
+        if (textAt(answer, "kind")?.endsWith("List") !== true) throw badAnswer({ url }, "has no list");
+        return { items: itemsIn(answer), next: textAt(answer, "nextPageToken") };
+      };
+
+    let zones: readonly string[] | undefined;
+    if (pattern !== undefined) {
+      const matching = pagesOf(["zones"], { filter: `name eq ${pattern}` }, (answer) => listAt(answer, "items"));
+      zones = await pickFromPages(caller, matching, (zone) => [textAt(zone, "name")]);
+      if (zones.length === 0) misconfigured(`no zone matches the zone_pattern ${pattern}`);
+    }
+    // One list for all zones saves more than a hundred requests.
+    const instances = pagesOf(["aggregated", "instances"], { fields, returnPartialSuccess: "true" }, (answer) =>
+      instancesIn(answer, zones),
+    );
+    return pickFromPages(caller, instances, (instance) => (isWanted(instance, options) ? [addressOf(instance)] : []));
+  },
+};
+
+function instancesIn(answer: Json, zones: readonly string[] | undefined): readonly Json[] {
+  const byZone = fieldAt(answer, "items");
+  if (!isObject(byZone)) return [];
+  return (zones?.map((zone) => `zones/${zone}`) ?? Object.keys(byZone)).flatMap((zone) => listAt(byZone, zone, "instances"));
+}
+
+function isWanted(instance: Json, { tag_value: tag, label_key: label, label_value: value }: DiscoveryOptions): boolean {
+  const hasTag = tag === undefined || listAt(instance, "tags", "items").includes(tag);
+  return hasTag && (label === undefined || textAt(instance, "labels", label) === value);
+}
+
+function addressOf(instance: Json): string | undefined {
+  const [first] = listAt(instance, "networkInterfaces");
+  return textAt(first, "networkIP") ?? textAt(first, "ipv6Address");
+}

@@ -1,0 +1,47 @@
+import type { Json } from "../../../core/types/json.ts";
+import { fetchPage, misconfigured, type Page, pickFromPages, urlOf } from "../cloud/cloud.ts";
+import { fieldAt, listAt, textAt } from "../cloud/fields.ts";
+import { bearer } from "../cloud/oauth.ts";
+import { variable } from "../cloud/surroundings.ts";
+import type { DiscoveryProvider } from "../extension.ts";
+
+const serversPerPage = 50;
+
+export const provider: DiscoveryProvider = {
+  name: "hetzner",
+  help: `Finds running servers of Hetzner Cloud.
+Needs a token that may read.`,
+  keys: {
+    label_selector: { help: 'Such as "role=consul". Default: all servers of the project.' },
+    location: { help: 'Such as "fsn1". Default: $HCLOUD_LOCATION, or all.' },
+    address_type: { help: "The address of a server.", default: "private_v4", oneOf: ["private_v4", "public_v4", "public_v6"] },
+    api_token: { help: "Default: $HCLOUD_TOKEN.", secret: true },
+  },
+  discover(options, signal, { runtime }) {
+    const caller = { runtime, signal };
+    const { label_selector, location = variable(caller, "HCLOUD_LOCATION") } = options;
+    const headers = bearer(
+      options.api_token ?? variable(caller, "HCLOUD_TOKEN") ?? misconfigured("set api_token or HCLOUD_TOKEN"),
+    );
+    const endpoint = variable(caller, "HCLOUD_ENDPOINT") ?? "https://api.hetzner.cloud/v1";
+    const read = (page: string | undefined): Promise<Page> => {
+      const url = urlOf(endpoint, ["servers"], { label_selector, status: "running", per_page: serversPerPage, page });
+      return fetchPage(caller, { url, headers }, "servers", (answer) => textAt(answer, "meta", "pagination", "next_page"));
+    };
+    return pickFromPages(caller, read, (server) =>
+      location === undefined || locationOf(server) === location ? [addressOf(server, options.address_type)] : [],
+    );
+  },
+};
+
+/** Older answers have the location within the datacenter. */
+function locationOf(server: Json): string | undefined {
+  return textAt(server, "location", "name") ?? textAt(server, "datacenter", "location", "name");
+}
+
+function addressOf(server: Json, type: string | undefined): string | undefined {
+  if (type === "private_v4") return textAt(listAt(server, "private_net")[0], "ip");
+  const address = fieldAt(server, "public_net", type === "public_v4" ? "ipv4" : "ipv6");
+  // A server gets a whole IPv6 network, and Hetzner's images take its first address.
+  return fieldAt(address, "blocked") === true ? undefined : textAt(address, "ip")?.replace(/::\/64$/, "::1");
+}

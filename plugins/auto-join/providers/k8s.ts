@@ -1,0 +1,52 @@
+import { parseBool } from "../../../core/go/numbers.ts";
+import { formatAddress } from "../../../core/ports/mod.ts";
+import type { Json } from "../../../core/types/json.ts";
+import { fetchPage, misconfigured, type Page, pickFromPages, urlOf } from "../cloud/cloud.ts";
+import { itemWith, listAt, textAt } from "../cloud/fields.ts";
+import { apiServer } from "../cloud/kubeconfig.ts";
+import type { DiscoveryProvider } from "../extension.ts";
+
+const podsPerPage = 100;
+const portAnnotation = "consul.hashicorp.com/auto-join-port";
+
+export const provider: DiscoveryProvider = {
+  name: "k8s",
+  help: `Finds pods of Kubernetes that run and are ready.
+A pod's annotation ${portAnnotation} may give a port, by name or number.
+Needs the permission to list pods.`,
+  keys: {
+    kubeconfig: { help: "Path of a kubeconfig. Default: $KUBECONFIG, ~/.kube/config, the pod's service account." },
+    namespace: { help: "The namespace of the pods.", default: "default" },
+    label_selector: { help: 'Such as "app=consul,component=server".' },
+    field_selector: { help: 'Such as "spec.nodeName=a".' },
+    host_network: { help: "If true, uses the address and the port of each pod's host.", default: "false" },
+  },
+  async discover(options, signal, { runtime }) {
+    const caller = { runtime, signal };
+    const onHost = parseBool(options.host_network as string);
+    if ("error" in onHost) misconfigured("host_network must be true or false");
+    const server = await apiServer(caller, options.kubeconfig);
+    const path = ["api", "v1", "namespaces", options.namespace as string, "pods"];
+    const query = { labelSelector: options.label_selector, fieldSelector: options.field_selector, limit: podsPerPage };
+    const read = (next: string | undefined): Promise<Page> => {
+      const url = urlOf(server.url, path, { ...query, continue: next });
+      return fetchPage(caller, { ...server, url }, "items", (answer) => textAt(answer, "metadata", "continue"));
+    };
+    return pickFromPages(caller, read, (pod) => (isReady(pod) ? [addressOf(pod, onHost.value)] : []));
+  },
+};
+
+function isReady(pod: Json): boolean {
+  const ready = itemWith(listAt(pod, "status", "conditions"), "type", "Ready");
+  return textAt(pod, "status", "phase") === "Running" && (ready === undefined || textAt(ready, "status") === "True");
+}
+
+/** Undefined if the pod has no address yet, or if its annotation names no port. */
+function addressOf(pod: Json, onHost: boolean): string | undefined {
+  const host = textAt(pod, "status", onHost ? "hostIP" : "podIP");
+  const wanted = textAt(pod, "metadata", "annotations", portAnnotation);
+  if (host === undefined || wanted === undefined) return host;
+  const ports = listAt(pod, "spec", "containers").flatMap((container) => listAt(container, "ports"));
+  const port = Number(textAt(itemWith(ports, "name", wanted), onHost ? "hostPort" : "containerPort") ?? wanted);
+  return port > 0 ? formatAddress({ host, port }) : undefined;
+}

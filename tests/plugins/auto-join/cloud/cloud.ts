@@ -1,0 +1,129 @@
+/**
+ * Runs providers against local servers that stand for a cloud. The providers ask for their real
+ * URLs, and this runtime's HTTP client takes each request to the server of that origin.
+ *
+ *   aws.ts, azure.ts, gce.ts, k8s.ts, small-clouds.ts   the APIs, as their documentation has them
+ *   providers.test.ts   the credentials and the selection of each provider
+ *   faults.test.ts      throttling, expired credentials and broken answers, for all of them
+ */
+import { createRuntime as createBunRuntime } from "../../../../adapters/bun/runtime.ts";
+import { createRuntime as createDenoRuntime } from "../../../../adapters/deno/runtime.ts";
+import { createRuntime as createNodeRuntime } from "../../../../adapters/node/runtime.ts";
+import type { Address, Clock, Host, HttpClient, HttpClientRequest, TlsOptions } from "../../../../core/ports/mod.ts";
+import { utf8 } from "../../../../core/types/bytes.ts";
+import type { StringMap } from "../../../../core/types/json.ts";
+import { openSource } from "../../../../plugins/auto-join/source.ts";
+import { assert, it } from "../../../support/harness.ts";
+
+const create = "Bun" in globalThis ? createBunRuntime : "Deno" in globalThis ? createDenoRuntime : createNodeRuntime;
+export const runtime = create({ logSink: () => {} });
+
+export interface Asked {
+  readonly method: string;
+  readonly url: URL;
+  readonly query: StringMap;
+  readonly headers: StringMap;
+  readonly body: string;
+  readonly form: StringMap;
+}
+
+/** A failed assertion becomes the status 400, and so a part of the provider's error. */
+export type Api = (asked: Asked) => Response | Promise<Response>;
+
+export interface Setting {
+  /** By origin. */
+  readonly apis?: Readonly<Record<string, Api>>;
+  readonly env?: StringMap;
+  readonly files?: StringMap;
+  /** Receives the pauses between attempts, which take no time. */
+  readonly pauses?: number[];
+}
+
+/** Serves `api` on a port of 127.0.0.1 during `act`. */
+export async function serving<Result>(api: Api, act: (port: number) => Promise<Result>, tls?: TlsOptions): Promise<Result> {
+  const listener = await runtime.httpServer.serve({
+    at: { host: "127.0.0.1", port: 0 },
+    ...(tls && { tls }),
+    limits: { headerBytesMax: 65_536, connectionsPerClientMax: () => 1000 },
+    async fetch(received) {
+      const request = received as Request;
+      const [url, body, headers] = [new URL(request.url), await request.text(), Object.fromEntries(request.headers)];
+      const [query, form] = [Object.fromEntries(url.searchParams), Object.fromEntries(new URLSearchParams(body))];
+      try {
+        return await api({ method: request.method, url, query, headers, body, form });
+      } catch (error) {
+        return new Response(String(error), { status: 400 });
+      }
+    },
+  });
+  return act((listener.local as Address).port).finally(() => listener.close(0));
+}
+
+/** The addresses that `provider=ENTRY` finds, with spaces between them. */
+export async function discover(entry: string, setting: Setting): Promise<string> {
+  const clock: Clock = {
+    monotonic: () => runtime.clock.monotonic(),
+    wall: () => runtime.clock.wall(),
+    soon: (fire) => void setImmediate(fire),
+    after(delay, fire) {
+      const isDeadline = delay >= 30_000;
+      if (!isDeadline) setting.pauses?.push(delay);
+      return runtime.clock.after(isDeadline ? delay : 0, fire);
+    },
+  };
+  const machine = { ...runtime, clock, host: hostOf(setting), httpClient: clientOf(setting) };
+  const source = openSource(`provider=${entry}`, [], { runtime: machine, logger: runtime.logger, pool: "lan" });
+  return (await source.find(new AbortController().signal)).join(" ");
+}
+
+export function clientOf({ apis = {} }: Setting): HttpClient {
+  return {
+    async request(request: HttpClientRequest) {
+      const { origin, host, hostname, pathname, search } = new URL(request.url);
+      if (hostname === "127.0.0.1") return runtime.httpClient.request(request);
+      assert.equal(request.withoutProxy === true, /^(169\.254|\[fd00:ec2)/.test(host), "exactly metadata must avoid proxies");
+      const headers = { ...request.headers, host };
+      return serving(apis[origin] ?? assert.fail(`no route to ${origin}`), (port) =>
+        runtime.httpClient.request({ ...request, headers, timeout: 30_000, url: `http://127.0.0.1:${port}${pathname}${search}` }),
+      );
+    },
+  };
+}
+
+function hostOf({ env, files = {} }: Setting): Host {
+  return {
+    ...runtime.host,
+    env: { HOME: "/me", ...env },
+    stat: async (path) => (files[path] === undefined ? undefined : { kind: "file", size: files[path].length }),
+    readFile: async (path) => utf8(files[path] as string),
+  };
+}
+
+/** Two items, and the number of the next page. Every API may send fewer than it was asked for. */
+export function pageOf<Item>(all: readonly Item[], page = "1"): { items: Item[]; next: string | undefined } {
+  const end = 2 * Number(page);
+  return { items: all.slice(end - 2, end), next: end < all.length ? String(Number(page) + 1) : undefined };
+}
+
+export const validToken = "valid-token";
+
+/** Answers 401 with `refusal`, unless the request bears {@link validToken}. */
+export function guarded(refusal: object, api: Api): Api {
+  return (asked) =>
+    asked.headers.authorization === `Bearer ${validToken}` ? api(asked) : Response.json(refusal, { status: 401 });
+}
+
+export function tokenAnswer(): Response {
+  return Response.json({ access_token: validToken, expires_in: 3599, token_type: "Bearer" });
+}
+
+/** Each API has these three servers, on more than one page and among other machines. */
+export const allServers = "10.0.0.1 10.0.0.2 10.0.0.3";
+
+/** A test that `entry` finds these addresses, or fails with this error. */
+export function itGives(name: string, entry: string, setting: Setting, outcome: string | RegExp = allServers): void {
+  it(name, async () => {
+    if (typeof outcome === "string") assert.equal(await discover(entry, setting), outcome);
+    else await assert.rejects(discover(entry, setting), outcome);
+  });
+}

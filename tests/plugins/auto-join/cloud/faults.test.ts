@@ -1,0 +1,236 @@
+/** Clouds that throttle, refuse, break and lie. */
+import { utf8 } from "../../../../core/types/bytes.ts";
+import { parseXml } from "../../../../plugins/auto-join/cloud/xml.ts";
+import { fetchJson, fetchText } from "../../../../plugins/auto-join/request.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { awsApis, imds, instance, xmlAnswer } from "./aws.ts";
+import { azureApis, clientKeys } from "./azure.ts";
+import { type Api, allServers, clientOf, discover, itGives, runtime, type Setting, validToken } from "./cloud.ts";
+import { gceApis, googleMetadata } from "./gce.ts";
+import { kubeconfig, kubernetes, pod } from "./k8s.ts";
+import { smallApis } from "./small-clouds.ts";
+
+const apis: Record<string, Api> = {
+  ...awsApis,
+  ...azureApis,
+  ...gceApis,
+  ...smallApis,
+  "http://169.254.169.254": imds(2),
+  "http://169.254.0.1": googleMetadata,
+  "https://k8s.example": kubernetes,
+};
+const machine = {
+  apis,
+  env: { GCE_METADATA_HOST: "169.254.0.1", HCLOUD_TOKEN: validToken },
+  files: { "/me/.kube/config": kubeconfig({ server: "https://k8s.example" }, { token: validToken }) },
+};
+
+function cloud(entry: string, host: string, throttled = () => new Response("slow down", { status: 429 })) {
+  const origin = `https://${host}`;
+  return {
+    entry,
+    throttled,
+    api: apis[origin] as Api,
+    answering: (api: Api): Setting => ({ ...machine, apis: { ...apis, [origin]: api } }),
+  };
+}
+
+const clouds = {
+  ec2: cloud("aws tag_key=role tag_value=server", "ec2.eu-west-1.amazonaws.com", () =>
+    xmlAnswer({ Response: { Errors: { Error: { Code: "RequestLimitExceeded" } } } }, 503),
+  ),
+  ecs: cloud("aws service=ecs tag_key=role tag_value=server", "ecs.eu-west-1.amazonaws.com", () =>
+    Response.json({ __type: "ThrottlingException" }, { status: 400 }),
+  ),
+  gce: cloud("gce tag_value=server", "compute.googleapis.com", () =>
+    Response.json({ error: { errors: [{ reason: "rateLimitExceeded" }] } }, { status: 403 }),
+  ),
+  azure: cloud(`azure ${clientKeys} tag_name=role tag_value=server`, "management.azure.com"),
+  k8s: cloud('k8s label_selector="app=consul"', "k8s.example"),
+  digitalocean: cloud(`digitalocean tag_name=server api_token=${validToken}`, "api.digitalocean.com"),
+  hetzner: cloud('hetzner label_selector="role=server"', "api.hetzner.cloud"),
+};
+
+for (const [name, { entry, api, throttled, answering }] of Object.entries(clouds))
+  describe(`the provider for ${name}`, () => {
+    const fromSecondRequest = (later: Api): Setting => {
+      let count = 0;
+      return answering((asked) => (++count === 1 ? api : later)(asked));
+    };
+    let requests = 0;
+    itGives(
+      "reads all pages, though each is throttled once",
+      entry,
+      answering((asked) => (requests++ % 2 === 0 ? throttled() : api(asked))),
+    );
+
+    it("gives up after four attempts, with growing pauses", async () => {
+      const pauses: number[] = [];
+      await assert.rejects(discover(entry, { ...answering(throttled), pauses }), new RegExp(`status ${throttled().status}`));
+      assert.deepEqual(
+        pauses.map((pause) => Math.floor(Math.log2(pause / 125))),
+        [0, 1, 2],
+      );
+    });
+
+    const expired: Api = ({ headers }) =>
+      new Response(`${headers["x-amz-security-token"] ?? headers.authorization} has expired`, { status: 401 });
+    itGives(
+      "reports credentials that expire midway, and hides them",
+      entry,
+      fromSecondRequest(expired),
+      /401 \(check the credentials.*: (Bearer )?hidden has expired$/,
+    );
+    const cut: Api = async (asked) => new Response((await (await api(asked)).text()).slice(0, -9));
+    itGives(
+      "returns no part of a list that breaks off",
+      entry,
+      fromSecondRequest(cut),
+      /the answer of https:\S+ is not (JSON|the XML)/,
+    );
+    itGives(
+      "follows no redirect",
+      entry,
+      answering(() => Response.redirect("https://evil.example/", 307)),
+      /status 307/,
+    );
+
+    it("names the server that answers nonsense", async () => {
+      for (const body of ["", "null", '{"items":7,"value":{}}', "<html>Log in</html>"])
+        await assert.rejects(
+          discover(
+            entry,
+            answering(() => new Response(body)),
+          ),
+          /the answer of https:\S+ (is not|has no)/,
+        );
+    });
+  });
+
+describe("a provider", () => {
+  const { entry, answering } = clouds.k8s;
+  const sending = (value: () => unknown) => answering(() => Response.json(value()));
+  const odd = [null, 1, [], { status: [] }, { status: { phase: "Running", conditions: {}, podIP: {} } }];
+  let page = 0;
+  itGives(
+    "passes over items of the wrong shape",
+    entry,
+    sending(() => ({ items: [...odd, pod("10.0.0.1")] })),
+    "10.0.0.1",
+  );
+  itGives(
+    "ends a page that leads to itself",
+    entry,
+    sending(() => ({ items: [], metadata: { continue: "x" } })),
+    /repeats the same page/,
+  );
+  itGives(
+    "ends endless pages",
+    entry,
+    sending(() => ({ items: [], metadata: { continue: `${page++}` } })),
+    /more than 200 pages/,
+  );
+  itGives(
+    "refuses a page with too many items",
+    entry,
+    sending(() => ({ items: Array(10_001).fill(0) })),
+    /more than 10000 items/,
+  );
+  itGives(
+    "refuses a page with too many values",
+    entry,
+    sending(() => Array(510_000).fill(0)),
+    /too many values/,
+  );
+  itGives(
+    "refuses a page with too many bytes",
+    entry,
+    answering(() => new Response(new Uint8Array(2 ** 24 + 1))),
+    /longer than/,
+  );
+  itGives(
+    "refuses a long page that breaks off",
+    entry,
+    answering(() => new Response(`{"items":[${" ".repeat(70_000)}`)),
+    /not JSON/,
+  );
+  const entities = '<!DOCTYPE a [<!ENTITY e "x">]><DescribeInstancesResponse>&e;</DescribeInstancesResponse>';
+  itGives(
+    "expands no entity",
+    clouds.ec2.entry,
+    clouds.ec2.answering(() => new Response(entities)),
+    /is not the XML/,
+  );
+  itGives(
+    "does not quote a token with a line break",
+    "hetzner",
+    { apis, env: { HCLOUD_TOKEN: "se\ncret" } },
+    /field value for key/,
+  );
+
+  it("follows no link to another server", async () => {
+    const next = "https://evil.example/2";
+    const lying = () => Response.json({ value: [], nextLink: next, droplets: [], links: { pages: { next } } });
+    for (const one of [clouds.azure, clouds.digitalocean])
+      await assert.rejects(discover(one.entry, one.answering(lying)), /links to another server/);
+  });
+
+  it("uses a renewed token at the next attempt", async () => {
+    const files = { "/me/.kube/config": kubeconfig({ server: "https://k8s.example" }, { tokenFile: "/token" }), "/token": "old" };
+    await assert.rejects(discover(entry, { apis, files }), /401.*Unauthorized/);
+    files["/token"] = validToken;
+    assert.equal(await discover(entry, { apis, files }), allServers);
+  });
+
+  it("waits as Retry-After says, but not for an hour", async () => {
+    const [waits, pauses] = [["3", "3600"], [] as number[]];
+    const busy = answering(() => new Response("", { status: 429, headers: { "retry-after": waits.shift() as string } }));
+    await assert.rejects(discover(entry, { ...busy, pauses }), /status 429/);
+    assert.deepEqual(pauses, [3000]);
+  });
+});
+
+describe("a provider's request", () => {
+  const url = "https://a.example/";
+  const callerOf = (api: Api, signal = new AbortController().signal) => ({
+    runtime: { ...runtime, httpClient: clientOf({ apis: { "https://a.example": api, "https://b.example": api } }) },
+    signal,
+  });
+
+  it("takes its headers along a redirect only within the origin", async () => {
+    const via = (location: string) => {
+      const api: Api = (asked) =>
+        asked.url.pathname === "/"
+          ? new Response("", { status: 302, headers: { location } })
+          : new Response(asked.headers.key ?? "none");
+      return fetchText(callerOf(api), { url, headers: { key: "mine" }, redirectsMax: 2 });
+    };
+    assert.deepEqual([await via("/there"), await via("https://b.example/there")], ["mine", "none"]);
+    await assert.rejects(via("http://a.example/there"), /without TLS/);
+    await assert.rejects(via("/"), /status 302/);
+  });
+
+  it("ends when it is cancelled, and does not quote its query", async () => {
+    const stopping = new AbortController();
+    const hanging: Api = () => new Promise(() => stopping.abort());
+    await assert.rejects(fetchText(callerOf(hanging, stopping.signal), { url: `${url}?key=mine` }), /\/": context canceled/);
+  });
+
+  it("lets other work run while it reads long JSON", async () => {
+    const pods = Array.from({ length: 1000 }, (_, at) => pod(`é${at}€`));
+    const caller = callerOf(() => Response.json(pods));
+    let [now, turns] = [0, 0];
+    const soon = (fire: () => void) => {
+      turns++;
+      fire();
+    };
+    const clock = { ...runtime.clock, monotonic: () => now++, soon };
+    assert.deepEqual(await fetchJson({ ...caller, runtime: { ...caller.runtime, clock } }, { url }), pods);
+    assert.ok(turns > 10);
+  });
+
+  it("can pause within long XML", async () => {
+    const xml = await xmlAnswer({ all: Array.from({ length: 500 }, () => instance(1)) }).text();
+    assert.ok([...parseXml(utf8(xml))].length > 10);
+  });
+});

@@ -1,0 +1,238 @@
+/** The credentials and the selection of each cloud's provider. */
+import type { StringMap } from "../../../../core/types/json.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { awsApis, ec2, imds, readerKeys, temporary } from "./aws.ts";
+import { azureApis, clientKeys } from "./azure.ts";
+import { type Api, allServers, discover, itGives, type Setting, serving, tokenAnswer, validToken } from "./cloud.ts";
+import { gceApis, googleMetadata, serviceAccount } from "./gce.ts";
+import { kubeconfig, kubernetes, listPods, pem, serverTls } from "./k8s.ts";
+import { smallApis } from "./small-clouds.ts";
+
+const metadata = "http://169.254.169.254";
+
+describe("aws selects", () => {
+  const [apis, entry] = [awsApis, `aws region=eu-west-1 ${readerKeys} tag_key=role`];
+  const servers = `${entry} tag_value=server`;
+  itGives("public addresses", `${servers} addr_type=public_v4`, { apis }, "192.0.2.1 192.0.2.3");
+  itGives("IPv6 addresses", `${servers} addr_type=public_v6`, { apis }, "2001:db8::1 2001:db8::2 2001:db8::3");
+  itGives("by a value that needs escapes", `${entry} tag_value="a&b +é"`, { apis }, "10.0.0.8");
+  itGives("nothing by an unknown value", `${entry} tag_value=none`, { apis }, /found no addresses/);
+  itGives("tasks of one cluster", `${servers} service=ecs ecs_cluster=a`, { apis }, "10.0.0.1 10.0.0.2");
+  itGives("tasks of one family", `${servers} service=ecs ecs_family=consul`, { apis }, "10.0.0.1 10.0.0.3");
+  itGives("a given endpoint", `${servers} endpoint=vpce.example`, { apis: { "https://vpce.example": ec2 } });
+  itGives("no host by a forged region", servers.replace("eu-west-1", "evil.example/"), { apis }, /is no region/);
+});
+
+describe("aws, looking for credentials,", () => {
+  const [apis, bare] = [awsApis, "aws tag_key=role tag_value=server"];
+  const entry = `${bare} region=eu-west-1`;
+  const variables = (id: string) => ({ AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: `secret/${id}` });
+  const keys = (id: string) => `aws_access_key_id = ${id} ; mine\r\naws_secret_access_key=secret/${id}\r\n`;
+  const role = "role_arn = arn:reader\nexternal_id = x#1\n";
+  const files = { "/jwt": "pod.jwt\n", "/me/.aws/credentials": `[default]\n${keys("GUEST")}[a.b]\n${keys("READER")}` };
+  const profile = (settings: string): Setting => ({
+    apis,
+    env: { AWS_PROFILE: "p" },
+    files: { ...files, "/me/.aws/config": `[profile p]\n${settings}` },
+  });
+  const identity = { AWS_WEB_IDENTITY_TOKEN_FILE: "/jwt", AWS_ROLE_ARN: "arn:reader" };
+  const onInstance = (version: 1 | 2) => ({ apis: { ...apis, [metadata]: imds(version) } });
+
+  itGives("prefers the entry to the environment", `${entry} ${readerKeys}`, { apis, env: variables("GUEST") });
+  itGives("prefers the environment to files", bare, { apis, files, env: { ...variables("READER"), AWS_REGION: "eu-west-1" } });
+  itGives("prefers files to the instance", entry, { ...onInstance(2), files }, /UnauthorizedOperation/);
+  itGives("is refused with a wrong secret", `${entry} ${readerKeys}x`, { apis }, /SignatureDoesNotMatch/);
+  itGives("refuses half a key", `${entry} access_key_id=READER`, onInstance(2), /set both/);
+  itGives("reads a named profile", entry, { apis, files, env: { AWS_PROFILE: "a.b" } });
+  itGives("names a missing profile", entry, { apis, files, env: { AWS_PROFILE: "z" } }, /no profile z/);
+  itGives("assumes a role by another profile", bare, profile(`${role}source_profile=default\nregion=eu-west-1`));
+  itGives("assumes a role by the instance", entry, {
+    ...profile(`${role}credential_source=Ec2InstanceMetadata`),
+    ...onInstance(2),
+  });
+  itGives("ends a circle of profiles", entry, profile("source_profile=q\n[profile q]\nsource_profile=p"), /more than 8 profiles/);
+  itGives("runs a credential_process", entry, profile(`credential_process = echo '${JSON.stringify(temporary)}'`));
+  itGives("says that it has no single sign-on", entry, profile("sso_account_id=1"), /export-credentials/);
+  itGives("trades a web identity", entry, { apis, files, env: identity });
+  itGives("reports an expired web identity", entry, { apis, files: { "/jwt": "old" }, env: identity }, /sts.*ExpiredToken/);
+  itGives("takes role and region from IMDSv2", bare, { ...onInstance(2), env: { AWS_REGION: "us-east-1" } });
+  itGives("falls back to IMDSv1", bare, onInstance(1));
+  itGives("avoids IMDSv1 if told", entry, { ...onInstance(1), env: { AWS_EC2_METADATA_V1_DISABLED: "true" } }, /token.*404/);
+  itGives("avoids IMDS if told", entry, { ...onInstance(2), env: { AWS_EC2_METADATA_DISABLED: "true" } }, /found no credentials/);
+  itGives("asks for a region outside AWS", bare, { apis }, /Set region/);
+  itGives("works with IPv6 alone", bare, {
+    apis: { "http://[fd00:ec2::254]": imds(2), "https://ec2.eu-west-1.api.aws": ec2 },
+    env: { AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE: "IPv6", AWS_USE_DUALSTACK_ENDPOINT: "true" },
+  });
+
+  const ofTask: Record<string, object> = { "/v2/id": temporary, "/v4/id/task": { TaskARN: "arn:aws:ecs:eu-west-1:1:task/a/1" } };
+  itGives("takes role and region from its task", bare, {
+    apis: { ...apis, "http://169.254.170.2": ({ url }) => Response.json(ofTask[url.pathname]) },
+    env: { AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: "/v2/id", ECS_CONTAINER_METADATA_URI_V4: "http://169.254.170.2/v4/id" },
+  });
+  const agentAt = (origin: string): Setting => ({
+    apis: { ...apis, [origin]: ({ headers }) => Response.json(headers.authorization === "pod.jwt" ? temporary : {}) },
+    env: { AWS_CONTAINER_CREDENTIALS_FULL_URI: `${origin}/v1/credentials`, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: "/jwt" },
+    files: { "/jwt": "pod.jwt" },
+  });
+  itGives("asks the agent of EKS Pod Identity", entry, agentAt("http://[fd00:ec2::23]"));
+  itGives("sends that token to no other host", entry, agentAt("http://192.0.2.1"), /must use HTTPS/);
+});
+
+describe("gce", () => {
+  const inside = { apis: { ...gceApis, [metadata]: googleMetadata } };
+  const [entry, label] = ["gce project_name=shop tag_value=server", "label_key=stage label_value=live"];
+  const outside = (tokens: Api) => ({ ...gceApis, "https://oauth2.googleapis.com": tokens });
+  itGives("selects by a label, also with IPv6 alone", `gce ${label}`, inside, "10.0.0.1 fd20::8 10.0.0.3");
+  itGives("selects by tag and label together", `${entry} ${label}`, inside, "10.0.0.1 10.0.0.3");
+  itGives("selects zones", `${entry} zone_pattern=us-west1-.*`, inside, "10.0.0.1 10.0.0.2");
+  itGives("tells that no zone matches", `${entry} zone_pattern=us`, inside, /no zone matches/);
+  itGives("refuses to select everything", "gce", inside, /set tag_value/);
+  itGives("refuses half a label", `${entry} label_key=stage`, inside, /label_key and label_value/);
+  itGives("asks for credentials outside Google", entry, {}, /Set credentials_file/);
+
+  const { file, tokens } = serviceAccount();
+  const keyed = (content: string) => ({
+    apis: outside(tokens),
+    files: { "/key": content },
+    env: { GOOGLE_APPLICATION_CREDENTIALS: "/key" },
+  });
+  itGives("signs with a service account's key", entry, keyed(file));
+  itGives("prefers credentials_file", `${entry} credentials_file=/other`, keyed(file), /no file \/other/);
+  itGives("quotes nothing of a broken file", entry, keyed(file.slice(0, -5)), /: \/key is not JSON$/);
+  itGives("names a broken key", entry, keyed(file.replace("MII", "")), /private_key in \/key/);
+  itGives("names an unsupported type", entry, keyed('{"type":"external_account"}'), /has the type external_account/);
+  const user = { client_id: "id", client_secret: "secret", refresh_token: "1//refresh" };
+  itGives("uses gcloud's login", entry, {
+    files: { "/me/.config/gcloud/application_default_credentials.json": JSON.stringify({ type: "authorized_user", ...user }) },
+    apis: outside(({ form }) => {
+      assert.deepEqual(form, { grant_type: "refresh_token", ...user });
+      return tokenAnswer();
+    }),
+  });
+});
+
+describe("azure", () => {
+  const [apis, entry, set] = [azureApis, "azure tag_name=role tag_value=server", "resource_group=group vm_scale_set=set"];
+  const env = { ARM_SUBSCRIPTION_ID: "sub", ARM_TENANT_ID: "tenant", ARM_CLIENT_ID: "client" };
+  itGives("finds a scale set, also by IPv6", `azure ${clientKeys} ${set}`, { apis }, "10.1.0.1 10.1.0.2 fd00::2");
+  itGives("refuses a tag together with a scale set", `${entry} ${clientKeys} ${set}`, { apis }, /set either/);
+  itGives("reads ARM's variables", entry, { apis, env: { ...env, ARM_CLIENT_SECRET: "a+b/c=" } });
+  itGives("reports an expired secret", entry, { apis, env: { ...env, ARM_CLIENT_SECRET: "old" } }, /401.*AADSTS7000222/);
+  itGives("asks for credentials outside Azure", entry, { apis, env }, /found no credentials/);
+  itGives("trades a workload identity", `${entry} subscription_id=sub`, {
+    apis,
+    env: { AZURE_TENANT_ID: "tenant", AZURE_CLIENT_ID: "client", AZURE_FEDERATED_TOKEN_FILE: "/jwt" },
+    files: { "/jwt": "pod.jwt" },
+  });
+  const identity =
+    (path: string, version: string, header: string, value: string): Api =>
+    ({ url, query, headers }) => {
+      assert.deepEqual([url.pathname, headers[header]], [path, value]);
+      assert.deepEqual(query, { "api-version": version, resource: "https://management.azure.com/", client_id: "client" });
+      return tokenAnswer();
+    };
+  itGives("uses a machine's managed identity", entry, {
+    env,
+    apis: { ...apis, [metadata]: identity("/metadata/identity/oauth2/token", "2018-02-01", "metadata", "true") },
+  });
+  itGives("uses an app's managed identity", entry, {
+    env: { ...env, IDENTITY_ENDPOINT: "http://169.254.129.2/msi/token", IDENTITY_HEADER: "proof" },
+    apis: { ...apis, "http://169.254.129.2": identity("/msi/token", "2019-08-01", "x-identity-header", "proof") },
+  });
+});
+
+describe("digitalocean", () => {
+  const setting = { apis: smallApis, env: { DIGITALOCEAN_TOKEN: validToken } };
+  itGives("selects a region", "digitalocean tag_name=server region=fra1", setting, "10.0.0.1 10.0.0.3");
+  itGives("asks for a token", "digitalocean", {}, /set api_token/);
+});
+
+describe("hetzner", () => {
+  const [setting, entry] = [{ apis: smallApis, env: { HCLOUD_TOKEN: validToken } }, 'hetzner label_selector="role=server"'];
+  itGives("selects a location", `${entry} location=fsn1`, setting, "10.0.0.1 10.0.0.3");
+  itGives("leaves out blocked addresses", `${entry} address_type=public_v4`, setting, "192.0.2.1");
+  itGives(
+    "takes the first address of an IPv6 network",
+    `${entry} address_type=public_v6`,
+    setting,
+    "2001:db8:1::1 2001:db8:3::1",
+  );
+  itGives("asks for a token", entry, {}, /set api_token/);
+});
+
+const consulPods = 'k8s label_selector="app=consul"';
+const account = "/var/run/secrets/kubernetes.io/serviceaccount";
+const inPod = (ca: string) => ({ [`${account}/token`]: validToken, [`${account}/ca.crt`]: pem(ca) });
+
+describe("k8s", () => {
+  const server = "https://[fd00::10]";
+  const apis = { [server]: kubernetes, "http://plain.example": kubernetes };
+  const configured = (config: string, others: StringMap = {}) => ({ apis, files: { "/me/.kube/config": config, ...others } });
+  const user = (fields: object, others?: StringMap) => configured(kubeconfig({ server }, fields), others);
+  const inside = { apis, files: inPod("ca"), env: { KUBERNETES_SERVICE_HOST: "fd00::10", KUBERNETES_SERVICE_PORT: "443" } };
+  itGives("takes ports from the annotation", "k8s namespace=ports", inside, "[fd00::1]:8301 10.1.0.2:7000");
+  itGives("takes the host's address and port", "k8s namespace=ports host_network=true", inside, "192.0.2.1:9301 192.0.2.1:7000");
+  itGives("selects by a field", 'k8s field_selector="metadata.name=10.0.0.9"', inside, "10.0.0.9");
+  itGives("refuses an unclear host_network", "k8s host_network=yes", inside, /true or false/);
+  itGives("insists on a given kubeconfig", "k8s kubeconfig=/none", inside, /no file \/none/);
+  itGives("asks for a kubeconfig outside a pod", "k8s", {}, /Set kubeconfig/);
+  itGives(
+    "reads a token next to the kubeconfig",
+    consulPods,
+    user({ tokenFile: "token" }, { "/me/.kube/token": `${validToken}\n` }),
+  );
+  itGives(
+    "sends no token without TLS",
+    "k8s",
+    configured(kubeconfig({ server: "http://plain.example" }, { token: validToken })),
+    /401/,
+  );
+  itGives("quotes nothing of a broken kubeconfig", "k8s", configured("a: 1\ntoken: secret: x"), /config is not YAML, at line 2$/);
+  itGives("names a missing context", "k8s", configured("current-context: gone"), /no context "gone"/);
+  itGives("names an unsupported login", "k8s", user({ "auth-provider": { name: "oidc" } }), /"auth-provider" in/);
+  itGives("merges the files of KUBECONFIG", consulPods, {
+    ...user({ token: "old" }, { "/empty": "", "/first": `users: [{ name: me, user: { token: ${validToken} } }]` }),
+    env: { KUBECONFIG: "/none:/empty:/first:/me/.kube/config" },
+  });
+  const env = [{ name: "ANSWER", value: JSON.stringify({ status: { token: validToken } }) }];
+  const program = (line: string) => user({ exec: { command: "sh", args: ["-c", line], env } });
+  itGives(
+    "runs a credential plugin",
+    consulPods,
+    program('echo $KUBERNETES_EXEC_INFO | grep ExecCredential >&2 && echo "$ANSWER"'),
+  );
+  itGives(
+    "quotes only a plugin's errors",
+    "k8s",
+    program("echo secret; echo log in >&2; exit 3"),
+    /sh ended with code 3: log in$/,
+  );
+});
+
+describe("k8s over TLS", () => {
+  it("trusts only the pod's authority", async () => {
+    const act = async (port: number) => {
+      const env = { KUBERNETES_SERVICE_HOST: "127.0.0.1", KUBERNETES_SERVICE_PORT: String(port) };
+      assert.equal(await discover(consulPods, { env, files: inPod("ca") }), allServers);
+      await assert.rejects(discover(consulPods, { env, files: inPod("other-ca") }), /certificate/);
+    };
+    await serving(kubernetes, act, serverTls);
+  });
+
+  it("shows the kubeconfig's certificate, and verifies the server as told", async () => {
+    const trust = { "certificate-authority-data": btoa(pem("ca")) };
+    const certified = { "client-certificate-data": btoa(pem("client")), "client-key": "/key" };
+    const act = async (port: number) => {
+      const ask = (cluster: object, user: object) => {
+        const config = kubeconfig({ server: `https://127.0.0.1:${port}/`, ...cluster }, user);
+        return discover(`${consulPods} kubeconfig=config`, { files: { config, "/key": pem("client.key") } });
+      };
+      assert.equal(await ask(trust, certified), allServers);
+      assert.equal(await ask({ "insecure-skip-tls-verify": true }, certified), allServers);
+      await assert.rejects(ask({ ...trust, "tls-server-name": "other.example" }, certified), /other\.example/);
+      await assert.rejects(ask(trust, {}), /Get "https:/);
+    };
+    await serving(listPods, act, { ...serverTls, caPem: [pem("ca")], verifyPeer: true });
+  });
+});
