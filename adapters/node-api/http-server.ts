@@ -74,13 +74,18 @@ function createServer(options: HttpServeOptions, accept: (socket: Socket) => voi
   const server = tls().createServer(
     {
       ...common,
+      // A client that closes its side during the handshake has given up, and would delay `close`.
+      allowHalfOpen: false,
       ...secureContextOptions(options.tls),
       requestCert: options.tls.verifyPeer,
       rejectUnauthorized: options.tls.verifyPeer,
       handshakeTimeout: tlsHandshakeTimeout,
       ALPNProtocols: ["http/1.1"],
     },
-    accept,
+    (socket) => {
+      socket.allowHalfOpen = true;
+      accept(socket);
+    },
   );
   server.on("tlsClientError", (_error, socket) => socket.destroy());
   return server;
