@@ -77,7 +77,7 @@ export async function fetchJson(caller: Caller, request: ProviderRequest): Promi
   } catch (error) {
     if (error instanceof AgentError) throw error;
     // A parser's own message would quote the answer, which may hold secrets.
-    throw badAnswer(request, error instanceof RangeError ? "has too many values" : "is not JSON");
+    throw badAnswer(request, error instanceof RangeError ? `has ${error.message}` : "is not JSON");
   }
 }
 

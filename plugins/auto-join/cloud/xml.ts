@@ -5,8 +5,11 @@ import type { Json } from "../../../core/types/json.ts";
 import type { Steps } from "../../../core/types/steps.ts";
 
 const bytesPerStep = 8192;
-/** Elements and attributes together. An instance has about 200. */
-const nodesMax = 200_000;
+/** Elements and attributes together. */
+const nodesMax = 500_000;
+/** The parser completes a text without a pause. */
+const nodeBytesMax = 64 * 1024;
+const depthMax = 100;
 
 interface Element {
   text: string;
@@ -16,16 +19,17 @@ interface Element {
 
 /**
  * An element becomes the list of its `<item>`s, an object of its other children, or its text.
- * Returns undefined if the XML is malformed or has too many nodes. A DTD is never interpreted.
+ * Returns undefined if the XML is malformed or passes a limit. A DTD is never interpreted.
  */
 export function* parseXml(bytes: Bytes): Steps<Json | undefined> {
   const [parser, decoder] = [new SaxesParser(), new TextDecoder()];
   const parents: Element[] = [];
   let current: Element = { text: "" };
-  let nodes = 0;
+  let [nodes, nodeBytes] = [0, 0];
   parser.on("attribute", () => nodes++);
   parser.on("opentag", () => {
     nodes++;
+    nodeBytes = 0;
     parents.push(current);
     current = { text: "" };
   });
@@ -40,7 +44,8 @@ export function* parseXml(bytes: Bytes): Steps<Json | undefined> {
   try {
     for (let at = 0; at < bytes.length; at += bytesPerStep) {
       parser.write(decoder.decode(bytes.subarray(at, at + bytesPerStep), { stream: true }));
-      if (nodes > nodesMax) return undefined;
+      if (nodes > nodesMax || nodeBytes > nodeBytesMax || parents.length > depthMax) return undefined;
+      nodeBytes += bytesPerStep;
       yield;
     }
     parser.close();

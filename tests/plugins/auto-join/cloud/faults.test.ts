@@ -154,6 +154,20 @@ describe("a provider", () => {
     answering(() => new Response(`{"items":[${" ".repeat(70_000)}`)),
     /not JSON/,
   );
+  itGives(
+    "refuses a huge value",
+    entry,
+    sending(() => ["a".repeat(600_000)]),
+    /has a value of more than/,
+  );
+  itGives(
+    "refuses deep nesting",
+    entry,
+    answering(() => new Response("[".repeat(70_000))),
+    /more than 100 levels/,
+  );
+  const hugeText = clouds.ec2.answering(() => xmlAnswer({ DescribeInstancesResponse: "a".repeat(100_000) }));
+  itGives("refuses a huge text in XML", clouds.ec2.entry, hugeText, /is not the XML/);
   const entities = '<!DOCTYPE a [<!ENTITY e "x">]><DescribeInstancesResponse>&e;</DescribeInstancesResponse>';
   itGives(
     "expands no entity",
