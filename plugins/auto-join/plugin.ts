@@ -8,7 +8,7 @@
  *   built-in.ts    our providers, each loaded when it is first named
  *   request.ts     HTTP requests of providers
  *   mdns/          multicast DNS, for the provider of that name
- *   long-json.ts   reads their long answers in turns
+ *   long-json.ts   reads long answers in turns
  *   cloud/         pages and credentials of clouds
  *   providers/     one file each
  *

@@ -1,4 +1,4 @@
-/** HTTP requests of providers: bounded, repeated while a server throttles, and with clear errors. */
+/** HTTP requests of providers: bounded, repeated while a server throttles, with clear errors. */
 import { pause } from "../../core/ports/clock.ts";
 import { between, type HttpClientRequest, type HttpClientResponse, type Runtime } from "../../core/ports/mod.ts";
 import { inTurns } from "../../core/time/turns.ts";
