@@ -120,6 +120,6 @@ function scopeOf(infrastructure: string, fields: JsonObject): Scope {
 }
 
 function isIpAndPort(address: string): boolean {
-  const [, ipv6, ipv4, port] = /^(?:\[([\da-f:.]+)\]|([\d.]+)):([1-9]\d{0,4})$/i.exec(address) ?? [];
+  const [, ipv6, ipv4, port] = /^(?:\[([\da-f]*:[\da-f:.]+)\]|([\d.]+)):([1-9]\d{0,4})$/i.exec(address) ?? [];
   return Number(port) <= 65_535 && parseSocketIp(ipv6 ?? ipv4 ?? "") !== undefined;
 }

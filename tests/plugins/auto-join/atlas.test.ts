@@ -1,0 +1,128 @@
+import { createRuntime } from "../../../adapters/node/runtime.ts";
+import type { AgentApi } from "../../../core/api/agent.ts";
+import { emptySources, loadConfig } from "../../../core/config/load.ts";
+import { proxiesOf } from "../../../core/go/http-proxy.ts";
+import type { Address, HttpClient, Logger } from "../../../core/ports/mod.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { utf8 } from "../../../core/types/bytes.ts";
+import { provider } from "../../../plugins/auto-join/providers/atlas.ts";
+import { createRendezvous, memoryStorage } from "../../../plugins/auto-join/rendezvous/extension.ts";
+import { openSource } from "../../../plugins/auto-join/source.ts";
+import { createHttpClient } from "../../../adapters/shared/http-client.ts";
+import { createAgent } from "../../support/embedded.ts";
+import { FakeHost } from "../../support/fake-host.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { insist } from "../../support/patience.ts";
+import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
+
+const runtime = createRuntime({ logSink: () => {} });
+const entryAt = (endpoint: string, token = "s3cret"): string =>
+  `provider=atlas infrastructure=me/a endpoint=${endpoint} token=${token}`;
+
+async function serve(answer: (request: Request) => Response | Promise<Response>) {
+  const listener = await runtime.httpServer.serve({
+    at: { host: "127.0.0.1", port: 0 },
+    fetch: (request) => answer(request as Request),
+    limits: { headerBytesMax: 4096, connectionsPerClientMax: () => 100 },
+  });
+  return { url: `http://127.0.0.1:${(listener.local as Address).port}`, [Symbol.asyncDispose]: () => listener.close(0) };
+}
+
+function find(endpoint: string, httpClient = runtime.httpClient): Promise<readonly string[]> {
+  const context = { runtime: { ...runtime, httpClient }, logger: runtime.logger, pool: "lan" } as const;
+  return openSource(entryAt(endpoint), [], context).find(new CancelSource());
+}
+
+describe("the keys of Atlas", () => {
+  const load = (hcl: string, env = {}, validateOnly = false) =>
+    loadConfig({ ...emptySources, devMode: true, validateOnly, fragments: [hcl] }, new FakeHost({ env }));
+  const joining = 'atlas_join = true atlas_infrastructure = "me/a"';
+
+  it("become an entry of retry_join, and win over the environment", async () => {
+    const env = { ATLAS_TOKEN: "outer", ATLAS_ENDPOINT: "outer:1" };
+    assert.deepEqual((await load(`${joining} retry_join = ["a"]`, env)).retryJoin, ["a", entryAt("outer:1", "outer")]);
+    assert.deepEqual((await load(`${joining} atlas_token = "t" atlas_endpoint = "e"`, env)).retryJoin, [entryAt("e", "t")]);
+    const idle = await load('atlas_infrastructure = "me/a"', env);
+    assert.deepEqual(idle.retryJoin, []);
+    assert.match(idle.warnings.join(), /no effect without -atlas-join/);
+  });
+
+  it("say what is missing, but validate without the agent's environment", async () => {
+    await assert.rejects(load("atlas_join = true"), /needs a name/);
+    await assert.rejects(load(joining), /consul rendezvous token create me\/a\n.*-atlas-endpoint=http/s);
+    await assert.rejects(load(joining, { ATLAS_ENDPOINT: "ftp://e" }), /must be a URL/);
+    await assert.rejects(load(joining, { ATLAS_ENDPOINT: "e" }), /needs -atlas-token/);
+    await load(joining, {}, true);
+  });
+});
+
+describe("the provider atlas", () => {
+  const lies: readonly (readonly [string, () => Response, RegExp])[] = [
+    ["a web page", () => new Response("<html>"), /no answer of a meeting point/],
+    ["other JSON", () => Response.json({ addresses: "10.0.0.1" }), /has no addresses/],
+    ["a command", () => Response.json({ addresses: ["provider=exec command=reboot"] }), /not HOST or HOST:PORT/],
+    ["a flood", () => Response.json({ addresses: Array(20_000).fill("10.0.0.1") }), /no answer of a meeting point/],
+    ["a redirect", () => new Response(null, { status: 307, headers: { location: "/elsewhere" } }), /status 307/],
+    ["the token in an error", () => Response.json({ error: "bad\ns3cret" }, { status: 401 }), /bad hidden \(status 401\)/],
+  ];
+  for (const [name, answer, error] of lies)
+    it(`reports a meeting point that answers with ${name}`, async () => {
+      await using liar = await serve(answer);
+      await assert.rejects(find(liar.url), error);
+    });
+
+  it("gives up on a meeting point that is silent for 10 s", async () => {
+    const clock = new VirtualClock();
+    await using slow = await serve(() => new Promise(() => void clock.advance(10_000)));
+    const client = createHttpClient({
+      clock,
+      tls: runtime.tls,
+      proxies: proxiesOf({}),
+      connect: (to) => runtime.streams.connect(to as Address, { timeout: 60_000 }),
+    });
+    await assert.rejects(find(slow.url, client), /Timeout|deadline/);
+  });
+
+  it("renews in time, backs off with one warning, and bounds the lease that it is told", async () => {
+    const [clock, stop] = [new VirtualClock(), new AbortController()];
+    const leases = [30_000, null, null, null, -5, 1e15, 30_000];
+    const [asked, changed, logged]: [number[], number[], string[]] = [[], [], []];
+    const httpClient: HttpClient = {
+      async request() {
+        asked.push(clock.monotonic() / 1000);
+        return { status: 200, statusText: "", headers: {}, truncated: false, body: utf8(`{"leaseTime":${leases.shift()}}`) };
+      },
+    };
+    const logger: Logger = { log: (level) => logged.push(level), enabled: () => true, child: () => logger };
+    const agent = { config: {}, cluster: { self: () => ({ address: "10.0.0.1", port: 1 }) } } as AgentApi;
+    const context = {
+      runtime: { ...runtime, clock, httpClient, random: constantRandom(1) },
+      logger,
+      agent,
+      pool: "lan",
+    } as const;
+    const options = { infrastructure: "me/a", endpoint: "e", token: "t" };
+    const watching = provider.watch?.(options, () => changed.push(clock.monotonic() / 1000), stop.signal, context);
+    await settle();
+    await clock.advance(320_000);
+    stop.abort();
+    await watching;
+    assert.deepEqual(asked, [0, 10, 11, 13, 17, 18, 318]);
+    assert.deepEqual([changed, logged, clock.pending], [[17, 18, 318], ["info", "warn", "info"], 0]);
+  });
+
+  it("joins the servers of two datacenters in the WAN pool alone", async () => {
+    const adminToken = "a".repeat(16);
+    await using host = await serve((await createRendezvous({ storage: memoryStorage(), adminToken, audit: () => {} })).fetch);
+    const creation = { method: "POST", headers: { authorization: `Bearer ${adminToken}` }, body: '{"infrastructure":"me/a"}' };
+    const { token } = (await (await fetch(`${host.url}/v1/admin/tokens`, creation)).json()) as { token: string };
+    const config = { bootstrap: true, retry_join: [entryAt(host.url, token)], retry_join_wan: [entryAt(host.url, token)] };
+    await using east = await createAgent({ config: { ...config, datacenter: "east" } });
+    await using west = await createAgent({ config: { ...config, datacenter: "west" } });
+    await insist(
+      async () => [east.cluster.members("wan"), west.api.discovered()],
+      (lists) => lists.every(({ length }) => length === 2),
+    );
+    assert.deepEqual(west.api.discovered().find(({ pool }) => pool === "lan")?.addresses, [west.joinAddress]);
+  });
+});

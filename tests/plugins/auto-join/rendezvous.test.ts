@@ -1,0 +1,70 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { openDiskStorage } from "../../../adapters/compose/rendezvous-disk.ts";
+import type { StringMap } from "../../../core/types/json.ts";
+import {
+  createRendezvous,
+  memoryStorage,
+  type Rendezvous,
+  type RendezvousStorage,
+} from "../../../plugins/auto-join/rendezvous/extension.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { rendezvousSuite, type Subject, suiteOptions } from "./rendezvous-suite.ts";
+
+async function subjectOver(storage: RendezvousStorage, close = async (): Promise<void> => {}): Promise<Subject> {
+  const audit: StringMap[] = [];
+  let now = 0;
+  const start = (): Promise<Rendezvous> =>
+    createRendezvous({ ...suiteOptions, storage, now: () => now, audit: (event, fields) => audit.push({ event, ...fields }) });
+  let rendezvous = await start();
+  return {
+    fetch(path, init, facts) {
+      now = facts.now;
+      return rendezvous.fetch(new Request(`http://meet${path}`, init), facts.from);
+    },
+    async restart() {
+      rendezvous = await start();
+    },
+    inspect: async () => ({ audit, stored: [...(await storage.list("tokens/")), ...(await storage.list("leases/"))] }),
+    close,
+  };
+}
+
+describe("the meeting point in memory", () => rendezvousSuite(() => subjectOver(memoryStorage())));
+
+describe("the meeting point on disk", () =>
+  rendezvousSuite(async () => {
+    const directory = mkdtempSync(join(tmpdir(), "proconsul-"));
+    const storage = await openDiskStorage(directory);
+    return subjectOver(storage, () => storage.close().then(() => rmSync(directory, { recursive: true })));
+  }));
+
+describe("the meeting point", () => {
+  const url = "http://meet/v1/admin/tokens";
+  const headers = { authorization: `Bearer ${suiteOptions.adminToken}` };
+  const creation = (): Request => new Request(url, { method: "POST", headers, body: '{"infrastructure":"me/a"}' });
+
+  it("sheds writes while its storage hangs, and acknowledges none that fails", async () => {
+    let fail = (): void => {};
+    const written = new Promise<void>((resolve) => (fail = resolve));
+    const storage = { ...memoryStorage(), put: () => written.then(() => Promise.reject(new Error("disk full"))) };
+    const errors: unknown[] = [];
+    const audit = (_: string, { error }: StringMap): unknown => errors.push(error);
+    const { fetch } = await createRendezvous({ ...suiteOptions, storage, audit, limits: { waitingWritesMax: 1 } });
+    const statuses = [creation(), creation()].map(async (request) => (await fetch(request)).status);
+    assert.equal(await Promise.race(statuses), 503);
+    fail();
+    assert.deepEqual((await Promise.all(statuses)).sort(), [500, 503]);
+    assert.deepEqual(errors, ["disk full"]);
+    assert.deepEqual(await (await fetch(new Request(url, { headers }))).json(), { tokens: [] });
+    storage.put = async () => undefined as never;
+    assert.equal((await fetch(creation())).status, 201);
+  });
+
+  it("has no admin without an admin token, and refuses a weak one", async () => {
+    const options = { storage: memoryStorage(), audit: () => {} };
+    assert.equal((await (await createRendezvous(options)).fetch(new Request(url))).status, 401);
+    for (const adminToken of ["", "short"]) await assert.rejects(createRendezvous({ ...options, adminToken }), /16 to 512/);
+  });
+});
