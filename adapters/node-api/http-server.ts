@@ -129,7 +129,7 @@ class Connections implements ConnectionOwner {
     this.turns = shared.turns;
     this.#now = clock.monotonic();
     this.headerBytesMax = options.limits.headerBytesMax;
-    this.fetch = (request) => answerByFetch(options.fetch, options.tls === undefined ? "http" : "https", request);
+    this.fetch = (request) => answerByFetch(options, options.tls === undefined ? "http" : "https", request);
     this.direct = options.direct ?? (() => undefined);
   }
 

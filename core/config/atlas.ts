@@ -7,7 +7,7 @@ import { refuse, type Values } from "./values.ts";
 export interface AtlasOptions {
   readonly host: Partial<Pick<Host, "env">>;
   readonly warnings: string[];
-  /** `consul validate` may lack the agent's environment, so it asks for no token and no endpoint. */
+  /** `consul validate` may lack the agent's environment, so it asks for no token or endpoint. */
   readonly validateOnly: boolean;
 }
 

@@ -50,6 +50,8 @@ export interface HttpServeOptions {
 export interface HttpLimits {
   /** The maximum number of bytes of all headers together. Beyond that the answer is 431. */
   readonly headerBytesMax: number;
+  /** Of a body for `fetch`, which gets it whole. Beyond that the answer is 413. Default: 16 MiB. */
+  readonly bodyBytesMax?: number;
   /**
    * The maximum number of open connections from one IP address. Further ones are closed at once.
    * This is a function because a reload may change it.

@@ -11,6 +11,7 @@
  *   long-json.ts   reads long answers in turns
  *   cloud/         pages and credentials of clouds
  *   providers/     one file each
+ *   rendezvous/    the meeting point of the provider atlas
  *
  * Providers share needs.ts (ports), address-list.ts and json-path.ts (answers), resolver.ts (DNS
  * servers), port-key.ts and access-keys.ts (keys that several of them have).

@@ -1,5 +1,7 @@
 /** `consul rendezvous` and `consul agent -atlas-join`, as docs/rendezvous.md has them. */
+import { once } from "node:events";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -84,6 +86,21 @@ describe("consul rendezvous", () => {
     writeFileSync(file, readFileSync(file, "utf8").replace("me/a", "me/b"));
     const { code, stderr } = await run(consulPath, ["rendezvous", `-data-dir=${directory}`, "-port=0"]);
     assert.deepEqual([code, stderr.split(". ")[0]], [1, `The file ${file} is damaged`]);
+  });
+
+  it("refuses a large body before it arrives", async (test) => {
+    const host = await startRendezvous(temporaryFolder());
+    test.after(() => host.stop("SIGKILL"));
+    const socket = connect(Number(new URL(host.url).port), "127.0.0.1");
+    socket.write("PUT / HTTP/1.1\r\nHost: meet\r\nContent-Length: 1000000\r\n\r\n");
+    const [answer] = await once(socket, "data");
+    socket.destroy();
+    assert.match(String(answer), /^HTTP\/1.1 413 /);
+  });
+
+  it("does not start with unusable TLS files", async () => {
+    const swapped = [`-cert-file=${pem("server.key")}`, `-key-file=${pem("server")}`];
+    await assert.rejects(startRendezvous(temporaryFolder(), swapped), /Error (serving|using)/);
   });
 
   for (const [proxies, client] of [

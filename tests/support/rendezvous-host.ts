@@ -23,6 +23,7 @@ export async function startRendezvous(directory: string, flags: readonly string[
     async () => / is at (\S+) /.exec(output)?.[1],
     (found) => found !== undefined || child.exitCode !== null,
   );
+  if (url === undefined) await ended;
   return {
     url: url ?? assert.fail(output),
     output: () => output,

@@ -1,10 +1,10 @@
 import type { HttpServeOptions } from "../../../core/ports/http.ts";
-import { type Bytes, concat } from "../../../core/types/bytes.ts";
+import { type Bytes, concat, utf8 } from "../../../core/types/bytes.ts";
+import { AgentError } from "../../../core/types/errors.ts";
 import { valueIn } from "./head.ts";
 import type { IncomingRequest } from "./request.ts";
 
-/** Most bytes of a body for `fetch`, which gets it whole. */
-const bodyBytesMax = 16_777_216;
+const bodyBytesMaxDefault = 16_777_216;
 
 /**
  * An answer of `fetch`. The body is in one piece if it was complete at once; otherwise it is read
@@ -24,18 +24,26 @@ export interface PiecesReader {
 
 /** Calls a web-standard handler with the platform's own Request, and converts its Response. */
 export async function answerByFetch(
-  fetch: HttpServeOptions["fetch"],
+  { fetch, limits }: HttpServeOptions,
   scheme: "http" | "https",
   request: IncomingRequest,
 ): Promise<FetchAnswer> {
   const controller = new AbortController();
   request.cancel.addEventListener("abort", () => controller.abort(request.cancel.reason));
   const takesBody = request.method !== "GET" && request.method !== "HEAD";
+  const { bodyBytesMax = bodyBytesMaxDefault } = limits;
+  let body: Bytes | undefined;
+  try {
+    if (takesBody) body = await request.body(bodyBytesMax);
+  } catch (error) {
+    if (!(error instanceof AgentError) || error.code !== "too-large") throw error;
+    return { status: 413, headers: [], body: utf8(`The body may have at most ${bodyBytesMax} bytes.`) };
+  }
   const webRequest = new Request(`${scheme}://${request.header("host")}${request.target}`, {
     method: request.method,
     headers: headersOf(request.lines),
     signal: controller.signal,
-    ...(takesBody ? { body: (await request.body(bodyBytesMax)) as Uint8Array<ArrayBuffer> } : {}),
+    ...(body && { body: body as Uint8Array<ArrayBuffer> }),
   });
   const response = (await fetch(webRequest, request.from)) as Response;
   const headers: string[] = [];

@@ -1,7 +1,7 @@
 /**
  * `provider=atlas`: holds a lease at a meeting point, and asks it for the others.
  *
- * An agent asks after it has registered. So of two that start together, at least one sees the other.
+ * An agent asks after it has registered. So of two that start together, one sees the other.
  */
 import type { AgentApi } from "../../../core/api/agent.ts";
 import { endpointUrl, infrastructureForm } from "../../../core/config/atlas-names.ts";

@@ -1,4 +1,4 @@
-/** A token is `ID.SECRET`, and opens one infrastructure. The ID is public: logs and lists show it. */
+/** A token is `ID.SECRET`, and opens one infrastructure. Logs and lists show the ID. */
 import { infrastructureForm } from "../../../core/config/atlas-names.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
 import type { App, Parts } from "./parts.ts";

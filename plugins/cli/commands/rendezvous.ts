@@ -39,7 +39,8 @@ type HostCall = Call<typeof flags>;
 const portMax = 65_535;
 const leaseMin: Millis = 3000;
 const closeTimeMax: Millis = 2000;
-const limits = { headerBytesMax: 16 * 1024, connectionsPerClientMax: () => 500 };
+const handshakeTimeMax: Millis = 30_000;
+const limits = { headerBytesMax: 16 * 1024, bodyBytesMax: 16 * 1024, connectionsPerClientMax: () => 500 };
 
 async function run(call: HostCall): Promise<number> {
   checkFlags(call);
@@ -64,6 +65,7 @@ async function run(call: HostCall): Promise<number> {
       const fetch: HttpServeOptions["fetch"] = (request, from) =>
         held.fetch(request as Request, clientOf(request as Request, from.host, flags["trusted-proxy"]));
       const url = await listen({ host: flags.bind, port: flags.port }, { fetch, ...secure });
+      if (secure.tls) await orFail("Error using -cert-file and -key-file", tryHandshake(call, url));
       // The admin has a listener of its own, because the certificate is not for 127.0.0.1.
       const endpoint = await listen(
         { host: "127.0.0.1", port: 0 },
@@ -102,6 +104,13 @@ async function tlsOf({ context: { host }, flags }: HostCall): Promise<Pick<HttpS
   if (flags["cert-file"] === "") return {};
   const [certificatePem, keyPem] = [text(await host.readFile(flags["cert-file"])), text(await host.readFile(flags["key-file"]))];
   return { tls: { certificatePem, keyPem, verifyPeer: false } };
+}
+
+/** Deno listens with unusable TLS files, and fails only when a client comes. */
+function tryHandshake({ context }: HostCall, listening: string): Promise<unknown> {
+  const url = `${listening.replace(/\/\/(?:0\.0\.0\.0|\[::\]):/, "//127.0.0.1:")}/v1/health`;
+  const tls = { skipVerify: true };
+  return context.httpClient.request({ method: "GET", url, tls, timeout: handshakeTimeMax, withoutProxy: true, closeAfter: true });
 }
 
 /** Each proxy appends its peer. All before the last trusted proxy's entry is the client's claim. */
