@@ -40,7 +40,7 @@ export interface ProviderRequest extends Pick<HttpClientRequest, "url" | "tls" |
 }
 
 /** Resolves with the last answer, whatever its status. Rejects if there is none, or a long one. */
-export async function send(caller: Caller, request: ProviderRequest): Promise<HttpClientResponse> {
+async function send(caller: Caller, request: ProviderRequest): Promise<HttpClientResponse> {
   const { clock, random } = caller.runtime;
   const { attemptsMax = defaults.attemptsMax, redirectsMax = defaults.redirectsMax } = request;
   for (let attempt = 1; ; attempt++) {
@@ -89,7 +89,7 @@ export function workFor<Result>({ runtime, signal }: Caller, steps: Steps<Result
 }
 
 /** The error for an answer with a bad status. Its code is `permission-denied` for 401 and 403. */
-export function refusal(request: ProviderRequest, { status, body }: HttpClientResponse): AgentError {
+function refusal(request: ProviderRequest, { status, body }: HttpClientResponse): AgentError {
   const isDenied = status === 401 || status === 403;
   const advice = isDenied ? " (check the credentials and their permissions)" : "";
   const said = withoutCredentials(text(body.subarray(0, parsedAtOnceMax)), request)
