@@ -20,7 +20,9 @@ const floors = [
   ["core/agent/client", "core/agent/newcomer", "plugins/http", "adapters/sim/group"],
   ["core/agent/server", "plugins/watches", "plugins/ui", "plugins/auto-join"],
   ["core/agent", "plugins/cli"],
+  ["adapters/compose/loading"],
   ["adapters/compose"],
+  ["adapters/compose/cluster"],
   ["adapters/node", "adapters/bun", "adapters/deno"],
 ];
 const pattern = (part) => (part.endsWith("ts") ? part : part.startsWith("plugins/") ? `${part}/` : `${part}/[^/]+$`);

@@ -22,11 +22,14 @@ import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { type Address, type Clock, formatAddress, type Host, type Runtime, type Timer } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import type { DiscoveryProvider } from "../../plugins/auto-join/extension.ts";
 import { captureHttp } from "../shared/capture-http.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import { compose } from "./container.ts";
 import { withJoinCode } from "./join-code.ts";
+import { asPlugin } from "./loading/forms.ts";
 import { type NodeHandle, nodeHandle } from "./repair.ts";
+import { twoGroupsWarning } from "./two-groups.ts";
 
 /**
  * How long `createAgent` waits for other agents. After that it resolves, as `consul agent` does,
@@ -49,8 +52,8 @@ export interface CreateAgentOptions {
   readonly dataDir?: string;
   /** A code from `consul invite`. The agent joins that cluster, as a client by default. */
   readonly joinCode?: string;
-  /** Run in addition to the built-in ones. */
-  readonly plugins?: readonly AnyPlugin[];
+  /** Run in addition to the built-in ones. `{ name, discover }` is a provider for `retry_join`. */
+  readonly plugins?: readonly (AnyPlugin | DiscoveryProvider)[];
   /** Receives log lines in Consul's format. Without it, the agent is silent. */
   readonly log?: (line: string) => void;
 }
@@ -116,6 +119,8 @@ export interface EmbeddedParts {
     logSink: (line: string) => void;
     logLevel: "error" | "info";
   }) => Runtime & { readonly host: Host; readonly logger: RootLogger };
+  /** Defaults for `config`. */
+  readonly settings?: object;
   readonly httpPlugin: AnyPlugin;
   readonly dnsPlugin: AnyPlugin;
   readonly autoJoinPlugin: AnyPlugin;
@@ -135,15 +140,9 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
     logLevel: options.log === undefined ? "error" : "info",
   });
   const http = captureHttp(listen === "none" ? undefined : runtime.httpServer);
-  const { config, others } = await configure(options, listen, runtime);
+  const { config, others } = await configure(parts, options, listen, runtime);
   if (options.log !== undefined) runtime.logger.setLevel(config.logLevel);
-  const ours = [
-    parts.httpPlugin,
-    parts.uiPlugin,
-    parts.watchesPlugin,
-    ...(listen === "none" ? [] : [parts.dnsPlugin, parts.autoJoinPlugin]),
-  ];
-  const plugins = [...ours, ...(options.plugins ?? [])];
+  const plugins = await pluginsOf(parts, options, config, runtime);
   let fatal: AgentError | undefined;
   const agent = await compose({ ...runtime, httpServer: http }, config, plugins, {
     sockets: listen !== "none",
@@ -203,6 +202,28 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
   };
 }
 
+/** Ours, then those of the options, then the modules that the configuration names. */
+async function pluginsOf(
+  parts: EmbeddedParts,
+  options: CreateAgentOptions,
+  config: AgentConfig,
+  runtime: Runtime,
+): Promise<readonly AnyPlugin[]> {
+  const others = [
+    parts.httpPlugin,
+    parts.uiPlugin,
+    parts.watchesPlugin,
+    ...(options.listen === "none" ? [] : [parts.dnsPlugin, parts.autoJoinPlugin, twoGroupsWarning(options.log !== undefined)]),
+    ...(options.plugins ?? []).map(asPlugin),
+  ];
+  if (config.plugins.length === 0) return others;
+  // Without a log, a plugin that is left out would go unnoticed.
+  const logSink = (line: string) => runtime.host?.stderr(`${line}\n`);
+  const { logger } = options.log === undefined ? parts.createRuntime({ logSink, logLevel: "error" }) : runtime;
+  const { loadForAgent } = await import("./loading/loading.ts");
+  return loadForAgent(config.plugins, { runtime: { ...runtime, logger }, others, ownsProcess: false });
+}
+
 async function historyOf(store: StoreApi, key: string): ReturnType<AgentHandle["history"]> {
   const { answer } = await store.read<"kvHistory">({ kind: "kvHistory", key }, { consistency: "default" });
   return answer.map((version) => ({ ...version, isDeletion: isDeletion(version) }));
@@ -217,6 +238,7 @@ type Listen = NonNullable<CreateAgentOptions["listen"]>;
 
 /** A server that depends on no others begins a cluster of its own. */
 async function configure(
+  { settings = {} }: EmbeddedParts,
   options: CreateAgentOptions,
   listen: Listen,
   runtime: Runtime & { readonly host: Host },
@@ -226,9 +248,11 @@ async function configure(
       ...emptySources,
       inMemory: options.dataDir === undefined,
       freePorts: listen !== "configured",
-      sections: (options.plugins ?? []).flatMap((plugin) => (plugin.config === undefined ? [] : [plugin.config.key])),
+      sections: (options.plugins ?? [])
+        .map(asPlugin)
+        .flatMap(({ name, config }) => (config === undefined ? [] : [config.key ?? name])),
       fragmentsName: "the config of createAgent",
-      fragments: [JSON.stringify(defaults(options, listen)), JSON.stringify(options.config ?? {})],
+      fragments: [defaults(options, listen), settings, options.config ?? {}].map((fragment) => JSON.stringify(fragment)),
     },
     { runtime, fallback: options.joinCode, tell: (sentence) => runtime.logger.child("agent").log("info", sentence) },
   );

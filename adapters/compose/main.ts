@@ -22,18 +22,11 @@ export async function runConsul(runtime: FullRuntime): Promise<void> {
     clock: runtime.clock,
     crypto: runtime.crypto,
     processes: runtime.processes,
-    discovery: async () => (await import("./discover.ts")).cliDiscovery(runtime, []),
+    checkPlugins: async (entries) => void (await (await import("./plugins.ts")).checkPlugins(entries, runtime)),
+    discovery: async (plugins) => (await import("./discover.ts")).cliDiscovery(runtime, plugins),
     runAgent: async ({ flags }) => {
-      const [{ runAgent }, { httpPlugin }, { dnsPlugin }, { uiPlugin }, { watchesPlugin }, { autoJoinPlugin }] =
-        await Promise.all([
-          import("./run-agent.ts"),
-          import("../../plugins/http/plugin.ts"),
-          import("../../plugins/dns/plugin.ts"),
-          import("../../plugins/ui/plugin.ts"),
-          import("../../plugins/watches/plugin.ts"),
-          import("../../plugins/auto-join/plugin.ts"),
-        ]);
-      return runAgent({ runtime, flags, plugins: [dnsPlugin, httpPlugin, uiPlugin, watchesPlugin, autoJoinPlugin] });
+      const [{ runAgent }, { ourPlugins }] = await Promise.all([import("./run-agent.ts"), import("./plugins.ts")]);
+      return runAgent({ runtime, flags, plugins: ourPlugins });
     },
   });
   runtime.host.exit(code);

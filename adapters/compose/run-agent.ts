@@ -60,6 +60,9 @@ export async function runAgent(options: RunAgentOptions): Promise<number> {
   logger.setLevel(config.logLevel);
   logger.setJson(config.logJson);
   const files = withSyslog(await openLogFile(config, runtime), followBySyslog(config, logger, host));
+  const loading = config.plugins.length === 0 ? undefined : await import("./loading/loading.ts");
+  const others = options.plugins;
+  const plugins = (await loading?.loadForAgent(config.plugins, { runtime, others, ownsProcess: true })) ?? others;
   host.outputInBackground((lines) => `    ${logger.line("warn", "agent", "Lines of the log are missing", { lines })}\n`);
   host.stdout("==> Starting Consul agent...\n");
   const exit = async (code: number): Promise<number> => {
@@ -72,7 +75,7 @@ export async function runAgent(options: RunAgentOptions): Promise<number> {
   const states = new ServiceStates(host, log);
   const signals = followSignals(runtime, states, () => running);
   try {
-    running = await start(options, { sources, config, files, states, onEnd: signals.end });
+    running = await start({ ...options, plugins }, { sources, config, files, states, onEnd: signals.end });
   } catch (error) {
     logger.openGate();
     log.log("error", "Error starting agent", { error: messageOf(error) });

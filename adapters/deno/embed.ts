@@ -4,12 +4,21 @@ import { dnsPlugin } from "../../plugins/dns/plugin.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { watchesPlugin } from "../../plugins/watches/plugin.ts";
+import type { ClusterHandle, CreateClusterOptions } from "../compose/cluster/cluster.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
 import { createRuntime } from "./runtime.ts";
 
 export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
+export type { ClusterHandle, ClusterMember, CreateClusterOptions } from "../compose/cluster/cluster.ts";
+
+const parts = { createRuntime, httpPlugin, dnsPlugin, uiPlugin, watchesPlugin, autoJoinPlugin };
 
 /** Starts an agent in this process. Resolves when it is ready. */
 export function createAgent(options?: CreateAgentOptions): Promise<AgentHandle> {
-  return createEmbeddedAgent({ createRuntime, httpPlugin, dnsPlugin, uiPlugin, watchesPlugin, autoJoinPlugin }, options);
+  return createEmbeddedAgent(parts, options);
+}
+
+/** Starts a cluster in the memory of this process. Resolves when all its members are ready. */
+export async function createCluster(options?: CreateClusterOptions): Promise<ClusterHandle> {
+  return (await import("../compose/cluster/cluster.ts")).createEmbeddedCluster(parts, options);
 }

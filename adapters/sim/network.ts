@@ -24,6 +24,8 @@ export interface NetworkFaults {
   cut: (from: string, to: string) => boolean;
 }
 
+type NetworkGround = Pick<Ground, "random" | "hosts"> & { at(delay: Millis, act: () => void): unknown };
+
 interface Listener {
   readonly host: Machine;
   readonly accept: (stream: SimStream) => void;
@@ -43,14 +45,14 @@ export class Network {
     delayMax: 1,
     cut: () => false,
   };
-  readonly #ground: Ground;
+  readonly #ground: NetworkGround;
   readonly #random: Random;
   readonly #sockets = new Map<string, { readonly host: Machine; readonly receive: (packet: Packet) => void }>();
   readonly #listeners = new Map<string, Listener>();
   readonly #streams = new Set<SimStream>();
   #nextPort = ephemeralPortFirst;
 
-  constructor(ground: Ground) {
+  constructor(ground: NetworkGround) {
     this.#ground = ground;
     this.#random = ground.random.fork("network");
   }

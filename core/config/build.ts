@@ -29,6 +29,7 @@ export interface BuildOptions {
   readonly devMode: boolean;
   readonly freePorts: boolean;
   readonly sections: readonly string[];
+  readonly plugins: AgentConfig["plugins"];
   readonly warnings: string[];
 }
 
@@ -77,6 +78,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
     ...switches(values),
     watches: settings.get("watches") as AgentConfig["watches"],
     warnings: [],
+    plugins: options.plugins,
     sections: sections(settings, options.sections),
   };
   values.refuseProblems();

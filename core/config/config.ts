@@ -3,6 +3,7 @@
  * checked. Each field is named after its key in the configuration file, in camelCase;
  * core/config/keys.ts lists all keys. Durations are in milliseconds.
  */
+import type { PluginEntry } from "./plugins.ts";
 import type { Retention } from "../catalog/changes.ts";
 import type { SocketAccess } from "../ports/http.ts";
 import type { StringMap } from "../types/json.ts";
@@ -207,6 +208,8 @@ export interface AgentConfig {
 
   /** Warnings that the agent logs once when it starts. */
   readonly warnings: readonly string[];
+  /** The modules to load as plugins, in order. */
+  readonly plugins: readonly PluginEntry[];
   /** Configuration sections that belong to plugins, by key. Core does not interpret them. */
   readonly sections: Readonly<Record<string, unknown>>;
 }

@@ -83,6 +83,7 @@ const rows: readonly Row[] = [
   ["node-meta", "map", "node_meta", "A pair of metadata for this node, as key:value. May be given several times."],
   ["non-voting-server", "bool", "non_voting_server", "(Enterprise) Has no effect."],
   ["pid-file", "string", "pid_file", "A file to write the process ID to."],
+  ["plugin", "list", sourceFlag, "A plugin to load: a JavaScript or TypeScript file, or an installed package. May be given several times."],
   ["primary-gateway", "list", "primary_gateways", "The address of a mesh gateway of the primary datacenter. May be given several times."],
   ["protocol", "int", "protocol", "The protocol version to speak; the newest by default."],
   ["raft-protocol", "int", "raft_protocol", "The Raft protocol version; the newest by default."],
@@ -123,6 +124,7 @@ export function sourcesFromFlags(given: readonly GivenFlag[]): ConfigSources {
   const scalars: Settings = new Map();
   const files: string[] = [];
   const fragments: string[] = [];
+  const plugins: string[] = [];
   let devMode = false;
   let format = "";
   for (const { name, value } of given) {
@@ -139,6 +141,9 @@ export function sourcesFromFlags(given: readonly GivenFlag[]): ConfigSources {
       case "config-format":
         format = String(value);
         break;
+      case "plugin":
+        plugins.push(String(value));
+        break;
       case "hcl":
         fragments.push(String(value));
         break;
@@ -146,7 +151,7 @@ export function sourcesFromFlags(given: readonly GivenFlag[]): ConfigSources {
         add(flag, value, lists, scalars);
     }
   }
-  return { devMode, lists, scalars, files, format, fragments };
+  return { devMode, lists, scalars, files, format, fragments, plugins };
 }
 
 function add(flag: AgentFlag, value: GivenFlag["value"], lists: Settings, scalars: Settings): void {

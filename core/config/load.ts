@@ -27,6 +27,7 @@ import { parseLiteralJson } from "../go/json.ts";
 import { any, decode, map } from "../go/json-decode.ts";
 import { renamedKeys } from "./keys.ts";
 import { mergeSettings } from "./merge.ts";
+import { type PluginEntry, pluginOfFlag, readPlugins } from "./plugins.ts";
 import { reportUnbuilt, warnEnterprise } from "./unbuilt.ts";
 import { validateConfig } from "./validate.ts";
 
@@ -44,6 +45,8 @@ export interface ConfigSources {
   readonly files: readonly string[];
   /** `-config-format`. "" chooses the format by each file's extension. */
   readonly format: string;
+  /** `-plugin`. */
+  readonly plugins?: readonly string[];
   /** `-hcl`. */
   readonly fragments: readonly string[];
   /**
@@ -115,7 +118,12 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
       format: "hcl",
     }),
   );
-  const decode = (source: Source): Settings => decodeSource(source, sources.sections ?? [], warnings);
+  const plugins: PluginEntry[] = [];
+  const decode = (source: Source): Settings => {
+    const decoded = decodeSource(source, sources.sections ?? [], warnings);
+    for (const entry of decoded.plugins) plugins.push(files.includes(source) ? { ...entry, namedIn: source.name } : entry);
+    return decoded.settings;
+  };
 
   const given = mergeSettings([sources.lists, ...files.map(decode), underKnownNames(sources.scalars), ...fragments.map(decode)]);
   const brought = (await sources.defaultsFor?.(given)) ?? (given.get("join_code") ? unredeemed : new Map());
@@ -127,6 +135,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
     validateOnly: sources.validateOnly ?? false,
     freePorts: sources.freePorts ?? false,
     sections: sources.sections ?? [],
+    plugins: [...plugins, ...(sources.plugins ?? []).map(pluginOfFlag)],
     warnings,
   });
   // A join code brings a data directory.
@@ -150,7 +159,7 @@ export async function loadServices(
   } catch (error) {
     throw refuse(messageOf(error), error);
   }
-  const settings = decodeSource({ name: path, content, format: path.endsWith(".json") ? "json" : "hcl" }, [], []);
+  const { settings } = decodeSource({ name: path, content, format: path.endsWith(".json") ? "json" : "hcl" }, [], []);
   const problems: string[] = [];
   const services = ((settings.get("services") ?? []) as readonly Settings[]).map((service) =>
     fillService(serviceFromFile(service, problems), (key, text) => expandWithin(key, text, host, problems)),
@@ -203,11 +212,18 @@ function formatOf(path: string): "hcl" | "json" | undefined {
   return path.endsWith(".json") ? "json" : undefined;
 }
 
-function decodeSource(source: Source, sections: readonly string[], warnings: string[]): Settings {
+function decodeSource(
+  source: Source,
+  sections: readonly string[],
+  warnings: string[],
+): { readonly settings: Settings; readonly plugins: readonly PluginEntry[] } {
   const failed = (problem: string): AgentError => refuse(`failed to parse ${source.name}: ${problem}`);
   let raw: HclObject;
+  let plugins: readonly PluginEntry[];
   try {
-    raw = parseSource(source);
+    const { plugins: named, ...rest } = parseSource(source);
+    raw = rest;
+    plugins = named === undefined || named === null ? [] : readPlugins(named, hasBlocks(source));
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
     throw failed(error.message);
@@ -219,7 +235,12 @@ function decodeSource(source: Source, sections: readonly string[], warnings: str
   if (refused.length < unknown.length) warnings.push('config key "acl_enforce_version_8" is deprecated and should be removed');
   if (refused.length > 0) throw failed(errorList(refused.map((key) => `invalid config key ${key}`)));
   for (const key of ignored) warnings.push(`${key}: not built yet; it has no effect`);
-  return gatherSingles(underKnownNames(settings));
+  return { settings: gatherSingles(underKnownNames(settings)), plugins };
+}
+
+/** A source that begins with "{" is JSON, whatever its format is said to be. */
+function hasBlocks({ content }: Source): boolean {
+  return !/^\s*\{/.test(typeof content === "string" ? content : text(content));
 }
 
 /**

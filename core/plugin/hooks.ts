@@ -21,7 +21,7 @@ export interface HookTypes {
   };
   /**
    * Each plugin may change the value, in the order of the plugins. A plugin refuses the value by
-   * throwing.
+   * throwing an `AgentError`.
    */
   filter: {
     registerService: ServiceDefinition;

@@ -92,7 +92,7 @@ export class PluginHost {
 
   #setUp(plugin: AnyPlugin): Lifecycle | undefined {
     const { runtime, agent, hooks, logger, sections } = this.#options;
-    const config = plugin.config?.schema.parse(sections[plugin.config.key]);
+    const config = plugin.config?.schema.parse(sections[plugin.config.key ?? plugin.name]);
     const life = plugin.setup({
       config,
       runtime,
@@ -121,7 +121,8 @@ export class PluginHost {
   }
 }
 
-function requireCapabilities(plugin: AnyPlugin, runtime: Runtime): void {
+/** Throws `config-invalid` if the runtime lacks a port that the plugin needs. */
+export function requireCapabilities(plugin: AnyPlugin, runtime: Runtime): void {
   const missing = (plugin.needs ?? []).filter((capability: Capability) => runtime[capability] === undefined);
   if (missing.length === 0) return;
   throw new AgentError("config-invalid", {

@@ -25,8 +25,11 @@ export interface Plugin<Config = undefined> {
   readonly needs?: readonly Capability[];
   /** Plugins that must be set up and started first. */
   readonly after?: readonly string[];
-  /** The section of the agent's configuration that belongs to this plugin. */
-  readonly config?: { readonly key: string; readonly schema: Schema<Config> };
+  /**
+   * Reads the plugin's section. For a loaded module, that is its block in `plugins`. For an object
+   * given to `createAgent`, it is the top-level `key`, by default the plugin's name.
+   */
+  readonly config?: { readonly key?: string; readonly schema: Schema<Config> };
   /**
    * Registers what the plugin offers and does no I/O. Returns a {@link Lifecycle} if there is
    * something to start or stop.

@@ -36,7 +36,7 @@ export const sections: readonly { readonly title: string; readonly commands: rea
   { title: "Services and data", commands: ["catalog", "services", "checks", "kv", "lock", "watch", "event", "exec"] },
   { title: "Connect", commands: ["connect", "intention", "config"] },
   { title: "Security", commands: ["acl", "login", "logout", "keygen", "keyring", "tls"] },
-  { title: "Other", commands: ["version", "help"] },
+  { title: "Other", commands: ["plugin", "version", "help"] },
 ];
 
 const load = (module: Promise<{ readonly command: LoadedCommand }>): Promise<LoadedCommand> =>
@@ -153,6 +153,8 @@ const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["do
   ["operator raft transfer-leader", "Let another server lead", () => load(import("./commands/operator-raft-transfer-leader.ts"))],
   ["operator usage", "How much there is", "group"],
   ["operator usage instances", "Count services and instances", () => load(import("./commands/operator-usage-instances.ts"))],
+  ["plugin", "Plugins of your own", "group"],
+  ["plugin new", "Write a working plugin and its test", () => load(import("./commands/plugin-new.ts"))],
   ["reload", "Read the configuration files again", () => load(import("./commands/reload.ts"))],
   ["rendezvous", "Host a meeting point for agents", () => load(import("./commands/rendezvous.ts"))],
   ["rendezvous invite", "Print a code with which a new agent joins", () => load(import("./commands/rendezvous-invite.ts"))],

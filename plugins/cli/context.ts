@@ -2,6 +2,7 @@
  * Everything that the command line needs from its runtime: ports, and a function that runs an
  * agent.
  */
+import type { PluginEntry } from "../../core/config/plugins.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
@@ -33,7 +34,9 @@ export interface CliContext {
    */
   readonly runAgent: (invocation: AgentInvocation) => Promise<number>;
   /** Loads the providers for `consul discover` and `consul join`. */
-  readonly discovery?: () => Promise<CliDiscovery>;
+  readonly discovery?: (plugins: readonly PluginEntry[]) => Promise<CliDiscovery>;
+  /** Imports plugins and lets them read their sections. Rejects with `config-invalid`. */
+  readonly checkPlugins?: (plugins: readonly PluginEntry[]) => Promise<void>;
 }
 
 export interface CliDiscovery {

@@ -1,11 +1,20 @@
 /** Providers on the command line, for `discover` and `join`. */
+import { pluginOfFlag } from "../../core/config/plugins.ts";
 import { goQuote } from "../../core/go/text.ts";
-import { CommandError } from "./command.ts";
-import type { CliContext, CliDiscovery } from "./context.ts";
+import { type Call, CommandError, orFail } from "./command.ts";
+import type { CliDiscovery } from "./context.ts";
 
-export function openDiscovery({ context }: { readonly context: CliContext }): Promise<CliDiscovery> {
+export const pluginFlags = {
+  plugin: {
+    kind: "list",
+    placeholder: "file",
+    help: "A plugin with a provider: a JavaScript or TypeScript file, or an installed package.",
+  },
+} as const;
+
+export function openDiscovery({ context, flags }: Pick<Call<typeof pluginFlags>, "context" | "flags">): Promise<CliDiscovery> {
   if (context.discovery === undefined) throw new CommandError("This runtime has no providers. Give addresses instead.");
-  return context.discovery();
+  return orFail("Error loading plugins", context.discovery(flags.plugin.map(pluginOfFlag)));
 }
 
 /** Puts an entry together that the shell has split, and restores the quotes that it has removed. */

@@ -92,6 +92,8 @@ export const httpRoutes: ExtensionPoint<Route> = {
   check(route) {
     if (!route.path.startsWith("/")) throw new Error(`An HTTP route's path starts with "/": ${route.path}`);
     if (/[:*{}?#]/.test(route.path)) throw new Error(`An HTTP route's path is plain text without parameters: ${route.path}`);
+    if (!Array.isArray(route.methods) || typeof route.handle !== "function")
+      throw new Error(`An HTTP route needs a list of methods and a function handle: ${route.path}`);
   },
 };
 

@@ -67,6 +67,20 @@ for (const agent of [client, server, first]) await agent.stop();`;
     assert.equal(code, 0, stderr);
   });
 
+  it("runs the README's cluster, and the process then ends by itself", async () => {
+    writeFileSync(join(app, "cluster.mjs"), examples("README.md").find((code) => code.includes("createCluster")) as string);
+    const { code, stdout, stderr } = await start(program, "cluster.mjs");
+    assert.equal(stdout, "still here\n", stderr);
+    assert.equal(code, 0, stderr);
+  });
+
+  it("has the types for the guide's plugin in TypeScript, and loads it", async () => {
+    writeFileSync(join(app, "racks.ts"), examples("docs/plugins.md")[0] as string, { mode: 0o644 });
+    compile("racks.ts");
+    const { stdout, stderr } = await start(program, "node_modules/.bin/consul", "discover", "-plugin=racks.ts", "racks");
+    assert.match(stdout, /The rack to join/, stderr);
+  });
+
   it("runs an application's own test of the simulator's page", async () => {
     const [example] = examples("docs/simulator.md");
     writeFileSync(join(app, "lock.test.mjs"), example as string);

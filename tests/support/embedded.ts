@@ -1,9 +1,10 @@
-/** `createAgent` of the runtime on which the test runs. */
-import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/embed.ts";
+/** The library of the runtime on which the test runs. */
+type Library = typeof import("../../adapters/node/embed.ts");
 
-export async function createAgent(options?: CreateAgentOptions): Promise<AgentHandle> {
-  const globals = globalThis as { Bun?: unknown; Deno?: unknown };
-  if (globals.Bun !== undefined) return (await import("../../adapters/bun/embed.ts")).createAgent(options);
-  if (globals.Deno !== undefined) return (await import("../../adapters/deno/embed.ts")).createAgent(options);
-  return (await import("../../adapters/node/embed.ts")).createAgent(options);
+function library(): Promise<Library> {
+  if ("Bun" in globalThis) return import("../../adapters/bun/embed.ts");
+  return "Deno" in globalThis ? import("../../adapters/deno/embed.ts") : import("../../adapters/node/embed.ts");
 }
+
+export const createAgent: Library["createAgent"] = async (options) => (await library()).createAgent(options);
+export const createCluster: Library["createCluster"] = async (options) => (await library()).createCluster(options);

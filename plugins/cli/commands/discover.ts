@@ -2,11 +2,12 @@
 import { isDiscovery } from "../../../core/config/discovery-text.ts";
 import type { DiscoveryKey, DiscoveryProvider } from "../../auto-join/extension.ts";
 import { type Call, defineCommand, orFail, say } from "../command.ts";
-import { entryOf, openDiscovery } from "../discovery.ts";
+import { entryOf, openDiscovery, pluginFlags } from "../discovery.ts";
 import { table } from "../table.ts";
 
 const flags = {
   wan: { kind: "bool", initial: false, help: "Ask as for retry_join_wan." },
+  ...pluginFlags,
 } as const;
 
 export const command = defineCommand({

@@ -4,10 +4,11 @@ import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { type Call, complain, CommandError, defineCommand, say } from "../command.ts";
-import { entryOf, namesProvider, openDiscovery } from "../discovery.ts";
+import { entryOf, namesProvider, openDiscovery, pluginFlags } from "../discovery.ts";
 
 const flags = {
   wan: { kind: "bool", initial: false, help: "Join the pool of servers of all datacenters. Servers only." },
+  ...pluginFlags,
   ...clientFlags,
 } as const;
 

@@ -17,7 +17,9 @@ export const command = defineCommand({
   description: `
 Checks configuration files together, as one agent would read them: their syntax, that every key exists and has a value of
 its type, and that the values fit one another. What only shows when an agent starts, such as a port that is taken, is not
-checked. Files that only hold services or checks need the others beside them.`,
+checked. Files that only hold services or checks need the others beside them.
+
+Plugins are imported, which runs their code, so that they can check their own blocks. They are not started.`,
   examples: [
     { purpose: "Check a directory before a reload", line: "consul validate /etc/consul.d" },
     { purpose: "The same in a script", line: "consul validate -quiet /etc/consul.d && consul reload" },
@@ -32,10 +34,12 @@ async function run(call: Call<typeof flags>): Promise<number> {
   const format = flags["config-format"];
   // The missing quote at the end is in Consul's own message, too.
   if (!["", "hcl", "json"].includes(format)) throw new CommandError("-config-format must be either 'hcl' or 'json");
-  const { warnings } = await orFail(
+  const { warnings, plugins } = await orFail(
     "Config validation failed",
     loadConfig({ ...emptySources, files: args, format, validateOnly: true }, context.host),
   );
+  if (plugins.length > 0 && context.checkPlugins !== undefined)
+    await orFail("Config validation failed", context.checkPlugins(plugins));
   if (flags.quiet) return 0;
   for (const warning of warnings) complain(context, warning);
   say(context, "Configuration is valid!");

@@ -1,0 +1,158 @@
+/**
+ * A cluster inside your process, for tests. Its members are whole agents with real time. They keep
+ * their data in memory, and reach each other through network.ts, which can be cut.
+ */
+import type { Clock } from "../../../core/ports/mod.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { createClock } from "../../node-api/clock.ts";
+import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent, type EmbeddedParts } from "../embed.ts";
+import { MemoryNetwork, memoryPorts } from "./network.ts";
+
+/** Each member joins all others, so that all know each other at once. */
+const membersMax = 50;
+const leaderWaitMax: Millis = 30_000;
+const leaderLookInterval: Millis = 5;
+
+const settings = {
+  ports: { ...memoryPorts, serf_wan: -1 },
+  performance: { raft_multiplier: 1 },
+  gossip_lan: { gossip_interval: "50ms", probe_interval: "200ms", probe_timeout: "100ms" },
+  // A server that is cut off keeps its vote, so that the same group is there after `heal`.
+  autopilot: { cleanup_dead_servers: false },
+};
+
+/** `config` and `plugins` apply to every member. Each line of `log` begins with a member's name. */
+export interface CreateClusterOptions extends Pick<CreateAgentOptions, "config" | "plugins" | "log"> {
+  /** Default: 3. */
+  readonly servers?: number;
+  /** Default: 0. */
+  readonly clients?: number;
+}
+
+/** `url` and `dns` are real, and no partition affects them. Agents outside cannot join. */
+export interface ClusterMember extends AgentHandle {
+  /** "server-1", "client-2". */
+  readonly name: string;
+  /** Ends the agent for good without a word to the others, who find it failed. */
+  kill(): Promise<void>;
+  /** Cuts this member and its `companions` off from all others. They still reach each other. */
+  partition(...companions: readonly ClusterMember[]): void;
+  /** Connects this member again to all that are not cut off. */
+  heal(): Promise<void>;
+}
+
+export interface ClusterHandle {
+  readonly servers: readonly ClusterMember[];
+  readonly clients: readonly ClusterMember[];
+  /** Waits for a leader that a majority follows now. Rejects with `timeout` after 30 s. */
+  leader(): Promise<ClusterMember>;
+  /** Ends all partitions. */
+  heal(): Promise<void>;
+  stop(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+interface Shared {
+  readonly parts: EmbeddedParts;
+  readonly options: CreateClusterOptions;
+  readonly clock: Clock;
+  readonly network: MemoryNetwork;
+  readonly running: Set<ClusterMember>;
+}
+
+/** Resolves when all members can read and write. If this rejects, nothing is left running. */
+export async function createEmbeddedCluster(parts: EmbeddedParts, options: CreateClusterOptions = {}): Promise<ClusterHandle> {
+  const { servers = 3, clients = 0 } = options;
+  if (![servers, clients].every(Number.isInteger) || servers < 1 || clients < 0 || servers + clients > membersMax) {
+    const message = `createCluster takes whole numbers: at least 1 server, and at most ${membersMax} members. It got servers: ${servers}, clients: ${clients}`;
+    throw new AgentError("config-invalid", { message });
+  }
+  const clock = createClock();
+  const shared: Shared = { parts, options, clock, network: new MemoryNetwork(clock), running: new Set() };
+  const all = async (act: (member: ClusterMember) => Promise<void>) => void (await Promise.all([...shared.running].map(act)));
+  const stop = (): Promise<void> => {
+    shared.network.healAll(); // an agent that stops waits for its calls
+    return all((member) => member.stop()).finally(() => shared.network.close());
+  };
+  try {
+    for (let number = 1; number <= servers; number++) await addMember(shared, `server-${number}`, { bootstrap_expect: servers });
+    await leaderOf(shared);
+    for (let number = 1; number <= clients; number++) await addMember(shared, `client-${number}`, { server: false });
+    await all((member) => member.ready());
+  } catch (error) {
+    await stop().catch(() => undefined); // the first error says more
+    throw error;
+  }
+  return {
+    servers: [...shared.running].slice(0, servers),
+    clients: [...shared.running].slice(servers),
+    leader: () => leaderOf(shared),
+    heal: () => all((member) => member.heal()),
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
+}
+
+const addressOf = (member: ClusterMember): string => member.config.advertiseAddr;
+
+async function addMember({ parts, options, network, running }: Shared, name: string, role: object): Promise<void> {
+  const machine = network.add(name);
+  const { address } = machine;
+  const { config = {}, plugins = [], log } = options;
+  const others = () => [...running].map(addressOf).filter((other) => other !== address && !network.isCutOff(other));
+  const createRuntime: EmbeddedParts["createRuntime"] = (logging) => {
+    const runtime = parts.createRuntime(logging);
+    return { ...runtime, ...network.portsOf(machine, runtime) };
+  };
+  const agent = await createEmbeddedAgent(
+    { ...parts, createRuntime, settings },
+    {
+      config: { ...config, ...role, node_name: name, bind_addr: address, start_join: others() },
+      plugins,
+      ...(log === undefined ? {} : { log: (line) => log(`${name} ${line}`) }),
+    },
+  );
+  const stopAgent = agent.stop;
+  const stop = (): Promise<void> => {
+    running.delete(member);
+    return stopAgent();
+  };
+  const member: ClusterMember = Object.assign(agent, {
+    name,
+    joinAddress: undefined,
+    stop,
+    [Symbol.asyncDispose]: stop,
+    kill() {
+      network.kill(machine);
+      return stop();
+    },
+    partition: (...companions: readonly ClusterMember[]) => network.partition([address, ...companions.map(addressOf)]),
+    async heal() {
+      if (!network.isCutOff(address)) return;
+      network.heal(address);
+      // Gossip by itself looks for failed members only every 30 s.
+      if (running.has(member) && others().length > 0) await agent.cluster.join(others(), "lan");
+    },
+  });
+  running.add(member);
+}
+
+/** A leader that was cut off still believes in itself for a while, so a write has to prove it. */
+async function leaderOf({ clock, running }: Shared): Promise<ClusterMember> {
+  const deadline = clock.monotonic() + leaderWaitMax;
+  const asked = new Set<ClusterMember>();
+  let proven: ClusterMember | undefined;
+  const ask = async (member: ClusterMember): Promise<void> => {
+    asked.add(member);
+    const [{ status }] = await Promise.allSettled([member.store.write({ kind: "barrier" })]);
+    if (status === "fulfilled" && member.cluster.isLeader()) proven = member;
+    asked.delete(member);
+  };
+  while (running.size > 0 && clock.monotonic() < deadline) {
+    for (const member of running) if (member.cluster.isLeader() && !asked.has(member)) void ask(member);
+    await new Promise<void>((resolve) => void clock.after(leaderLookInterval, resolve));
+    if (proven !== undefined) return proven;
+  }
+  throw new AgentError("timeout", { message: "The cluster has no leader. Most of its servers must run and reach each other" });
+}

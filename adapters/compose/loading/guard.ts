@@ -1,0 +1,124 @@
+/** Stands between the agent and a loaded plugin, which may throw anything and may never answer. */
+import type { Hooks } from "../../../core/plugin/hooks.ts";
+import type { AnyPlugin } from "../../../core/plugin/host.ts";
+import type { Lifecycle, PluginContext } from "../../../core/plugin/plugin.ts";
+import type { Clock, Logger } from "../../../core/ports/mod.ts";
+import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+
+const startTimeMax: Millis = 5000;
+/** A plugin that uses all the time until its deadline needs a moment to say that it is done. */
+const stopGrace: Millis = 500;
+const errorLengthMax = 1000;
+/** After this many failures of one kind, only the 16th, the 32nd and so on are logged. */
+const reportsInFull = 8;
+
+/** `problem` continues the sentence "Plugin …". */
+export type Report = (plugin: string, problem: string, error: unknown) => void;
+
+export function reporter(logger: Logger): Report {
+  const counts = new Map<string, number>();
+  return (plugin, problem, error) => {
+    const times = (counts.get(plugin + problem) ?? 0) + 1;
+    counts.set(plugin + problem, times);
+    if (times > reportsInFull && !Number.isInteger(Math.log2(times))) return;
+    logger.log("error", `Plugin ${problem}`, { plugin, error: describe(error), ...(times > 1 ? { times } : {}) });
+  };
+}
+
+/** Returns a plugin whose setup, start and stop always succeed in time. `config` is its section. */
+export function guarded(plugin: AnyPlugin, config: unknown, report: Report): AnyPlugin {
+  const { name } = plugin;
+  return {
+    name,
+    setup(context) {
+      const attempt = (problem: string, limit: Millis, work: () => unknown): Promise<void> =>
+        inTime(context.runtime.clock, limit, work).then(
+          () => {},
+          (error: unknown) => report(name, problem, error),
+        );
+      try {
+        const life = setUp(plugin, { ...context, config }, report);
+        return {
+          start: () => attempt("failed to start", startTimeMax, () => life?.start?.()),
+          stop: (deadline) => attempt("failed to stop", deadline + stopGrace, () => life?.stop?.(deadline)),
+        };
+      } catch (error) {
+        return report(name, "failed in setup, and is left out", error);
+      }
+    },
+  };
+}
+
+/** Holds all registrations back until `setup` has returned, so that a failure leaves none. */
+function setUp(plugin: AnyPlugin, context: PluginContext<unknown>, report: Report): Lifecycle | undefined {
+  let held: (() => void)[] | undefined = [];
+  const register = (act: () => void): void => void (held === undefined ? act() : held.push(act));
+  const life = plugin.setup({
+    ...context,
+    hooks: guardedHooks(plugin.name, context.hooks, register, report),
+    extend(point, extension) {
+      point.check?.(extension);
+      register(() => context.extend(point, extension));
+    },
+  });
+  if (life instanceof Promise) {
+    life.catch(() => {}); // the error below says more
+    throw new Error("setup must not be async. Return { async start() {…} } for work that waits");
+  }
+  for (const act of held) act();
+  held = undefined;
+  return life ?? undefined;
+}
+
+function guardedHooks(plugin: string, hooks: Hooks, register: (act: () => void) => void, report: Report): Hooks {
+  return {
+    ...hooks,
+    onFirst: (hook, answer) => register(() => hooks.onFirst(hook, answer)),
+    onNotify: (hook, listener) =>
+      register(() =>
+        hooks.onNotify(hook, async (event) => {
+          try {
+            await listener(event);
+          } catch (error) {
+            report(plugin, `failed in ${hook}`, error);
+          }
+        }),
+      ),
+    onFilter: (hook, change) =>
+      register(() =>
+        hooks.onFilter(hook, (value) => {
+          try {
+            const changed = change(value);
+            if (Object.keys(value).every((key) => key in Object(changed))) return changed;
+            throw new Error("a filter must return the whole value, and must not be async");
+          } catch (error) {
+            if (error instanceof AgentError) throw error; // a refusal on purpose
+            report(plugin, `failed in ${hook}`, error);
+            return value;
+          }
+        }),
+      ),
+  };
+}
+
+/** Rejects if `work` throws, rejects or takes longer than `limit`. It cannot end the work. */
+export function inTime(clock: Clock, limit: Millis, work: () => unknown): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.after(limit, () => reject(new Error(`not done after ${limit / 1000} s`)));
+    void (async () => work())()
+      .then(resolve, reject)
+      .finally(() => timer.cancel());
+  });
+}
+
+/** One bounded line for any value that was thrown. */
+export function describe(error: unknown): string {
+  try {
+    return messageOf(error)
+      .slice(0, errorLengthMax)
+      .replace(/[\s\p{C}]+/gu, " ");
+  } catch {
+    return "it threw a value that cannot be shown";
+  }
+}

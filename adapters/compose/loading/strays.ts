@@ -1,0 +1,38 @@
+/**
+ * Catches the errors of a plugin's own timers, sockets and forgotten promises, at which a runtime
+ * would end the process. A mistake in the agent's own code still ends it, because its state is then
+ * unknown. The stack tells the two apart. AsyncLocalStorage cannot: a plugin's context would pass
+ * to every timer of Raft that one of its writes sets.
+ */
+import { dirname } from "node:path";
+import { fileURLToPath } from "node:url";
+import { AgentError } from "../../../core/types/errors.ts";
+import type { Report } from "./guard.ts";
+
+/** `names` has the name of each plugin by its file. It is read at each error. */
+export function catchStrays(names: ReadonlyMap<string, string>, report: Report): void {
+  const ourFolder = dirname(filesOf(new Error("here"))[0] ?? "");
+  const caught = (error: unknown): void => {
+    const files = filesOf(error);
+    const name = files.map((file) => names.get(file)).find(Boolean);
+    // An AgentError is an expected answer to a call, which a plugin may have forgotten to await.
+    if (name === undefined && files[0] !== undefined && dirname(files[0]) === ourFolder && !(error instanceof AgentError)) {
+      process.stderr.write(`${(error as Error).stack}\n`);
+      process.exit(1);
+    }
+    report(name ?? [...names.values()].join(" or "), "left an error uncaught", error);
+  };
+  process.on("uncaughtException", caught);
+  process.on("unhandledRejection", caught);
+}
+
+/** The files in the stack, innermost first, without the runtime's own. */
+function filesOf(error: unknown): readonly string[] {
+  try {
+    return [...((error as Error).stack ?? "").matchAll(/^\s+at (?:async )?(?:.*? \()?(.+?):\d+(?::\d+)?\)?$/gm)]
+      .map(([, file = ""]) => (file.startsWith("file:") ? fileURLToPath(file) : file))
+      .filter((file) => !/^(?:node:|ext:|internal:|native$|unknown$)/.test(file));
+  } catch {
+    return []; // a plugin may throw any value
+  }
+}

@@ -1,0 +1,124 @@
+/** Plugins as a user writes and loads them: the guide, the scaffold, faulty ones, an executable. */
+import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createAgent } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { consulPath, root, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+
+const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
+const binary = runtime === "node" ? process.execPath : join(root, `.toolchain/${runtime}/node_modules/.bin/${runtime}`);
+const guide = readFileSync(join(root, "docs/plugins.md"), "utf8");
+
+/** Returns a folder with these files, and a shell in it that knows `consul`. */
+function folderWith(files: Readonly<Record<string, string>>) {
+  const cwd = temporaryFolder();
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text, { mode: 0o644 });
+  mkdirSync(join(cwd, "bin"));
+  symlinkSync(consulPath, join(cwd, "bin/consul"));
+  const env = { PATH: `${cwd}/bin:${process.env["PATH"]}` };
+  return { cwd, sh: (line: string) => run("sh", ["-ec", line], { cwd, env }) };
+}
+
+function filesOf(page: string): Record<string, string> {
+  return Object.fromEntries(
+    [...page.matchAll(/Save this as `(.+?)`.*?```\w+\n(.*?)```/gs)].map(([, name, text]) => [name, text]),
+  );
+}
+
+async function followGuide(program: string): Promise<void> {
+  await using first = await createAgent({ config: { node_name: "first" } });
+  const page = guide.replaceAll("127.0.0.1:8301", first.joinAddress!);
+  const { cwd, sh } = folderWith(filesOf(page));
+  const sessions = [...page.matchAll(/```console\n((?:\$ .*\n)+)([^`]*)```/g)];
+  assert.equal(sessions.length, 2);
+  for (const [, typed = "", printed] of sessions) {
+    const { stdout, stderr } = await sh(typed.replaceAll("$ consul", `"${program}"`).replaceAll("$ ", ""));
+    assert.equal(stdout, printed, stderr);
+  }
+  const command = join(cwd, "here");
+  writeFileSync(command, `#!/bin/sh\ncd "${cwd}" && exec "${program}" "$@"\n`, { mode: 0o755 });
+  const args = ["-config-file=agent.hcl", "-config-file=racks.hcl"];
+  const second = await RunningAgent.start({ command, args, ready: /welcome: name=first|\[ERROR\] agent: Plugin/ });
+  try {
+    assert.deepEqual(await second.json("/v1/racks"), { north: [first.joinAddress] });
+    for (const name of ["seeds", "racks"])
+      assert.match(second.output, new RegExp(`INFO.*provider=${name}.*${first.joinAddress}`));
+  } finally {
+    await second.stop();
+  }
+}
+
+describe("plugins of one's own", () => {
+  it("work as the guide says", () => followGuide(consulPath));
+
+  if (runtime === "bun")
+    it("work in a single executable", async () => {
+      const program = join(temporaryFolder(), "consul");
+      const built = await run(binary, [
+        "build",
+        "--compile",
+        "--external=koffi",
+        join(root, "dist/consul-bun.mjs"),
+        `--outfile=${program}`,
+      ]);
+      assert.equal(built.code, 0, built.stderr);
+      await followGuide(program);
+    });
+
+  it("are written by `plugin new` with a test, and serve `consul join`", async () => {
+    const { sh } = folderWith({});
+    const { stdout } = await sh("consul plugin new join my-seeds");
+    assert.equal((await sh(/Try it: +(.*)/.exec(stdout)![1]!)).stdout, "10.0.0.1\n");
+    const test = { node: "--test", bun: "test", deno: "test -A" }[runtime];
+    const tested = await sh(`env -u NODE_TEST_CONTEXT NO_COLOR=1 "${binary}" ${test} ./my-seeds.test.mjs 2>&1`);
+    assert.match(tested.stdout, /pass 2|2 pass/);
+    assert.match((await sh("consul plugin new join my-seeds")).stderr, /my-seeds.mjs exists/);
+    assert.match((await sh("consul plugin new join ../up")).stderr, /A name begins with a letter/);
+
+    await using agent = await createAgent();
+    const entry = "-plugin my-seeds.mjs provider=my-seeds path=list";
+    const joined = await sh(`echo ${agent.joinAddress} > list; consul join -http-addr=${agent.url} ${entry}`);
+    assert.match(joined.stdout, /contacting 1 nodes/, joined.stderr);
+  });
+
+  it("fail `validate` if they are broken, and the start if others may write to them", async () => {
+    const { cwd, sh } = folderWith({ ...filesOf(guide), "seeds.mjs": "export default 7" });
+    assert.match((await sh("consul validate agent.hcl")).stderr, /validation failed: plugin .*seeds.mjs: A plugin is either/);
+    chmodSync(join(cwd, "seeds.mjs"), 0o666);
+    const { code, stderr } = await sh("consul agent -config-file agent.hcl");
+    assert.match(stderr, /plugin ".\/seeds.mjs" in agent.hcl: refused, because others may write/);
+    assert.equal(code, 1);
+  });
+
+  it("are named for stray errors while the agent goes on, and stay over a reload", async () => {
+    const plugin = (name: string, start: string) => `export default { name: "${name}", setup: () => ({ start() { ${start} } }) }`;
+    const { cwd } = folderWith({
+      "timer.mjs": plugin("timer", 'setTimeout(() => { throw new Error("late"); }); setTimeout(() => { throw "bare"; });'),
+      "promise.ts": plugin("promise", 'Promise.reject(new Error("forgotten" as string));'),
+      "a.json": '{ "plugins": { "./timer.mjs": {} } }',
+    });
+    const agent = await RunningAgent.start({ args: ["-dev", `-config-file=${cwd}/a.json`, `-plugin=${cwd}/promise.ts`] });
+    try {
+      writeFileSync(join(cwd, "a.json"), '{ "plugins": { "./other.mjs": {} } }');
+      assert.equal((await agent.request("PUT", "/v1/agent/reload")).status, 200);
+      await agent.said(/only after a restart: key=plugins/);
+      await agent.said(/(?:uncaught.*){3}/s);
+      assert.match(agent.output, /left an error uncaught: plugin=timer error=late/);
+      assert.match(agent.output, /left an error uncaught: plugin=promise error=forgotten/);
+      assert.match(agent.output, /left an error uncaught: plugin="timer or promise" error=bare/);
+    } finally {
+      await agent.stop();
+    }
+  });
+
+  it("do not hide a mistake in the agent's own code", async () => {
+    // The signal makes a function of the agent fail with no plugin in its stack.
+    const { cwd } = folderWith({
+      "a.mjs": 'export default { name: "a", setup({ agent }) { process.on("SIGUSR2", agent.stats.bind(null)); } }',
+    });
+    const agent = await RunningAgent.start({ args: ["-dev", `-plugin=${cwd}/a.mjs`] });
+    agent.signal("SIGUSR2");
+    const ended = await Promise.race([agent.ended(), agent.said(/uncaught/).then(() => agent.stop())]);
+    assert.equal(ended?.code, 1, agent.output);
+  });
+});

@@ -1,0 +1,97 @@
+/** `createCluster`, and agents that meet within one process. */
+import { Resolver } from "node:dns/promises";
+import type { AgentHandle } from "../../adapters/compose/embed.ts";
+import type { Plugin } from "../../core/plugin/plugin.ts";
+import { createAgent, createCluster } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist } from "../support/patience.ts";
+
+const becomes = (ask: () => Promise<unknown>, wanted: unknown) => insist(ask, (got) => got === wanted);
+const put = (agent: AgentHandle, body: string) =>
+  becomes(async () => (await agent.fetch("/v1/kv/a", { method: "PUT", body })).status, 200);
+const stale = async (agent: AgentHandle) => (await agent.fetch("/v1/kv/a?raw&stale")).text();
+const statusAt = (agent: AgentHandle, node: string) => async () =>
+  agent.cluster.members("lan").find(({ name }) => name === node)?.status;
+
+describe("createCluster", () => {
+  it("gives one cluster whose HTTP, DNS and checks are real, and which outlives its leader", async () => {
+    await createCluster({ servers: 0 }).catch(() => {}); // imports the library
+    const begun = performance.now();
+    await using cluster = await createCluster({ servers: 3, clients: 2 });
+    console.log(`3 servers and 2 clients were ready after ${Math.round(performance.now() - begun)} ms`);
+    const client = cluster.clients[1]!;
+    assert.equal((await (await fetch(`${client.url}/v1/catalog/nodes`)).json()).length, 5);
+    const peers = await client.cluster.raftServers!({ consistency: "default" });
+    assert.equal(peers.filter(({ voter }) => voter).length, 3);
+    assert.deepEqual(await (await client.fetch("/v1/catalog/datacenters")).json(), ["dc1"]);
+    const resolver = new Resolver();
+    resolver.setServers([`127.0.0.1:${client.dns?.port}`]);
+    assert.deepEqual(await resolver.resolve4("client-2.node.consul"), [client.config.advertiseAddr]);
+    const body = JSON.stringify({ Name: "real", TCP: new URL(client.url!).host, Interval: "1h" });
+    await client.fetch("/v1/agent/check/register", { method: "PUT", body });
+    await client.on(client.name).runCheck("real");
+    assert.equal((await (await client.fetch("/v1/agent/checks")).json()).real.Status, "passing");
+
+    const first = await cluster.leader();
+    await first.kill();
+    assert.notEqual((await cluster.leader()).name, first.name);
+    await put(client, "after");
+    await becomes(statusAt(client, first.name), "failed");
+  });
+
+  it("cuts a leader off with a client, and lets both catch up after heal", async () => {
+    await using cluster = await createCluster({ clients: 1 });
+    const client = cluster.clients[0]!;
+    const first = await cluster.leader();
+    await put(first, "before");
+    await becomes(() => stale(first), "before");
+    first.partition(client);
+    const second = await cluster.leader();
+    assert.notEqual(second.name, first.name);
+    await put(second, "during");
+    await becomes(statusAt(second, first.name), "failed");
+    assert.equal(await stale(first), "before");
+    assert.equal(await client.cluster.join([first.config.advertiseAddr], "lan"), 1);
+    await cluster.heal();
+    for (const member of [first, client]) {
+      await becomes(() => stale(member), "during");
+      await becomes(statusAt(second, member.name), "alive");
+    }
+  });
+
+  it("refuses wrong numbers, and stops all members if one cannot start", async () => {
+    await assert.rejects(createCluster({ servers: 0 }), /at least 1 server/);
+    const stopped: string[] = [];
+    const picky: Plugin = {
+      name: "picky",
+      setup({ agent, hooks }) {
+        hooks.onNotify("agentStopping", () => stopped.push(agent.config.nodeName));
+        return { start: async () => assert.ok(agent.config.server, "no clients") };
+      },
+    };
+    await assert.rejects(createCluster({ servers: 1, clients: 1, plugins: [picky] }), /no clients/);
+    assert.deepEqual(stopped, ["client-1", "server-1"]);
+  });
+});
+
+describe("createAgent", () => {
+  it("takes a plugin in its short form, and waits until a client has found a server", async () => {
+    await using server = await createAgent({ config: { node_name: "a" } });
+    const answers = [[], []];
+    await using client = await createAgent({
+      plugins: [{ name: "late", discover: () => answers.pop() ?? [server.joinAddress!] }],
+      config: { node_name: "b", server: false, retry_join: ["provider=late"], retry_interval: "50ms" },
+    });
+    assert.equal((await client.fetch("/v1/catalog/nodes")).status, 200);
+  });
+
+  it("warns when two servers meet that have each begun a cluster", async () => {
+    const log: string[] = [];
+    await using first = await createAgent({ config: { node_name: "a" } });
+    await using second = await createAgent({ config: { node_name: "b" }, log: (line) => log.push(line) });
+    const warnings = async () => log.filter((line) => /have each begun a cluster.*retry_join/.test(line)).length;
+    assert.equal(await warnings(), 0);
+    await second.cluster.join([first.joinAddress!], "lan");
+    await becomes(warnings, 1);
+  });
+});

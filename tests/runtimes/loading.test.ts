@@ -1,0 +1,136 @@
+/** Plugins in real files: where they are found, which are refused, and how they may fail. */
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { guarded, reporter } from "../../adapters/compose/loading/guard.ts";
+import { loadForCommand } from "../../adapters/compose/loading/loading.ts";
+import { createRuntime } from "../../adapters/node/runtime.ts";
+import { emptySources, loadConfig } from "../../core/config/load.ts";
+import type { Lifecycle, PluginContext } from "../../core/plugin/plugin.ts";
+import type { Runtime } from "../../core/ports/mod.ts";
+import { createAgent } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+
+const real = createRuntime();
+/** Every time limit is over at once. */
+const hasty: Runtime = { ...real, clock: { ...real.clock, after: (_, fire) => real.clock.after(0, fire) } };
+const echo = '{ name: "echo", config: { schema: { parse: (section) => section } }, setup() {} }';
+
+function folderWith(files: Readonly<Record<string, string>>) {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), "plugins-")));
+  const at = (name: string): string => join(folder, name);
+  const write = (name: string, text: string): void => {
+    mkdirSync(dirname(at(name)), { recursive: true, mode: 0o755 });
+    writeFileSync(at(name), text, { mode: 0o644 });
+  };
+  for (const [name, text] of Object.entries(files)) write(name, text);
+  return {
+    at,
+    /** Resolves with the section of each plugin that the configuration `text` names. */
+    async load(text: string, runtime: Runtime = real) {
+      const name = text.startsWith("{") ? "agent.json" : "agent.hcl";
+      write(name, text);
+      const { plugins } = await loadConfig({ ...emptySources, devMode: true, files: [at(name)] }, real.host);
+      return (await loadForCommand(plugins, { runtime, others: [] })).map(({ config }) => config);
+    },
+    [Symbol.asyncDispose]: async () => rmSync(folder, { recursive: true }),
+  };
+}
+
+describe("a plugin in the configuration", () => {
+  it("gets the same section from HCL and JSON, and is loaded once", async () => {
+    await using folder = folderWith({ "a.mjs": `export default ${echo}` });
+    const section = { one: ["x"], inner: { n: 1 }, many: [{ n: 1 }, { n: 2 }] };
+    const hcl = 'plugins { "./a.mjs" { one = ["x"] inner { n = 1 } } } plugins { "a.mjs" { many { n = 1 } many { n = 2 } } }';
+    assert.deepEqual(await folder.load(hcl), [section]);
+    const more = { ...section, list: [{ n: 1 }] };
+    assert.deepEqual(await folder.load(JSON.stringify({ plugins: { "./a.mjs": more } })), [more]);
+  });
+
+  it("may be a package, CommonJS, or TypeScript in several files", async () => {
+    await using folder = folderWith({
+      "node_modules/@me/echo/package.json": '{ "type": "module", "exports": { "import": "./main.js" } }',
+      "node_modules/@me/echo/main.js": `export default ${echo}`,
+      "old.cjs": `module.exports = ${echo}`,
+      "typed.mts": 'import { plugin } from "./part.ts"; export default await Promise.resolve<object>(plugin);',
+      "part.ts": 'import echo from "@me/echo"; enum Kind { A } export const plugin: object = { ...echo, kind: Kind.A };',
+    });
+    for (const module of ["@me/echo", "./old.cjs", "./typed.mts"])
+      assert.deepEqual(await folder.load(`plugins "${module}" { n = 1 }`), [{ n: 1 }], module);
+  });
+
+  it("is named in the error if it is missing, hangs or has a wrong block", async () => {
+    await using folder = folderWith({
+      "short.mjs": 'export default { name: "short", discover: () => [] }',
+      "strict.mjs": 'export default { name: "strict", config: { schema: { parse() { throw new Error("no n") } } }, setup() {} }',
+      "hangs.ts": "await new Promise(() => {}); export default {}",
+    });
+    await assert.rejects(folder.load('plugins = ["./hangs.ts"]', hasty), /hangs.ts: not done after 15 s/);
+    await assert.rejects(folder.load('plugins = ["./no.mjs"]'), /"\.\/no.mjs" in .*agent.hcl: there is no file/);
+    await assert.rejects(folder.load('plugins = ["@me/none"]'), /no such package is installed/);
+    await assert.rejects(folder.load('plugins { "./short.mjs" = 1 }'), /agent.hcl: 'plugins' takes a block/);
+    await assert.rejects(folder.load('plugins "./short.mjs" { n = 1 }'), /"short": it takes no settings, but its block has "n"/);
+    await assert.rejects(folder.load('plugins "./strict.mjs" {}'), /"strict": no n/);
+  });
+
+  it("is refused if others may write to it, to a folder above it, or to that of its link", async () => {
+    await using folder = folderWith({ "up/in/a.mjs": `export default ${echo}`, "links/other": "" });
+    symlinkSync(folder.at("up/in/a.mjs"), folder.at("links/a.mjs"));
+    const load = () => folder.load('plugins = ["./links/a.mjs"]');
+    for (const path of ["up/in/a.mjs", "up", "links"].map(folder.at)) {
+      chmodSync(path, 0o757);
+      await assert.rejects(load(), (error: Error) => error.message.endsWith(`chmod go-w ${path}`));
+      chmodSync(path, 0o755);
+    }
+    chmodSync(folder.at("up"), 0o1777);
+    assert.deepEqual(await load(), [{}]);
+    if (process.geteuid?.() !== 0) return; // only root can give a file away
+    chmodSync(folder.at("up/in"), 0o775);
+    await assert.rejects(load(), /others may write/);
+    chownSync(folder.at("up/in/a.mjs"), 4321, 0);
+    await assert.rejects(load(), /belongs to another user \(4321\)/);
+  });
+});
+
+describe("a faulty plugin", () => {
+  it("is reported by name, and the agent runs and stops", async () => {
+    const plugin = (name: string, setup: string) =>
+      `import { httpRoutes } from "proconsul/http"; export default { name: "${name}", setup({ extend, hooks }) { ${setup} } }`;
+    const route = 'extend(httpRoutes, { path: "/v1/half", methods: ["GET"], handle: () => new Response("") });';
+    const cases: readonly (readonly [string, RegExp])[] = [
+      ['throw new Error("early")', /could not be loaded.*0.mjs error=early/],
+      ["\nexport default {,", /could not be loaded.*1.mjs:2/],
+      [plugin("http", ""), /2.mjs.*another plugin is named/],
+      ['export default { name: "a", after: ["none"], setup() {} }', /3.mjs.*must start after/],
+      [plugin("b", `${route} throw Object.create(null)`), /failed in setup.*plugin=b .*cannot be shown/],
+      [plugin("c", 'extend(httpRoutes, { path: "/v1/c" })'), /failed in setup.*plugin=c .*methods/],
+      [plugin("d", "return Promise.reject(1)"), /plugin=d .*must not be async/],
+      [plugin("e", "return { start() { throw 1 } }"), /failed to start: plugin=e/],
+      [plugin("f", "return { async stop() { throw 1 } }"), /failed to stop: plugin=f/],
+      [plugin("g", 'hooks.onNotify("agentStopping", async () => { throw 1 })'), /failed in agentStopping: plugin=g/],
+      [plugin("h", 'hooks.onFilter("registerService", () => {})'), /failed in registerService: plugin=h/],
+    ];
+    const files = Object.fromEntries(cases.map(([text], at) => [`${at}.mjs`, text]));
+    await using folder = folderWith(files);
+    const log: string[] = [];
+    const config = { plugins: Object.keys(files).map(folder.at), service: { name: "web" } };
+    await using agent = await createAgent({ listen: "none", config, log: (line) => log.push(line) });
+    assert.equal((await agent.fetch("/v1/agent/service/web")).status, 200);
+    assert.equal((await agent.fetch("/v1/half")).status, 404);
+    await agent.stop();
+    for (const [, line] of cases) assert.match(log.join("\n"), line);
+  });
+
+  it("is not waited for if it hangs in start or stop, and cannot flood the log", async () => {
+    const log: string[] = [];
+    const report = reporter(createRuntime({ logSink: (line) => log.push(line) }).logger);
+    const never = () => new Promise<void>(() => {});
+    const plugin = guarded({ name: "slow", setup: () => ({ start: never, stop: never }) }, undefined, report);
+    const life = plugin.setup({ runtime: hasty } as PluginContext<unknown>) as Required<Lifecycle>;
+    await life.start();
+    await life.stop(500);
+    assert.match(log.splice(0).join("\n"), /to start: plugin=slow .*after 5 s"\n.*to stop: plugin=slow .*after 1 s/);
+    for (let count = 0; count < 1024; count++) report("loud", "failed", count);
+    assert.equal(log.length, 15);
+  });
+});
