@@ -1,5 +1,5 @@
 /**
- * Entries of `retry_join` that name a provider instead of an address, in the grammar of go-discover:
+ * Entries of `retry_join` that name a provider instead of an address, in go-discover's grammar:
  *
  *   provider=aws region=eu-west-1 tag_value="my \"own\" servers"
  */

@@ -1,5 +1,5 @@
 /**
- * `proconsul/discovery`: a provider turns `provider=NAME key=value …` into addresses of other agents.
+ * `proconsul/discovery`: a provider turns `provider=NAME key=value …` into addresses of agents.
  * Ours use the same interface as yours.
  */
 import type { AgentApi } from "../../core/api/agent.ts";
@@ -39,14 +39,14 @@ export interface DiscoveryKey {
   readonly oneOf?: readonly string[];
   /** Its value holds an address, so templates such as `{{ GetPrivateIP }}` are filled in. */
   readonly isAddress?: boolean;
-  /** Its value is removed from errors. That also holds for every key that is named like a secret. */
+  /** Its value is removed from errors. Default: true for a key that is named like a secret. */
   readonly secret?: boolean;
 }
 
 /** All keys but `provider`, with their defaults. A key with an empty value counts as absent. */
 export type DiscoveryOptions = Readonly<Record<string, string | undefined>>;
 
-/** The same object in all calls for one entry, so a provider may keep state under it in a WeakMap. */
+/** The same object in all calls for one entry, so it can be the key of a WeakMap. */
 export interface DiscoveryContext {
   readonly runtime: Runtime;
   readonly logger: Logger;

@@ -1,5 +1,5 @@
 /**
- * Finds other agents for the entries of `retry_join` that name a provider. docs/auto-join.md has the
+ * Finds other agents for entries of `retry_join` that name a provider. docs/auto-join.md has the
  * user's side, and core/agent/members/discovery.ts decides when a provider is asked.
  *
  *   extension.ts   the interface of a provider
@@ -10,7 +10,8 @@
  *   mdns/          multicast DNS, for the provider of that name
  *   long-json.ts   reads long answers in turns
  *   cloud/         pages and credentials of clouds
- *   providers/     one file each
+ *   providers/     one file each; request.ts and cloud/ hold the parts that they share
+ *   rendezvous/    the meeting point that the provider "atlas" asks
  *   rendezvous/    the meeting point of the provider atlas
  *
  * Providers share needs.ts (ports), address-list.ts and json-path.ts (answers), resolver.ts (DNS

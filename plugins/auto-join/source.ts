@@ -1,4 +1,4 @@
-/** Asks a provider. It may throw, hang, and return anything; its caller sees addresses or an error. */
+/** Asks a provider. It may throw, hang or return anything; callers see addresses or an error. */
 import type { AddressSource } from "../../core/api/discovery.ts";
 import { parseDiscovery } from "../../core/config/discovery-text.ts";
 import { parseSocketIp } from "../../core/go/ip.ts";

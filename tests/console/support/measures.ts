@@ -25,7 +25,7 @@ async function meterOf(page: Page) {
   };
 }
 
-/** Returns a function that ends the trace, and gives the CPU milliseconds of each task of the page. */
+/** Returns a function that ends the trace, and gives the CPU milliseconds of each task. */
 async function traceTasks(page: Page): Promise<() => Promise<number[]>> {
   type Traced = { name: string; tid: number; tdur?: number; args?: { name?: string } };
   const browser = page.context().browser()!;
