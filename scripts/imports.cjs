@@ -76,7 +76,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(api|plugin|catalog|config|definitions|watch|go|codec|dns|ports|types|time|archive/format\\.ts|version\\.ts)",
+          "^core/(api|plugin|catalog|config|definitions|watch|invites|go|codec|dns|ports|types|time|archive/format\\.ts|version\\.ts)",
       },
     ),
     rule(

@@ -209,7 +209,7 @@ class Session {
     this.#clock = options.clock;
     this.#idleTimeout = options.idleTimeout ?? 127_000;
     this.#idleStreamsMax = options.idleStreamsMax ?? 32;
-    // The client forgets a session that the server has ended, so nobody else would cancel its timer.
+    // The client forgets a session that the server has ended, so nobody else cancels its timer.
     mux.closed.addEventListener("abort", () => this.#timer?.cancel());
   }
 

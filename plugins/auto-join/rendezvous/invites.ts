@@ -31,7 +31,7 @@ interface Row extends Invite {
 interface Records {
   readonly invites: Table<Row>;
   /**
-   * By invite and claim. A repeated request gets the same answer, so a replay makes no second token.
+   * By invite and claim. A repeated request gets the same answer, so a replay makes no new token.
    * Only the newcomer can open an answer.
    */
   readonly answers: Table<RedeemAnswer>;

@@ -5,7 +5,6 @@ import { urlCharactersMax } from "../../../core/invites/code.ts";
 import { createCode, sealDeposit } from "../../../core/invites/exchange.ts";
 import type { Terms } from "../../../core/invites/invites.ts";
 import type { ListedInvite } from "../../../core/invites/listing.ts";
-import { Keyring } from "../../../core/swim/keyring.ts";
 import { fromBase64, text } from "../../../core/types/bytes.ts";
 import { type Call, CommandError, defineCommand, refuseArguments } from "../command.ts";
 import { type InviteDesk, inviteFlags, runInvite } from "../invites.ts";
@@ -29,6 +28,7 @@ const flags = {
   ...inviteFlags,
   ...adminFlags,
 } as const;
+const aesKeyBytes = [16, 24, 32];
 const path = "/v1/admin/invites";
 
 export const command = defineCommand({
@@ -61,7 +61,7 @@ async function create(call: Call<typeof flags>, terms: Terms): ReturnType<Invite
   if (!/^[\w-]{1,64}$/.test(datacenter))
     throw new CommandError("-datacenter takes up to 64 letters, digits, dashes and underscores.");
   const key = fromBase64(gossipKey);
-  if (call.given.has("encrypt") && !("bytes" in key && Keyring.isKey(key.bytes)))
+  if (call.given.has("encrypt") && !("bytes" in key && aesKeyBytes.includes(key.bytes.length)))
     throw new CommandError('-encrypt must be a gossip key, as "consul keygen" makes it.');
   const url = endpointUrl(call.flags.url || call.flags.endpoint || (await urlOfHost(call)));
   if (url === undefined || url.length > urlCharactersMax)
@@ -73,7 +73,7 @@ async function create(call: Call<typeof flags>, terms: Terms): ReturnType<Invite
   return { ID: keys.id, Code: code, Encrypted: gossipKey !== "" };
 }
 
-/** Throws if no host runs, or if its address is ambiguous. A certificate is for a name that only the admin knows. */
+/** Throws if no host runs, if it has several addresses, or if HTTPS asks for its name. */
 async function urlOfHost({ context, flags: given }: Call<typeof flags>): Promise<string> {
   const file = await context.host.readFile(`${dataDirectoryOf(context, given["data-dir"])}/${adminFile}`).catch(() => undefined);
   const url = file === undefined ? "" : String(JSON.parse(text(file)).listensAt);
