@@ -1,4 +1,7 @@
 /** The contract of the meeting point, for every runtime and every storage. */
+import { createKeyPair } from "../../../core/invites/ciphers.ts";
+import { createCode, type Grant, openAnswer, redeemPath, sealDeposit, sealRequest } from "../../../core/invites/exchange.ts";
+import type { WebCrypto } from "../../../core/ports/web-crypto.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import { assert, it } from "../../support/harness.ts";
 
@@ -94,6 +97,29 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     assert.deepEqual((await visitor.admin("GET")).tokens, [
       { id, infrastructure: "me/a", description: "", createdAt: visitor.now },
     ]);
+  },
+
+  async "trades a join code for one token, which neither the answer nor the records show"(visitor, subject) {
+    const [web, issuer] = [crypto as WebCrypto, { kind: "rendezvous", url: "https://meet" } as const];
+    const { secret, keys } = await createCode(web, issuer);
+    const deposit = await sealDeposit(web, secret, { datacenter: "dc1", gossipKey: "the key" });
+    const invite = { ...keys, ttl: 1000, usesMax: 1, infrastructure: "me/a", deposit };
+    assert.equal((await visitor.send("POST", "/v1/admin/invites", "", invite)).status, 401);
+    await visitor.send("POST", "/v1/admin/invites", suiteOptions.adminToken, invite);
+    const [own, thiefs] = [await createKeyPair(web), await createKeyPair(web)];
+    let heard = "";
+    const redeem = async (pair: typeof own) => {
+      const newcomer = { issuer, secret, pair, node: "n1" };
+      heard = JSON.stringify(await visitor.send("POST", redeemPath, "", await sealRequest(web, newcomer)));
+      return openAnswer(web, newcomer, JSON.parse(heard));
+    };
+    const grant = (await redeem(own)) as Grant;
+    assert.deepEqual([grant.gossipKey, (await visitor.find(grant.token)).status], ["the key", 200]);
+    assert.ok(!(heard + JSON.stringify(await subject.inspect())).includes(grant.token));
+    await subject.restart();
+    assert.deepEqual([await redeem(own), await redeem(thiefs)], [grant, "used-up"]);
+    visitor.now += 1000;
+    assert.equal(await redeem(own), "expired");
   },
 
   async "ends and deletes a lease that is not renewed"(visitor, subject) {
