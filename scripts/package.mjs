@@ -19,16 +19,23 @@ function run(command, ...args) {
   process.exit(1);
 }
 
+/** Some libraries are published without the text of their licence, and only name it. */
+function licenceOf(path) {
+  const file = readdirSync(path).find((name) => /^licen[cs]e/i.test(name));
+  if (file !== undefined) return readFileSync(join(path, file), "utf8").trim();
+  const { author, license } = JSON.parse(readFileSync(join(path, "package.json"), "utf8"));
+  return `By ${author.name ?? author}, under the licence ${license}: https://spdx.org/licenses/${license}.html`;
+}
+
 /** The text with the licences of all libraries that dist/ contains. */
 function licences() {
   const { packages } = JSON.parse(readFileSync("package-lock.json", "utf8"));
   const bundled = Object.entries(packages).filter(
     ([path, { dev, optional }]) => path !== "" && !dev && !optional && path !== "node_modules/esbuild",
   );
-  const texts = bundled.map(([path, { version }]) => {
-    const file = readdirSync(path).find((name) => /^licen[cs]e/i.test(name));
-    return `# ${path.slice("node_modules/".length)} ${version}\n\n${readFileSync(join(path, file), "utf8").trim()}\n`;
-  });
+  const texts = bundled.map(
+    ([path, { version }]) => `# ${path.slice("node_modules/".length)} ${version}\n\n${licenceOf(path)}\n`,
+  );
   return `The files in dist/ contain these libraries.\n\n${texts.join("\n")}`;
 }
 
