@@ -22,7 +22,7 @@ const hexOf = (buffer: ArrayBuffer): string => toHex(new Uint8Array(buffer));
 export async function derive(
   { subtle }: WebCrypto,
   material: string,
-  purpose: "id" | "request" | "proof" | "verifier" | "claim" | "answer" | "deposit",
+  purpose: "id" | "request" | "proof" | "verifier" | "claim" | "answer" | "deposit" | "fingerprint",
 ): Promise<string> {
   const key = await subtle.importKey("raw", utf8(material), "HKDF", false, ["deriveBits"]);
   const algorithm = { name: "HKDF", hash: "SHA-256", salt: utf8("proconsul join code 1"), info: utf8(purpose) };

@@ -121,6 +121,8 @@ export async function openAnswer(
 function grantOf({ datacenter, gossipKey = "", servers = [], infrastructure = "", token = "" }: JsonObject): Grant | undefined {
   if (typeof datacenter !== "string" || typeof gossipKey !== "string") return undefined;
   if (typeof infrastructure !== "string" || typeof token !== "string") return undefined;
+  // The name is printed before the configuration is checked.
+  if (!/^[\w-]+$/.test(datacenter)) return undefined;
   // Any other entry of retry_join could name a provider that runs a program.
   const isAddress = (entry: unknown): boolean => typeof entry === "string" && /^[\da-f.:[\]]+$/.test(entry);
   if (!Array.isArray(servers) || !servers.every(isAddress)) return undefined;

@@ -9,7 +9,8 @@
  * Invariants
  * - A code contains nothing of the grant, so it is worthless once its invite is closed.
  * - An invite does not contain enough to redeem its code.
- * - A use belongs to one key pair. Only its owner can read the grant, and may ask again for free.
+ * - A use belongs to one key pair. Only its owner can read the grant, and may ask again for free,
+ *   but never gets a later gossip key that way.
  *
  * This file has the rules of counting, which both kinds of issuers share. code.ts has the text of a
  * code, exchange.ts the two messages, ciphers.ts the primitives, and listing.ts what operators see.
@@ -37,6 +38,8 @@ export interface Use {
   readonly claim: string;
   /** The name that the newcomer gave. It is only shown to people. */
   readonly node: string;
+  /** A hash of the gossip key that a server granted. The grant of a rendezvous never changes. */
+  readonly fingerprint?: string;
 }
 
 export interface Terms {
@@ -70,6 +73,7 @@ export function statusOf(invite: Invite, now: EpochMillis): "open" | "expired" |
 export function withUse<Kept extends Invite>(invite: Kept | undefined, use: Use, now: EpochMillis): Kept | Denial {
   if (invite === undefined) return "unknown";
   const status = statusOf(invite, now);
-  if (status !== "expired" && invite.uses.some(({ claim }) => claim === use.claim)) return invite;
+  const earlier = invite.uses.find(({ claim }) => claim === use.claim);
+  if (status !== "expired" && earlier !== undefined) return earlier.fingerprint === use.fingerprint ? invite : "used-up";
   return status === "open" ? { ...invite, uses: [...invite.uses, use] } : status;
 }

@@ -1,5 +1,5 @@
 /** Embedded agents redeem join codes over real sockets. Both kinds of issuers pass one suite. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import net from "node:net";
 import { tmpdir } from "node:os";
@@ -68,13 +68,14 @@ function invitesOf({ api }: AgentHandle) {
   return api.invites;
 }
 
-async function serverDesk(scene: Scene): Promise<Desk> {
+async function serverDesk(scene: Scene): Promise<Desk & { server(): AgentHandle }> {
   const [port, serf_lan] = (await freePorts(2)) as [number, number];
   const options = { dataDir: join(scene.folder, "first"), config: { ...first, ports: { server: port, serf_lan } } };
   const log = join(options.dataDir, "raft/wal");
   let agent = await scene.agent(options);
   return {
     port,
+    server: () => agent,
     create: (terms) => invitesOf(agent).create(terms),
     list: () => invitesOf(agent).list(),
     revoke: (id) => invitesOf(agent).revoke(id),
@@ -228,6 +229,30 @@ for (const [kind, open] of Object.entries({ server: serverDesk, rendezvous: rend
     );
   });
 }
+
+describe("the holder of a spent join code", () => {
+  it(
+    "writes nothing to the log, and gets no later gossip key with the key pair of its use",
+    inScene(async (scene) => {
+      const desk = await serverDesk(scene);
+      const { id, code } = await desk.create();
+      const file = join(scene.folder, `old/join-codes/${id}.json`);
+      let withPair = "";
+      const tap = await tapped(scene, desk, code, () => {
+        withPair = readFileSync(file, "utf8");
+      });
+      const old = await scene.join("old", tap.code);
+      await assertJoined(old);
+      const body = JSON.stringify({ Key: Buffer.alloc(32, 7).toString("base64") });
+      for (const method of ["POST", "PUT"])
+        assert.equal(await (await desk.server().fetch("/v1/operator/keyring", { method, body })).text(), "");
+      await old.stop();
+      writeFileSync(file, withPair);
+      for (const name of ["old", "thief"]) await assert.rejects(scene.join(name, code), /is used up/);
+      assert.equal((await desk.stored()).match(/inviteUse/g)?.length, 1);
+    }),
+  );
+});
 
 describe("join codes among several servers", () => {
   it(

@@ -10,6 +10,7 @@ import { text, utf8 } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { isObject, type Json, type JsonObject } from "../../types/json.ts";
+import { oneLine } from "../../types/one-line.ts";
 
 export type NewcomerRuntime = Required<Pick<Runtime, "clock" | "crypto" | "host" | "streams" | "httpClient" | "openStorage">>;
 
@@ -17,6 +18,7 @@ export type NewcomerRuntime = Required<Pick<Runtime, "clock" | "crypto" | "host"
 const pauses: readonly Millis[] = [100, 1000, 2000, 4000, 8000];
 const timeout: Millis = 10_000;
 const answerBytesMax = 16 * 1024;
+const failureLengthMax = 1000;
 
 const denials: Readonly<Record<Denial, string>> = {
   unknown: "is not known: it was revoked, has expired, or is for another cluster",
@@ -34,7 +36,7 @@ export async function redeem(newcomer: Newcomer, runtime: NewcomerRuntime, tell:
       throw refuse(`The join code ${denials[outcome]}. \`${command}\` makes a new one`);
     }
     if (!("problem" in outcome)) return outcome;
-    const failure = `Cannot redeem the join code with ${describeIssuer(issuer)}: ${outcome.problem}`;
+    const failure = oneLine(`Cannot redeem the join code with ${describeIssuer(issuer)}: ${outcome.problem}`, failureLengthMax);
     const pause = pauses[attempt];
     if (pause === undefined) {
       const remedy = isOnLoopback(issuer)

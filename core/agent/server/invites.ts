@@ -4,6 +4,7 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import type { InviteCommand } from "../../catalog/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Redeemer } from "../../endpoints/invites.ts";
+import { derive } from "../../invites/ciphers.ts";
 import {
   createCode,
   type Grant,
@@ -66,25 +67,32 @@ export class Invites implements InvitesApi, Redeemer {
     // Only a proven request causes a write, or a line in the log.
     const request = await openRequest(crypto.web(), await this.#find(id), Sealed);
     if (request === undefined) return { Denied: "unknown" };
-    const reason = await this.#count(id, request.use);
+    const grant = this.#grant();
+    const fingerprint = await derive(crypto.web(), id + grant.gossipKey, "fingerprint");
+    const reason = await this.#count(id, { ...request.use, fingerprint });
     const who = { id, node: request.use.node, from: caller.host };
     if (reason !== undefined) {
       logger.log("warn", "Join code denied", { ...who, reason });
       return { Denied: reason };
     }
     logger.log("info", "Join code redeemed", who);
-    return request.answer(this.#grant());
+    return request.answer(grant);
   }
 
   async #count(id: string, use: Use): Promise<Denial | undefined> {
     const { store } = this.#options;
+    // A spent code or a recorded request must not let its holder write to the log.
+    const before = await this.#find(id);
+    const expected = withUse(before, use, store.now());
+    if (typeof expected === "string") return expected;
+    if (expected === before) return undefined;
     if (await this.#write({ kind: "inviteUse", id, use, now: store.now() })) return undefined;
     const outcome = withUse(await this.#find(id), use, store.now());
     // If the invite looks open here, the leader's clock is ahead of this server's.
     return typeof outcome === "string" ? outcome : "expired";
   }
 
-  #grant(): Partial<Grant> {
+  #grant(): Pick<Grant, "datacenter" | "gossipKey" | "servers"> {
     const { members, config } = this.#options;
     const servers = members
       .members("lan")

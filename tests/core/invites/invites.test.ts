@@ -1,5 +1,6 @@
 /** Join codes without a network: their text, the exchange, and the catalog's count. */
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
+import { redeem } from "../../../core/agent/newcomer/redeem.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/commands.ts";
 import { createKeyPair, seal } from "../../../core/invites/ciphers.ts";
@@ -60,6 +61,19 @@ describe("the exchange", () => {
     const offCurve = await sealRequest(web, { ...newcomer, pair: { privateKey: "", publicKey: `04${"01".repeat(64)}` } });
     for (const sealed of [...(await Promise.all(forged)), other.Sealed, offCurve.Sealed, "", "zz"])
       assert.equal(await openRequest(web, keys, sealed), undefined);
+  });
+
+  it("lets no issuer write to the newcomer's terminal", async () => {
+    const { newcomer, request } = await begin(server);
+    const evil = "a\n\x1b[2J".repeat(200);
+    assert.equal(await openAnswer(web, newcomer, await request.answer({ ...grant, datacenter: evil.slice(0, 6) })), undefined);
+    const runtime = {
+      crypto: createCrypto(),
+      clock: { after: (_delay: number, then: () => void) => then() },
+      httpClient: { request: () => Promise.reject(new Error(evil)) },
+    };
+    const tell = (sentence: string): void => assert.match(sentence, /^[ -~]{1,1100}$/);
+    await assert.rejects(redeem({ ...newcomer, issuer: rendezvous }, runtime as never, tell), { code: "config-invalid" });
   });
 
   it("lets no server name a provider, and no meeting point choose the gossip key", async () => {
