@@ -4,6 +4,7 @@ import { text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { isObject, type Json, type JsonObject } from "../../../core/types/json.ts";
+import { oneLine } from "../../../core/types/one-line.ts";
 
 export interface RendezvousCall extends Pick<HttpClientRequest, "method" | "tls" | "cancel" | "responseBytesMax"> {
   /** As `endpointUrl` returns it. */
@@ -36,7 +37,7 @@ export async function callRendezvous(client: HttpClient, call: RendezvousCall): 
   if (answer !== undefined && response.status < 300) return answer;
   const error = answer?.["error"];
   const reason = typeof error === "string" ? error : "This is no answer of a meeting point. Check the endpoint and its proxy.";
-  const shown = (token === "" ? reason : reason.replaceAll(token, "hidden")).slice(0, reasonLengthMax).replace(/\p{C}/gu, " ");
+  const shown = oneLine(token === "" ? reason : reason.replaceAll(token, "hidden"), reasonLengthMax);
   throw new AgentError("rejected", { message: `${shown} (status ${response.status})` });
 }
 

@@ -41,6 +41,7 @@ interface Records {
 export async function inviteRoutes(app: App, { storage, now, audit, serially }: Parts, tokens: Tokens): Promise<void> {
   const records: Records = { invites: await openTable(storage, "invites"), answers: await openTable(storage, "answers"), tokens };
   const { rows } = records.invites;
+  await dropOrphans(records);
   app.get("/v1/admin/invites", (context) =>
     context.json({ invites: [...rows.values()].map((row) => ({ ...listed(row, now()), Infrastructure: row.infrastructure })) }),
   );
@@ -52,7 +53,7 @@ export async function inviteRoutes(app: App, { storage, now, audit, serially }: 
   });
   app.delete("/v1/admin/invites/:id", async (context) => {
     const id = context.req.param("id");
-    await serially(() => remove(records, id));
+    await serially(() => remove(records, id), "revocation");
     audit("join code revoked", { code_id: id, from: context.env.from });
     return context.json({ id });
   });
@@ -83,9 +84,13 @@ async function redeem(
   const given = answers.rows.get(`${id}-${claim}`);
   if (given !== undefined) return given;
   const { infrastructure, deposit } = row;
-  const { token } = await tokens.create({ infrastructure, description: `${node}, by the join code ${id}` });
+  const { token, id: tokenId } = await tokens.create({ infrastructure, description: `${node}, by the join code ${id}` });
   const answer = await request.answer({ infrastructure, token, deposit });
-  await answers.put(`${id}-${claim}`, answer);
+  await answers.put(`${id}-${claim}`, answer).catch(async (error: unknown) => {
+    // Otherwise each retry on a full disk would leave another token.
+    await tokens.revoke(tokenId);
+    throw error;
+  });
   return answer;
 }
 
@@ -102,6 +107,11 @@ async function remove({ invites, answers }: Records, id: string): Promise<void> 
   if (row === undefined) throw refusal(404, 'No join code has this ID. "consul rendezvous invite -list" shows the IDs.');
   await invites.delete(id);
   for (const { claim } of row.uses) await answers.delete(`${id}-${claim}`);
+}
+
+/** Finishes a removal that a crash has interrupted. */
+async function dropOrphans({ invites, answers }: Records): Promise<void> {
+  for (const key of [...answers.rows.keys()]) if (!invites.rows.has(key.slice(0, key.indexOf("-")))) await answers.delete(key);
 }
 
 function rowOf(body: JsonObject, now: EpochMillis): Row {

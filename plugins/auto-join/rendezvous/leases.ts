@@ -28,26 +28,34 @@ interface Lease extends Registration {
   readonly expiresAt: EpochMillis;
 }
 
+type Rows = ReadonlyMap<string, Lease>;
+
 /** One address that answers is enough to join. */
 const addressesMax = 16;
 /** More than one, so that ended leases go faster than new ones come. No timer is needed. */
 const sweptPerWriteMax = 2;
+const inspectedPerWriteMax = 64;
 
 export class Leases {
   readonly #parts: Parts;
   readonly #tokens: Tokens;
   readonly #table: Table<Lease>;
+  /** The rows of each infrastructure, by ID, so that no renewal reads those of all others. */
+  readonly #byInfrastructure = new Map<string, Map<string, Lease>>();
+  /** The rows that the current round of sweeping has yet to inspect. */
+  #unswept: string[] = [];
 
   constructor(parts: Parts, tokens: Tokens, table: Table<Lease>) {
     this.#parts = parts;
     this.#tokens = tokens;
     this.#table = table;
+    for (const [id, lease] of table.rows) this.#index(id, lease);
   }
 
   /** Servers come first, then the latest to arrive. Renewals do not change the answer. */
   addresses({ infrastructure, pool, datacenter }: Scope): readonly string[] {
-    const leases = this.#current()
-      .filter((lease) => lease.infrastructure === infrastructure && lease.pool === pool)
+    const leases = this.#current(this.#byInfrastructure.get(infrastructure))
+      .filter((lease) => lease.pool === pool)
       .filter((lease) => pool === "wan" || lease.datacenter === datacenter)
       .sort((a, b) => Number(b.role === "server") - Number(a.role === "server") || b.beganAt - a.beganAt);
     return [...new Set(leases.map(({ address }) => address))].slice(0, addressesMax);
@@ -58,28 +66,50 @@ export class Leases {
     const { tokenId, pool, datacenter, node, address } = registration;
     const id = await hashOf(JSON.stringify([tokenId, pool, datacenter, node]));
     const now = this.#parts.now();
-    const ended = [...this.#table.rows].filter(([, lease]) => !this.#holds(lease, now));
-    for (const [endedId] of ended.slice(0, sweptPerWriteMax)) await this.#table.delete(endedId);
+    await this.#sweep(now);
     const before = this.#table.rows.get(id);
     const held = before !== undefined && this.#holds(before, now);
     if (!held) this.#refuseIfFull(registration);
     const renewed = held && before.address === address;
     const expiresAt = now + this.#parts.limits.leaseTime;
-    await this.#table.put(id, { ...registration, beganAt: renewed ? before.beganAt : now, expiresAt });
+    const lease = { ...registration, beganAt: renewed ? before.beganAt : now, expiresAt };
+    await this.#table.put(id, lease);
+    this.#index(id, lease);
     return renewed ? "renewed" : "begun";
+  }
+
+  #index(id: string, lease: Lease): void {
+    const own = this.#byInfrastructure.get(lease.infrastructure) ?? new Map<string, Lease>();
+    this.#byInfrastructure.set(lease.infrastructure, own.set(id, lease));
+  }
+
+  async #sweep(now: EpochMillis): Promise<void> {
+    const { rows } = this.#table;
+    if (this.#unswept.length === 0) this.#unswept = [...rows.keys()];
+    for (let [inspected, swept] = [0, 0]; inspected < inspectedPerWriteMax && swept < sweptPerWriteMax; inspected++) {
+      const id = this.#unswept.pop();
+      if (id === undefined) return;
+      const lease = rows.get(id);
+      if (lease === undefined || this.#holds(lease, now)) continue;
+      await this.#table.delete(id);
+      const own = this.#byInfrastructure.get(lease.infrastructure);
+      own?.delete(id);
+      if (own?.size === 0) this.#byInfrastructure.delete(lease.infrastructure);
+      swept++;
+    }
   }
 
   #refuseIfFull({ infrastructure }: Scope): void {
     const { leasesMax, leasesPerInfrastructureMax } = this.#parts.limits;
-    const all = this.#current();
-    const own = all.filter((lease) => lease.infrastructure === infrastructure);
-    if (all.length >= leasesMax || own.length >= leasesPerInfrastructureMax)
+    const isFull = (rows: Rows | undefined, max: number): boolean =>
+      (rows?.size ?? 0) >= max && this.#current(rows).length >= max;
+    if (isFull(this.#byInfrastructure.get(infrastructure), leasesPerInfrastructureMax) || isFull(this.#table.rows, leasesMax))
       throw refusal(409, "The meeting point has no room for another lease. The agent can still join those that are listed.");
   }
 
-  #current(): readonly Lease[] {
+  #current(rows: Rows = new Map()): readonly Lease[] {
     const now = this.#parts.now();
-    return [...this.#table.rows.values()].filter((lease) => this.#holds(lease, now));
+    return [...rows.values()].filter((lease) => this.#holds(lease, now));
   }
 
   #holds({ expiresAt, tokenId }: Lease, now: EpochMillis): boolean {

@@ -42,12 +42,18 @@ export function rateLimiter(limits: Limits, now: () => EpochMillis): (from: stri
   };
 }
 
+type Serially = <Result>(change: () => Promise<Result>, kind?: "revocation") => Promise<Result>;
+
+/** Places beyond the limit. Without them, a thief could keep a token alive by filling the queue. */
+const placesForRevocations = 16;
+
 /** Returns a function that runs one change at a time, and throws 503 if too many wait. */
-export function writeQueue({ waitingWritesMax }: Limits): <Result>(change: () => Promise<Result>) => Promise<Result> {
+export function writeQueue({ waitingWritesMax }: Limits): Serially {
   let last: Promise<unknown> = Promise.resolve();
   let waiting = 0;
-  return (change) => {
-    if (waiting >= waitingWritesMax) throw refusal(503, "The meeting point's storage is busy. Try again later.");
+  return (change, kind) => {
+    if (waiting >= waitingWritesMax + (kind === "revocation" ? placesForRevocations : 0))
+      throw refusal(503, "The meeting point's storage is busy. Try again later.");
     waiting++;
     const result = last.then(change).finally(() => waiting--);
     last = result.catch(() => undefined);

@@ -73,7 +73,7 @@ export function tokenRoutes(app: App, { audit, serially }: Parts, tokens: Tokens
   });
   app.delete("/v1/admin/tokens/:id", async (context) => {
     const id = context.req.param("id");
-    await serially(() => tokens.revoke(id));
+    await serially(() => tokens.revoke(id), "revocation");
     audit("token revoked", { token_id: id, from: context.env.from });
     return context.json({ id });
   });

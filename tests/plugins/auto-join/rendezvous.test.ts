@@ -2,6 +2,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openDiskStorage } from "../../../adapters/compose/rendezvous-disk.ts";
+import { createCrypto } from "../../../adapters/node-api/crypto.ts";
+import { createKeyPair } from "../../../core/invites/ciphers.ts";
+import { createCode, sealRequest } from "../../../core/invites/exchange.ts";
+import { defaultTerms } from "../../../core/invites/invites.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import {
   createRendezvous,
@@ -60,6 +64,38 @@ describe("the meeting point", () => {
     assert.deepEqual(await (await fetch(new Request(url, { headers }))).json(), { tokens: [] });
     storage.put = async () => undefined as never;
     assert.equal((await fetch(creation())).status, 201);
+  });
+
+  it("revokes a token while its queue of writes has no room", async () => {
+    const options = { ...suiteOptions, storage: memoryStorage(), audit: () => {} };
+    const { id } = (await (await (await createRendezvous(options)).fetch(creation())).json()) as StringMap;
+    const { fetch } = await createRendezvous({ ...options, limits: { waitingWritesMax: 0 } });
+    assert.equal((await fetch(creation())).status, 503);
+    assert.equal((await fetch(new Request(`${url}/${id}`, { method: "DELETE", headers }))).status, 200);
+  });
+
+  it("keeps no token of a failed redemption, and no answer of a half-removed join code", async () => {
+    const disk = memoryStorage();
+    let isFull = true;
+    const put = (key: string, value: string) =>
+      isFull && key.startsWith("answers/") ? Promise.reject(new Error("disk full")) : disk.put(key, value);
+    const options = { ...suiteOptions, storage: { ...disk, put }, audit: () => {} };
+    const { fetch } = await createRendezvous(options);
+    const post = async (path: string, body: object) =>
+      (await fetch(new Request(`http://meet/v1/${path}`, { method: "POST", headers, body: JSON.stringify(body) }))).status;
+    const count = async (prefix: string) => [...(await disk.list(prefix))].length;
+    const [web, issuer] = [createCrypto().web(), { kind: "rendezvous", url: "http://meet" } as const];
+    const { secret, keys } = await createCode(web, issuer);
+    await post("admin/invites", { ...keys, ...defaultTerms, infrastructure: "me/a", deposit: "00" });
+    const request = await sealRequest(web, { issuer, secret, pair: await createKeyPair(web), node: "new" });
+    assert.deepEqual([await post("redeem", request), await count("tokens/")], [500, 0]);
+    isFull = false;
+    assert.equal(await post("redeem", request), 200);
+    await createRendezvous(options);
+    assert.equal(await count("answers/"), 1);
+    await disk.delete(`invites/${keys.id}`);
+    await createRendezvous(options);
+    assert.equal(await count("answers/"), 0);
   });
 
   it("has no admin without an admin token, and refuses a weak one", async () => {
