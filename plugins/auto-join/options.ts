@@ -28,11 +28,23 @@ const secretLengthMin = 4;
 
 /** Servers and libraries like to quote a request in their errors. */
 export function hideSecrets(message: string, given: StringMap, keys: DiscoveryProvider["keys"]): string {
-  let shown = message.replace(/(:\/\/)[^\s/@]{1,512}@/g, "$1hidden@");
-  for (const [name, value] of Object.entries(given))
-    if (value.length >= secretLengthMin && (keys?.[name]?.secret ?? namedLikeSecret.test(name)))
-      shown = shown.replaceAll(value, "hidden");
-  return shown;
+  return Object.entries(given)
+    .flatMap(([name, value]) => ((keys?.[name]?.secret ?? namedLikeSecret.test(name)) ? value : queryValuesOf(value)))
+    .filter((secret) => secret.length >= secretLengthMin)
+    .flatMap(spellingsOf)
+    .sort((a, b) => b.length - a.length) // one secret may contain another
+    .reduce((shown, secret) => shown.replaceAll(secret, "hidden"), message.replace(/(:\/\/)[^\s/]{1,512}@/g, "$1hidden@"));
+}
+
+/** A signed URL has its secret in the query, under any name. Returns each value raw and decoded. */
+function queryValuesOf(value: string): readonly string[] {
+  const query = /:\/\/[^?]*\?([^#\s"']*)/.exec(value)?.[1] ?? "";
+  return [...query.split("&").map((pair) => pair.slice(pair.indexOf("=") + 1)), ...new URLSearchParams(query).values()];
+}
+
+/** As it is, within JSON, and within a URL or a form. */
+function spellingsOf(secret: string): readonly string[] {
+  return [secret, JSON.stringify(secret).slice(1, -1), String(new URLSearchParams({ "": secret })).slice(1)];
 }
 
 function invalid(message: string): AgentError {

@@ -6,6 +6,7 @@ import { type Clock, pause } from "../../core/ports/clock.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { oneLine } from "../../core/types/one-line.ts";
 import { loadProvider } from "./built-in.ts";
 import type { DiscoveryContext, DiscoveryProvider } from "./extension.ts";
 import { checkedOptions, hideSecrets } from "./options.ts";
@@ -26,7 +27,8 @@ export function openSource(entry: string, added: readonly DiscoveryProvider[], c
     return { provider, options: checkedOptions(provider, given, context.runtime.host) };
   });
   const usable = loaded.catch(() => undefined); // `find` reports the error
-  const told = (error: unknown): string => `provider=${name}: ${oneLine(hideSecrets(textOf(error), given, keys))}`;
+  const told = (error: unknown): string =>
+    `provider=${name}: ${oneLine(hideSecrets(textOf(error), given, keys), errorLengthMax)}`;
   const warn = (problem: unknown): void => context.logger.log("warn", told(problem));
   return {
     async find(cancel) {
@@ -113,11 +115,4 @@ function textOf(error: unknown): string {
   } catch {
     return "it threw a value that cannot be shown";
   }
-}
-
-function oneLine(text: string): string {
-  return text
-    .replace(/[\s\p{C}]+/gu, " ")
-    .trim()
-    .slice(0, errorLengthMax);
 }

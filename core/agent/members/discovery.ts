@@ -23,6 +23,8 @@ type PoolKind = "lan" | "wan";
 const joinedMax = 16;
 const restMin: Millis = 1000;
 const restMax: Millis = 30_000;
+/** A provider that is slower than this no longer holds up the other entries. */
+const patience: Millis = 1000;
 
 export interface DiscoveriesOptions {
   readonly clock: Clock;
@@ -61,6 +63,25 @@ export class Discoveries {
    * any provider have led to one. So a provider that hangs holds up no other way in.
    */
   join(entries: readonly string[], pool: PoolKind, how: "join" | "joinQuietly"): Promise<number> {
+    const attempt = this.#joinAny(entries, pool, how);
+    if (how === "joinQuietly" || entries.length === 1 || !entries.some(isDiscovery)) return attempt;
+    const over = new CancelSource();
+    const meanwhile = this.#joinMeanwhile(entries, pool, over).then((joined) => joined || attempt);
+    return Promise.race([attempt, meanwhile]).finally(() => over.abort());
+  }
+
+  /** Makes quiet attempts while an announced one waits for a provider. Resolves with 0 if none succeeded. */
+  async #joinMeanwhile(entries: readonly string[], pool: PoolKind, over: CancelSource): Promise<number> {
+    let joined = 0;
+    while (joined === 0) {
+      await pause(this.#options.clock, patience, over);
+      if (over.aborted || this.#stopping.aborted) break;
+      joined = await this.#joinAny(entries, pool, "joinQuietly").catch(() => 0);
+    }
+    return joined;
+  }
+
+  #joinAny(entries: readonly string[], pool: PoolKind, how: "join" | "joinQuietly"): Promise<number> {
     const { cluster } = this.#options;
     const plain = entries.filter((entry) => !isDiscovery(entry));
     if (plain.length === entries.length) return cluster[how](plain, pool);
@@ -76,11 +97,21 @@ export class Discoveries {
   }
 
   async #joinFound(followed: Followed, how: "join" | "joinQuietly"): Promise<number> {
-    const { clock, cluster } = this.#options;
-    const kept = how === "joinQuietly" && clock.monotonic() < followed.freshUntil ? followed.latest : undefined;
-    const { addresses, error } = kept ?? (await this.#ask(followed));
+    const { cluster } = this.#options;
+    const { addresses, error } = await (how === "join" ? this.#ask(followed) : this.#recentAnswer(followed));
     if (error !== "") throw new AgentError("rejected", { message: error });
     return cluster[how](this.#someOf(addresses), followed.pool);
+  }
+
+  /** The late answer of a slow provider serves the next attempt. */
+  async #recentAnswer(followed: Followed): Promise<Pick<Discovered, "addresses" | "error">> {
+    const { clock } = this.#options;
+    if (clock.monotonic() >= followed.freshUntil) {
+      const answered = new CancelSource();
+      void this.#ask(followed).then(() => answered.abort());
+      await pause(clock, patience, answered);
+    }
+    return followed.latest ?? { addresses: [], error: `provider=${followed.provider}: no answer yet` };
   }
 
   #someOf(addresses: readonly string[]): readonly string[] {

@@ -16,6 +16,7 @@
  */
 import type { RoleCluster } from "../../api/role.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { isDiscovery } from "../../config/discovery-text.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { abreast } from "../../time/abreast.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
@@ -87,7 +88,9 @@ export class RetryJoin {
     const { addresses, clock, onJoined } = this.#options;
     onJoined();
     this.#startedAt = clock.monotonic();
-    if (joined >= addresses.length) this.#silent = [];
+    // The members of one provider say nothing about the other entries.
+    const isCountable = addresses.length === 1 || !addresses.some(isDiscovery);
+    if (isCountable && joined >= addresses.length) this.#silent = [];
     this.#lookAgain();
   }
 

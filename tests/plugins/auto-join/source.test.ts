@@ -16,12 +16,13 @@ const server = {
   tags: { role: "consul", dc: "dc1", id: "s", port: "8300" },
 };
 
-async function joining(provider: Omit<DiscoveryProvider, "name">, settings: object = {}) {
+async function joining(provider: Omit<DiscoveryProvider, "name">, settings: object = {}, down = new Set<string>()) {
   const clock = new VirtualClock();
   const lines: string[] = [];
   const logger: Logger = { log: (_level, message) => void lines.push(message), enabled: () => true, child: () => logger };
   const joined: (readonly string[])[] = [];
-  const join = async (addresses: readonly string[]) => joined.push(addresses) && addresses.length;
+  const join = async (addresses: readonly string[]) =>
+    addresses.every((address) => down.has(address)) ? assert.fail("refused") : joined.push(addresses) && addresses.length;
   const fragments = [JSON.stringify({ data_dir: "/data", retry_join: ["provider=mine"], ...settings })];
   const joins = new Joins({
     clock,
@@ -71,6 +72,38 @@ describe("a provider", () => {
     assert.deepEqual(joined, [["10.0.0.9"]]);
     await clock.advance(30_000);
     assert.deepEqual([error(), signals[0]?.aborted], ["provider=mine: no answer within 30 s", true]);
+  });
+
+  for (const [fault, discover, others] of [
+    ["hangs", never, []],
+    ["hangs while a server has found only itself", never, ["10.0.0.1"]],
+    ["has found other servers", () => ["10.0.0.2", "10.0.0.3"], []],
+  ] as const)
+    it(`that ${fault} does not hide an address that listens later`, async () => {
+      const down = new Set(["10.0.0.7"]);
+      const settings = { server: true, retry_join: ["provider=mine", ...down, ...others] };
+      const { clock, joined } = await joining({ discover }, settings, down);
+      await clock.advance(3000);
+      down.clear();
+      await clock.advance(3000);
+      assert.deepEqual(joined.at(-1), ["10.0.0.7"]);
+    });
+
+  it("that is slow, and finds a server only later, leads to it before the next announced attempt", async () => {
+    let answer = (_found: string[]): void => {};
+    const { clock, joined } = await joining({ discover: () => new Promise<string[]>((resolve) => (answer = resolve)) });
+    for (const found of [[], ["10.0.0.9"]]) {
+      answer(found);
+      await settle();
+      await clock.advance(5000);
+    }
+    assert.deepEqual(joined, [["10.0.0.9"]]);
+  });
+
+  it("shows no secret that a server quotes from a URL, or in another spelling", async () => {
+    const discover = () => assert.fail("Cannot GET x://me:p@ss@host/a?v=1&sig=ab%2Fcd&t=to%2Bken: bad ab/cd");
+    const { error } = await joining({ discover }, { retry_join: ["provider=mine url=x://host/a?v=1&sig=ab%2Fcd token=to+ken"] });
+    assert.equal(error(), "provider=mine: Cannot GET x://hidden@host/a?v=1&sig=hidden&t=hidden: bad hidden");
   });
 
   it("that returns a million addresses leads to few joins", async () => {
