@@ -73,6 +73,11 @@ describe("a plugin in the configuration", () => {
     await assert.rejects(folder.load('plugins "./strict.mjs" {}'), /"strict": no n/);
   });
 
+  it("runs only once if it throws at import", async () => {
+    await using folder = folderWith({ "a.mjs": 'globalThis.runs = (globalThis.runs ?? 0) + 1; throw new Error("run " + runs);' });
+    await assert.rejects(folder.load('plugins = ["./a.mjs"]'), /a.mjs: run 1$/);
+  });
+
   it("is refused if others may write to it, to a folder above it, or to that of its link", async () => {
     await using folder = folderWith({ "up/in/a.mjs": `export default ${echo}`, "links/other": "" });
     symlinkSync(folder.at("up/in/a.mjs"), folder.at("links/a.mjs"));

@@ -5,6 +5,7 @@ import type { Lifecycle, PluginContext } from "../../../core/plugin/plugin.ts";
 import type { Clock, Logger } from "../../../core/ports/mod.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { oneLine } from "../../../core/types/one-line.ts";
 
 const startTimeMax: Millis = 5000;
 /** A plugin that uses all the time until its deadline needs a moment to say that it is done. */
@@ -115,9 +116,7 @@ export function inTime(clock: Clock, limit: Millis, work: () => unknown): Promis
 /** One bounded line for any value that was thrown. */
 export function describe(error: unknown): string {
   try {
-    return messageOf(error)
-      .slice(0, errorLengthMax)
-      .replace(/[\s\p{C}]+/gu, " ");
+    return oneLine(messageOf(error), errorLengthMax);
   } catch {
     return "it threw a value that cannot be shown";
   }

@@ -3,6 +3,7 @@ import { readFile, stat } from "node:fs/promises";
 import { dirname, isAbsolute, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { PluginEntry } from "../../../core/config/plugins.ts";
+import { filesOf } from "./strays.ts";
 
 /** Gives an absolute path. A name without "./" is a file or, failing that, a package. */
 export async function findModule({ module, namedIn }: PluginEntry): Promise<string> {
@@ -26,7 +27,8 @@ export async function importDefault(file: string): Promise<unknown> {
   const compiled = async () => (await import("./compiler.ts")).compileAndRun(file, source);
   const isPlain = file.endsWith(".mjs") && !importsMoreThanBuiltIns.test(source);
   // A single executable of Node cannot import files, and each version says so in other words. The
-  // compiler also names the line of a syntax error.
-  const exported = await (isPlain ? import(pathToFileURL(file).href).catch(compiled) : compiled());
+  // compiler also names the line of a syntax error. A module that has run must not run again.
+  const retried = (error: unknown) => (filesOf(error).includes(file) ? Promise.reject(error) : compiled());
+  const exported = await (isPlain ? import(pathToFileURL(file).href).catch(retried) : compiled());
   return exported?.default ?? exported;
 }

@@ -27,7 +27,7 @@ export function catchStrays(names: ReadonlyMap<string, string>, report: Report):
 }
 
 /** The files in the stack, innermost first, without the runtime's own. */
-function filesOf(error: unknown): readonly string[] {
+export function filesOf(error: unknown): readonly string[] {
   try {
     return [...((error as Error).stack ?? "").matchAll(/^\s+at (?:async )?(?:.*? \()?(.+?):\d+(?::\d+)?\)?$/gm)]
       .map(([, file = ""]) => (file.startsWith("file:") ? fileURLToPath(file) : file))
