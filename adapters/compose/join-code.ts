@@ -3,7 +3,7 @@ import type { NewcomerOptions } from "../../core/agent/newcomer/newcomer.ts";
 import type { Settings } from "../../core/config/decode.ts";
 import type { ConfigSources } from "../../core/config/load.ts";
 import { refuse } from "../../core/config/values.ts";
-import { parseCode } from "../../core/invites/code.ts";
+import { parseCode, refuseCodesAmong } from "../../core/invites/code.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { assert } from "../../core/types/errors.ts";
 
@@ -13,9 +13,15 @@ interface JoinCodeOptions extends Pick<NewcomerOptions, "tell"> {
   readonly fallback: string | undefined;
 }
 
+const addressKeys = ["start_join", "start_join_wan", "retry_join", "retry_join_wan"] as const;
+
 /** The first load of the returned sources redeems their code, if any. Reloads reuse the result. */
 export function withJoinCode(sources: ConfigSources, { runtime, fallback, tell }: JoinCodeOptions): ConfigSources {
   const redeem = async (given: Settings): Promise<Settings> => {
+    for (const key of addressKeys) refuseCodesAmong((given.get(key) ?? []) as readonly string[]);
+    // The shell goes on after a failure within -join-code=$(consul invite).
+    if (sources.scalars.get("join_code") === "")
+      throw refuse("-join-code is empty. `consul invite` prints a code, and needs a running server");
     const code = String(given.get("join_code") ?? fallback ?? "");
     if (code === "") return new Map();
     const parsed = parseCode(code);

@@ -62,7 +62,9 @@ async function wrap(
   } catch (error) {
     ground.destroy();
     const code = error instanceof AgentError ? error.code : "connection-closed";
-    throw new AgentError(code, { message: `tls: handshake failed: ${goText(error)}`, cause: error });
+    // All three runtimes read plain text as a record of an unknown version.
+    const reason = /wrong.version.number/i.test(goText(error)) ? "the other side does not speak TLS" : goText(error);
+    throw new AgentError(code, { message: `tls: handshake failed: ${reason}`, cause: error });
   }
 }
 

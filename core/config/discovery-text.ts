@@ -27,6 +27,7 @@ export function parseDiscovery(entry: string): DiscoveryText {
   const text = entry.trim();
   for (let last = ""; nextKey.lastIndex < text.length; nextKey.lastIndex = nextValue.lastIndex) {
     const key = unquoted(nextKey.exec(text)?.[1]);
+    if (key === undefined && last === "") throw invalid("expected key=value. Begin with provider=NAME");
     if (key === undefined) throw invalid(`expected key=value${last}. Put a value with spaces in double quotes`);
     if (pairs.has(key)) throw invalid(`${key}: duplicate key`);
     nextValue.lastIndex = nextKey.lastIndex;

@@ -50,6 +50,21 @@ export function parseCode(given: string): JoinCode {
   return { issuer, secret: content.slice(1, 1 + secretBytes) };
 }
 
+/** Throws `config-invalid` for a code. As a host name, it would go to the DNS and the log. */
+export function refuseCodesAmong(addresses: readonly string[]): void {
+  const message = "A join code is not an address. Start the new agent with: consul agent -join-code=CODE";
+  if (addresses.some(isCode)) throw new AgentError("config-invalid", { message });
+}
+
+function isCode(word: string): boolean {
+  try {
+    parseCode(word);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** For messages: "the server at 10.0.0.1:8300". */
 export function describeIssuer(issuer: Issuer): string {
   return `the ${issuer.kind} at ${issuer.kind === "server" ? formatAddress(issuer.address) : issuer.url}`;

@@ -12,7 +12,6 @@
  *   cloud/         pages and credentials of clouds
  *   providers/     one file each; request.ts and cloud/ hold the parts that they share
  *   rendezvous/    the meeting point that the provider "atlas" asks
- *   rendezvous/    the meeting point of the provider atlas
  *
  * Providers share needs.ts (ports), address-list.ts and json-path.ts (answers), resolver.ts (DNS
  * servers), port-key.ts and access-keys.ts (keys that several of them have).

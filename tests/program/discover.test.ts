@@ -1,8 +1,9 @@
 /** docs/auto-join.md, typed into a terminal. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { formatCode, secretBytes } from "../../core/invites/code.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { RunningAgent, temporaryFolder } from "../support/program.ts";
+import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 
 describe("a provider on the command line", () => {
   it("serves -join, -retry-join-wan, `consul join` and `consul discover`, but not the API", async (test) => {
@@ -32,10 +33,26 @@ describe("a provider on the command line", () => {
       says(["join", entry], "contacting 1 nodes"),
       says(["discover", "provider=file", `path=${lan}`], `^${address}$`),
       says(["discover", "provider=file pth=x"], "provider=file: unknown key pth"),
+      says(["discover", "file", "path=x"], "Begin with provider=NAME"),
       says(["discover", "file"], "^  path\n"),
       says(["discover"], "^file +\\w"),
     ]);
     assert.equal((await client.request("PUT", `/v1/agent/join/${encodeURIComponent("provider=exec command=true")}`)).status, 400);
     assert.match((await client.request("GET", "/v1/agent/self")).body, /"provider=file path=hidden"/);
+  });
+});
+
+describe("a join code on the command line", () => {
+  const code = formatCode({ issuer: { kind: "rendezvous", url: "http://127.0.0.1:1" }, secret: new Uint8Array(secretBytes) });
+
+  it("is neither looked up nor repeated if it stands in place of an address", async () => {
+    for (const args of [["join"], ["agent", "-retry-join"]]) {
+      const { stdout, stderr } = await run(consulPath, [...args, code]);
+      assert.match(stdout + stderr, /^(==> )?A join code is not an address.*-join-code=CODE\n$/);
+    }
+  });
+
+  it("is refused if it is empty", async () => {
+    assert.match((await run(consulPath, ["agent", "-join-code="])).stderr, /-join-code is empty/);
   });
 });

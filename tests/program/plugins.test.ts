@@ -81,6 +81,14 @@ describe("plugins of one's own", () => {
     assert.match(joined.stdout, /contacting 1 nodes/, joined.stderr);
   });
 
+  it("are written in TypeScript on request, but never under the name of a built-in provider", async () => {
+    const { sh } = folderWith({});
+    const { stdout } = await sh("consul plugin new join typed -typescript");
+    assert.match(stdout, /Wrote typed.mts and typed.test.mts/);
+    assert.equal((await sh(/Try it: +(.*)/.exec(stdout)![1]!)).stdout, "10.0.0.1\n");
+    assert.match((await sh("consul plugin new join file")).stderr, /file is built in/);
+  });
+
   it("fail `validate` if they are broken, and the start if others may write to them", async () => {
     const { cwd, sh } = folderWith({ ...filesOf(guide), "seeds.mjs": "export default 7" });
     assert.match((await sh("consul validate agent.hcl")).stderr, /validation failed: plugin .*seeds.mjs: A plugin is either/);

@@ -318,11 +318,9 @@ export class Autopilot {
     this.#asked.delete(id);
     if (theirs === undefined) return false;
     if (belongs(theirs, id, group.servers())) return true;
+    const remedy = "Start it with an empty data directory, and without -dev or -bootstrap";
     if (!this.#reported.has(id))
-      logger.log("error", "not adding Raft peer: its data belongs to another group. Start it with an empty data directory", {
-        id,
-        address,
-      });
+      logger.log("error", `not adding Raft peer: its data belongs to another group. ${remedy}`, { id, address });
     this.#reported.add(id);
     return false;
   }

@@ -31,7 +31,8 @@ Exits with 0 after a graceful leave and with 1 otherwise.`,
 });
 
 async function run({ context, occurrences, args }: Call<Flags>): Promise<number> {
-  if (args.length > 0) throw new CommandError(`==> Unexpected extra arguments: [${args.join(" ")}]`);
+  const hint = /^\w+=/.test(args[0] ?? "") ? "\n    Put a whole entry in quotes: -retry-join 'provider=NAME key=value'" : "";
+  if (args.length > 0) throw new CommandError(`==> Unexpected extra arguments: [${args.join(" ")}]${hint}`);
   try {
     return await context.runAgent({ flags: occurrences });
   } catch (error) {

@@ -1,5 +1,6 @@
 /** `consul join`: makes the agent join the cluster of other agents. */
 import { isDiscovery } from "../../../core/config/discovery-text.ts";
+import { refuseCodesAmong } from "../../../core/invites/code.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
@@ -32,6 +33,7 @@ gives the agent only the addresses.`,
 async function run(call: Call<typeof flags>): Promise<number> {
   const { context, flags, args } = call;
   if (args.length === 0) throw new CommandError(`At least one address to join must be specified.\n\nUsage: ${usage}\n`);
+  refuseCodesAmong(args);
   const api = await openApi(call);
   let joined = 0;
   for (const address of await addressesOf(call)) {

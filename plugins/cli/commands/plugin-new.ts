@@ -2,8 +2,10 @@
 import { utf8 } from "../../../core/types/bytes.ts";
 import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
 
-const flags = {} as const;
-const usage = "consul plugin new join NAME";
+const flags = {
+  typescript: { kind: "bool", initial: false, help: "Write NAME.mts and NAME.test.mts. An older Node needs tsx for that test." },
+} as const;
+const usage = "consul plugin new [options] join NAME";
 
 export const command = defineCommand({
   usage,
@@ -12,31 +14,48 @@ Writes NAME.mjs, a plugin that finds other agents, and its test NAME.test.mjs in
 are, and need no installation. Existing files are never replaced.`,
   examples: [{ purpose: 'Begin the provider for retry_join = ["provider=seeds …"]', line: "consul plugin new join seeds" }],
   flags,
+  flagsAnywhere: true,
   run,
 });
 
-async function run({ context, args }: Call<typeof flags>): Promise<number> {
+type Language = Readonly<Record<"ending" | "runner" | "signature", string>>;
+
+const javaScript: Language = { ending: "mjs", runner: "node --test", signature: "({ path }, signal)" };
+const typeScript: Language = {
+  ending: "mts",
+  runner: "npx tsx --test",
+  signature: "({ path }: { path: string }, signal: AbortSignal): Promise<string[]>",
+};
+
+async function run(call: Call<typeof flags>): Promise<number> {
+  const { context, flags, args } = call;
   const [kind, name = ""] = args;
   if (kind !== "join" || args.length !== 2) throw new CommandError(`Give the kind "join" and a name.\n\nUsage: ${usage}`);
   if (!/^[a-z][\w-]{0,63}$/i.test(name))
-    throw new CommandError('A name begins with a letter, and has at most 64 letters, digits, "-" and "_".');
-  const files = Object.entries({ [`${name}.mjs`]: pluginText(name), [`${name}.test.mjs`]: testText(name) });
+    throw new CommandError(
+      'A name begins with a letter, and has at most 64 letters, digits, "-" and "_". It has no file ending.',
+    );
+  if ((await context.discovery?.([]))?.names.includes(name))
+    throw new CommandError(`The provider ${name} is built in: see "consul discover ${name}". Choose another name.`);
+  const language = flags.typescript ? typeScript : javaScript;
+  const [pluginFile, testFile] = [`${name}.${language.ending}`, `${name}.test.${language.ending}`];
+  const files = Object.entries({ [pluginFile]: pluginText(name, language), [testFile]: testText(name, language) });
   for (const [file] of files)
     if ((await context.host.stat(file)) !== undefined) throw new CommandError(`${file} exists. Choose another name or folder.`);
   for (const [file, text] of files) await orFail("Error writing the plugin", context.host.writeFile(file, utf8(text), 0o644));
   say(
     context,
-    `Wrote ${name}.mjs and ${name}.test.mjs.
+    `Wrote ${pluginFile} and ${testFile}.
 
-Test it:  node --test ${name}.test.mjs
-Try it:   echo 10.0.0.1 > ${name}.txt && consul discover -plugin ${name}.mjs provider=${name} path=${name}.txt
-Use it:   plugins { "./${name}.mjs" {} }
+Test it:  ${language.runner} ${testFile}
+Try it:   echo 10.0.0.1 > ${name}.txt && consul discover -plugin ${pluginFile} provider=${name} path=${name}.txt
+Use it:   plugins { "./${pluginFile}" {} }
           retry_join = ["provider=${name} path=${name}.txt"]`,
   );
   return 0;
 }
 
-const pluginText = (name: string): string => `import { readFile } from "node:fs/promises";
+const pluginText = (name: string, { signature }: Language): string => `import { readFile } from "node:fs/promises";
 
 export default {
   name: "${name}",
@@ -45,20 +64,20 @@ export default {
   keys: { path: { help: "The file.", required: true } },
 
   // Returns a list of "HOST" or "HOST:PORT". After an error or an empty list, the agent asks again.
-  async discover({ path }, signal) {
+  async discover${signature} {
     const text = await readFile(path, { encoding: "utf8", signal });
     return text.split("\\n").map((line) => line.replace(/#.*/, "").trim()).filter(Boolean);
   },
 };
 `;
 
-const testText = (name: string): string => `// Run with "node --test", "bun test" or "deno test -A".
+const testText = (name: string, { ending, runner }: Language): string => `// Run with "${runner}", "bun test" or "deno test -A".
 import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import plugin from "./${name}.mjs";
+import plugin from "./${name}.${ending}";
 
 const { signal } = new AbortController();
 

@@ -25,8 +25,9 @@ Hosts the meeting point at which agents with -atlas-join find each other, until 
 and clusters go on without it. Each join is one line of its output.
 
 "consul rendezvous token" creates, lists and revokes the agents' tokens on this machine. To do that from elsewhere, start the
-host with a secret in ${adminTokenVariable}.`,
+host with a secret in ${adminTokenVariable}. "consul rendezvous invite" makes join codes.`,
   examples: [
+    { purpose: "Serve agents that have -atlas-endpoint=http://THIS-MACHINE:7223", line: "consul rendezvous" },
     { purpose: "Serve HTTPS", line: "consul rendezvous -cert-file=cert.pem -key-file=key.pem" },
     { purpose: "Serve behind a proxy", line: "consul rendezvous -bind=127.0.0.1 -trusted-proxy=127.0.0.1/32" },
   ],
@@ -91,7 +92,7 @@ async function run(call: HostCall): Promise<number> {
 
 function checkFlags({ flags, args }: HostCall): void {
   if (args.length > 0)
-    throw new CommandError(`Unexpected "${args[0]}". Options follow the subcommand; see "consul rendezvous -h".`);
+    throw new CommandError(`Unexpected "${args[0]}". The subcommands are "token" and "invite". Options follow the subcommand.`);
   if (parseUnmappedIp(flags.bind) === undefined) throw new CommandError(`-bind must be an IP address, not "${flags.bind}".`);
   if (flags.port < 0 || flags.port > portMax) throw new CommandError(`-port must be between 0 and ${portMax}.`);
   if (flags.lease < leaseMin) throw new CommandError(`-lease must be at least ${leaseMin / 1000}s.`);

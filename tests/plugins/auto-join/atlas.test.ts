@@ -57,6 +57,11 @@ describe("the keys of Atlas", () => {
 });
 
 describe("the provider atlas", () => {
+  it("says so if an endpoint without http:// serves no TLS", async () => {
+    await using plain = await serve(() => Response.json({}));
+    await assert.rejects(find(new URL(plain.url).host), /"https:.*the other side does not speak TLS$/);
+  });
+
   const lies: readonly (readonly [string, () => Response, RegExp])[] = [
     ["a web page", () => new Response("<html>"), /no answer of a meeting point/],
     ["other JSON", () => Response.json({ addresses: "10.0.0.1" }), /has no addresses/],
