@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { figure, visible } from "../../base/words.ts";
 import { Icon } from "../../parts/parts.ts";
 import { keyHref } from "../address.ts";
@@ -36,9 +36,12 @@ export function RowList({ label, view, current = "", onToggle, caption }: RowLis
   );
 
   const isListed = parentOf(current) === "" || slice?.view.open.includes(parentOf(current));
-  useEffect(() => {
+  useLayoutEffect(() => {
+    const asked = list.current?.scrollTop;
     void askWorker("locate", { view, path: current }).then(({ at }) => {
       const { scrollTop = 0, clientHeight = 0 } = list.current ?? {};
+      // The user has scrolled while the worker was busy, and the list must stay there.
+      if (scrollTop !== asked) return;
       const top = at * height;
       if (top < scrollTop || top + height > scrollTop + clientHeight) list.current?.scrollTo(0, top - clientHeight / 2);
     });
