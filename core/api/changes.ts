@@ -11,7 +11,7 @@ import { type Change, type ChangeSelection, type Cursor, parseStart, requireKind
 import type { ItemOf, QueryOf } from "../catalog/queries.ts";
 import { sizeOf } from "../catalog/size.ts";
 import { type Clock, pause } from "../ports/clock.ts";
-import { CancelSource } from "../time/cancel-source.ts";
+import { abortWith, CancelSource } from "../time/cancel-source.ts";
 import { Turns } from "../time/turns.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, type ErrorCode } from "../types/errors.ts";
@@ -117,12 +117,7 @@ export function iterateChanges(
   const selection = { kinds: kinds && requireKinds(kinds), prefix, service, node, last, withoutValues, withoutState };
   const start = parseStart(String(after ?? ""));
   const cancel = new CancelSource();
-  const end = (): void => {
-    signal?.removeEventListener("abort", end);
-    cancel.abort();
-  };
-  signal?.addEventListener("abort", end);
-  if (signal?.aborted === true) end();
+  const end = abortWith(signal, cancel);
   const reader = {
     store,
     selection,

@@ -45,3 +45,17 @@ export class CancelSource implements Cancel {
     else if (typeof held === "object") held.delete(listener);
   }
 }
+
+/**
+ * Aborts `child` together with `parent`. The returned function aborts the child alone, and takes
+ * its listener off the parent, which may live much longer.
+ */
+export function abortWith(parent: Cancel | undefined, child: { abort(): void }): () => void {
+  const abort = (): void => {
+    parent?.removeEventListener("abort", abort);
+    child.abort();
+  };
+  parent?.addEventListener("abort", abort);
+  if (parent?.aborted === true) abort();
+  return abort;
+}

@@ -3,6 +3,7 @@ import type { AddressSource } from "../../core/api/discovery.ts";
 import { parseDiscovery } from "../../core/config/discovery-text.ts";
 import { parseSocketIp } from "../../core/go/ip.ts";
 import { type Clock, pause } from "../../core/ports/clock.ts";
+import { abortWith } from "../../core/time/cancel-source.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -63,13 +64,7 @@ export function openSource(entry: string, added: readonly DiscoveryProvider[], c
 /** Providers get the platform's own signal, because they pass it to `fetch`. */
 function linkedTo(cancel: Cancel): { readonly signal: AbortSignal; abort(): void } {
   const controller = new AbortController();
-  const abort = (): void => {
-    cancel.removeEventListener("abort", abort);
-    controller.abort();
-  };
-  cancel.addEventListener("abort", abort);
-  if (cancel.aborted) abort();
-  return { signal: controller.signal, abort };
+  return { signal: controller.signal, abort: abortWith(cancel, controller) };
 }
 
 async function inTime(clock: Clock, cancel: Cancel, ask: (signal: AbortSignal) => Promise<unknown>): Promise<unknown> {

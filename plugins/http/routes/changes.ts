@@ -8,7 +8,7 @@ import { textPieces } from "../../../core/go/json-write.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
-import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { Turns } from "../../../core/time/turns.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import type { Steps } from "../../../core/types/steps.ts";
@@ -130,12 +130,7 @@ async function stream(context: ApiContext, request: HttpRequest, asked: Asked, s
   const first = await readChanges(reader, start);
   const headers = ["Content-Type", "text/event-stream", "X-Accel-Buffering", "no", ...headersOf(first)];
   const cancel = new CancelSource();
-  const end = (): void => {
-    request.cancel.removeEventListener("abort", end);
-    cancel.abort();
-  };
-  request.cancel.addEventListener("abort", end);
-  if (request.cancel.aborted) end();
+  const end = abortWith(request.cancel, cancel);
   const pieces = piecesOf({ ...reader, cancel }, first, context.clock);
   const source = {
     async pull(controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> {
