@@ -1,6 +1,7 @@
 /** The key `plugins`: modules to load, each with its own section. Core imports none of them. */
 import type { HclObject, HclValue } from "../hcl/hcl.ts";
 import { AgentError } from "../types/errors.ts";
+import { isObject } from "../types/json.ts";
 
 export interface PluginEntry {
   /** A path or the name of a package, as it was written. */
@@ -39,10 +40,6 @@ function asInJson(block: HclObject): HclObject {
     return value.length === 1 && isObject(value[0]) ? asInJson(value[0]) : value.map(plain);
   };
   return Object.fromEntries(Object.entries(block).map(([key, value]) => [key, plain(value)]));
-}
-
-function isObject(value: HclValue | undefined): value is HclObject {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function refuse(module: string): AgentError {
