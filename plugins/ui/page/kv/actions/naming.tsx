@@ -5,7 +5,7 @@ import { Button, closeDialog, Dialog, notify, openDialog } from "../../parts/par
 import { keyHref } from "../address.ts";
 import { draftOf, setDraft } from "../drafts.ts";
 import { deleting, writesFor, writing } from "../store/operations.ts";
-import { addressablePart, isFolder, nameOf } from "../store/pairs.ts";
+import { isAddressable, isFolder, nameOf } from "../store/pairs.ts";
 import { readEntries } from "../store/store.ts";
 import { t as page } from "../words.ts";
 import { carryOut, Progress } from "./carry-out.tsx";
@@ -35,7 +35,7 @@ function Naming({
   const [path, setPath] = useState(initial);
   const input = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => input.current?.setSelectionRange(initial.length, initial.length), []);
-  const mistake = addressablePart(path) === path ? undefined : t.badSegment;
+  const mistake = isAddressable(path) ? undefined : t.badSegment;
   return (
     <Dialog icon={icon} title={title}>
       <label>

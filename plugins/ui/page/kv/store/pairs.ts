@@ -82,3 +82,5 @@ export function addressablePart(path: string): string {
   // The cut itself may leave dots at the end.
   return part === path ? path : addressablePart(part);
 }
+
+export const isAddressable = (path: string): boolean => addressablePart(path) === path;

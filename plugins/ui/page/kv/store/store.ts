@@ -14,7 +14,16 @@ import { datacenter } from "../../base/router.ts";
 import { words } from "../../base/words.ts";
 import { readBounded } from "./bounded.ts";
 import { batchesOf, fitsTransaction, type Operation } from "./operations.ts";
-import { addressablePart, bytesOf, type Entry, isFolder, type Pair, parseWithFlags, stringifyWithFlags } from "./pairs.ts";
+import {
+  addressablePart,
+  bytesOf,
+  type Entry,
+  isAddressable,
+  isFolder,
+  type Pair,
+  parseWithFlags,
+  stringifyWithFlags,
+} from "./pairs.ts";
 
 export interface Version extends Pair {
   readonly Version: number;
@@ -29,7 +38,6 @@ const t = words(
 );
 
 const apiPath = (path: string): string => `kv/${addressablePart(path).split("/").map(encodeURIComponent).join("/")}`;
-const isAddressable = (path: string): boolean => addressablePart(path) === path;
 
 async function read<Item>(response: Response): Promise<readonly Item[]> {
   return parseWithFlags(await (await readBounded(response)).text());
