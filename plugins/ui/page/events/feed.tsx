@@ -5,6 +5,7 @@ import { useKeys } from "../base/keyboard.ts";
 import { timeText } from "../base/time.ts";
 import type { Catalog } from "../catalog/model.ts";
 import { Button } from "../parts/parts.ts";
+import { isTouched } from "../parts/steady.ts";
 import { Line } from "./line.tsx";
 import type { Story } from "./stories.ts";
 import { t } from "./words.ts";
@@ -19,7 +20,7 @@ export function Feed({ stories, all, catalog }: { stories: readonly Story[]; all
   const [newestAtFirst] = useState(stories[0]?.at ?? 0);
   // New stories wait while they would push a row away from under a hand or an eye.
   const held = useRef(stories);
-  if (first === 0 && !list.current?.matches(":hover, :focus-within")) held.current = stories;
+  if (first === 0 && !isTouched(list.current)) held.current = stories;
   const rows = held.current.slice(first, first + rowsMax);
   const count = held.current.length;
   const top = stories.findIndex(({ id }) => id === held.current[0]?.id);

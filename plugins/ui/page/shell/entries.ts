@@ -12,6 +12,7 @@ import { useSince } from "../catalog/past.ts";
 import { dnsName, maintenance, removal, rerun } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/words.ts";
 import { keyHref } from "../kv/address.ts";
+import { foldersOf } from "../kv/store/pairs.ts";
 import { copyText, type Health, healthWords } from "../parts/parts.ts";
 import { recentPlaces } from "./tab.tsx";
 import { pageNames, paletteWords as t, switchLanguage } from "./words.ts";
@@ -106,7 +107,7 @@ function keyPlaces(keys: readonly string[], matches: (key: string) => boolean, l
   for (const key of keys) {
     if (found.size >= limit) break;
     if (!matches(key)) continue;
-    found.add([...key.matchAll(/\//g)].map(({ index }) => key.slice(0, index + 1)).find(matches) ?? key).add(key);
+    found.add(foldersOf(key).find(matches) ?? key).add(key);
   }
   return [...found].map((key) => {
     const icon = key.endsWith("/") ? "folder" : "file";
