@@ -5,7 +5,8 @@
 //   with the command `consul` on each runtime → tests/interop with real peers → tests/console in Chromium
 //
 // Two of these stages run at the same time, with up to two files each. This works because every
-// process has its own ports and addresses, and much of the time is spent waiting. A test whose
+// process has its own ports and addresses, and much of the time is spent waiting. tests/sim fills
+// those gaps: its time is virtual, so a busy machine cannot change its results. A test whose
 // program is missing says so and counts as skipped. With CI=true a skipped test counts as failed.
 import { spawn, spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
@@ -25,7 +26,7 @@ const since = (started) => `${((Date.now() - started) / 1000).toFixed(1)} s`;
  * The time limit for one file or one test, in milliseconds. It is so long that it only ends tests
  * that hang, even on a slow machine.
  */
-const patience = 900_000;
+const patience = 1_800_000;
 
 const runners = {
   node: (files, atOnce) => [
@@ -58,11 +59,15 @@ function finished(command, args, env) {
   });
 }
 
-/** Runs test files on one runtime. On Node, up to `atOnce` of them run at the same time. */
-async function run(title, runtime, files, { env = {}, atOnce = 1 } = {}) {
+/**
+ * Runs test files on one runtime. On Node, up to `atOnce` of them run at the same time. With
+ * `inBackground` they take only the processor time that other tests leave.
+ */
+async function run(title, runtime, files, { env = {}, atOnce = 1, inBackground = false } = {}) {
   if (files.length === 0) return;
   const started = Date.now();
-  const { status, output } = await finished(...runners[runtime](files, atOnce), env);
+  const [command, args] = runners[runtime](files, atOnce);
+  const { status, output } = await (inBackground ? finished("nice", [command, ...args], env) : finished(command, args, env));
   const counted = count(runtime, output);
   if (status !== 0 && counted.failed === 0) counted.failed = 1;
   total.passed += counted.passed;
@@ -107,17 +112,17 @@ if (built.status !== 0) {
     .sort();
   const of = (folder) => tests.filter((file) => file.startsWith(`.build/tests/${folder}/`));
   const whole = [...of("program"), ...of("interop"), ...of("clusters"), ...of("console")];
-  const unit = tests.filter((file) => !whole.includes(file));
+  const unit = tests.filter((file) => ![...whole, ...of("sim")].includes(file));
+  await inPairs(runtimes.map((runtime) => () => run(`unit, contract and runtime tests on ${runtime}`, runtime, unit)));
   // These tests measure how well the simulator finds planted errors. The simulated histories are
   // the same on every runtime, so one runtime is enough.
   const onlyOnce = /mutations\.test/;
-  // The run on Node takes longest, because it starts a process for each file.
-  await inPairs(
-    runtimes.map((runtime) => () => {
-      const files = unit.filter((file) => runtime === runtimes[0] || !onlyOnce.test(file));
-      return run(`unit, contract and runtime tests on ${runtime}`, runtime, files);
-    }),
-  );
+  const simulations = (async () => {
+    for (const runtime of runtimes) {
+      const files = of("sim").filter((file) => runtime === runtimes[0] || !onlyOnce.test(file));
+      await run(`simulations on ${runtime}`, runtime, files, { inBackground: true });
+    }
+  })();
   // scripts/test has built the program. From here on nothing is built again, even if files change.
   process.env.CONSUL_AS_BUILT = "1";
   const programs = async () => {
@@ -136,6 +141,7 @@ if (built.status !== 0) {
   await inPairs([programs, groups, () => run("interop with real peers", "node", of("interop"), { atOnce: 2 })]);
   // Every runtime serves the same bytes, so one is enough. Browser and cluster fill two cores.
   await run("the console in a browser", "node", of("console"), { env: { CONSUL_RUNTIME: runtimes[0] } });
+  await simulations;
 }
 
 for (const failure of failures) console.log(`\n--- ${failure}`);
