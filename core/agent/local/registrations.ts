@@ -216,7 +216,7 @@ export class Registrations implements LocalApi {
     if (check === undefined || since === undefined) throw unknownId("check", checkId);
     const { failuresInARow = 0, lastRun, nextRun } = this.#runner?.progress(checkId) ?? {};
     const definition = shownDefinition(check.type, this.#runner?.definitionOf(checkId));
-    const output = withBareUrls(keepFront(check.output, polledOutputBytesMax));
+    const output = keepFront(withBareUrls(check.output), polledOutputBytesMax);
     return { checkId, status: check.status, since, failuresInARow, lastRun, nextRun, output, definition };
   }
 
@@ -227,7 +227,7 @@ export class Registrations implements LocalApi {
       const message = `The check ${JSON.stringify(checkId)} has nothing to run: its status is set from outside.`;
       throw new AgentError("bad-request", { message });
     }
-    return { ...this.checkRuns(checkId), output: this.#options.config().discardCheckOutput ? "" : output };
+    return { ...this.checkRuns(checkId), output: this.#options.config().discardCheckOutput ? "" : withBareUrls(output) };
   }
 
   setServiceMaintenance(id: string, enable: boolean, reason: string): Promise<boolean> {

@@ -51,12 +51,18 @@ describe("a repair", () => {
     await owner.local.registerCheck({ name: "a/b", http, interval: 1e10, header: { Key: ["secret"] }, body: "secret" });
     const { failuresInARow, output = "", definition } = await server.on("Owner").runCheck("a/b");
     assert.deepEqual([failuresInARow, definition.target], [1, target]);
-    assert.equal(output, owner.api.local.checks.get("a/b")?.check.output);
+    assert.ok(output.startsWith(`HTTP GET ${target}: 404 Not Found`), output);
     for (const shown of [await ask("GET", "on/Owner/check/runs/a/b"), await ask("GET", "check/runs", owner)]) {
       assert.match(shown, /missing: 404 Not Found/);
       assert.match(shown, /"FailuresInARow": ?1/);
       assert.doesNotMatch(shown, /secret/);
     }
+  });
+
+  it("hides a password that reaches beyond the end of the polled output", async () => {
+    await owner.local.registerCheck({ name: "long", ttl: 3_600_000 });
+    await owner.api.local.updateTtl("long", "passing", `GET http://me:${"secret".repeat(100)}@host/path`);
+    assert.equal(owner.api.local.checkRuns("long").output, "GET http://host/path");
   });
 
   it("removes a service at its owner, or from the catalog if it has none", async () => {
