@@ -27,17 +27,18 @@ at the same time. "consul kv history" lists the versions.`,
 async function run(call: Call<typeof flags>): Promise<number> {
   const { context, flags, given, args } = call;
   const key = keyArgument(args);
+  if (key === "") throw new CommandError("Error! Missing KEY argument");
   const api = await openApi(call);
+  // This read comes first, so that a change after it fails the write. The history cannot take its
+  // place, because a very large tree is deleted without a trace there.
+  const [current] = await orFail("Error querying Consul agent", readPairs(api, key, {}));
   const versions = await readVersions(api, key);
   const [newest] = versions;
   const lastValue = newest.isDeletion ? versions.find(({ isDeletion }) => !isDeletion) : undefined;
   const chosen = given.has("version") ? findVersion(versions, String(flags.version)) : lastValue;
   if (chosen === undefined) throw new CommandError(`Error! Missing -version. "consul kv history ${key}" lists the versions.`);
   if (chosen.isDeletion) throw new CommandError(`Error! Version ${flags.version} has no value: it deleted ${key}`);
-  // The newest version is not always the current one: a very large tree is deleted without a trace
-  // in the history.
-  const [current] = await orFail("Error querying Consul agent", readPairs(api, key, {}));
-  const query = { cas: current === undefined ? "0" : String(newest.modifyIndex), flags: String(chosen.flags) };
+  const query = { cas: String(current?.modifyIndex ?? 0), flags: String(chosen.flags) };
   if (!(await orFail("Error! Failed writing data", writePair(api, key, chosen.value, query))))
     throw new CommandError(`Error! Nothing was written: somebody changed ${key} just now. Look at its history again.`);
   say(context, `Success! Restored version ${chosen.modifyIndex} of: ${key}`);
