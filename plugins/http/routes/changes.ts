@@ -11,6 +11,7 @@ import type { Clock } from "../../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { Turns } from "../../../core/time/turns.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
+import type { LogIndex } from "../../../core/types/ids.ts";
 import type { Steps } from "../../../core/types/steps.ts";
 import { localTime, utc } from "../../../core/types/time-zone.ts";
 import { changeJson } from "../change-shapes.ts";
@@ -22,8 +23,10 @@ import { isPretty, parseWait, readParameters, refuseNamespace } from "../query.t
 import { parseQueryString, type QueryValues } from "../query-string.ts";
 import { jsonHeaders, Refusal, type SharedReply } from "../reply.ts";
 import { joined, listBody, metaHeaders } from "../shared.ts";
+import { UnsentBodies, type UnsentBody } from "../unsent-bodies.ts";
 
 export function changesRoutes(context: ApiContext): readonly Route[] {
+  const unsent = new UnsentBodies(context.clock);
   return [
     {
       path: "/v1/changes",
@@ -37,7 +40,8 @@ export function changesRoutes(context: ApiContext): readonly Route[] {
         const index = query.get("index") === "0" ? "" : query.get("index");
         const start = parseStart(request.header("last-event-id") || index || query.get("after"));
         const asked = { store: context.agent.store, selection: readSelection(query), options, cancel };
-        return (wantsEvents(query, request.header("accept")) ? stream : list)(context, request, asked, start);
+        if (wantsEvents(query, request.header("accept"))) return stream(context, request, asked, start, unsent);
+        return list(context, request, asked, start);
       },
     },
   ];
@@ -124,14 +128,20 @@ function* events(changes: Iterable<Change | undefined>): Steps<Bytes> {
   return yield* joined(yield* textPieces(changes, (change) => `id: ${change.id}\ndata: ${changeJson(change)}\n\n`));
 }
 
-async function stream(context: ApiContext, request: HttpRequest, asked: Asked, start: Start): Promise<HttpReply> {
+async function stream(
+  context: ApiContext,
+  request: HttpRequest,
+  asked: Asked,
+  start: Start,
+  unsent: UnsentBodies,
+): Promise<HttpReply> {
   const reader: ChangeReader<Batch> = { ...asked, rendering: ["http", "events"], render: (items) => batchOf(items, events) };
   // The first read comes before the reply, so that its error can have a status.
   const first = await readChanges(reader, start);
   const headers = ["Content-Type", "text/event-stream", "X-Accel-Buffering", "no", ...headersOf(first)];
   const cancel = new CancelSource();
   const end = abortWith(request.cancel, cancel);
-  const pieces = piecesOf({ ...reader, cancel }, first, context.clock);
+  const pieces = piecesOf({ ...reader, cancel }, sendingOf(first, unsent), unsent, context.clock);
   const source = {
     async pull(controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> {
       const next = await pieces.next().catch((error: unknown) => void logError(context, request, error));
@@ -144,24 +154,40 @@ async function stream(context: ApiContext, request: HttpRequest, asked: Asked, s
   return { status: 200, headers, body: emptyBytes, stream: new ReadableStream<Uint8Array>(source, { highWaterMark: 0 }) };
 }
 
-/** The server copies each piece of a stream for its connection. */
-const pieceBytesMax = 64 * 1024;
+/** A batch on its way to one client, and the cursor after it. */
+interface Sending {
+  readonly body: UnsentBody;
+  readonly index: LogIndex;
+}
+
+function sendingOf(answer: Shared<Batch> | undefined, unsent: UnsentBodies): Sending | undefined {
+  return answer && { body: unsent.add(answer.rendered.body), index: answer.meta.index };
+}
 
 /**
  * The next batch is read only when the client has taken the last one. So nothing piles up for a
  * slow client: it falls behind, and in the end gets a reset.
  */
-async function* piecesOf(reader: ChangeReader<Batch>, answer: Shared<Batch> | undefined, clock: Clock): AsyncGenerator<Bytes> {
-  while (answer !== undefined) {
-    const { index } = answer.meta;
-    const { body } = answer.rendered;
+async function* piecesOf(
+  reader: ChangeReader<Batch>,
+  sending: Sending | undefined,
+  unsent: UnsentBodies,
+  clock: Clock,
+): AsyncGenerator<Bytes> {
+  while (sending !== undefined) {
+    const { body, index } = sending;
+    const release = abortWith(reader.cancel, { abort: body.release });
     const turns = new Turns(clock);
-    for (let at = 0; at < body.length; at += pieceBytesMax) {
-      yield body.subarray(at, at + pieceBytesMax);
+    for (let piece = body.next(); piece !== "sent"; piece = body.next()) {
+      if (reader.cancel.aborted) return;
+      if (piece === "dropped") throw new Refusal(429, "Ended a stream of changes, because too many large answers are unread");
+      yield piece;
       if (turns.over) await turns.next();
     }
+    release();
     // An ID without data moves the client's cursor past the changes that it has not selected.
     yield utf8(`id: ${index}\n\n`);
-    answer = await nextChanges(reader, { index }, clock);
+    // An answer that was awaited here could stay in the generator's frame, with its whole body.
+    sending = await nextChanges(reader, { index }, clock).then((answer) => sendingOf(answer, unsent));
   }
 }
