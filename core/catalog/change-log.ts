@@ -81,14 +81,18 @@ export class ChangeLog {
     return this.#bytes;
   }
 
-  add(index: LogIndex, position: number, time: LeaderTime, effect: Effect): void {
+  /**
+   * `sharedKey` is an older string for the effect's key. The command's own would survive the young
+   * generation here, and the garbage collector would have to copy one for each write.
+   */
+  add(index: LogIndex, position: number, time: LeaderTime, effect: Effect, sharedKey?: string): void {
     const { changesMax, changesBytesMax } = this.retention;
     const track = this.#trackOf(effect);
     const bytes = changeBytes + bytesOf(effect);
     if (this.firstTime === 0) this.firstTime = time;
     this.lastTime = time;
     if (changesMax > 0 && bytes <= Math.min(changesBytesMax, changeBytesMax)) {
-      this.#push(index, position, time, bytes, effect);
+      this.#push(index, position, time, bytes, effect, sharedKey);
       track.filled += Math.max(1 / changesMax, bytes / changesBytesMax);
     } else {
       track.queue.forgetUpTo(index, time);
@@ -111,10 +115,7 @@ export class ChangeLog {
     const { changesMax, changesBytesMax } = this.retention;
     for (let left = rowsMax; left > 0 && (this.#length > changesMax || this.#bytes > changesBytesMax); left--) {
       const byBytes = this.#bytes > changesBytesMax;
-      let largest = this.#queues[0] as ChangeQueue;
-      for (const queue of this.#queues)
-        if (byBytes ? queue.bytes > largest.bytes : queue.length > largest.length) largest = queue;
-      this.#bytes -= largest.shift();
+      this.#bytes -= this.#largest(byBytes).shift();
       this.#length--;
     }
   }
@@ -157,10 +158,19 @@ export class ChangeLog {
     this.#trackOf(change[4]).milestone = change[0];
   }
 
-  #push(index: LogIndex, position: number, time: LeaderTime, bytes: number, effect: Effect): void {
-    this.#trackOf(effect).queue.push(index, position, time, bytes, effect);
+  #push(index: LogIndex, position: number, time: LeaderTime, bytes: number, effect: Effect, sharedKey?: string): void {
+    this.#trackOf(effect).queue.push(index, position, time, bytes, effect, sharedKey);
     this.#length++;
     this.#bytes += bytes;
+  }
+
+  #largest(byBytes: boolean): ChangeQueue {
+    const keys = this.tracks.key.queue;
+    // Where writes are many, most are of keys, and no search is needed.
+    if (!byBytes && 2 * keys.length > this.#length) return keys;
+    let largest = this.#queues[0] as ChangeQueue;
+    for (const queue of this.#queues) if (byBytes ? queue.bytes > largest.bytes : queue.length > largest.length) largest = queue;
+    return largest;
   }
 
   #wakeReadersOf(record: NamedRecord | undefined): void {

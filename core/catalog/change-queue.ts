@@ -41,7 +41,7 @@ export class ChangeQueue {
     return this.#bytes;
   }
 
-  push(index: LogIndex, position: number, time: LeaderTime, bytes: number, effect: Effect): void {
+  push(index: LogIndex, position: number, time: LeaderTime, bytes: number, effect: Effect, sharedKey?: string): void {
     if (this.#end * slotLength === this.#slots.length) this.#makeRoom();
     const slots = this.#slots;
     const at = this.#end++ * slotLength;
@@ -50,8 +50,8 @@ export class ChangeQueue {
     slots[at + positionAt] = position;
     slots[at + timeAt] = time;
     slots[at + bytesAt] = bytes;
-    slots[at + beforeAt] = isKey && effect.before !== undefined ? this.#keys.add(effect.before) : noRow;
-    slots[at + afterAt] = isKey && effect.after !== undefined ? this.#keys.add(effect.after) : noRow;
+    slots[at + beforeAt] = isKey && effect.before !== undefined ? this.#keys.add(effect.before, sharedKey) : noRow;
+    slots[at + afterAt] = isKey && effect.after !== undefined ? this.#keys.add(effect.after, sharedKey) : noRow;
     this.#effects.push(isKey ? undefined : effect);
     this.#bytes += bytes;
   }

@@ -30,14 +30,10 @@ export class KeptKeys {
     return id;
   }
 
-  keyOf(id: RowId): string {
-    return this.#keys[id] as string;
-  }
-
   read(id: RowId): KvRecord {
     const rows = this.#rows;
     const record: KvRecord = {
-      key: this.keyOf(id),
+      key: this.#keys[id] as string,
       value: rows.bytesOf(id),
       flags: 0,
       lockIndex: 0,

@@ -33,43 +33,61 @@ export function versionsMaxOf({ prefixes, versionsMax }: Retention, key: string)
   return versionsMax;
 }
 
+/** The versions of one key. They are linked, because an array that shifts and grows makes garbage. */
+interface Chain {
+  readonly key: string;
+  oldest: RowId;
+  newest: RowId;
+  length: number;
+}
+
 export class KvHistory {
   readonly #kept = new KeptKeys();
-  /** The versions of each key, oldest first. No list is empty. */
-  readonly #byKey = new Map<string, RowId[]>();
+  /** No chain is empty. */
+  readonly #byKey = new Map<string, Chain>();
+  /** By row: its chain, and the next version in it. */
+  readonly #chains: (Chain | undefined)[] = [];
+  readonly #newer: RowId[] = [];
   readonly #ages = new AgeList();
 
   get bytes(): number {
     return this.#ages.weight;
   }
 
-  /** Adds the newest of a key's earlier versions, and keeps at most `keptMax` of them. */
-  add(version: KvRecord, keptMax: number, bytesMax: number): void {
+  /**
+   * Adds the newest of a key's earlier versions, and keeps at most `keptMax` of them. Returns the
+   * key as the one string that all its versions share.
+   */
+  add(version: KvRecord, keptMax: number, bytesMax: number): string {
     const bytes = versionBytes + version.key.length + version.value.length;
-    let ids = this.#byKey.get(version.key);
+    const chain = this.#byKey.get(version.key) ?? { key: version.key, oldest: 0, newest: 0, length: 0 };
     if (keptMax > 0 && bytes <= bytesMax) {
-      // All versions of a key share one string.
-      const id = this.#kept.add(version, ids === undefined ? version.key : this.#kept.keyOf(ids[0] as RowId));
+      const id = this.#kept.add(version, chain.key);
       this.#ages.push(id, bytes);
-      if (ids === undefined) {
-        ids = [id];
-        this.#byKey.set(version.key, ids);
-      } else ids.push(id);
+      this.#chains[id] = chain;
+      this.#newer[id] = id;
+      if (chain.length++ === 0) {
+        chain.oldest = id;
+        this.#byKey.set(chain.key, chain);
+      } else this.#newer[chain.newest] = id;
+      chain.newest = id;
     }
-    while (ids !== undefined && ids.length > Math.max(0, keptMax)) this.#dropOldest(version.key, ids);
+    while (chain.length > Math.max(0, keptMax)) this.#dropOldest(chain);
+    return chain.key;
   }
 
   /** Forgets the oldest versions until the rest fits, but no more than `rowsMax` of them. */
   trim(bytesMax: number, rowsMax: number): void {
-    for (let left = rowsMax; left > 0 && this.#ages.weight > bytesMax; left--) {
-      const key = this.#kept.keyOf(this.#ages.oldest);
-      this.#dropOldest(key, this.#byKey.get(key) as RowId[]);
-    }
+    for (let left = rowsMax; left > 0 && this.#ages.weight > bytesMax; left--)
+      this.#dropOldest(this.#chains[this.#ages.oldest] as Chain);
   }
 
   /** Newest first. */
   of(key: string): KvRecord[] {
-    return (this.#byKey.get(key) ?? []).map((id) => this.#kept.read(id)).reverse();
+    const { oldest = 0, length = 0 } = this.#byKey.get(key) ?? {};
+    const versions: KvRecord[] = [];
+    for (let id = oldest; versions.length < length; id = this.#newer[id] as RowId) versions.push(this.#kept.read(id));
+    return versions.reverse();
   }
 
   /** All versions of this moment, oldest first. Must be released. */
@@ -84,9 +102,11 @@ export class KvHistory {
     };
   }
 
-  #dropOldest(key: string, ids: RowId[]): void {
-    const id = ids.shift() as RowId;
-    if (ids.length === 0) this.#byKey.delete(key);
+  #dropOldest(chain: Chain): void {
+    const id = chain.oldest;
+    chain.oldest = this.#newer[id] as RowId;
+    if (--chain.length === 0) this.#byKey.delete(chain.key);
+    this.#chains[id] = undefined;
     this.#ages.remove(id);
     this.#kept.remove(id);
   }

@@ -11,8 +11,8 @@ export function remember(tables: Tables): void {
   if (effects.length === 0) return;
   for (let position = 0; position < effects.length; position++) {
     const effect = effects[position] as Effect;
-    changes.add(lastIndex, position, now, effect);
-    if (effect.kind === "key") keepVersion(tables, effect, effects.length === 1);
+    const sharedKey = effect.kind === "key" ? keepVersion(tables, effect, effects.length === 1) : undefined;
+    changes.add(lastIndex, position, now, effect, sharedKey);
   }
   const rowsMax = 2 * effects.length + forgottenPerEntryMax;
   changes.trim(rowsMax);
@@ -20,15 +20,17 @@ export function remember(tables: Tables): void {
   tables.effects = [];
 }
 
-function keepVersion(tables: Tables, { before, after }: Effect<"key">, isOnlyEffect: boolean): void {
+/** Returns the history's string for the key, if the effect has replaced a version. */
+function keepVersion(tables: Tables, { before, after }: Effect<"key">, isOnlyEffect: boolean): string | undefined {
   const { history, lastIndex, now } = tables;
   // A transaction may write a key several times. Nobody ever saw the versions in between.
-  if (before === undefined || before.modifyIndex === lastIndex) return;
+  if (before === undefined || before.modifyIndex === lastIndex) return undefined;
   const { retention } = tables.changes;
   const versionsMax = versionsMaxOf(retention, before.key);
-  history.add(before, versionsMax - 1, retention.versionsBytesMax);
+  const sharedKey = history.add(before, versionsMax - 1, retention.versionsBytesMax);
   const current = isOnlyEffect ? after : tables.kv.get(before.key);
   if (current === undefined) history.add(deletion(before.key, lastIndex, now), versionsMax, retention.versionsBytesMax);
+  return sharedKey;
 }
 
 /** Notes the leader, and how much of the past it wants to be kept. */

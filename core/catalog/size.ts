@@ -21,7 +21,7 @@ function sizeOfList(list: readonly unknown[]): number {
   const known = isLong ? longLists.get(list) : undefined;
   if (known !== undefined) return known;
   let size = objectBytes;
-  for (const item of list) size += sizeOf(item);
+  for (const item of list) size += typeof item === "number" ? valueBytes : sizeOf(item);
   if (isLong) longLists.set(list, size);
   return size;
 }

@@ -59,6 +59,7 @@ interface Slab {
   /** Two more views of the same memory, for the heads of the rows. */
   readonly integers: Uint32Array;
   readonly numbers: Float64Array;
+  readonly number: number;
   /** In words. */
   readonly capacity: number;
   used: number;
@@ -71,7 +72,6 @@ export class PackedRows {
   readonly #numbersFree: number[] = [];
   /** The slab that receives new rows. */
   #open: Slab | undefined;
-  #openNumber = 0;
   /** By ID: slab number × slabWordsMax + offset in words. For a free ID: the next free one. */
   #places = new Uint32Array(16);
   #ids = 0;
@@ -173,7 +173,7 @@ export class PackedRows {
   /** Writes a row and returns its place. */
   #write(id: RowId, first: number, second: number, third: number, bytes: Bytes): number {
     const words = wordsOf(bytes.length);
-    const [slab, number] = words > sharedRowWordsMax ? this.#add(words) : this.#room(words);
+    const slab = words > sharedRowWordsMax ? this.#add(words) : this.#room(words);
     const at = slab.used;
     slab.integers[2 * at] = id;
     slab.integers[2 * at + 1] = bytes.length;
@@ -182,7 +182,7 @@ export class PackedRows {
     slab.numbers[at + 3] = third;
     slab.bytes.set(bytes, (at + headWords) * wordBytes);
     this.#grow(slab, words);
-    return number * slabWordsMax + at;
+    return slab.number * slabWordsMax + at;
   }
 
   #grow(slab: Slab, words: number): void {
@@ -192,22 +192,21 @@ export class PackedRows {
   }
 
   /** The open slab, with room for a row of `words`. Opens a new one if necessary. */
-  #room(words: number): readonly [slab: Slab, number: number] {
+  #room(words: number): Slab {
     const open = this.#open;
-    if (open !== undefined && open.capacity - open.used >= words) return [open, this.#openNumber];
+    if (open !== undefined && open.capacity - open.used >= words) return open;
     // As large as all live rows together: then there are few slabs, and at most half of the memory
     // is unused.
     const capacity = Math.max(words, Math.min(slabWordsMax, Math.max(slabWordsMin, this.#liveWords)));
-    const [slab, number] = this.#add(capacity);
+    const slab = this.#add(capacity);
     this.#open = slab;
-    this.#openNumber = number;
     if (open?.live === 0) this.#drop(open);
     this.#emptySlabs();
     // Emptying may have filled this slab and opened another one.
-    return this.#open === slab && slab.capacity - slab.used >= words ? [slab, number] : this.#room(words);
+    return this.#open === slab && slab.capacity - slab.used >= words ? slab : this.#room(words);
   }
 
-  #add(capacity: number): readonly [slab: Slab, number: number] {
+  #add(capacity: number): Slab {
     const number = this.#numbersFree.pop() ?? this.#slabs.length;
     assert(number < slabsMax, "there are fewer slabs than places can name");
     const buffer = new ArrayBuffer(capacity * wordBytes);
@@ -215,17 +214,18 @@ export class PackedRows {
       bytes: new Uint8Array(buffer),
       integers: new Uint32Array(buffer),
       numbers: new Float64Array(buffer),
+      number,
       capacity,
       used: 0,
       live: 0,
     };
     this.#slabs[number] = slab;
     this.#allocatedWords += capacity;
-    return [slab, number];
+    return slab;
   }
 
   #drop(slab: Slab): void {
-    const number = this.#slabs.indexOf(slab);
+    const { number } = slab;
     this.#slabs[number] = undefined;
     this.#numbersFree.push(number);
     this.#allocatedWords -= slab.capacity;
@@ -271,9 +271,9 @@ export class PackedRows {
       const id = slab.integers[2 * at] as number;
       const words = wordsOf(slab.integers[2 * at + 1] as number);
       if (id !== dead) {
-        const [target, number] = this.#room(words);
+        const target = this.#room(words);
         target.bytes.set(slab.bytes.subarray(at * wordBytes, (at + words) * wordBytes), target.used * wordBytes);
-        this.#places[id] = number * slabWordsMax + target.used;
+        this.#places[id] = target.number * slabWordsMax + target.used;
         this.#grow(target, words);
         slab.integers[2 * at] = dead;
         slab.live -= words;
