@@ -25,10 +25,12 @@ export class ChangeQueue {
   horizon: LogIndex = 0;
   horizonTime: LeaderTime = 0;
   readonly #keys = new KeptKeys();
-  /** The slots from `#first` up to `#end` are in use. A slot is never written twice. */
+  /** The slots from `#first` up to `#end` are in use. */
   #slots = new Float64Array(0);
   /** By slot. A change of a key has none, so that a write leaves no object behind. */
   #effects: (Effect | undefined)[] = [];
+  /** True once a frozen reader has seen `#slots`. None of them may be written again then. */
+  #isShared = false;
   #first = 0;
   #end = 0;
   #bytes = 0;
@@ -44,7 +46,7 @@ export class ChangeQueue {
   push(index: LogIndex, position: number, time: LeaderTime, bytes: number, effect: Effect, sharedKey?: string): void {
     if (this.#end * slotLength === this.#slots.length) this.#makeRoom();
     const slots = this.#slots;
-    const at = this.#end++ * slotLength;
+    const at = this.#end * slotLength;
     const isKey = effect.kind === "key";
     slots[at + indexAt] = index;
     slots[at + positionAt] = position;
@@ -52,7 +54,7 @@ export class ChangeQueue {
     slots[at + bytesAt] = bytes;
     slots[at + beforeAt] = isKey && effect.before !== undefined ? this.#keys.add(effect.before, sharedKey) : noRow;
     slots[at + afterAt] = isKey && effect.after !== undefined ? this.#keys.add(effect.after, sharedKey) : noRow;
-    this.#effects.push(isKey ? undefined : effect);
+    this.#effects[this.#end++] = isKey ? undefined : effect;
     this.#bytes += bytes;
   }
 
@@ -87,7 +89,8 @@ export class ChangeQueue {
   freeze(cursor?: Cursor): FrozenChanges {
     const first = this.#slotAfter(cursor);
     const slots = this.#slots;
-    const effects = this.#effects.slice(first);
+    const effects = this.#effects.slice(first, this.#end);
+    this.#isShared = true;
     const { read, release } = this.#keys.freeze();
     const recordOf = (id: number) => (id === noRow ? undefined : read(id));
     return {
@@ -115,12 +118,21 @@ export class ChangeQueue {
     return low;
   }
 
-  /** Moves to a new array, because frozen readers still use the old one. */
+  /** Moves the changes to the front: within the same arrays if possible, because they are large. */
   #makeRoom(): void {
-    const slots = new Float64Array(Math.max(slotsMin, 2 * this.length) * slotLength);
-    slots.set(this.#slots.subarray(this.#first * slotLength));
-    this.#slots = slots;
-    this.#effects = this.#effects.slice(this.#first);
+    const { length } = this;
+    const isAboutHalfFull = 3 * length > this.#end && 3 * length < 2 * this.#end;
+    if (isAboutHalfFull && !this.#isShared) {
+      this.#slots.copyWithin(0, this.#first * slotLength);
+      for (let slot = 0; slot < length; slot++) this.#effects[slot] = this.#effects[this.#first + slot];
+      this.#effects.fill(undefined, length);
+    } else {
+      const slots = new Float64Array(Math.max(slotsMin, 2 * length) * slotLength);
+      slots.set(this.#slots.subarray(this.#first * slotLength));
+      this.#slots = slots;
+      this.#effects = this.#effects.slice(this.#first);
+      this.#isShared = false;
+    }
     this.#end -= this.#first;
     this.#first = 0;
   }

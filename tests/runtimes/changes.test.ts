@@ -3,7 +3,7 @@ import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { text } from "../../core/types/bytes.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { take } from "../support/server-sent-events.ts";
+import { openChanges, take } from "../support/server-sent-events.ts";
 
 const put = (agent: AgentHandle, path: string, body = "") => agent.fetch(`/v1/${path}`, { method: "PUT", body });
 
@@ -33,6 +33,15 @@ describe("agent.changes()", () => {
       await end();
       assert.equal((await waiting[at])?.done, true);
     }
+  });
+
+  it("has a stream that carries a large state whole, and then goes on", async () => {
+    await using agent = await createAgent();
+    for (const key of "abc") await put(agent, `kv/${key}`, key.repeat(300_000));
+    const stream = await openChanges(`${agent.url}/v1/changes?kind=key&after=state`);
+    await put(agent, "kv/d", "new");
+    const lengths = (await take(stream, 6)).map(({ Kind, After }) => (After ? atob(String(After["Value"])).length : Kind));
+    assert.deepEqual(lengths, ["reset", 300_000, 300_000, 300_000, "ready", 3]);
   });
 
   it("names a wrong option", async () => {

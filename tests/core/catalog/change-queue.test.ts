@@ -1,0 +1,21 @@
+import { ChangeQueue } from "../../../core/catalog/change-queue.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+describe("a queue of changes", () => {
+  it("uses its slots again, but not those of a frozen reader", () => {
+    const queue = new ChangeQueue();
+    const change = (index: number) =>
+      [index, 0, 0, 1, { kind: "tree", before: { prefix: `${index}` }, after: undefined }] as const;
+    const readers = [0, 100, 200].map((from) => {
+      for (let index = from; index < from + 100; index++) {
+        queue.push(...change(index));
+        if (queue.length > 10) queue.shift();
+      }
+      return { oldest: from + 90, frozen: queue.freeze() };
+    });
+    for (const { oldest, frozen } of readers) {
+      assert.equal(frozen.length, 10);
+      for (let place = 0; place < 10; place++) assert.deepEqual(frozen.at(place), change(oldest + place));
+    }
+  });
+});
