@@ -4,38 +4,73 @@
  *
  * BENCH_BASELINE=path/to/scripts/consul takes the second server from another checkout instead.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { consulPath, type RunningAgent, temporaryFolder } from "../../support/program.ts";
-import type { Figure } from "./figures.ts";
+import { type Figure, meanOf } from "./figures.ts";
 import { load } from "./load.ts";
 import { memoryOf, processorOf } from "./process.ts";
 import { startServer, type Terms } from "./terms.ts";
 
 const keepsNothing = "changes { max_count = 0 } kv_history { max_versions = 0 }";
 /** Long enough to fill both memories, so that each write also forgets something. */
-const fillSeconds = 8;
+const fillSeconds = 12;
+const pairs = 12;
+/** Milliseconds for which one server runs while the other is stopped. */
+const slice = 40;
 
 export async function* changes(terms: Terms): AsyncGenerator<Figure> {
   if (terms.command !== consulPath) return;
   const command = process.env["BENCH_BASELINE"];
   const ours = await startServer(terms);
   const baseline = await (command ? startServer({ ...terms, command }) : startServer(terms, temporaryFolder(), keepsNothing));
-  // The difference is smaller than the machine's drift, so both work at the same time.
-  const both = (clients: number, seconds: number) =>
-    Promise.all([puts(ours, clients, seconds), puts(baseline, clients, seconds)]);
-  await both(64, fillSeconds);
+  await inTurns(ours, baseline, 64, fillSeconds);
   for (const clients of [1, 64]) {
-    // The longer load includes several snapshots.
-    const [own, other] = await both(clients, (clients === 1 ? 1 : 5) * terms.seconds);
+    const fewer: number[] = [];
+    const dearer: number[] = [];
+    for (let pair = 0; pair < pairs; pair++) {
+      // The longer load includes several snapshots.
+      const [own, other] = await inTurns(ours, baseline, clients, clients === 1 ? 1 : terms.seconds);
+      fewer.push(100 * (1 - own.rate / other.rate));
+      dearer.push(100 * (own.processor / other.processor - 1));
+    }
     const name = `changes and history, ${clients === 1 ? "1 client" : `${clients} clients`}`;
-    yield { name: `${name}, fewer KV puts`, unit: "%", value: 100 * (1 - own.perSecond / other.perSecond) };
-    yield { name: `${name}, more processor time for one`, unit: "%", value: 100 * (own.processor / other.processor - 1) };
+    yield* withError(`${name}, fewer KV puts`, fewer);
+    yield* withError(`${name}, more processor time for one`, dearer);
   }
   const value = (memoryOf(ours.pid) - memoryOf(baseline.pid)) / 1024;
   yield { name: "changes and history, more memory when full of small values", unit: "MiB", value };
 }
 
-async function puts({ pid, ports }: RunningAgent, connections: number, seconds: number) {
-  const before = processorOf(pid);
-  const { perSecond, requests } = await load({ port: ports.http, send: "put", connections, seconds });
-  return { perSecond, processor: (processorOf(pid) - before) / requests };
+function* withError(name: string, percentages: readonly number[]): Generator<Figure> {
+  const { mean, standardError } = meanOf(percentages);
+  yield { name, unit: "%", value: mean };
+  yield { name: `${name}, standard error`, unit: "%", value: standardError };
+}
+
+/**
+ * Loads both servers, but lets only one run at a time. The machine drifts by more than the
+ * difference from one second to the next, and servers that ran together would slow each other.
+ */
+async function inTurns(ours: RunningAgent, baseline: RunningAgent, connections: number, seconds: number) {
+  const own = { pid: ours.pid, ran: 0 };
+  const other = { pid: baseline.pid, ran: 0 };
+  const alternate = async (): Promise<void> => {
+    const end = performance.now() + 1000 * seconds;
+    // The first turn is poorer, because the load is still starting.
+    const order: [typeof own, typeof own] = Math.random() < 0.5 ? [own, other] : [other, own];
+    for (let [running, stopped] = order; performance.now() < end; [running, stopped] = [stopped, running]) {
+      process.kill(stopped.pid, "SIGSTOP");
+      const began = performance.now();
+      process.kill(running.pid, "SIGCONT");
+      await sleep(Math.min(slice, Math.max(0, end - began)));
+      running.ran += performance.now() - began;
+    }
+    for (const { pid } of [own, other]) process.kill(pid, "SIGCONT");
+  };
+  const puts = async ({ pid, ports }: RunningAgent, turns: { readonly ran: number }) => {
+    const before = processorOf(pid);
+    const { requests } = await load({ port: ports.http, send: "put", connections, seconds });
+    return { rate: requests / turns.ran, processor: (processorOf(pid) - before) / requests };
+  };
+  return Promise.all([puts(ours, own), puts(baseline, other), alternate()]);
 }

@@ -17,6 +17,13 @@ export function median(values: readonly number[]): number | undefined {
   return [...values].sort((left, right) => left - right)[(values.length - 1) >> 1];
 }
 
+/** The mean of at least two values, and how far chance typically puts it from the true one. */
+export function meanOf(values: readonly number[]): { readonly mean: number; readonly standardError: number } {
+  const mean = values.reduce((sum, value) => sum + value) / values.length;
+  const variance = values.reduce((sum, value) => sum + (value - mean) ** 2, 0) / (values.length - 1);
+  return { mean, standardError: Math.sqrt(variance / values.length) };
+}
+
 /** How many times better our value is than the peer's. Above 1, ours is better. */
 export function ratio(unit: Unit, ours: number, peers: number): number {
   return unit === "/s" ? ours / peers : peers / ours;

@@ -1,10 +1,12 @@
 -- A script for wrk. It generates requests that differ from each other, and prints the figures as one
 -- line of JSON.
 local sent = 0
+-- A later run must not repeat the values of this one, because that would change nothing.
+local value = "v" .. os.time() % 10000 .. "-"
 local kinds = {
   put = function()
     sent = sent + 1
-    return wrk.format("PUT", "/v1/kv/bench/" .. sent % 10000, nil, "value-" .. sent)
+    return wrk.format("PUT", "/v1/kv/bench/" .. sent % 10000, nil, value .. sent)
   end,
   -- Registers 2,000 nodes with one instance each. The instances belong to 50 services.
   register = function()

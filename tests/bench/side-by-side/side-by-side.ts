@@ -36,7 +36,7 @@ const runtimes = ["node", "bun", "deno"] as const;
  * exceeds it hangs. No family has more than `loadsMax` periods of load.
  */
 const besidesMax = 600;
-const loadsMax = 10;
+const loadsMax = 12;
 const peerName = "Consul";
 const root = process.env["TEST_ROOT"] as string;
 
