@@ -33,7 +33,7 @@ export function versionsMaxOf({ prefixes, versionsMax }: Retention, key: string)
   return versionsMax;
 }
 
-/** The versions of one key. They are linked, because an array that shifts and grows makes garbage. */
+/** The versions of one key. They are linked, because an array that shifts makes garbage. */
 interface Chain {
   readonly key: string;
   oldest: RowId;
