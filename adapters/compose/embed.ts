@@ -19,7 +19,8 @@ import type { StoreApi } from "../../core/api/store.ts";
 import { isDeletion } from "../../core/catalog/kv-history.ts";
 import type { CheckSince, KvRecord } from "../../core/catalog/records.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
-import { type Address, type Clock, formatAddress, type Host, type Runtime, type Timer } from "../../core/ports/mod.ts";
+import { type Address, type Clock, formatAddress, type Host, type Runtime } from "../../core/ports/mod.ts";
+import { inTime } from "../../core/time/in-time.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { DiscoveryProvider } from "../../plugins/auto-join/extension.ts";
@@ -285,13 +286,8 @@ async function readyWithOthers(agent: Agent, clock: Clock): Promise<void> {
       await new Promise<void>((resolve) => void clock.after(othersPause, resolve));
     }
   };
-  let timer: Timer | undefined;
-  const late = new Promise<void>((resolve) => {
-    timer = clock.after(othersMax, resolve);
-  });
-  await Promise.race([ready(), late]);
+  await inTime(clock, othersMax, ready()).catch(() => undefined); // the agent goes on looking
   waiting = false;
-  timer?.cancel();
 }
 
 function defaults(options: CreateAgentOptions, listen: Listen): Record<string, unknown> {

@@ -2,6 +2,7 @@ import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { ByteStream, SecureStream, Tls, TlsOptions } from "../../core/ports/streams.ts";
+import { inTime } from "../../core/time/in-time.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { builtin } from "./builtin.ts";
@@ -48,7 +49,9 @@ async function wrap(
   try {
     const socket = await inTime(
       clock,
+      handshakeTimeout,
       side === "client" ? clientHandshake(ground, options, trusted) : serverHandshake(ground, options),
+      "i/o timeout",
     );
     ground.allowHalfOpen = true;
     socket.allowHalfOpen = true;
@@ -66,13 +69,6 @@ async function wrap(
     const reason = /wrong.version.number/i.test(goText(error)) ? "the other side does not speak TLS" : goText(error);
     throw new AgentError(code, { message: `tls: handshake failed: ${reason}`, cause: error });
   }
-}
-
-function inTime(clock: Clock, handshake: Promise<TLSSocket>): Promise<TLSSocket> {
-  return new Promise((resolve, reject) => {
-    const timer = clock.after(handshakeTimeout, () => reject(new AgentError("timeout", { message: "i/o timeout" })));
-    handshake.finally(() => timer.cancel()).then(resolve, reject);
-  });
 }
 
 /** Options of `tls.createSecureContext` for either side. */

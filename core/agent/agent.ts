@@ -17,6 +17,7 @@
  * this same file.
  */
 import { listeningClock } from "../ports/clock.ts";
+import { inTime } from "../time/in-time.ts";
 import type { StringMap } from "../types/json.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import { planReload } from "../config/reload.ts";
@@ -472,15 +473,7 @@ export class Agent implements AgentApi {
   }
 }
 
-async function endsBy(clock: Clock, deadline: Millis, ending: Promise<void>, what: string): Promise<void> {
-  let timer: Timer | undefined;
-  const late = new Promise<never>((_resolve, reject) => {
-    const message = `Gave up ${what}: the disk has not answered for ${storageStopMax / 1000} s`;
-    timer = clock.after(Math.max(0, deadline - clock.monotonic()), () => reject(new AgentError("timeout", { message })));
-  });
-  try {
-    await Promise.race([ending, late]);
-  } finally {
-    timer?.cancel();
-  }
+function endsBy(clock: Clock, deadline: Millis, ending: Promise<void>, what: string): Promise<void> {
+  const message = `Gave up ${what}: the disk has not answered for ${storageStopMax / 1000} s`;
+  return inTime(clock, Math.max(0, deadline - clock.monotonic()), ending, message);
 }

@@ -36,7 +36,10 @@ export function openSource(entry: string, added: readonly DiscoveryProvider[], c
       try {
         await usable; // lets `watch` begin first
         const { provider, options } = await loaded;
-        return addressesIn(await inTime(clock, cancel, async (signal) => provider.discover(options, signal, context)), warn);
+        return addressesIn(
+          await askCancellably(clock, cancel, async (signal) => provider.discover(options, signal, context)),
+          warn,
+        );
       } catch (cause) {
         throw new AgentError("rejected", { message: told(cause) });
       }
@@ -67,7 +70,7 @@ function linkedTo(cancel: Cancel): { readonly signal: AbortSignal; abort(): void
   return { signal: controller.signal, abort: abortWith(cancel, controller) };
 }
 
-async function inTime(clock: Clock, cancel: Cancel, ask: (signal: AbortSignal) => Promise<unknown>): Promise<unknown> {
+async function askCancellably(clock: Clock, cancel: Cancel, ask: (signal: AbortSignal) => Promise<unknown>): Promise<unknown> {
   const { signal, abort } = linkedTo(cancel);
   const late = pause(clock, answerTimeMax, signal).then(() => {
     throw new Error(cancel.aborted ? "cancelled" : `no answer within ${answerTimeMax / 1000} s`);

@@ -4,6 +4,7 @@
  */
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import type { Clock, Streams } from "../../core/ports/mod.ts";
+import { inTime } from "../../core/time/in-time.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 
@@ -32,7 +33,7 @@ export class RecursorNames {
   async addressOf(host: string, timeout: Millis): Promise<string> {
     if (parseUnmappedIp(host) !== undefined) return host;
     const known = this.#known.get(host);
-    if (known === undefined) return this.#within(timeout, host, this.#lookUp(host));
+    if (known === undefined) return inTime(this.#clock, timeout, this.#lookUp(host), `lookup ${host}: i/o timeout`);
     if (this.#clock.monotonic() - known.askedAt >= lookupInterval) {
       known.askedAt = this.#clock.monotonic();
       this.#lookUp(host).catch(() => {}); // the old address remains
@@ -45,13 +46,5 @@ export class RecursorNames {
     if (address === undefined) throw new AgentError("connection-refused", { message: `lookup ${host}: no such host` });
     this.#known.set(host, { address, askedAt: this.#clock.monotonic() });
     return address;
-  }
-
-  #within(timeout: Millis, host: string, found: Promise<string>): Promise<string> {
-    return new Promise((resolve, reject) => {
-      const late = new AgentError("timeout", { message: `lookup ${host}: i/o timeout` });
-      const timer = this.#clock.after(timeout, () => reject(late));
-      found.then(resolve, reject).finally(() => timer.cancel());
-    });
   }
 }

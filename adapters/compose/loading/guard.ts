@@ -2,7 +2,8 @@
 import type { Hooks } from "../../../core/plugin/hooks.ts";
 import type { AnyPlugin } from "../../../core/plugin/host.ts";
 import type { Lifecycle, PluginContext } from "../../../core/plugin/plugin.ts";
-import type { Clock, Logger } from "../../../core/ports/mod.ts";
+import type { Logger } from "../../../core/ports/mod.ts";
+import { inTime } from "../../../core/time/in-time.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { oneLine } from "../../../core/types/one-line.ts";
@@ -33,16 +34,16 @@ export function guarded(plugin: AnyPlugin, config: unknown, report: Report): Any
   return {
     name,
     setup(context) {
-      const attempt = (problem: string, limit: Millis, work: () => unknown): Promise<void> =>
-        inTime(context.runtime.clock, limit, work).then(
+      const attempt = (problem: string, limit: Millis, work: () => Promise<unknown>): Promise<void> =>
+        inTime(context.runtime.clock, limit, work()).then(
           () => {},
           (error: unknown) => report(name, problem, error),
         );
       try {
         const life = setUp(plugin, { ...context, config }, report);
         return {
-          start: () => attempt("failed to start", startTimeMax, () => life?.start?.()),
-          stop: (deadline) => attempt("failed to stop", deadline + stopGrace, () => life?.stop?.(deadline)),
+          start: () => attempt("failed to start", startTimeMax, async () => life?.start?.()),
+          stop: (deadline) => attempt("failed to stop", deadline + stopGrace, async () => life?.stop?.(deadline)),
         };
       } catch (error) {
         return report(name, "failed in setup, and is left out", error);
@@ -101,16 +102,6 @@ function guardedHooks(plugin: string, hooks: Hooks, register: (act: () => void) 
         }),
       ),
   };
-}
-
-/** Rejects if `work` throws, rejects or takes longer than `limit`. It cannot end the work. */
-export function inTime(clock: Clock, limit: Millis, work: () => unknown): Promise<unknown> {
-  return new Promise((resolve, reject) => {
-    const timer = clock.after(limit, () => reject(new Error(`not done after ${limit / 1000} s`)));
-    void (async () => work())()
-      .then(resolve, reject)
-      .finally(() => timer.cancel());
-  });
 }
 
 /** One bounded line for any value that was thrown. */

@@ -13,10 +13,11 @@
 import type { PluginEntry } from "../../../core/config/plugins.ts";
 import { type AnyPlugin, requireCapabilities } from "../../../core/plugin/host.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
+import { inTime } from "../../../core/time/in-time.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { asPlugin } from "./forms.ts";
-import { describe, guarded, inTime, reporter } from "./guard.ts";
+import { describe, guarded, reporter } from "./guard.ts";
 import { findModule, importDefault } from "./modules.ts";
 import { catchStrays } from "./strays.ts";
 import { trustedPath } from "./trust.ts";
@@ -89,7 +90,7 @@ async function importAll(
   for (const { file, section } of found) {
     let plugin: AnyPlugin;
     try {
-      plugin = asPlugin(await inTime(runtime.clock, importTimeMax, () => importDefault(file)));
+      plugin = asPlugin(await inTime(runtime.clock, importTimeMax, importDefault(file)));
       requireCapabilities(plugin, runtime);
       requirePlace(plugin, names);
     } catch (error) {

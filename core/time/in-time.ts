@@ -1,0 +1,20 @@
+/** A bound on the wait for a promise. */
+import type { Clock } from "../ports/clock.ts";
+import { AgentError } from "../types/errors.ts";
+import type { Millis } from "../types/ids.ts";
+
+/**
+ * Settles as `work` does, or rejects with `timeout` and `message` after `limit`. It cannot end the
+ * work, and ignores a later outcome.
+ */
+export function inTime<Value>(
+  clock: Pick<Clock, "after">,
+  limit: Millis,
+  work: Promise<Value>,
+  message = `not done after ${limit / 1000} s`,
+): Promise<Value> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.after(limit, () => reject(new AgentError("timeout", { message })));
+    work.finally(() => timer.cancel()).then(resolve, reject);
+  });
+}
