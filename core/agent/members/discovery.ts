@@ -24,7 +24,7 @@ const joinedMax = 16;
 const restMin: Millis = 1000;
 const restMax: Millis = 30_000;
 /** A provider that is slower than this no longer holds up the other entries. */
-const patience: Millis = 1000;
+export const patience: Millis = 1000;
 
 export interface DiscoveriesOptions {
   readonly clock: Clock;
@@ -63,25 +63,6 @@ export class Discoveries {
    * any provider have led to one. So a provider that hangs holds up no other way in.
    */
   join(entries: readonly string[], pool: PoolKind, how: "join" | "joinQuietly"): Promise<number> {
-    const attempt = this.#joinAny(entries, pool, how);
-    if (how === "joinQuietly" || entries.length === 1 || !entries.some(isDiscovery)) return attempt;
-    const over = new CancelSource();
-    const meanwhile = this.#joinMeanwhile(entries, pool, over).then((joined) => joined || attempt);
-    return Promise.race([attempt, meanwhile]).finally(() => over.abort());
-  }
-
-  /** Makes quiet attempts while an announced one waits for a provider. Resolves with 0 if none succeeded. */
-  async #joinMeanwhile(entries: readonly string[], pool: PoolKind, over: CancelSource): Promise<number> {
-    let joined = 0;
-    while (joined === 0) {
-      await pause(this.#options.clock, patience, over);
-      if (over.aborted || this.#stopping.aborted) break;
-      joined = await this.#joinAny(entries, pool, "joinQuietly").catch(() => 0);
-    }
-    return joined;
-  }
-
-  #joinAny(entries: readonly string[], pool: PoolKind, how: "join" | "joinQuietly"): Promise<number> {
     const { cluster } = this.#options;
     const plain = entries.filter((entry) => !isDiscovery(entry));
     if (plain.length === entries.length) return cluster[how](plain, pool);

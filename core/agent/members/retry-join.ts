@@ -21,7 +21,7 @@ import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { abreast } from "../../time/abreast.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { Discoveries, type DiscoveriesOptions } from "./discovery.ts";
+import { Discoveries, type DiscoveriesOptions, patience } from "./discovery.ts";
 import { serversAmong } from "./servers.ts";
 
 type PoolKind = "lan" | "wan";
@@ -65,6 +65,9 @@ export class RetryJoin {
   #silent: readonly string[];
   #timer: Timer | undefined;
   #stopped = false;
+  #hasJoined = false;
+  /** Whether an announced attempt is under way. */
+  #isAnnouncing = false;
   #tries = 0;
   #startedAt: Millis = 0;
   #nextAttemptAt: Millis = 0;
@@ -86,11 +89,12 @@ export class RetryJoin {
   /** `joined` members have answered at the addresses. Looks for the others, if there are more. */
   lookOn(joined: number): void {
     const { addresses, clock, onJoined } = this.#options;
+    this.#hasJoined = true;
+    this.#timer?.cancel();
     onJoined();
     this.#startedAt = clock.monotonic();
     // The members of one provider say nothing about the other entries.
-    const isCountable = addresses.length === 1 || !addresses.some(isDiscovery);
-    if (isCountable && joined >= addresses.length) this.#silent = [];
+    if (!hasSeveralWays(addresses) && joined >= addresses.length) this.#silent = [];
     this.#lookAgain();
   }
 
@@ -101,20 +105,36 @@ export class RetryJoin {
 
   async #try(): Promise<void> {
     const { addresses, clock, logger, join, joinQuietly, pool } = this.#options;
-    const announced = clock.monotonic() >= this.#nextAttemptAt;
-    if (announced) this.#nextAttemptAt = clock.monotonic() + this.#options.interval;
+    const announced = this.#untilAttempt() === 0;
+    if (announced) {
+      this.#isAnnouncing = true;
+      this.#nextAttemptAt = clock.monotonic() + this.#options.interval;
+      // A provider may hang, and the other entries must be tried meanwhile.
+      if (hasSeveralWays(addresses)) this.#tryAfter(patience);
+    }
     try {
       const joined = await (announced ? join : joinQuietly)(addresses);
-      if (this.#stopped) return;
+      if (this.#stopped || this.#hasJoined) return;
       const cluster = pool.toUpperCase();
       if (!announced) logger.log("info", `(${cluster}) joined`, { number_of_nodes: joined });
       logger.log("info", "Join cluster completed. Synced with initial agents", { cluster, num_agents: joined });
       this.lookOn(joined);
     } catch (error) {
-      if (this.#stopped || (announced && !this.#mayRetry(messageOf(error)))) return;
-      const untilAttempt = Math.max(0, this.#nextAttemptAt - clock.monotonic());
-      this.#timer = clock.after(Math.min(this.#pause(), untilAttempt), () => void this.#try());
+      if (this.#stopped || this.#hasJoined) return;
+      if (announced) this.#isAnnouncing = false;
+      if (announced && !this.#mayRetry(messageOf(error))) this.stop();
+      else this.#tryAfter(Math.min(this.#pause(), this.#untilAttempt()));
     }
+  }
+
+  #tryAfter(delay: Millis): void {
+    this.#timer?.cancel();
+    this.#timer = this.#options.clock.after(delay, () => void this.#try());
+  }
+
+  /** The time until the next announced attempt, which never begins while one is under way. */
+  #untilAttempt(): Millis {
+    return this.#isAnnouncing ? Number.POSITIVE_INFINITY : Math.max(0, this.#nextAttemptAt - this.#options.clock.monotonic());
   }
 
   /** After an announced attempt. */
@@ -165,6 +185,11 @@ export class RetryJoin {
     const { clock, interval } = this.#options;
     return Math.min(interval, Math.max(pauseMin, (clock.monotonic() - this.#startedAt) * pauseShare));
   }
+}
+
+/** Each provider is one way into a pool, and all plain addresses together are another. */
+function hasSeveralWays(entries: readonly string[]): boolean {
+  return entries.length > 1 && entries.some(isDiscovery);
 }
 
 export interface JoinsOptions extends DiscoveriesOptions {

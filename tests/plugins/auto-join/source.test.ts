@@ -89,6 +89,15 @@ describe("a provider", () => {
       assert.deepEqual(joined.at(-1), ["10.0.0.7"]);
     });
 
+  it("that is given up after another address has answered causes no retry", async () => {
+    const down = new Set(["10.0.0.7"]);
+    const { clock, joined, lines } = await joining({ discover: never }, { retry_join: ["provider=mine", ...down] }, down);
+    down.clear();
+    await clock.advance(90_000);
+    assert.deepEqual(joined, [["10.0.0.7"]]);
+    assert.doesNotMatch(lines.join(), /will retry/);
+  });
+
   it("that is slow, and finds a server only later, leads to it before the next announced attempt", async () => {
     let answer = (_found: string[]): void => {};
     const { clock, joined } = await joining({ discover: () => new Promise<string[]>((resolve) => (answer = resolve)) });
