@@ -31,11 +31,12 @@ export async function providersOf(
   runtime: Runtime,
   logger: Logger,
 ): Promise<readonly DiscoveryProvider[]> {
+  const { setUpAtOnce } = await import("./loading/guard.ts");
   const providers: DiscoveryProvider[] = [];
   const idle = { runtime, logger, agent: noAgent, hooks: createHooks(() => {}), extensions: () => [], announce() {} };
   for (const { plugin, config } of await checkPlugins(entries, runtime)) {
     try {
-      plugin.setup({
+      setUpAtOnce(plugin, {
         ...idle,
         config,
         extend(point, extension) {

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { guarded, reporter } from "../../adapters/compose/loading/guard.ts";
 import { loadForCommand } from "../../adapters/compose/loading/loading.ts";
+import { providersOf } from "../../adapters/compose/plugins.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Lifecycle, PluginContext } from "../../core/plugin/plugin.ts";
@@ -45,6 +46,15 @@ describe("a plugin in the configuration", () => {
     assert.deepEqual(await folder.load(hcl), [section]);
     const more = { ...section, list: [{ n: 1 }] };
     assert.deepEqual(await folder.load(JSON.stringify({ plugins: { "./a.mjs": more } })), [more]);
+  });
+
+  it("may not have an async setup in a command without an agent either", async () => {
+    await using folder = folderWith({
+      "a.mjs": 'export default { name: "a", async setup() { throw 1 } }',
+      "agent.hcl": 'plugins = ["./a.mjs"]',
+    });
+    const { plugins } = await loadConfig({ ...emptySources, devMode: true, files: [folder.at("agent.hcl")] }, real.host);
+    await assert.rejects(providersOf(plugins, real, real.logger), /plugin "a": setup must not be async/);
   });
 
   it("may be a package, CommonJS, or TypeScript in several files", async () => {

@@ -56,7 +56,7 @@ export function guarded(plugin: AnyPlugin, config: unknown, report: Report): Any
 function setUp(plugin: AnyPlugin, context: PluginContext<unknown>, report: Report): Lifecycle | undefined {
   let held: (() => void)[] | undefined = [];
   const register = (act: () => void): void => void (held === undefined ? act() : held.push(act));
-  const life = plugin.setup({
+  const life = setUpAtOnce(plugin, {
     ...context,
     hooks: guardedHooks(plugin.name, context.hooks, register, report),
     extend(point, extension) {
@@ -64,12 +64,18 @@ function setUp(plugin: AnyPlugin, context: PluginContext<unknown>, report: Repor
       register(() => context.extend(point, extension));
     },
   });
+  for (const act of held) act();
+  held = undefined;
+  return life;
+}
+
+/** Calls `setup`, and throws if that is async. */
+export function setUpAtOnce(plugin: AnyPlugin, context: PluginContext<unknown>): Lifecycle | undefined {
+  const life = plugin.setup(context);
   if (life instanceof Promise) {
     life.catch(() => {}); // the error below says more
     throw new Error("setup must not be async. Return { async start() {…} } for work that waits");
   }
-  for (const act of held) act();
-  held = undefined;
   return life ?? undefined;
 }
 
