@@ -1,9 +1,8 @@
 /** The keys with which the providers `http` and `consul` get access to their server. */
 import type { Runtime } from "../../core/ports/mod.ts";
-import { text } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { DiscoveryKey, DiscoveryOptions } from "./extension.ts";
-import { need } from "./needs.ts";
+import { readCredential } from "./files.ts";
 import type { ProviderRequest } from "./request.ts";
 
 export const accessKeys: Readonly<Record<string, DiscoveryKey>> = {
@@ -19,7 +18,7 @@ export async function accessOf(options: DiscoveryOptions, runtime: Runtime): Pro
   const { token_file, ca_file, cert_file, key_file } = options;
   if ((cert_file === undefined) !== (key_file === undefined))
     throw new AgentError("config-invalid", { message: "give both cert_file and key_file, or neither" });
-  const read = async (path: string): Promise<string> => text(await need(runtime, "host").readFile(path));
+  const read = (path: string): Promise<string> => readCredential(runtime, path);
   const token = options["token"] ?? (token_file && (await read(token_file)).trim());
   return {
     headers: { Accept: "application/json", ...(token && { Authorization: `Bearer ${token}` }) },

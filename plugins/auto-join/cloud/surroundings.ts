@@ -4,11 +4,11 @@ import { emptyBytes, text } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Json } from "../../../core/types/json.ts";
+import { readCredential } from "../files.ts";
 import { need } from "../needs.ts";
 import type { Caller } from "../request.ts";
 import { misconfigured } from "./cloud.ts";
 
-const fileBytesMax = 1024 * 1024;
 const commandTimeMax: Millis = 20_000;
 const errorBytesMax = 400;
 const outputBytesMax = 64 * 1024;
@@ -41,11 +41,8 @@ export async function ifPresent({ runtime }: Caller, path: string | undefined): 
 }
 
 /** Without the white space at its end. Rejects if the file is missing or too long. */
-export async function readText({ runtime: { host } }: Caller, path: string): Promise<string> {
-  const found = await host?.stat(path);
-  if (host === undefined || found?.kind !== "file") misconfigured(`there is no file ${path}`);
-  if (found.size > fileBytesMax) misconfigured(`${path} is longer than ${fileBytesMax} bytes`);
-  return text(await host.readFile(path)).trimEnd();
+export async function readText({ runtime }: Caller, path: string): Promise<string> {
+  return (await readCredential(runtime, path)).trimEnd();
 }
 
 /** The error names `source`, and quotes nothing. */

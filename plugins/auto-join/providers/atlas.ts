@@ -7,11 +7,11 @@ import type { AgentApi } from "../../../core/api/agent.ts";
 import { endpointUrl, infrastructureForm } from "../../../core/config/atlas-names.ts";
 import { pause } from "../../../core/ports/clock.ts";
 import { between, formatAddress } from "../../../core/ports/mod.ts";
-import { text } from "../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
 import type { DiscoveryContext, DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
+import { readCredential } from "../files.ts";
 import { need } from "../needs.ts";
 import { callRendezvous, type RendezvousCall } from "../rendezvous/client.ts";
 
@@ -92,7 +92,7 @@ async function call(
   if (!infrastructureForm.test(infrastructure)) throw failure("infrastructure must be a name such as me/infrastructure");
   if (endpoint === undefined) throw failure('endpoint or ATLAS_ENDPOINT must be the URL of a running "consul rendezvous"');
   if (!/^[!-~]+$/.test(token)) throw failure('token or ATLAS_TOKEN must be the output of "consul rendezvous token create"');
-  const trust = caFile === undefined ? {} : { tls: { caPem: [text(await need(runtime, "host").readFile(caFile))] } };
+  const trust = caFile === undefined ? {} : { tls: { caPem: [await readCredential(runtime, caFile)] } };
   const path = `/v1/infrastructures/${infrastructure}${request.path}`;
   return callRendezvous(need(runtime, "httpClient"), { ...request, ...trust, endpoint, token, path });
 }

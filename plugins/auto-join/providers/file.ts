@@ -1,8 +1,7 @@
 /** `provider=file`: a file lists the addresses, and may change while the agent runs. */
-import { AgentError } from "../../../core/types/errors.ts";
 import { listBytesMax, parseAddressList } from "../address-list.ts";
 import type { DiscoveryProvider } from "../extension.ts";
-import { need } from "../needs.ts";
+import { readBounded } from "../files.ts";
 
 export const provider: DiscoveryProvider = {
   name: "file",
@@ -13,12 +12,7 @@ It need not exist when the agent starts.`,
   keys: { path: { help: "The path of the file.", required: true } },
 
   async discover({ path = "" }, _signal, { runtime }) {
-    const host = need(runtime, "host");
-    const found = await host.stat(path);
-    // Reading a pipe or a device may never end.
-    if (found !== undefined && (found.kind !== "file" || found.size > listBytesMax))
-      throw new AgentError("rejected", { message: `${path} must be a regular file of at most ${listBytesMax} bytes` });
-    return parseAddressList(await host.readFile(path));
+    return parseAddressList(await readBounded(runtime, path, listBytesMax));
   },
 
   watch({ path = "" }, changed, signal, { runtime }) {

@@ -68,3 +68,14 @@ describe("provider=file", () => {
       await assert.rejects(find(entry), /must be a regular file of at most/);
   });
 });
+
+describe("a file with credentials", () => {
+  for (const entry of [
+    "http url=http://127.0.0.1:1 token_file",
+    "consul address=127.0.0.1:1 ca_file",
+    "atlas infrastructure=me/a endpoint=127.0.0.1:1 token=s3cret ca_file",
+    "gce project_name=p tag_value=v credentials_file",
+  ])
+    it(`may not be a device: ${entry}`, () =>
+      assert.rejects(find(`provider=${entry}=/dev/null`), /must be a regular file of at most/));
+});

@@ -1,0 +1,21 @@
+/** Reads the files that the keys of a provider name. */
+import type { Runtime } from "../../core/ports/mod.ts";
+import { type Bytes, text } from "../../core/types/bytes.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import { need } from "./needs.ts";
+
+const credentialBytesMax = 1024 * 1024;
+
+/** Rejects unless `path` is a regular file within the bound: a pipe or a device may never end. */
+export async function readBounded(runtime: Runtime, path: string, bytesMax: number): Promise<Bytes> {
+  const host = need(runtime, "host");
+  const found = await host.stat(path);
+  if (found !== undefined && (found.kind !== "file" || found.size > bytesMax))
+    throw new AgentError("config-invalid", { message: `${path} must be a regular file of at most ${bytesMax} bytes` });
+  return host.readFile(path);
+}
+
+/** The text of a token, a key or certificates. Rejects as {@link readBounded} does. */
+export async function readCredential(runtime: Runtime, path: string): Promise<string> {
+  return text(await readBounded(runtime, path, credentialBytesMax));
+}
