@@ -85,6 +85,18 @@ describe("createAgent", () => {
     assert.equal((await client.fetch("/v1/catalog/nodes")).status, 200);
   });
 
+  it("shows how it joins the WAN pool, without secrets", async () => {
+    await using other = await createAgent({ config: { datacenter: "dc2" } });
+    const entries = ["provider=other token=s3cret"];
+    await using agent = await createAgent({
+      plugins: [{ name: "other", discover: () => other.cluster.members("wan").map(({ address, port }) => `${address}:${port}`) }],
+      config: { start_join_wan: entries, retry_join_wan: entries, retry_interval_wan: "7s", retry_max_wan: 4 },
+    });
+    const { DebugConfig: shown } = await (await agent.fetch("/v1/agent/self")).json();
+    assert.deepEqual([shown.RetryJoinIntervalWAN, shown.RetryJoinMaxAttemptsWAN], ["7s", 4]);
+    for (const list of [shown.RetryJoinWAN, shown.StartJoinAddrsWAN]) assert.deepEqual(list, ["provider=other token=hidden"]);
+  });
+
   it("warns when two servers meet that have each begun a cluster", async () => {
     const log: string[] = [];
     await using first = await createAgent({ config: { node_name: "a" } });
