@@ -20,7 +20,8 @@ export function atlasEntries(values: Values, { host, warnings, validateOnly }: A
   }
   if (!infrastructureForm.test(infrastructure))
     throw refuse("-atlas-join needs a name such as me/infrastructure in -atlas (atlas_infrastructure)");
-  const endpoint = values.text("atlas_endpoint") || (host.env?.["ATLAS_ENDPOINT"] ?? "");
+  const endpoint = values.filled("atlas_endpoint", values.text("atlas_endpoint") || (host.env?.["ATLAS_ENDPOINT"] ?? ""));
+  values.refuseProblems();
   const token = values.text("atlas_token") || (host.env?.["ATLAS_TOKEN"] ?? "");
   const create = `consul rendezvous token create ${infrastructure}`;
   if (endpoint === "" && !validateOnly)

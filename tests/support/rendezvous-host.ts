@@ -14,7 +14,8 @@ export interface RendezvousHost {
 }
 
 export async function startRendezvous(directory: string, flags: readonly string[] = []): Promise<RendezvousHost> {
-  const child = spawn(consulPath, ["rendezvous", `-data-dir=${directory}`, "-bind=127.0.0.1", "-port=0", ...flags]);
+  const bind = '-bind={{ GetAllInterfaces | include "network" "127.0.0.1/8" | attr "address" }}';
+  const child = spawn(consulPath, ["rendezvous", `-data-dir=${directory}`, bind, "-port=0", ...flags]);
   process.once("exit", () => child.kill("SIGKILL"));
   const ended = once(child, "close");
   let output = "";

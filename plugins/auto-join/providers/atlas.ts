@@ -28,7 +28,7 @@ export const provider: DiscoveryProvider = {
 An agent also registers itself. -atlas-join is short for this entry.`,
   keys: {
     infrastructure: { help: "A name such as me/infrastructure.", required: true },
-    endpoint: { help: "The URL of the meeting point. Default: ATLAS_ENDPOINT." },
+    endpoint: { help: "The URL of the meeting point. Default: ATLAS_ENDPOINT.", isAddress: true },
     token: { help: 'A token from "consul rendezvous token create". Default: ATLAS_TOKEN.', secret: true },
     datacenter: { help: "The datacenter to look in. Default: the agent's own, or dc1." },
     ca_file: { help: "The authority of the meeting point's certificate, in PEM. Default: those of the machine." },

@@ -1,4 +1,5 @@
 /** `consul rendezvous`: hosts the meeting point at which agents find each other. */
+import { expandIp } from "../../../core/config/addresses.ts";
 import { inNetworks, parseUnmappedIp, parseNetwork } from "../../../core/go/ip.ts";
 import { type Address, formatAddress, type HttpListener, type HttpServeOptions } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
@@ -10,7 +11,7 @@ import { adminFile, adminTokenVariable, dataDirectoryFlag, dataDirectoryOf, with
 
 const flags = {
   "data-dir": dataDirectoryFlag,
-  bind: { kind: "string", initial: "0.0.0.0", placeholder: "address", help: "IP address to listen on." },
+  bind: { kind: "string", initial: "0.0.0.0", placeholder: "address", help: "IP address to listen on, or an address template." },
   port: { kind: "int", initial: 7223, help: "Port to listen on. 0 picks a free one." },
   "cert-file": { kind: "string", initial: "", placeholder: "path", help: "Certificate chain in PEM, to serve HTTPS." },
   "key-file": { kind: "string", initial: "", placeholder: "path", help: "The certificate's private key in PEM." },
@@ -45,6 +46,7 @@ const limits = { headerBytesMax: 16 * 1024, bodyBytesMax: 16 * 1024, connections
 
 async function run(call: HostCall): Promise<number> {
   checkFlags(call);
+  const bind = bindAddressOf(call);
   const { context, flags } = call;
   const { host, httpServer, clock } = context;
   if (httpServer === undefined) throw new CommandError("This runtime cannot serve HTTP.");
@@ -65,7 +67,7 @@ async function run(call: HostCall): Promise<number> {
     try {
       const fetch: HttpServeOptions["fetch"] = (request, from) =>
         held.fetch(request as Request, clientOf(request as Request, from.host, flags["trusted-proxy"]));
-      const url = await listen({ host: flags.bind, port: flags.port }, { fetch, ...secure });
+      const url = await listen({ host: bind, port: flags.port }, { fetch, ...secure });
       if (secure.tls) await orFail("Error using -cert-file and -key-file", tryHandshake(call, url));
       // The admin has a listener of its own, because the certificate is not for 127.0.0.1.
       const endpoint = await listen(
@@ -93,12 +95,20 @@ async function run(call: HostCall): Promise<number> {
 function checkFlags({ flags, args }: HostCall): void {
   if (args.length > 0)
     throw new CommandError(`Unexpected "${args[0]}". The subcommands are "token" and "invite". Options follow the subcommand.`);
-  if (parseUnmappedIp(flags.bind) === undefined) throw new CommandError(`-bind must be an IP address, not "${flags.bind}".`);
   if (flags.port < 0 || flags.port > portMax) throw new CommandError(`-port must be between 0 and ${portMax}.`);
   if (flags.lease < leaseMin) throw new CommandError(`-lease must be at least ${leaseMin / 1000}s.`);
   if ((flags["cert-file"] === "") !== (flags["key-file"] === "")) throw new CommandError("Give both -cert-file and -key-file.");
   const odd = flags["trusted-proxy"].find((network) => parseNetwork(network) === undefined);
   if (odd !== undefined) throw new CommandError(`-trusted-proxy must be a network such as 127.0.0.1/32, not "${odd}".`);
+}
+
+function bindAddressOf({ context, flags }: HostCall): string {
+  const problems: string[] = [];
+  const address = expandIp("-bind", flags.bind, context.host, problems);
+  if (address !== undefined) return address;
+  throw new CommandError(
+    [`-bind must be an IP address or a template that finds one, not "${flags.bind}".`, ...problems].join("\n"),
+  );
 }
 
 async function tlsOf({ context: { host }, flags }: HostCall): Promise<Pick<HttpServeOptions, "tls">> {

@@ -47,6 +47,15 @@ describe("the keys of Atlas", () => {
     assert.match(idle.warnings.join(), /no effect without -atlas-join/);
   });
 
+  it("may have an address template in the endpoint", async () => {
+    const at = (name: string) =>
+      load(
+        `${joining} atlas_token = "t" atlas_endpoint = "{{ GetAllInterfaces | include \`name\` \`${name}\` | attr \`address\` }}:1"`,
+      );
+    assert.deepEqual((await at("lo")).retryJoin, [entryAt("127.0.0.1:1", "t")]);
+    await assert.rejects(at("none"), /atlas_endpoint: .* must find one address/);
+  });
+
   it("say what is missing, but validate without the agent's environment", async () => {
     await assert.rejects(load("atlas_join = true"), /needs a name/);
     await assert.rejects(load(joining), /consul rendezvous token create me\/a\n.*-atlas-endpoint=http/s);
