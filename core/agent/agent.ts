@@ -110,7 +110,7 @@ export class Agent implements AgentApi {
   readonly repair: Repairs;
   readonly snapshots?: SnapshotApi;
   readonly keyring?: KeyringApi;
-  readonly invites?: InvitesApi;
+  readonly invites: InvitesApi;
   readonly autopilot: AutopilotApi;
   readonly hooks: Hooks;
 
@@ -156,7 +156,7 @@ export class Agent implements AgentApi {
     this.autopilot = autopilot;
     if (snapshots !== undefined) this.snapshots = snapshots;
     if (keyring !== undefined) this.keyring = keyring;
-    if (invites !== undefined) this.invites = invites;
+    this.invites = invites;
 
     this.#registrations = this.#createRegistrations();
     this.local = this.#registrations;

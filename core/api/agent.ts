@@ -43,8 +43,7 @@ export interface AgentApi {
   readonly snapshots?: SnapshotApi;
   /** Absent on a client agent, because only servers manage the keys. */
   readonly keyring?: KeyringApi;
-  /** Absent on a client agent, because only servers issue join codes. */
-  readonly invites?: InvitesApi;
+  readonly invites: InvitesApi;
   /** Absent if this agent cannot reach the settings of autopilot. */
   readonly autopilot?: AutopilotApi;
   /**

@@ -5,8 +5,9 @@ import type { ListedInvite } from "../invites/listing.ts";
 /** Every method rejects with `no-leader` while the servers have none. */
 export interface InvitesApi {
   /**
-   * Makes a code that is redeemed at this server. It cannot be shown again. By default it admits
-   * one agent within an hour. Rejects with `bad-request` for terms that are out of range.
+   * Makes a code that is redeemed at this server, or at the one that this client asks. It cannot be
+   * shown again. By default it admits one agent within an hour. Rejects with `bad-request` for
+   * terms that are out of range.
    */
   create(terms?: Partial<Terms>): Promise<{ readonly id: string; readonly code: string; readonly isEncrypted: boolean }>;
   list(): Promise<readonly ListedInvite[]>;

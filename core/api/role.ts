@@ -23,8 +23,7 @@ export interface Role {
   readonly autopilot: AutopilotApi;
   /** Undefined on a client, because only servers manage the keys of gossip. */
   readonly keyring: KeyringApi | undefined;
-  /** Absent on a client. */
-  readonly invites?: InvitesApi;
+  readonly invites: InvitesApi;
   /**
    * Asks a server to gossip an encoded user event in the LAN pool of a datacenter. `name` is
    * without prefix. Rejects with `no-datacenter`, or with `rejected` and Consul's text if the event

@@ -8,7 +8,7 @@
  * decodes requests and encodes replies, and a client does the reverse. The two stand side by side,
  * so that nobody adds a field to only one of them. Two large features have their own files:
  * keyring.ts (Internal.KeyringOperation) and autopilot.ts (Operator.Autopilot…). usage.ts has a
- * method of later versions, and repair.ts and invites.ts each have one of our own.
+ * method of later versions, and repair.ts and invites.ts have methods of our own.
  *
  *   methods.ts      the methods that a client calls for a query or a command
  *   read-method.ts  methods that read, and how a server answers them
@@ -21,6 +21,7 @@
  * Handlers throw errors with Consul's text, and the RPC server writes that text into the reply.
  */
 import type { AutopilotApi } from "../api/autopilot.ts";
+import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { RoleOptions } from "../api/role.ts";
 import type { Clock, Logger } from "../ports/mod.ts";
@@ -32,7 +33,7 @@ import { type CoordinateServer, coordinateHandlers } from "./coordinate.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
 import { healthHandlers } from "./health.ts";
 import { type InternalServer, internalHandlers } from "./internal.ts";
-import { type Redeemer, redeemHandler } from "./invites.ts";
+import { inviteHandlers, type Redeemer } from "./invites.ts";
 import { keyringHandlers } from "./keyring.ts";
 import { kvHandlers } from "./kvs.ts";
 import { operatorHandlers } from "./operator.ts";
@@ -50,7 +51,7 @@ export interface RpcEndpointsOptions extends SessionServer, StatusServer, Intern
   /** If absent, Internal.KeyringOperation is refused. */
   readonly keyring?: KeyringApi;
   /** Absent if join codes are not served. */
-  readonly invites?: Redeemer;
+  readonly invites?: InvitesApi & Redeemer;
   /** Absent if repairs are not served. */
   readonly onRepair?: RoleOptions["onRepair"];
   readonly clock: Clock;
@@ -82,7 +83,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...statusHandlers(options),
     ...(autopilot === undefined ? [] : autopilotHandlers(autopilot)),
     ...(keyring === undefined ? [] : keyringHandlers(keyring)),
-    ...(options.invites === undefined ? [] : [redeemHandler(options.invites)]),
+    ...(options.invites === undefined ? [] : inviteHandlers(options.invites)),
     ...(options.onRepair === undefined ? [] : [repairHandler(options.onRepair)]),
   ]);
   return { handlers, stop: () => coordinates.stop() };

@@ -1,22 +1,68 @@
-/** Invite.Redeem, a method of our own: a newcomer redeems its join code (core/invites). */
+/**
+ * Invite.*, methods of our own (core/invites): a newcomer redeems its join code, and a client agent
+ * manages codes through a server.
+ */
+import type { InvitesApi } from "../api/invites.ts";
 import { Fields } from "../codec/fields.ts";
 import type { RedeemAnswer, RedeemRequest } from "../invites/exchange.ts";
+import { defaultTerms, termsFault } from "../invites/invites.ts";
+import type { ListedInvite } from "../invites/listing.ts";
 import type { Address } from "../ports/net.ts";
+import { AgentError } from "../types/errors.ts";
 import type { JsonObject } from "../types/json.ts";
-import { type Call, type NamedHandler, writeCall } from "./method.ts";
+import { type Call, type NamedHandler, readCall, writeCall } from "./method.ts";
 
-const method = "Invite.Redeem";
+const methods = { redeem: "Invite.Redeem", create: "Invite.Create", list: "Invite.List", revoke: "Invite.Revoke" };
 
 export interface Redeemer {
   redeem(request: RedeemRequest, from: Address): Promise<RedeemAnswer>;
 }
 
-export function redeemHandler(invites: Redeemer): NamedHandler {
-  return [method, (args, call) => invites.redeem({ ID: args.text("ID"), Sealed: args.text("Sealed") }, call.from)];
+export function inviteHandlers(invites: InvitesApi & Redeemer): readonly NamedHandler[] {
+  return [
+    [methods.redeem, (args, call) => invites.redeem({ ID: args.text("ID"), Sealed: args.text("Sealed") }, call.from)],
+    [
+      methods.create,
+      async (args) => {
+        const { id, code, isEncrypted } = await invites.create({ ttl: args.float("TTLMillis"), usesMax: args.unsigned("Uses") });
+        return { ID: id, Code: code, Encrypted: isEncrypted };
+      },
+    ],
+    [methods.list, async () => ({ Invites: await invites.list() })],
+    [methods.revoke, (args) => invites.revoke(args.text("ID")).then(() => ({}))],
+  ];
+}
+
+/** The join codes of the servers that `ask` reaches. */
+export function remoteInvites(ask: <Reply>(call: Call<Reply>) => Promise<Reply>): InvitesApi {
+  return {
+    async create({ ttl = defaultTerms.ttl, usesMax = defaultTerms.usesMax } = {}) {
+      // The server checks too, but its error would arrive without a code.
+      const fault = termsFault({ ttl, usesMax });
+      if (fault !== undefined) throw new AgentError("bad-request", { message: fault });
+      const made = await ask(writeCall(methods.create, { TTLMillis: ttl, Uses: usesMax }, (reply) => new Fields(reply)));
+      return { id: made.text("ID"), code: made.text("Code"), isEncrypted: made.flag("Encrypted") };
+    },
+    async list() {
+      const invites = await ask(readCall(methods.list, {}, (reply) => new Fields(reply).list("Invites")));
+      return invites.map((invite) => decodeListed(new Fields(invite)));
+    },
+    revoke: (id) => ask(writeCall(methods.revoke, { ID: id }, () => undefined)),
+  };
+}
+
+function decodeListed(fields: Fields): ListedInvite {
+  return {
+    ID: fields.text("ID"),
+    Status: fields.text("Status") as ListedInvite["Status"],
+    SecondsLeft: fields.unsigned("SecondsLeft"),
+    Uses: fields.unsigned("Uses"),
+    UsedBy: fields.texts("UsedBy"),
+  };
 }
 
 export function redeemCall(request: RedeemRequest): Call<JsonObject> {
-  return writeCall(method, request, (reply) => {
+  return writeCall(methods.redeem, request, (reply) => {
     const fields = new Fields(reply);
     return { Denied: fields.text("Denied"), PublicKey: fields.text("PublicKey"), Sealed: fields.text("Sealed") };
   });

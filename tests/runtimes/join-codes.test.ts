@@ -63,11 +63,6 @@ interface Desk {
   stored(): Promise<string>;
 }
 
-function invitesOf({ api }: AgentHandle) {
-  if (api.invites === undefined) throw new Error("not a server");
-  return api.invites;
-}
-
 async function serverDesk(scene: Scene): Promise<Desk & { server(): AgentHandle }> {
   const [port, serf_lan] = (await freePorts(2)) as [number, number];
   const options = { dataDir: join(scene.folder, "first"), config: { ...first, ports: { server: port, serf_lan } } };
@@ -76,9 +71,9 @@ async function serverDesk(scene: Scene): Promise<Desk & { server(): AgentHandle 
   return {
     port,
     server: () => agent,
-    create: (terms) => invitesOf(agent).create(terms),
-    list: () => invitesOf(agent).list(),
-    revoke: (id) => invitesOf(agent).revoke(id),
+    create: (terms) => agent.api.invites.create(terms),
+    list: () => agent.api.invites.list(),
+    revoke: (id) => agent.api.invites.revoke(id),
     async restart() {
       await agent.stop();
       agent = await scene.agent(options);
@@ -259,10 +254,10 @@ describe("join codes among several servers", () => {
     "bring a second server, and count a use once across both",
     inScene(async (scene) => {
       const leader = await scene.agent({ config: first });
-      const join_code = (await invitesOf(leader).create()).code;
+      const join_code = (await leader.api.invites.create()).code;
       await assert.rejects(scene.agent({ config: { join_code, server: true, bootstrap: true } }), /begin a new one/);
       const follower = await scene.agent({ config: { join_code, server: true } });
-      const { code } = await invitesOf(follower).create();
+      const { code } = await follower.api.invites.create();
       const atLeader = formatCode({ ...parseCode(code), issuer: parseCode(join_code).issuer });
       const racers = [scene.join("a", code), scene.join("b", atLeader)];
       await Promise.allSettled(racers);
@@ -272,8 +267,23 @@ describe("join codes among several servers", () => {
       assert.equal((await client.fetch("/v1/operator/invites", { method: "PUT" })).status, 400);
       for (const query of ["uses=0", "uses=x", "ttl=721h", "ttl=soon", "dc=west"])
         assert.equal((await leader.fetch(`/v1/operator/invites?${query}`, { method: "PUT" })).status, 400);
-      const joinCode = (await invitesOf(leader).create()).code;
+      const joinCode = (await leader.api.invites.create()).code;
       await assert.rejects(scene.agent({ joinCode, config: { datacenter: "west" } }), /for the datacenter "east", not "west"/);
     }),
   );
+});
+
+describe("a client agent", () => {
+  it("makes, lists and revokes codes through a server", async () => {
+    await using server = await createAgent({ config: { node_name: "a" } });
+    await using client = await createAgent({ config: { node_name: "b", server: false, retry_join: [server.joinAddress] } });
+    const ask = (method: string, rest = "") => client.fetch(`/v1/operator/invites${rest}`, { method });
+    const { ID, Code } = await (await ask("PUT", "?uses=2&ttl=10m")).json();
+    await using _newcomer = await createAgent({ joinCode: Code, config: { node_name: "c" } });
+    assert.equal((await ask("DELETE", `/${ID}`)).status, 200);
+    const [{ SecondsLeft, ...listed }] = await (await ask("GET")).json();
+    assert.deepEqual(listed, { ID, Status: "revoked", Uses: 2, UsedBy: ["c"] });
+    assert.ok(SecondsLeft <= 600);
+    assert.deepEqual([(await ask("PUT", "?uses=-1")).status, (await ask("DELETE", "/none")).status], [400, 404]);
+  });
 });

@@ -7,6 +7,7 @@
  */
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
+import type { InvitesApi } from "../../api/invites.ts";
 import type { Repair, Repaired } from "../../api/repair.ts";
 import type { Role, RoleOptions } from "../../api/role.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
@@ -31,6 +32,7 @@ export class Client implements Role {
    */
   readonly keyring = undefined;
   readonly autopilot: AutopilotApi;
+  readonly invites: InvitesApi;
 
   readonly #options: RoleOptions;
   readonly #logger: Logger;
@@ -66,6 +68,7 @@ export class Client implements Role {
       configure: (settings, where) => store.configureAutopilot(settings, where),
       health: (where) => store.groupHealth(where),
     };
+    this.invites = store.invites();
     this.snapshots = new RemoteArchives({ connect: () => servers.connect(), datacenter: config.datacenter });
     this.cluster = new ClientCluster({ clock, config, logger, members, servers });
   }

@@ -14,7 +14,8 @@ export const command = defineCommand({
 Prints a join code. A new machine needs nothing else: \`consul agent -join-code=CODE\` trades the code for the datacenter, the
 gossip key and the addresses of the servers.
 
-Run it at a server. The new machine must reach that server's server port (8300). A code is shown only once.`,
+A server makes the code; a client agent asks one. The new machine must reach that server's server port (8300). A code is
+shown only once.`,
   examples: [
     { purpose: "Admit one agent within an hour", line: "consul invite" },
     { purpose: "Admit twenty agents within ten minutes", line: "consul invite -uses=20 -ttl=10m" },

@@ -9,8 +9,8 @@ import { emptyReply, jsonReply, Refusal } from "../reply.ts";
 
 export function inviteRoutes({ agent }: ApiContext): readonly Route[] {
   const invitesFor = ({ query }: HttpRequest): InvitesApi => {
-    if (agent.invites !== undefined && ["", agent.config.datacenter].includes(query.get("dc"))) return agent.invites;
-    throw new Refusal(400, "Only the servers of a datacenter manage its join codes. Ask one of them");
+    if (["", agent.config.datacenter].includes(query.get("dc"))) return agent.invites;
+    throw new Refusal(400, "Only the agents of a datacenter manage its join codes. Ask one of them");
   };
   const create = async (request: HttpRequest) => {
     const { id, code, isEncrypted } = await invitesFor(request).create(readTerms(request));
