@@ -28,6 +28,7 @@ import { captureHttp } from "../shared/capture-http.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import { compose } from "./container.ts";
 import { withJoinCode } from "./join-code.ts";
+import { refuseUnknownOptions } from "./known-options.ts";
 import { asPlugin } from "./loading/forms.ts";
 import { type NodeHandle, nodeHandle } from "./repair.ts";
 import { twoGroupsWarning } from "./two-groups.ts";
@@ -135,6 +136,7 @@ export interface EmbeddedParts {
  * may start the others next. If this rejects, nothing is left running.
  */
 export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateAgentOptions = {}): Promise<AgentHandle> {
+  refuseUnknownOptions("createAgent", options, ["config", "listen", "dataDir", "joinCode", "plugins", "log"]);
   const listen = options.listen ?? "random";
   const runtime = parts.createRuntime({
     logSink: options.log ?? (() => {}),

@@ -59,6 +59,11 @@ describe("createCluster", () => {
     }
   });
 
+  it("refuses a misspelt option, as createAgent does", async () => {
+    await assert.rejects(createCluster({ server: 1 } as never), /createCluster has no option "server". It takes servers,/);
+    await assert.rejects(createAgent({ datadir: "a" } as never), /createAgent has no option "datadir". It takes .*dataDir/);
+  });
+
   it("refuses wrong numbers, and stops all members if one cannot start", async () => {
     await assert.rejects(createCluster({ servers: 0 }), /at least 1 server/);
     const stopped: string[] = [];

@@ -7,6 +7,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { createClock } from "../../node-api/clock.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent, type EmbeddedParts } from "../embed.ts";
+import { refuseUnknownOptions } from "../known-options.ts";
 import { MemoryNetwork, memoryPorts } from "./network.ts";
 
 /** Each member joins all others, so that all know each other at once. */
@@ -63,6 +64,7 @@ interface Shared {
 
 /** Resolves when all members can read and write. If this rejects, nothing is left running. */
 export async function createEmbeddedCluster(parts: EmbeddedParts, options: CreateClusterOptions = {}): Promise<ClusterHandle> {
+  refuseUnknownOptions("createCluster", options, ["servers", "clients", "config", "plugins", "log"]);
   const { servers = 3, clients = 0 } = options;
   if (![servers, clients].every(Number.isInteger) || servers < 1 || clients < 0 || servers + clients > membersMax) {
     const message = `createCluster takes whole numbers: at least 1 server, and at most ${membersMax} members. It got servers: ${servers}, clients: ${clients}`;
