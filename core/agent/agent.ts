@@ -32,16 +32,7 @@ import type { StoreApi } from "../api/store.ts";
 import type { Member } from "../api/cluster.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
-import {
-  type Clock,
-  type Logger,
-  type LogLevel,
-  type MetricTap,
-  type Runtime,
-  type Storage,
-  type Timer,
-  uuid,
-} from "../ports/mod.ts";
+import { type Clock, type Logger, type LogLevel, type MetricTap, type Runtime, type Storage, uuid } from "../ports/mod.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { AgentMetrics, metricsSettings } from "./metrics.ts";

@@ -14,7 +14,7 @@
  *   rendezvous/    the meeting point that the provider "atlas" asks
  *
  * Providers share needs.ts (ports), address-list.ts and json-path.ts (answers), resolver.ts (DNS
- * servers), port-key.ts and access-keys.ts (keys that several of them have).
+ * servers), files.ts, port-key.ts and access-keys.ts (keys that several of them have).
  *
  * Entries come from local configuration only. Over the API, `provider=exec` would let a stranger
  * run programs.

@@ -19,6 +19,7 @@ describe("createCluster", () => {
     const begun = performance.now();
     await using cluster = await createCluster({ servers: 3, clients: 2 });
     console.log(`3 servers and 2 clients were ready after ${Math.round(performance.now() - begun)} ms`);
+    for (const member of [...cluster.servers, ...cluster.clients]) assert.equal(member.cluster.members("lan").length, 5);
     const client = cluster.clients[1]!;
     assert.equal((await (await fetch(`${client.url}/v1/catalog/nodes`)).json()).length, 5);
     const peers = await client.cluster.raftServers!({ consistency: "default" });

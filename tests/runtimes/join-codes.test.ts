@@ -264,7 +264,6 @@ describe("join codes among several servers", () => {
       await assert.rejects(Promise.all(racers), /is used up/);
       const client = await Promise.any(racers);
       await assertJoined(client);
-      assert.equal((await client.fetch("/v1/operator/invites", { method: "PUT" })).status, 400);
       for (const query of ["uses=0", "uses=x", "ttl=721h", "ttl=soon", "dc=west"])
         assert.equal((await leader.fetch(`/v1/operator/invites?${query}`, { method: "PUT" })).status, 400);
       const joinCode = (await leader.api.invites.create()).code;
@@ -280,10 +279,11 @@ describe("a client agent", () => {
     const ask = (method: string, rest = "") => client.fetch(`/v1/operator/invites${rest}`, { method });
     const { ID, Code } = await (await ask("PUT", "?uses=2&ttl=10m")).json();
     await using _newcomer = await createAgent({ joinCode: Code, config: { node_name: "c" } });
-    assert.equal((await ask("DELETE", `/${ID}`)).status, 200);
     const [{ SecondsLeft, ...listed }] = await (await ask("GET")).json();
-    assert.deepEqual(listed, { ID, Status: "revoked", Uses: 2, UsedBy: ["c"] });
+    assert.deepEqual(listed, { ID, Status: "open", Uses: 2, UsedBy: ["c"] });
     assert.ok(SecondsLeft <= 600);
+    assert.equal((await ask("DELETE", `/${ID}`)).status, 200);
+    assert.deepEqual(await server.api.invites.list(), []);
     assert.deepEqual([(await ask("PUT", "?uses=-1")).status, (await ask("DELETE", "/none")).status], [400, 404]);
   });
 });

@@ -42,6 +42,7 @@ export async function ifPresent({ runtime }: Caller, path: string | undefined): 
 
 /** Without the white space at its end. Rejects if the file is missing or too long. */
 export async function readText({ runtime }: Caller, path: string): Promise<string> {
+  if ((await runtime.host?.stat(path)) === undefined) misconfigured(`there is no file ${path}`);
   return (await readCredential(runtime, path)).trimEnd();
 }
 

@@ -20,6 +20,7 @@ import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
 import type { Blocking, ReadOptions, SharedRead, StoreApi } from "../../../core/api/store.ts";
 import type { Member } from "../../../core/api/cluster.ts";
+import { remoteInvites } from "../../../core/endpoints/invites.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
 import type { LogFollow, Logger, LogLevel, Metrics } from "../../../core/ports/telemetry.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -100,6 +101,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     cluster: createCluster(),
     addresses: () => [],
     repair: { carryOut: () => Promise.reject(new Error("repairs need a pool: see repair.test.ts")) },
+    invites: remoteInvites(() => Promise.reject(new Error("join codes need a server: see join-codes.test.ts"))),
     events,
     snapshots: new RoutedArchives({
       here: new ArchiveFiles(
