@@ -42,7 +42,8 @@ const kvSession = /^(acquire|release)=([0-9a-fA-F-]{36})$/;
 export class DirectApi {
   readonly #context: ApiContext;
   readonly #app: HttpApp;
-  readonly #kvMetrics: RouteMetrics | undefined;
+  /** Found at the first write, because the first match compiles the router. */
+  #kvMetrics: RouteMetrics | undefined;
   /** Metrics of reads that were requested before. */
   readonly #readMetrics = new WeakMap<ReplyRead, RouteMetrics>();
   #config: AgentConfig | undefined;
@@ -53,7 +54,6 @@ export class DirectApi {
   constructor(context: ApiContext, app: HttpApp) {
     this.#context = context;
     this.#app = app;
-    this.#kvMetrics = this.#metricsFor(kvPrefix);
     this.#follow(context.agent.config);
   }
 
@@ -166,6 +166,7 @@ export class DirectApi {
       return this.#finish(request, errorReply(error));
     } finally {
       const now = clock.monotonic();
+      this.#kvMetrics ??= this.#metricsFor(kvPrefix);
       this.#kvMetrics?.onAnswered("PUT", 200, begun, now);
       logFinished(this.#context, request, now - begun);
     }

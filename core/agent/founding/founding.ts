@@ -69,6 +69,8 @@ import { serversAmong } from "../members/servers.ts";
 
 const lookInterval: Millis = 1000;
 const againAfter: Millis = 100;
+/** The first question comes before the connections stand, so its pauses begin short, and double. */
+const againAfterMin: Millis = 5;
 /** How long an answer counts. Meanwhile the question is asked again (proposal.ts). */
 const answerTimeout: Millis = 30_000;
 /**
@@ -134,6 +136,7 @@ export class Founding {
   #promisedAt: Millis = 0;
   /** How long the slowest of the last writes took. */
   #writeTime: Millis = 0;
+  #openPause: Millis = againAfterMin;
   /** The highest round and number that others named. */
   #roundHeard = 0;
   #numberHeard = 0;
@@ -336,7 +339,12 @@ export class Founding {
 
   async #conclude(founding: Attempt, conclusion: Conclusion): Promise<Millis> {
     const { logger } = this.#options;
-    if (conclusion.kind === "open" || conclusion.kind === "others") return againAfter;
+    if (conclusion.kind === "others") return againAfter;
+    if (conclusion.kind === "open") {
+      const pause = this.#openPause;
+      this.#openPause = Math.min(2 * pause, againAfter);
+      return pause;
+    }
     if (conclusion.kind === "behind") {
       this.#roundHeard = Math.max(this.#roundHeard, conclusion.promised.round);
       const pause = this.#giveWay();
