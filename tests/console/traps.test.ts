@@ -73,6 +73,13 @@ describe("the console among traps", needsChromium, () => {
     });
   });
 
+  it("calls the cluster healthy only while autopilot says so", () =>
+    visit(site.url("cluster"), {}, async (page) => {
+      await sees(page, "The cluster is healthy");
+      await page.route(/autopilot\/health/, (route) => route.fulfill({ status: 500, body: "rpc error" }));
+      await heading(page, "The cluster has a leader");
+    }));
+
   it("keeps a byte order mark and mixed line ends, under a name that begins with dots", async () => {
     const key = "..\u200b";
     await site.putKeys({ [key]: "\ufeffa\nb\r\nc\rd\n" });

@@ -2,7 +2,7 @@
 import { useMemo } from "preact/hooks";
 import { distance } from "../../../../core/catalog/coordinates.ts";
 import { parseDuration } from "../../../../core/go/duration.ts";
-import { self } from "../base/agent.ts";
+import { contact, self } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { atHome } from "../base/router.ts";
 import { hour } from "../base/time.ts";
@@ -84,3 +84,31 @@ export function useRoundTrips(from: string | undefined): (to: Node) => number {
 
 /** The place of a round trip on a logarithmic scale: 0 for 0.1 ms, 1 for a second. */
 export const onScale = (millis: number): number => Math.min(1, Math.max(0, (Math.log10(millis) + 1) / 4));
+
+/** Autopilot's view of one server. */
+export interface Report {
+  readonly ID: string;
+  readonly Healthy: boolean;
+  readonly SerfStatus: string;
+  readonly Version: string;
+  readonly LastContact: string;
+  readonly LastTerm: number;
+  readonly LastIndex: number;
+  readonly StableSince: string;
+}
+
+interface Verdict {
+  readonly Healthy: boolean;
+  readonly FailureTolerance: number;
+  readonly Servers: readonly Report[] | null;
+}
+
+/** Autopilot answers with this status, and the usual body, if a server is not healthy. */
+const unhealthy = 429;
+
+/** Only a leader gives a verdict. Undefined after a failed read, since an old "healthy" may lie. */
+export function useAutopilot(): Verdict | undefined {
+  const path = contact.value.kind === "live" ? "operator/autopilot/health" : undefined;
+  const { data, error } = useLive<Verdict>(path, { accept: [unhealthy], query: { stale: false } });
+  return error ? undefined : (data ?? undefined);
+}

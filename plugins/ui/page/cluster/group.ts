@@ -1,7 +1,7 @@
 /** Raft lists the servers even without a leader. Only a leader's autopilot knows how they are. */
 import { contact } from "../base/agent.ts";
 import { type Live, useLive } from "../base/live.ts";
-import { memberStatus, useMembers } from "../catalog/members.ts";
+import { memberStatus, type Report, useAutopilot, useMembers } from "../catalog/members.ts";
 import { compareNames } from "../catalog/model.ts";
 import type { Health } from "../parts/parts.ts";
 
@@ -13,17 +13,6 @@ interface Peer {
   readonly Voter: boolean;
 }
 
-interface Report {
-  readonly ID: string;
-  readonly Healthy: boolean;
-  readonly SerfStatus: string;
-  readonly Version: string;
-  readonly LastContact: string;
-  readonly LastTerm: number;
-  readonly LastIndex: number;
-  readonly StableSince: string;
-}
-
 export interface Server extends Peer {
   readonly health: Health;
   readonly report: Report | undefined;
@@ -33,21 +22,16 @@ export interface Group {
   /** The leader comes first. */
   readonly servers: readonly Server[];
   readonly leader: string | undefined;
-  /** The number of servers that may fail. Undefined until autopilot has judged them. */
+  /** The number of servers that may fail. Undefined without a current verdict of autopilot. */
   readonly spare: number | undefined;
 }
-
-/** Autopilot answers with this status, and the usual body, if a server is not healthy. */
-const unhealthy = 429;
 
 export function useGroup(): Live<Group> {
   const { data: raft, ...live } = useLive<{ Servers: Peer[] | null }>("operator/raft/configuration");
   const isLeaderless = contact.value.kind === "leaderless";
   const leader = isLeaderless ? undefined : raft?.Servers?.find(({ Leader }) => Leader);
-  const { data: autopilot } = useLive<{ FailureTolerance: number; Servers: Report[] | null }>(
-    isLeaderless || (raft && !leader) ? undefined : "operator/autopilot/health",
-    { accept: [unhealthy], query: { stale: false } },
-  );
+  const verdict = useAutopilot();
+  const autopilot = leader && verdict;
   const members = useMembers();
   if (!raft) return live;
   const servers = (raft.Servers ?? []).map((peer): Server => {

@@ -1,25 +1,14 @@
-import { contact } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { atHome, href } from "../base/router.ts";
 import { durationText, now } from "../base/time.ts";
 import { figure, visible } from "../base/words.ts";
 import { Card, Facts } from "../catalog/detail.tsx";
-import { serversOf, useLeader } from "../catalog/members.ts";
+import { serversOf, useAutopilot, useLeader } from "../catalog/members.ts";
 import { type Catalog, countOf } from "../catalog/model.ts";
 import type { Past } from "../catalog/past.ts";
 import { t as common } from "../catalog/words.ts";
 import { Mark } from "../parts/parts.ts";
 import { t } from "./words.ts";
-
-/** Autopilot's verdict, which only a leader gives. It answers 429 if a server is unhealthy. */
-export function useTolerance() {
-  const path = contact.value.kind === "live" ? "operator/autopilot/health" : undefined;
-  const { data, error } = useLive<{ Healthy: boolean; FailureTolerance: number }>(path, {
-    accept: [429],
-    query: { stale: false },
-  });
-  return error ? undefined : data;
-}
 
 /** Only a server's gauge tells the number of keys without listing them all. */
 function useKeyCount(): number | undefined {
@@ -32,7 +21,7 @@ function useKeyCount(): number | undefined {
 export function ClusterCard({ catalog, past }: { catalog: Catalog; past: Past | undefined }) {
   const { nodes, instances } = catalog;
   const leader = useLeader(catalog);
-  const verdict = useTolerance();
+  const verdict = useAutopilot();
   const keys = useKeyCount();
   const election = past?.changes.findLast((change) => change.Kind === "leader");
   const reign =

@@ -18,7 +18,8 @@ import { answers, type Catalog, countOf, isTroubled, type Service } from "../cat
 import { type Past, usePast, useSince } from "../catalog/past.ts";
 import { CommandButton, copyText, type Health, healthWords, Icon, Mark } from "../parts/parts.ts";
 import { isTouched, useSteady } from "../parts/steady.ts";
-import { ClusterCard, useTolerance } from "./cluster-card.tsx";
+import { useAutopilot } from "../catalog/members.ts";
+import { ClusterCard } from "./cluster-card.tsx";
 import { FirstRun } from "./first-run.tsx";
 import { Lanes } from "./lanes.tsx";
 import { summaryLine, Todo } from "./todo.tsx";
@@ -67,7 +68,7 @@ function headlineOf({ services }: Catalog, troubles: readonly Trouble[]): [Healt
 function Lede({ catalog, troubles, past }: { catalog: Catalog; troubles: readonly Trouble[]; past: Past | undefined }) {
   const [health, headline] = headlineOf(catalog, troubles);
   const since = useSince();
-  const tolerance = useTolerance()?.FailureTolerance;
+  const tolerance = useAutopilot()?.FailureTolerance;
   const summary = () => [
     `${datacenter.value}, ${timeText(Date.now(), "exact")}: ${headline}`,
     ...troubles.map((trouble) => summaryLine(trouble, since(trouble.causes))),
