@@ -34,11 +34,16 @@ export function locksAndSettings(site: () => Site): void {
       await button(page, "Add a link").click();
       await page.keyboard.type("Logs\tjavascript:alert(1)");
       assert.ok(await button(page, "Add").isDisabled());
-      await page.getByLabel("Address").fill("https://logs.example.com/{{Datacenter}}/{{Service.Name}}");
+      await page.getByLabel("Address").fill("https://logs example.com/");
+      assert.ok(await button(page, "Add").isDisabled());
+      await page.getByLabel("Address").fill("https://logs.example.com/{{Datacenter}}/{{ Service.Name }}?q=a b");
       for (const name of ["Add", "Dark", "简体中文"]) await button(page, name).click();
       await accessible(page);
       await page.goto(site().url("services/consul"));
-      assert.equal(await page.locator("a", { hasText: "Logs" }).getAttribute("href"), "https://logs.example.com/fra1/consul");
+      assert.equal(
+        await page.locator("a", { hasText: "Logs" }).getAttribute("href"),
+        "https://logs.example.com/fra1/consul?q=a%20b",
+      );
       assert.equal(
         await page.locator("html").evaluate((html) => `${html.getAttribute("lang")} ${getComputedStyle(html).colorScheme}`),
         "zh-CN dark",

@@ -4,7 +4,7 @@ import { datacenter, href, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { durationText, now } from "../base/time.ts";
 import { figure } from "../base/words.ts";
-import { DetailHead, isWebAddress } from "../catalog/detail.tsx";
+import { DetailHead } from "../catalog/detail.tsx";
 import { Since, Tags } from "../catalog/health.tsx";
 import { answers, type Catalog, causesOf, countOf, isTroubled, keyOn, type Service } from "../catalog/model.ts";
 import { usePast, useSince } from "../catalog/past.ts";
@@ -13,6 +13,7 @@ import { Icon, Tabs, Undos } from "../parts/parts.ts";
 import { Aside, Json, Metadata } from "./aside.tsx";
 import { History, LeadUp } from "./history.tsx";
 import { Instances } from "./instances.tsx";
+import { linkAddress } from "./link-address.ts";
 import { t } from "./words.ts";
 
 /** Reads NAME/TAB or NAME/NODE/ID. Consul's own page writes NAME/instances/NODE/ID/TAB. */
@@ -83,17 +84,15 @@ function Verdict({ service: { instances, health }, since }: { service: Service; 
 
 /** The dashboard of the agent's configuration, and the visitor's own links. */
 function Links({ service }: { service: Service }) {
-  const filled = (url: string) =>
-    url.replace(/\{\{\s*([\w.]+)\s*\}\}/g, (_, name) =>
-      encodeURIComponent(name === "Service.Name" ? service.name : name === "Datacenter" ? datacenter.value : ""),
-    );
-  return [{ name: t.dashboard, url: facts.dashboard ?? "" }, ...settings.links.value].map(
-    ({ name, url }, at) =>
-      isWebAddress(filled(url)) && (
-        <a key={url} class="btn no-phone" href={filled(url)} target="_blank" rel="noreferrer">
+  return [{ name: t.dashboard, url: facts.dashboard ?? "" }, ...settings.links.value].map(({ name, url }, at) => {
+    const address = linkAddress(url, { service: service.name, datacenter: datacenter.value });
+    return (
+      address && (
+        <a key={url} class="btn no-phone" href={address} target="_blank" rel="noreferrer">
           <Icon name={at === 0 ? "chart" : "out"} />
           {name}
         </a>
-      ),
-  );
+      )
+    );
+  });
 }

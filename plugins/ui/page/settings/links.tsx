@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
 import { settings } from "../base/settings.ts";
 import { Button, closeDialog, Dialog, openDialog } from "../parts/parts.ts";
+import { linkAddress } from "../services/link-address.ts";
 import { t } from "./words.ts";
 
 const { links } = settings;
@@ -31,7 +32,7 @@ export function Links() {
 
 function NewLink() {
   const [link, setLink] = useState({ name: "", url: "" });
-  const isComplete = link.name !== "" && /^https?:\/\/[^\s/]/i.test(link.url);
+  const isComplete = link.name !== "" && linkAddress(link.url, { service: "web", datacenter: "dc1" }) !== undefined;
   const add = () => {
     links.value = [...links.value, link];
     closeDialog();

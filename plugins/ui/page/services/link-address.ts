@@ -1,0 +1,13 @@
+/**
+ * Fills the placeholders of a link on services, and encodes spaces and the like. Undefined unless
+ * the result is a web address. Settings asks the same function, so a link that it accepts shows.
+ */
+export function linkAddress(
+  template: string,
+  { service, datacenter }: { service: string; datacenter: string },
+): string | undefined {
+  const filled = template.replace(/\{\{\s*([\w.]+)\s*\}\}/g, (_, name) =>
+    encodeURIComponent(name === "Service.Name" ? service : name === "Datacenter" ? datacenter : ""),
+  );
+  return /^https?:\/\/[^\s/]+(\/|\?|#|$)/i.test(filled) && URL.canParse(filled) ? new URL(filled).href : undefined;
+}
