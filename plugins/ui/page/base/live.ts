@@ -7,6 +7,7 @@ import { useLayoutEffect } from "preact/hooks";
 import { agentLost, retryDelay, scope } from "./agent.ts";
 import { type ApiError, request, statusOf } from "./api.ts";
 import { tabInFront, tabVisible, takeConnection } from "./connections.ts";
+import { optionsKey } from "./options-key.ts";
 import { type Query, queryText } from "./router.ts";
 import { settings } from "./settings.ts";
 import { pause } from "./time.ts";
@@ -27,7 +28,7 @@ interface LiveOptions<Data> {
   readonly restAfter?: (data: NoInfer<Data>) => number;
   /** Statuses besides 2xx whose body is the answer. */
   readonly accept?: readonly number[];
-  /** Replaces JSON parsing. All who share a path and a query must pass the same function. */
+  /** Replaces JSON parsing. Another function is another question, so define it outside components. */
   readonly read?: (response: Response, before: Data | undefined) => Promise<Data>;
 }
 
@@ -57,7 +58,8 @@ export function refresh(): void {
 
 /** Asks nothing while `path` is undefined. */
 export function useLive<Data>(path: string | undefined, options: LiveOptions<Data> = {}): Live<Data> {
-  const key = `${scope.value} ${path}${queryText(options.query ?? {})}`;
+  const { query = {}, every, accept, read } = options;
+  const key = `${scope.value} ${path}${queryText(query)} ${optionsKey({ every, accept, read })}`;
   if (path !== undefined && !questions.has(key)) questions.set(key, { ...options, path, answer: signal({}), users: 0 });
   const question = questions.get(key) as Question<Data> | undefined;
   useLayoutEffect(() => {

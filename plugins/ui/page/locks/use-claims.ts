@@ -26,7 +26,7 @@ async function read(response: Response) {
 export function useClaims(node?: string) {
   const sessions = useLive<readonly Session[]>(node === undefined ? "session/list" : `session/node/${encodeURIComponent(node)}`);
   const any = Boolean(sessions.data?.length);
-  const keys = useLive(any ? "kv/" : undefined, { query: { recurse: "locks" }, read, restAfter: ({ rest }) => rest });
+  const keys = useLive(any ? "kv/" : undefined, { query: { recurse: true }, read, restAfter: ({ rest }) => rest });
   const changes = useLive<readonly KeyChange[]>(any && features.value.changes ? "changes" : undefined, {
     query: changesQuery,
     every: changesInterval,

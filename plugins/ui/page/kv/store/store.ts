@@ -44,7 +44,7 @@ async function read<Item>(response: Response): Promise<readonly Item[]> {
 }
 
 export function useEntry(key: string): Live<Entry> {
-  const live = useLive(apiPath(key), { query: { recurse: !isAddressable(key) && "entry" }, read: read<Entry> });
+  const live = useLive(apiPath(key), { query: { recurse: !isAddressable(key) }, read: read<Entry> });
   return { ...live, data: live.data && (live.data.find(({ Key }) => Key === key) ?? null) };
 }
 

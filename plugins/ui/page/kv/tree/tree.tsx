@@ -60,7 +60,7 @@ export function Tree({ path, names }: { path: string; names: object | null | und
 /** The worker holds the values only during a search. */
 function useValues(needed: boolean): Live<object> {
   useEffect(() => (needed ? () => void askWorker("keepValues", undefined) : undefined), [needed]);
-  return useLive(needed ? "kv/" : undefined, { query: { recurse: "values" }, read, every: minute });
+  return useLive(needed ? "kv/" : undefined, { query: { recurse: true }, read, every: minute });
 }
 
 function Found({ total, search, values }: { total: number; search: string; values: Live<object> }) {
