@@ -6,6 +6,7 @@ import { findPeer } from "../support/peer.ts";
 import { needsChromium, sees, visit } from "./support/browser.ts";
 import { button, heading, lists, press } from "./support/hands.ts";
 import { Site } from "./support/site.ts";
+import { undoKeepsNewer } from "./support/undo.ts";
 
 const peer = findPeer("consul");
 if ("missing" in peer) console.log(`SKIPPED: ${peer.missing}`);
@@ -49,4 +50,6 @@ describe("the catalog of a real Consul", "missing" in peer ? { skip: peer.missin
       await press(page, "Enter");
       await sees(page, "Its only service is passing.");
     }));
+
+  it("keeps a newer registration through an undo", () => undoKeepsNewer(site, `${command.url}fra1/nodes`));
 });

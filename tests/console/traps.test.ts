@@ -8,6 +8,7 @@ import { needsChromium, sees, visit } from "./support/browser.ts";
 import { button, clipboard, heading, press } from "./support/hands.ts";
 import { answer, choose, edit } from "./support/keys.ts";
 import { Site } from "./support/site.ts";
+import { undoKeepsNewer } from "./support/undo.ts";
 
 /** Changes the address as Back does, which works under an open dialog, too. */
 const turnTo = (page: Page, url: string) =>
@@ -79,6 +80,8 @@ describe("the console among traps", needsChromium, () => {
       await page.route(/autopilot\/health/, (route) => route.fulfill({ status: 500, body: "rpc error" }));
       await heading(page, "The cluster has a leader");
     }));
+
+  it("overwrites no newer registration with an undo", () => undoKeepsNewer(site, site.url("nodes")));
 
   it("keeps a byte order mark and mixed line ends, under a name that begins with dots", async () => {
     const key = "..\u200b";

@@ -80,10 +80,37 @@ export const canRestore = (target: Target): boolean => nodeOf(target).agent === 
 
 export const ownChecks = (target: Target) => target.checks.filter((check) => target.kind === "node" || check.ServiceID !== "");
 
-export async function restore(target: Target, dc = datacenter.value): Promise<void> {
-  if (target.kind === "instance")
-    return void (await register(target.node, { Service: target.record, Checks: ownChecks(target) }, dc));
+/** Asks the leader with the operation "get" of a transaction, which can carry any name. */
+async function exists(kind: "Node" | "Service" | "Check", fields: object, dc: string): Promise<boolean> {
+  const body = [{ [kind]: { Verb: "get", ...fields } }];
+  const { Errors } = await call<{ Errors: { What: string }[] | null }>("PUT", "txn", { query: { dc }, body, accept: [409] });
+  const refusal = Errors?.[0]?.What;
+  if (refusal !== undefined && !refusal.endsWith("doesn't exist")) throw new Error(refusal);
+  return refusal === undefined;
+}
+
+async function missing(checks: readonly Check[], dc: string): Promise<Check[]> {
+  const found: Check[] = [];
+  for (const check of checks)
+    if (!(await exists("Check", { Check: { Node: check.Node, CheckID: check.CheckID } }, dc))) found.push(check);
+  return found;
+}
+
+/**
+ * Registers the parts of a removed target that are still missing. Returns the node and instances
+ * that somebody has registered since, which stay as they are. It reads before it writes, because a
+ * check-and-set would lose a service's kind, proxy and tagged addresses.
+ */
+export async function restore(target: Target, dc = datacenter.value): Promise<Target[]> {
+  if (target.kind === "instance") {
+    if (await exists("Service", { Node: target.node.name, Service: { ID: target.record.ID } }, dc)) return [target];
+    await register(target.node, { Service: target.record, Checks: await missing(ownChecks(target), dc) }, dc);
+    return [];
+  }
+  const newer: Target[] = [];
   const { Services: _, Meta, ...fields } = target.record;
-  await register(target, { ...fields, NodeMeta: Meta, Checks: target.machineChecks }, dc);
-  for (const instance of target.instances) await restore(instance, dc);
+  if (await exists("Node", { Node: { Node: target.name } }, dc)) newer.push(target);
+  else await register(target, { ...fields, NodeMeta: Meta, Checks: target.machineChecks }, dc);
+  for (const instance of target.instances) newer.push(...(await restore(instance, dc)));
+  return newer;
 }

@@ -117,6 +117,13 @@ function MaintenanceDialog({ title, targets, beyond }: { title: string; targets:
   );
 }
 
+async function bringBack(targets: readonly owner.Target[]): Promise<void> {
+  const within = datacenter.value;
+  const newer: owner.Target[] = [];
+  await inTurn(targets, async (target) => newer.push(...(await owner.restore(target))));
+  if (newer.length > 0) notify({ health: "warn", text: t.keptNewer(namesOf(newer)) }, within);
+}
+
 export function removal(subjects: readonly Subject[]): Command | undefined {
   const all = targetsOf(subjects);
   const targets = all.filter(owner.canRemove);
@@ -126,10 +133,7 @@ export function removal(subjects: readonly Subject[]): Command | undefined {
   const run = async () => {
     const within = datacenter.value;
     await inTurn(targets, owner.remove);
-    notify(
-      { text: t.removed(title), undo: targets.every(owner.canRestore) ? () => inTurn(targets, owner.restore) : undefined },
-      within,
-    );
+    notify({ text: t.removed(title), undo: targets.every(owner.canRestore) ? () => bringBack(targets) : undefined }, within);
   };
   const ask = () => {
     const nodes = targets.filter((target) => target.kind === "node");
