@@ -143,6 +143,7 @@ async function exchange(
       bytesMax: request.responseBytesMax ?? Infinity,
       mayBreakOff: request.bodyMayBreakOff === true,
       receive: request.receive,
+      receiveHead: request.receiveHead,
     });
     if (cancel.aborted && codeOf(cancel.reason) === "cancelled") throw cancel.reason;
     const keeps =

@@ -80,13 +80,15 @@ export interface BodyOptions {
   /** See HttpClientRequest.bodyMayBreakOff. */
   readonly mayBreakOff: boolean;
   /** See HttpClientRequest.receive. */
-  readonly receive: ((piece: Bytes) => void) | undefined;
+  readonly receive: ((piece: Bytes) => unknown) | undefined;
+  readonly receiveHead?: ((head: ResponseHead) => void) | undefined;
 }
 
 /** Reads the body. The headers determine where it ends (RFC 9112, section 6.3). */
 export async function readResponseBody(reader: ByteReader, head: ResponseHead, options: BodyOptions): Promise<ResponseBody> {
   if (options.toHead || head.status === 204 || head.status === 304 || head.status < 200)
     return { content: new Uint8Array(0), truncated: false, complete: true };
+  if (head.status < 300) options.receiveHead?.(head);
   const parts = new BodyParts(options.bytesMax, head.status < 300 ? options.receive : undefined);
   let complete = true;
   try {
@@ -107,7 +109,7 @@ async function readParts(reader: ByteReader, head: ResponseHead, parts: BodyPart
     while (!parts.full) {
       const part = await reader.some(partBytesMax);
       if (part === undefined) break;
-      parts.add(part);
+      await parts.add(part);
     }
     return false;
   }
@@ -132,7 +134,7 @@ async function readSized(reader: ByteReader, parts: BodyParts, length: number): 
   for (let missing = length; missing > 0 && !parts.full; ) {
     const part = await reader.some(Math.min(missing, partBytesMax));
     if (part === undefined) throw new AgentError("connection-closed", { message: "unexpected EOF" });
-    parts.add(part);
+    await parts.add(part);
     missing -= part.length;
   }
 }
@@ -157,11 +159,11 @@ async function readChunked(reader: ByteReader, parts: BodyParts): Promise<void> 
 class BodyParts {
   readonly #bytesMax: number;
   readonly #parts: Bytes[] = [];
-  readonly #receive: ((piece: Bytes) => void) | undefined;
+  readonly #receive: BodyOptions["receive"];
   #length = 0;
   truncated = false;
 
-  constructor(bytesMax: number, receive: ((piece: Bytes) => void) | undefined) {
+  constructor(bytesMax: number, receive: BodyOptions["receive"]) {
     this.#bytesMax = bytesMax;
     this.#receive = receive;
   }
@@ -170,13 +172,13 @@ class BodyParts {
     return this.truncated;
   }
 
-  add(part: Bytes): void {
+  async add(part: Bytes): Promise<void> {
     const room = this.#bytesMax - this.#length;
     if (part.length > room) this.truncated = true;
     const kept = part.length > room ? part.subarray(0, room) : part;
     this.#length += kept.length;
     if (this.#receive === undefined) this.#parts.push(kept);
-    else this.#receive(kept);
+    else await this.#receive(kept);
   }
 
   content(): Bytes {

@@ -126,9 +126,12 @@ export interface HttpClientRequest {
   readonly cancel?: Cancel;
   /**
    * Receives the body of a successful answer piece by piece while it arrives. The `body` of the
-   * response is then empty. Must not throw.
+   * response is then empty. Must not throw. If it returns a promise, reading waits for it, and the
+   * request fails if it rejects.
    */
-  readonly receive?: (piece: Bytes) => void;
+  readonly receive?: (piece: Bytes) => unknown;
+  /** Called when the body of a successful answer begins, before `receive`. Must not throw. */
+  readonly receiveHead?: (head: Pick<HttpClientResponse, "status" | "headers">) => void;
   /**
    * The maximum number of bytes of the body. A longer one is cut, `truncated` is set, and the rest
    * is not read. Default: no limit.

@@ -6,39 +6,49 @@
  *   a name that was rebound to this machine     by the header Host
  *   another user of this machine                by a secret prefix of the path
  */
-import type { DirectRequest, DirectResponse } from "../../core/ports/http.ts";
-import { emptyBytes, utf8 } from "../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../core/types/errors.ts";
+import type { DirectRequest, DirectResponse, HttpClientResponse, HttpServeOptions } from "../../core/ports/http.ts";
+import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
+import { messageOf } from "../../core/types/errors.ts";
 import type { Api } from "./api/api.ts";
 import { consoleRoute } from "../ui/extension.ts";
 
-export interface ConsoleProxy {
+interface ConsoleProxy {
   readonly api: Api;
   /** "" or "/SECRET". */
   readonly prefix: string;
 }
 
 const page = consoleRoute("/ui/");
-const requestBytesMax = 16 * 1024 * 1024;
 const responseBytesMax = 512 * 1024 * 1024;
 const loopbackHost = /^(127\.0\.0\.1|localhost)(:\d+)?$/;
 const dotSegment = /[/\\](\.|%2e){1,2}([/\\]|$)/i;
 /** An old Consul serves a raw value as HTML. Its scripts must not run in the console's origin. */
-const inert = [
-  "Content-Security-Policy",
-  "sandbox; default-src 'none'",
-  "X-Content-Type-Options",
-  "nosniff",
-  "Cache-Control",
-  "no-store",
-];
+const inert = {
+  "Content-Security-Policy": "sandbox; default-src 'none'",
+  "X-Content-Type-Options": "nosniff",
+  "Cache-Control": "no-store",
+};
+const refusalHeaders = { "Content-Type": "text/plain; charset=utf-8", ...inert };
+/** A client asks for server-sent events with these, and resumes them. */
+const passedHeaders = ["accept", "last-event-id"];
 
-export async function answerConsole({ api, prefix }: ConsoleProxy, request: DirectRequest): Promise<DirectResponse> {
+/** `direct` sees every request first, and leaves only the permitted calls to `fetch`. */
+export function consoleHandlers(proxy: ConsoleProxy): Required<Pick<HttpServeOptions, "direct" | "fetch">> {
+  return {
+    direct: (request) => answerHere(proxy, request),
+    fetch: (request) =>
+      forward(proxy, request as Request).catch(
+        (error) => new Response(messageOf(error), { status: 502, headers: refusalHeaders }),
+      ),
+  };
+}
+
+function answerHere({ prefix }: ConsoleProxy, request: DirectRequest): DirectResponse | Promise<DirectResponse> | undefined {
   if (!loopbackHost.test(request.header("host") ?? ""))
     return refusal(403, "The console answers only at 127.0.0.1 and localhost.");
   if (!request.target.startsWith(`${prefix}/`)) return refusal(404, "Open the address that `consul console` has printed.");
   const target = request.target.slice(prefix.length);
-  const [path = ""] = target.split("?");
+  const [path = ""] = target.split(/[?#]/);
   if (path === "/" || path === "/ui") return { status: 302, headers: ["Location", "ui/"], body: emptyBytes };
   if (path.startsWith("/ui/"))
     return page.handle({
@@ -49,11 +59,7 @@ export async function answerConsole({ api, prefix }: ConsoleProxy, request: Dire
     });
   if (!path.startsWith("/v1/") || dotSegment.test(path)) return refusal(404, "The console serves only /ui/ and /v1/.");
   if (isForeign(request)) return refusal(403, "Only the console's own page may call the agent through this address.");
-  try {
-    return await forward(api, target, request);
-  } catch (error) {
-    return refusal(error instanceof AgentError && error.code === "too-large" ? 413 : 502, messageOf(error));
-  }
+  return undefined;
 }
 
 function isForeign(request: DirectRequest): boolean {
@@ -63,17 +69,47 @@ function isForeign(request: DirectRequest): boolean {
   );
 }
 
-/** Passes on no cookies and follows no redirects, so credentials reach the agent alone. */
-async function forward(api: Api, target: string, request: DirectRequest): Promise<DirectResponse> {
-  const { method, cancel } = request;
-  const token = request.header("x-consul-token") || undefined;
-  const body = await request.body(requestBytesMax);
-  const answer = await api.sendRaw({ method, target, token, cancel, responseBytesMax, ...(method !== "GET" && { body }) });
-  if (answer.truncated) return refusal(502, `The agent's answer exceeds ${responseBytesMax} bytes. Ask the agent directly.`);
+/**
+ * Passes on no cookies and follows no redirects, so credentials reach the agent alone. A successful
+ * answer flows through at the pace of its reader, because it may be a stream that never ends.
+ */
+async function forward({ api, prefix }: ConsoleProxy, request: Request): Promise<Response> {
+  const { pathname, search } = new URL(request.url);
+  const asked = {
+    method: request.method,
+    target: pathname.slice(prefix.length) + search,
+    token: request.headers.get("x-consul-token") || undefined,
+    headers: Object.fromEntries([...request.headers].filter(([name]) => passedHeaders.includes(name))),
+    ...(request.method !== "GET" && { body: new Uint8Array(await request.arrayBuffer()) }),
+  };
+  const { readable, writable } = new TransformStream<Bytes, Bytes>();
+  const writer = writable.getWriter();
+  const answer = await new Promise<Pick<HttpClientResponse, "status" | "headers"> & { body: unknown }>((resolve, reject) => {
+    api
+      .sendRaw({
+        ...asked,
+        cancel: request.signal,
+        responseBytesMax,
+        receiveHead: (head) => resolve({ ...head, body: readable }),
+        receive: (piece) => writer.write(piece),
+      })
+      .then((whole) => {
+        if (whole.truncated) throw new Error(`The agent's answer exceeds ${responseBytesMax} bytes. Ask the agent directly.`);
+        resolve({ ...whole, body: whole.body.length > 0 ? whole.body : null });
+        return writer.close();
+      })
+      .catch((error) => {
+        // The signal of a Request stops following its source once the Request is collected, so
+        // this handler holds on to it.
+        reject(request.signal.reason ?? error);
+        // After the head, only a broken connection can tell that the answer is not whole.
+        return writer.abort(error);
+      });
+  });
   const headers = Object.entries(answer.headers).filter(([name]) => name === "content-type" || name.startsWith("x-consul-"));
-  return { status: answer.status, headers: [...headers.flat(), ...inert], body: answer.body };
+  return new Response(answer.body as BodyInit | null, { status: answer.status, headers: [...headers, ...Object.entries(inert)] });
 }
 
 function refusal(status: number, message: string): DirectResponse {
-  return { status, headers: ["Content-Type", "text/plain; charset=utf-8", ...inert], body: utf8(message) };
+  return { status, headers: Object.entries(refusalHeaders).flat(), body: utf8(message) };
 }

@@ -65,6 +65,34 @@ describe("consul console", () => {
     await once(answer, "close");
   });
 
+  /** Resolves when the head of an endless answer has come through. */
+  async function openEvents() {
+    const headers = { accept: "text/event-stream", "last-event-id": "4" };
+    const browser = get(new URL("../v1/blocks", command.url), { headers }).on("error", () => {});
+    const [asked, answer] = await once(agent, "request");
+    answer.writeHead(200, { "content-type": "text/event-stream" }).flushHeaders();
+    const [events] = await once(browser, "response");
+    return { asked, answer, events };
+  }
+
+  it("passes on server-sent events as they come, until the browser leaves", async () => {
+    const { asked, answer, events } = await openEvents();
+    assert.deepEqual([asked.headers.accept, asked.headers["last-event-id"]], ["text/event-stream", "4"]);
+    assert.equal(events.headers["content-type"], "text/event-stream");
+    for (const event of ["id: 5\n\n", "id: 6\n\n"]) {
+      answer.write(event);
+      assert.equal(String(await once(events, "data")), event);
+    }
+    events.destroy();
+    await once(answer, "close");
+  });
+
+  it("breaks off an answer that the agent breaks off", async () => {
+    const { answer, events } = await openEvents();
+    answer.destroy();
+    await assert.rejects(text(events), /aborted/);
+  });
+
   it("answers 502 if the agent does not answer", async () => assert.equal((await ask("GET", "/v1/breaks")).status, 502));
 
   it("says why it cannot start", async () => {

@@ -3,7 +3,7 @@
  * parses the JSON. Errors have the texts of Consul's Go client, because people search for these
  * texts and scripts match them.
  */
-import type { HttpClientResponse } from "../../../core/ports/http.ts";
+import type { HttpClientRequest, HttpClientResponse } from "../../../core/ports/http.ts";
 import { type Bytes, strictText, text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
@@ -28,15 +28,13 @@ export class ApiError extends Error {
   }
 }
 
-export interface ApiRequest {
+export interface ApiRequest extends Pick<HttpClientRequest, "receive" | "receiveHead"> {
   readonly method: "GET" | "POST" | "PUT" | "DELETE";
   /** Not yet escaped: "/v1/kv/a b". */
   readonly path: string;
   readonly query?: QueryParameters;
   readonly body?: Bytes;
   readonly cancel?: Cancel;
-  /** Called with each piece of the body as it arrives. */
-  readonly receive?: (piece: Bytes) => void;
   /** A longer answer is an error. There is no limit by default. */
   readonly responseBytesMax?: number;
 }
@@ -47,6 +45,7 @@ interface RawRequest extends Omit<ApiRequest, "method" | "path" | "query"> {
   readonly target: string;
   /** Replaces the token of the settings. */
   readonly token?: string | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly redirectsMax?: number;
 }
 
@@ -89,6 +88,7 @@ export class Api {
         method: request.method,
         url: `${scheme}://${host}${target}`,
         headers: {
+          ...request.headers,
           ...(token !== "" && { "X-Consul-Token": token }),
           ...(authorization !== undefined && { Authorization: authorization }),
         },
@@ -99,6 +99,7 @@ export class Api {
         ...(request.cancel !== undefined && { cancel: request.cancel }),
         ...(tls !== undefined && { tls }),
         ...(request.receive !== undefined && { receive: request.receive }),
+        ...(request.receiveHead !== undefined && { receiveHead: request.receiveHead }),
         ...(request.responseBytesMax !== undefined && { responseBytesMax: request.responseBytesMax }),
       });
     } catch (error) {

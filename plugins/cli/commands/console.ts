@@ -7,7 +7,7 @@ import { Api } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { type ClientSettings, clientSettings } from "../client-settings.ts";
 import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
-import { answerConsole } from "../console-proxy.ts";
+import { consoleHandlers } from "../console-proxy.ts";
 
 const flags = {
   port: { kind: "int", initial: 8585, help: "Port of 127.0.0.1 on which the console is served. 0 picks a free one." },
@@ -46,8 +46,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
   const listener = await context.httpServer
     .serve({
       at: { host: "127.0.0.1", port },
-      direct: (request) => answerConsole({ api, prefix }, request),
-      fetch: () => new Response(null, { status: 400 }),
+      ...consoleHandlers({ api, prefix }),
       limits,
     })
     .catch((error) => {
