@@ -15,6 +15,10 @@ const policy = [
 const guards = ["Content-Security-Policy", policy, "X-Frame-Options", "DENY", "Referrer-Policy", "no-referrer"];
 const forEver = [...guards, "Cache-Control", "public, max-age=31536000, immutable", "Vary", "Accept-Encoding"];
 
+const unbuilt =
+  "This agent runs from its TypeScript sources, which hold no built console. Import createAgent from the npm package " +
+  "(on Deno too), or run `consul console -http-addr=ADDRESS` with the address of this agent.";
+
 const files = new Map(
   Object.entries(bundle?.files ?? {}).map(([name, encoded]) => [
     `~${bundle?.version}/${name}`,
@@ -24,7 +28,7 @@ const files = new Map(
 
 /** `path` is the path under which the page is served, such as "/ui/". */
 export async function serveBuiltIn(request: PageRequest, path: string, facts: PageFacts): Promise<HttpReply> {
-  if (bundle === undefined) return refusal(501, "The console needs a build. Start the agent with scripts/consul.");
+  if (bundle === undefined) return refusal(501, unbuilt);
   const { rest, target } = request;
   if (!rest.startsWith("~")) {
     // The browser resolves against the path as it was sent, in which "%2F" is no slash.

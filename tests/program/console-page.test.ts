@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { RunningAgent, temporaryFolder } from "../support/program.ts";
+import { RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
 
 describe("the built-in console", () => {
   let agent: RunningAgent;
@@ -58,6 +58,16 @@ describe("the built-in console", () => {
     configure("http://b/</script>");
     await agent.request("PUT", "/v1/agent/reload");
     assert.match((await agent.request("GET", "/ops/web/")).body, /"http:\/\/b\/\\u003c\/script>"/);
+  });
+});
+
+describe("the sources without a built page", () => {
+  it("answer with the ways to get a console", async () => {
+    const source = join(root, "plugins/ui/built-in.ts");
+    const { stdout } = await run(join(root, "node_modules/.bin/esbuild"), [source, "--bundle", "--format=esm"]);
+    const { serveBuiltIn } = await import(`data:text/javascript,${encodeURIComponent(stdout)}`);
+    const { status, body } = await serveBuiltIn({ rest: "", target: "/ui/" }, "/ui/", {});
+    assert.match(`${status} ${Buffer.from(body)}`, /^501 .*npm package.*consul console/);
   });
 });
 
