@@ -53,6 +53,15 @@ export function hardCases(site: () => Site): void {
     });
   });
 
+  it("lends its worker to the palette", () =>
+    visit(site().url("services"), {}, async (page) => {
+      await sees(page.locator("tbody"), "consul");
+      await page.keyboard.press("Control+k");
+      await page.getByRole("dialog").getByRole("combobox").fill("/BIG 154321");
+      await sees(page.getByRole("option"), "big/key-154321");
+      assert.equal(page.workers().length, 1);
+    }));
+
   it("searches only names in a store that is too large for a page, and says so", async () => {
     for (let at = 0; at < 100; at++) await site().put(`/v1/kv/heavy/${at}`, "x".repeat(512 * 1024));
     await visit(site().url("kv/?q=heavy"), {}, (page) =>

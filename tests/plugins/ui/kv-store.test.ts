@@ -2,6 +2,8 @@ import { readExport, writeExport } from "../../../plugins/ui/page/kv/store/expor
 import { batchesOf, writesFor, writing } from "../../../plugins/ui/page/kv/store/operations.ts";
 import { addressablePart, encodeText, foldersOf, textOf } from "../../../plugins/ui/page/kv/store/pairs.ts";
 import { searchRows, treeRows } from "../../../plugins/ui/page/kv/worker/rows.ts";
+import { parseValues } from "../../../plugins/ui/page/kv/worker/values.ts";
+import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
@@ -85,4 +87,23 @@ describe("the rows", () => {
     const found = (search: string) => searchRows(names, new Map([["a", "(G)"]]), search).map(({ path }) => path);
     assert.deepEqual(["g", "a (g", "b E", "."].map(found), [["f/g", "a"], ["a"], ["b/d/e"], []]);
   });
+});
+
+describe("the values for a search", () => {
+  const name = fc.array(fc.constantFrom("},{", '"', "a", "\\", "]", "[", " ")).map((parts) => parts.join(""));
+  it("are parsed in steps, whatever the names look like", () =>
+    fc.assert(
+      fc.property(fc.uniqueArray(name), fc.nat(80), fc.nat(2), (keys, stepLength, indentation) => {
+        const json = JSON.stringify(
+          keys.map((Key) => ({ Key, Value: btoa(Key) })),
+          null,
+          indentation,
+        );
+        assert.deepEqual(
+          [...finish(parseValues(json, stepLength))],
+          keys.map((key) => [key, key]),
+        );
+        assert.equal([...parseValues(json, 0)].length, keys.length);
+      }),
+    ));
 });

@@ -10,7 +10,6 @@
  */
 import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
-import { useLive } from "../base/live.ts";
 import { navigate, route } from "../base/router.ts";
 import { figure } from "../base/words.ts";
 import { CommandButton, Copy, Empty, NoPermission, Pending, Undos } from "../parts/parts.ts";
@@ -18,22 +17,18 @@ import { useDenied } from "../sign-in/access.ts";
 import { pageCommands } from "./actions/actions.ts";
 import { currentPath, keyHref } from "./address.ts";
 import { draftOf } from "./drafts.ts";
-import { readBounded } from "./store/bounded.ts";
 import { isFolder, parentOf } from "./store/pairs.ts";
 import { Folder } from "./tree/folder.tsx";
 import { Tree } from "./tree/tree.tsx";
 import { Value } from "./value/value.tsx";
 import { t } from "./words.ts";
-import { askWorker } from "./worker/client.ts";
+import { useNames } from "./worker/names.ts";
 
 const rule = 'key_prefix "" { policy = "read" }';
-/** Any write makes the agent send all names again, so the page rests 5 s after 100,000 of them. */
-const namesPerMillisecond = 20;
-const read = async (response: Response) => askWorker("keepNames", await readBounded(response));
 
 export function Page() {
   const path = currentPath();
-  const names = useLive("kv/", { query: { keys: "all" }, read, restAfter: ({ count }) => count / namesPerMillisecond });
+  const names = useNames();
   const { importing, exporting, creating } = pageCommands(isFolder(path) ? path : parentOf(path));
   useCommands([creating, importing, exporting]);
   useKeys({ Escape: () => path !== "" && !draftOf(path) && !route.value.query.has("q") && navigate(keyHref(parentOf(path))) });

@@ -5,6 +5,8 @@ import { minute } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { Button, Icon } from "../parts/parts.ts";
 import { type Right, rightsMax, useLacking } from "../sign-in/access.ts";
+import { readBounded } from "../kv/store/bounded.ts";
+import { askWorker } from "../kv/worker/client.ts";
 import { t } from "./words.ts";
 
 /** Each deed needs this access to all of these resources. */
@@ -40,10 +42,13 @@ export function Token() {
   );
 }
 
+const readFolders = async (response: Response) =>
+  askWorker("pickFolders", { json: await readBounded(response), count: foldersMax });
+
 /** A token may not read its own rules, so the page asks about each deed and each top folder. */
 function Rights() {
-  const top = useLive<string[]>("kv/", { query: { keys: true, separator: "/" }, every: minute });
-  const folders = (top.data ?? []).filter((path) => path.endsWith("/")).slice(0, foldersMax);
+  const top = useLive("kv/", { query: { keys: true, separator: "/" }, read: readFolders, every: minute });
+  const folders = top.data ?? [];
   const keyRights = generalRights.filter(({ Resource }) => Resource === "key");
   const lacking = useLacking([
     ...generalRights,

@@ -1,10 +1,9 @@
 /** The entries of the palette. "@" asks for nodes only, "/" for keys, ">" for actions. */
 import { features } from "../base/agent.ts";
 import { type Command, isAllowed } from "../base/commands.ts";
-import { useLive } from "../base/live.ts";
 import { href } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
-import { minute, timeText } from "../base/time.ts";
+import { timeText } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { hrefOf, useCatalog } from "../catalog/catalog.ts";
 import { causesOf, isTroubled, type Node, type Service } from "../catalog/model.ts";
@@ -13,6 +12,7 @@ import { dnsName, maintenance, removal, rerun } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/words.ts";
 import { keyHref } from "../kv/address.ts";
 import { foldersOf } from "../kv/store/pairs.ts";
+import { useFoundNames } from "../kv/worker/names.ts";
 import { copyText, type Health, healthWords } from "../parts/parts.ts";
 import { recentPlaces } from "./tab.tsx";
 import { pageNames, paletteWords as t, switchLanguage } from "./words.ts";
@@ -41,7 +41,7 @@ export function useEntries(text: string, offered: readonly Command[]): { word: s
   const matches = (label: string) => terms.every((term) => label.toLowerCase().includes(term));
   const { services = [], nodes = [] } = useCatalog().data ?? {};
   const wantsKeys = only === "/" || (only === "" && word !== "");
-  const keys = useLive<string[]>(wantsKeys ? "kv/" : undefined, { query: { keys: true }, every: minute }).data ?? [];
+  const keys = useFoundNames(wantsKeys ? terms.join(" ") : undefined, manyMax);
   const placeOf = usePlaces();
   const best = <One extends Service | Node>(all: readonly One[], fits: (name: string) => boolean) => {
     const rank = ({ name }: One) => (terms.includes(name.toLowerCase()) ? 2 : Number(name.toLowerCase().startsWith(word)));

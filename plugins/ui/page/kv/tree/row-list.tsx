@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { figure, visible } from "../../base/words.ts";
 import { Icon } from "../../parts/parts.ts";
 import { keyHref } from "../address.ts";
@@ -17,6 +17,8 @@ interface RowListProps {
   readonly current?: string;
   /** Without it, folders cannot be opened in place. */
   readonly onToggle?: (folder: string) => void;
+  /** Called when the rows of a view are on the screen. */
+  readonly onDrawn?: (view: View) => void;
   readonly caption: (total: number) => ComponentChildren;
 }
 
@@ -24,7 +26,7 @@ interface RowListProps {
 const rowsAhead = 8;
 const phone = matchMedia("(max-width: 720px)");
 
-export function RowList({ label, view, current = "", onToggle, caption }: RowListProps) {
+export function RowList({ label, view, current = "", onToggle, onDrawn, caption }: RowListProps) {
   const list = useRef<HTMLElement>(null);
   const [first, setFirst] = useState(0);
   const [slice, setSlice] = useState<Output<"slice"> & { view: View }>();
@@ -34,6 +36,7 @@ export function RowList({ label, view, current = "", onToggle, caption }: RowLis
     () => void askWorker("slice", { view, first, count }).then((rows) => setSlice({ ...rows, view })),
     [view, first, count],
   );
+  useEffect(() => slice && onDrawn?.(slice.view), [slice?.view]);
 
   const isListed = parentOf(current) === "" || slice?.view.open.includes(parentOf(current));
   useLayoutEffect(() => {

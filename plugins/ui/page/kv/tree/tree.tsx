@@ -24,7 +24,9 @@ const read = async (response: Response) => askWorker("keepValues", await readBou
 export function Tree({ path, names }: { path: string; names: object | null | undefined }) {
   const typed = route.value.query.get("q") ?? "";
   const search = typed.trim();
-  const values = useValues(search !== "");
+  // Matching names are drawn first, because reading all values would slow them down.
+  const [showsSearch, setShowsSearch] = useState(false);
+  const values = useValues(search !== "" && showsSearch);
   const [open, setOpen] = useState(foldersOf(path));
   useLayoutEffect(() => setOpen((before) => [...new Set([...before, ...foldersOf(parentOf(path))])]), [path]);
   const view = useMemo(() => ({ root: "", open, search }), [open, search, names, values.data]);
@@ -50,6 +52,7 @@ export function Tree({ path, names }: { path: string; names: object | null | und
           view={view}
           current={path}
           onToggle={toggle}
+          onDrawn={(drawn) => setShowsSearch(drawn.search !== "")}
           caption={(total) => search && <Found total={total} search={search} values={values} />}
         />
       )}

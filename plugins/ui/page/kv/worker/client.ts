@@ -4,15 +4,16 @@ import type { Tasks } from "./worker.ts";
 export type Output<Task extends keyof Tasks> = Awaited<ReturnType<Tasks[Task]>>;
 
 let worker: Worker | undefined;
-const waiting: ((answer: { output?: unknown; error?: Error }) => void)[] = [];
+const waiting = new Map<number, (answer: { output?: unknown; error?: Error }) => void>();
+let nextId = 0;
 
 function start(): Worker {
   const url = assetUrl("kv/worker/worker.js");
   const started = new Worker(url, { type: "module" });
-  started.onmessage = ({ data }) => waiting.shift()?.(data);
+  started.onmessage = ({ data }) => waiting.get(data.id)?.(data);
   started.onerror = () => {
     worker = undefined;
-    for (const settle of waiting.splice(0)) settle({ error: new Error(`${url} could not be started. Load the page again.`) });
+    for (const settle of waiting.values()) settle({ error: new Error(`${url} could not be started. Load the page again.`) });
   };
   return started;
 }
@@ -20,7 +21,12 @@ function start(): Worker {
 export function askWorker<Task extends keyof Tasks>(task: Task, input: Parameters<Tasks[Task]>[0]): Promise<Output<Task>> {
   return new Promise((resolve, reject) => {
     worker ??= start();
-    worker.postMessage({ task, input });
-    waiting.push(({ output, error }) => (error ? reject(error) : resolve(output as Output<Task>)));
+    const id = nextId++;
+    worker.postMessage({ id, task, input });
+    waiting.set(id, ({ output, error }) => {
+      waiting.delete(id);
+      if (error) reject(error);
+      else resolve(output as Output<Task>);
+    });
   });
 }

@@ -65,11 +65,14 @@ export function searchRows(names: readonly string[], values: ReadonlyMap<string,
   const byName: Row[] = [];
   const byValue: Row[] = [];
   for (const path of names) {
-    const missing = words.filter((word) => !word.test(path));
-    const value = values.get(path) ?? "";
-    if (missing[0] === undefined) byName.push({ path, depth: 0 });
-    else if (missing.every((word) => word.test(value))) {
-      const at = value.search(missing[0]);
+    const missing = words.find((word) => !word.test(path));
+    if (missing === undefined) {
+      byName.push({ path, depth: 0 });
+      continue;
+    }
+    const value = values.get(path);
+    if (value && missing.test(value) && words.every((word) => word.test(path) || word.test(value))) {
+      const at = value.search(missing);
       byValue.push({ path, depth: 0, excerpt: value.slice(Math.max(0, at - excerptBefore), at + excerptAfter) });
     }
   }

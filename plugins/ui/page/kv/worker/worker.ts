@@ -3,10 +3,14 @@
  * page gets only the rows that it draws.
  *
  *   rows.ts     the rows of a tree or a search
+ *   values.ts   parses the values in turns
+ *   names.ts    the page's hooks that fill and search the names
  *   client.ts   the page's end of the line
  */
-import { type Entry, parseWithFlags, textOf } from "../store/pairs.ts";
+import { betweenFrames } from "../../base/turns.ts";
+import { type Entry, isFolder, parseWithFlags } from "../store/pairs.ts";
 import { type Row, searchRows, treeRows } from "./rows.ts";
+import { parseValues } from "./values.ts";
 
 export interface View {
   readonly root: string;
@@ -36,8 +40,7 @@ const tasks = {
   },
   /** Without an answer, it forgets the values. */
   async keepValues(json: Blob | undefined) {
-    const entries: readonly Entry[] = json === undefined ? [] : JSON.parse(await json.text());
-    values = new Map(entries.map((entry) => [entry.Key, textOf(entry) ?? ""]));
+    values = await betweenFrames(parseValues((await json?.text()) ?? "[]"));
     last = undefined;
     return { count: values.size };
   },
@@ -52,6 +55,16 @@ const tasks = {
     const at = all.findIndex((row) => row.path === path);
     return { at, previous: all[at - 1]?.path, next: all[at + 1]?.path };
   },
+  findNames({ search, count }: { search: string; count: number }) {
+    return searchRows(names, new Map(), search)
+      .slice(0, count)
+      .map(({ path }) => path);
+  },
+  /** The first folders in a list of names. */
+  async pickFolders({ json, count }: { json: Blob; count: number }) {
+    const paths: readonly string[] = JSON.parse(await json.text()) ?? [];
+    return paths.filter(isFolder).slice(0, count);
+  },
   /** The keys that a session holds, and those that may describe a semaphore. */
   async pickLocks(json: Blob) {
     const all = parseWithFlags<readonly Entry[]>(await json.text());
@@ -61,10 +74,11 @@ const tasks = {
 
 export type Tasks = typeof tasks;
 
-/** Tasks are answered in the order of their arrival. */
-let queue = Promise.resolve();
-addEventListener("message", ({ data }: MessageEvent<{ task: keyof Tasks; input: never }>) => {
-  queue = queue
-    .then(async () => postMessage({ output: await tasks[data.task](data.input) }))
-    .catch((error) => postMessage({ error }));
+/** Each task has a queue of its own, so that a search does not wait for the values. */
+const queues = new Map<keyof Tasks, Promise<void>>();
+addEventListener("message", ({ data: { id, task, input } }: MessageEvent<{ id: number; task: keyof Tasks; input: never }>) => {
+  const answered = Promise.resolve(queues.get(task))
+    .then(async () => postMessage({ id, output: await tasks[task](input) }))
+    .catch((error) => postMessage({ id, error }));
+  queues.set(task, answered);
 });
