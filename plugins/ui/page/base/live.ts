@@ -28,7 +28,7 @@ interface LiveOptions<Data> {
   readonly restAfter?: (data: NoInfer<Data>) => number;
   /** Statuses besides 2xx whose body is the answer. */
   readonly accept?: readonly number[];
-  /** Replaces JSON parsing. Another function is another question, so define it outside components. */
+  /** Replaces JSON parsing. Each function is its own question: define it outside components. */
   readonly read?: (response: Response, before: Data | undefined) => Promise<Data>;
 }
 
