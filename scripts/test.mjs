@@ -2,7 +2,8 @@
 // N failed`.
 //
 //   gates (check.mjs) → build → tests/** except the following, on each runtime → tests/program and tests/clusters
-//   with the command `consul` on each runtime → tests/interop with real peers → tests/console in Chromium
+//   with the command `consul` on each runtime → tests/interop with real peers → tests/targets
+//   → tests/console in Chromium
 //
 // Two of these stages run at the same time, with up to two files each. This works because every
 // process has its own ports and addresses, and much of the time is spent waiting. tests/sim fills
@@ -111,7 +112,7 @@ if (built.status !== 0) {
     .map((entry) => join(entry.parentPath ?? entry.path, entry.name))
     .sort();
   const of = (folder) => tests.filter((file) => file.startsWith(`.build/tests/${folder}/`));
-  const whole = [...of("program"), ...of("interop"), ...of("clusters"), ...of("console")];
+  const whole = [...of("program"), ...of("interop"), ...of("clusters"), ...of("console"), ...of("targets")];
   const unit = tests.filter((file) => ![...whole, ...of("sim")].includes(file));
   await inPairs(runtimes.map((runtime) => () => run(`unit, contract and runtime tests on ${runtime}`, runtime, unit)));
   // These tests measure how well the simulator finds planted errors. The simulated histories are
@@ -138,7 +139,9 @@ if (built.status !== 0) {
       await run(`groups of servers on ${runtime}`, "node", files, { env: { CONSUL_RUNTIME: runtime }, atOnce: 2 });
     }
   };
-  await inPairs([programs, groups, () => run("interop with real peers", "node", of("interop"), { atOnce: 2 })]);
+  const interop = () => run("interop with real peers", "node", of("interop"), { atOnce: 2 });
+  const targets = () => run("executables, packages, edge and browser", "node", of("targets"));
+  await inPairs([programs, groups, interop, targets]);
   // Every runtime serves the same bytes, so one is enough. Browser and cluster fill two cores.
   await run("the console in a browser", "node", of("console"), { env: { CONSUL_RUNTIME: runtimes[0] } });
   await simulations;

@@ -15,7 +15,8 @@ import { insist } from "./patience.ts";
 export { freePorts };
 
 export const root = process.env["TEST_ROOT"] as string;
-export const consulPath = join(root, "scripts/consul");
+/** CONSUL_EXECUTABLE names a single executable to test instead of the clone's command. */
+export const consulPath = process.env["CONSUL_EXECUTABLE"] ?? join(root, "scripts/consul");
 
 // Build before anything is started. Otherwise the program itself would notice changed sources,
 // build in the middle of a test, and print that it does so.

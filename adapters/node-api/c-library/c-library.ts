@@ -1,0 +1,20 @@
+/**
+ * Functions of Linux's C library, for the few things that no runtime offers. Bun and Deno call them
+ * by their own means (own-ffi.ts), and Node through the library koffi (koffi.ts).
+ */
+import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { openWithKoffi } from "./koffi.ts";
+import { openOnBun, openOnDeno } from "./own-ffi.ts";
+import type { CLibrary } from "./signatures.ts";
+
+let opened: CLibrary | undefined;
+
+/** Opens the library at the first call. Throws `not-supported` if that is impossible. */
+export function cLibrary(): CLibrary {
+  try {
+    opened ??= "Bun" in globalThis ? openOnBun() : "Deno" in globalThis ? openOnDeno() : openWithKoffi();
+    return opened;
+  } catch (cause) {
+    throw new AgentError("not-supported", { message: `cannot call the C library: ${messageOf(cause).split("\n")[0]}`, cause });
+  }
+}

@@ -1,0 +1,26 @@
+/** The functions of the C library that are used. Each returns -1 if it fails. */
+export interface CFunctions {
+  socket(family: number, kind: number, protocol: number): number;
+  sendto(descriptor: number, bytes: Uint8Array, length: number, flags: number, to: Uint8Array, toLength: number): number | bigint;
+  close(descriptor: number): number;
+  clock_gettime(clock: number, time: BigInt64Array): number;
+}
+
+export interface CLibrary extends CFunctions {
+  /** Why the last call failed. */
+  errno(): number;
+}
+
+export type CType = "i32" | "u32" | "isize" | "usize" | "buffer" | "pointer";
+
+export interface Signature {
+  readonly parameters: readonly CType[];
+  readonly result: CType;
+}
+
+export const signatures: Readonly<Record<keyof CFunctions, Signature>> = {
+  socket: { parameters: ["i32", "i32", "i32"], result: "i32" },
+  sendto: { parameters: ["i32", "buffer", "usize", "i32", "buffer", "u32"], result: "isize" },
+  close: { parameters: ["i32"], result: "i32" },
+  clock_gettime: { parameters: ["i32", "buffer"], result: "i32" },
+};
