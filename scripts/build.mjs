@@ -68,7 +68,16 @@ if (process.argv[2] === "tests") {
   const stampedBefore = Date.now() / 1000;
   rmSync("dist.new", { recursive: true, force: true });
   // The meeting point is one file without `node:` imports, because it also runs at the edge.
-  const { rendezvous, ...sharing } = entryPoints;
+  const { rendezvous, web, ...sharing } = entryPoints;
+  await build({
+    ...common,
+    entryPoints: { web },
+    outdir: "dist.new",
+    platform: "browser",
+    splitting: false,
+    banner: {},
+    minify: true,
+  });
   await build({ ...common, entryPoints: { rendezvous }, outdir: "dist.new", platform: "neutral", splitting: false, banner: {} });
   await build({
     ...common,

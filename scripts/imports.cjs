@@ -23,7 +23,7 @@ const floors = [
   ["adapters/compose/loading"],
   ["adapters/compose"],
   ["adapters/compose/cluster"],
-  ["adapters/node", "adapters/bun", "adapters/deno"],
+  ["adapters/node", "adapters/bun", "adapters/deno", "adapters/web"],
 ];
 const pattern = (part) => (part.endsWith("ts") ? part : part.startsWith("plugins/") ? `${part}/` : `${part}/[^/]+$`);
 const within = (folders) => `^(?:${folders.map(pattern).join("|")})`;

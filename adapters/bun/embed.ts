@@ -1,17 +1,13 @@
 /** The library `proconsul` on Bun. */
-import { autoJoinPlugin } from "../../plugins/auto-join/plugin.ts";
-import { dnsPlugin } from "../../plugins/dns/plugin.ts";
-import { httpPlugin } from "../../plugins/http/plugin.ts";
-import { uiPlugin } from "../../plugins/ui/plugin.ts";
-import { watchesPlugin } from "../../plugins/watches/plugin.ts";
 import type { ClusterHandle, CreateClusterOptions } from "../compose/cluster/cluster.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
+import { embeddedPlugins } from "../compose/plugins.ts";
 import { createRuntime } from "./runtime.ts";
 
 export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
 export type { ClusterHandle, ClusterMember, CreateClusterOptions } from "../compose/cluster/cluster.ts";
 
-const parts = { createRuntime, httpPlugin, dnsPlugin, uiPlugin, watchesPlugin, autoJoinPlugin };
+const parts = { createRuntime, ...embeddedPlugins };
 
 /** Starts an agent in this process. Resolves when it is ready. */
 export function createAgent(options?: CreateAgentOptions): Promise<AgentHandle> {

@@ -123,11 +123,11 @@ export interface EmbeddedParts {
   }) => Runtime & { readonly host: Host; readonly logger: RootLogger };
   /** Defaults for `config`. */
   readonly settings?: object;
-  readonly httpPlugin: AnyPlugin;
-  readonly dnsPlugin: AnyPlugin;
-  readonly autoJoinPlugin: AnyPlugin;
-  readonly uiPlugin: AnyPlugin;
-  readonly watchesPlugin: AnyPlugin;
+  readonly plugins: readonly AnyPlugin[];
+  /** Run only in an agent that has sockets. */
+  readonly socketPlugins: readonly AnyPlugin[];
+  /** Adds the modules that the configuration names to the `others`. */
+  loadPlugins(entries: AgentConfig["plugins"], runtime: Runtime, others: readonly AnyPlugin[]): Promise<readonly AnyPlugin[]>;
 }
 
 /**
@@ -213,18 +213,15 @@ async function pluginsOf(
   runtime: Runtime,
 ): Promise<readonly AnyPlugin[]> {
   const others = [
-    parts.httpPlugin,
-    parts.uiPlugin,
-    parts.watchesPlugin,
-    ...(options.listen === "none" ? [] : [parts.dnsPlugin, parts.autoJoinPlugin, twoGroupsWarning(options.log !== undefined)]),
+    ...parts.plugins,
+    ...(options.listen === "none" ? [] : [...parts.socketPlugins, twoGroupsWarning(options.log !== undefined)]),
     ...(options.plugins ?? []).map(asPlugin),
   ];
   if (config.plugins.length === 0) return others;
   // Without a log, a plugin that is left out would go unnoticed.
   const logSink = (line: string) => runtime.host?.stderr(`${line}\n`);
   const { logger } = options.log === undefined ? parts.createRuntime({ logSink, logLevel: "error" }) : runtime;
-  const { loadForAgent } = await import("./loading/loading.ts");
-  return loadForAgent(config.plugins, { runtime: { ...runtime, logger }, others, ownsProcess: false });
+  return parts.loadPlugins(config.plugins, { ...runtime, logger }, others);
 }
 
 async function historyOf(store: StoreApi, key: string): ReturnType<AgentHandle["history"]> {

@@ -10,9 +10,18 @@ import { dnsPlugin } from "../../plugins/dns/plugin.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { watchesPlugin } from "../../plugins/watches/plugin.ts";
+import type { EmbeddedParts } from "./embed.ts";
 import type { LoadedPlugin } from "./loading/loading.ts";
 
 export const ourPlugins = [dnsPlugin, httpPlugin, uiPlugin, watchesPlugin, autoJoinPlugin];
+
+/** The plugins of an embedded agent on a runtime with sockets and files. */
+export const embeddedPlugins: Omit<EmbeddedParts, "createRuntime"> = {
+  plugins: [httpPlugin, uiPlugin, watchesPlugin],
+  socketPlugins: [dnsPlugin, autoJoinPlugin],
+  loadPlugins: async (entries, runtime, others) =>
+    (await import("./loading/loading.ts")).loadForAgent(entries, { runtime, others, ownsProcess: false }),
+};
 
 /** Imports plugins and reads their sections, but sets none up. Rejects with `config-invalid`. */
 export async function checkPlugins(entries: readonly PluginEntry[], runtime: Runtime): Promise<readonly LoadedPlugin[]> {

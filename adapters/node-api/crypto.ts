@@ -8,17 +8,14 @@
  * Deno's node:crypto has no AES-GCM with keys of 24 bytes. There @noble/ciphers fills the gap.
  */
 import type { CipherGCMTypes } from "node:crypto";
-import { gcm } from "@noble/ciphers/aes.js";
 import type { Crypto, Sha256 } from "../../core/ports/crypto.ts";
 import type { WebCrypto } from "../../core/ports/web-crypto.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
+import { aesGcm, nonceLength, tagLength } from "../shared/aes-gcm.ts";
 import { builtin } from "./builtin.ts";
 
 const crypto = builtin<typeof import("node:crypto")>("node:crypto");
-
-const tagLength = 16;
-const nonceLength = 12;
 
 const hasAes192 = !("Deno" in globalThis);
 
@@ -30,7 +27,7 @@ export function createCrypto(): Crypto {
     web: () => globalThis.crypto as WebCrypto,
     seal(key, nonce, content, extra) {
       assert(nonce.length === nonceLength, "the nonce is of 12 bytes");
-      if (key.length === 24 && !hasAes192) return gcm(key, nonce, extra).encrypt(content);
+      if (key.length === 24 && !hasAes192) return aesGcm.seal(key, nonce, content, extra);
       const cipher = crypto().createCipheriv(cipherOf(key), key, nonce);
       cipher.setAAD(extra);
       const head = cipher.update(content);
@@ -43,7 +40,7 @@ export function createCrypto(): Crypto {
     },
     open(key, nonce, sealed, extra) {
       if (nonce.length !== nonceLength || sealed.length < tagLength) return undefined;
-      if (key.length === 24 && !hasAes192) return openAes192(key, nonce, sealed, extra);
+      if (key.length === 24 && !hasAes192) return aesGcm.open(key, nonce, sealed, extra);
       const decipher = crypto().createDecipheriv(cipherOf(key), key, nonce);
       decipher.setAAD(extra);
       decipher.setAuthTag(sealed.subarray(sealed.length - tagLength));
@@ -56,15 +53,6 @@ export function createCrypto(): Crypto {
       return plain(content);
     },
   };
-}
-
-function openAes192(key: Bytes, nonce: Bytes, sealed: Bytes, extra: Bytes): Bytes | undefined {
-  const cipher = gcm(key, nonce, extra);
-  try {
-    return cipher.decrypt(sealed);
-  } catch {
-    return undefined;
-  }
 }
 
 class NodeSha256 implements Sha256 {

@@ -18,7 +18,7 @@ import type { LogIndex } from "../../core/types/ids.ts";
 import { checkedFileName } from "./file-name.ts";
 
 /** How many snapshots are kept; the oldest go first. Consul 1.8 also keeps 2. */
-const snapshotsKept = 2;
+export const snapshotsKept = 2;
 
 export function memoryStorage(): Storage {
   const raft = new MemoryRaftStore();

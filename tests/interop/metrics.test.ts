@@ -10,16 +10,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { createEmbeddedAgent } from "../../adapters/compose/embed.ts";
+import { embeddedPlugins } from "../../adapters/compose/plugins.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
 import { ServerCalls } from "../../core/agent/client/calls.ts";
 import type { ServerList } from "../../core/agent/client/server-list.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { RpcClient } from "../../core/rpc/client.ts";
-import { autoJoinPlugin } from "../../plugins/auto-join/plugin.ts";
-import { dnsPlugin } from "../../plugins/dns/plugin.ts";
-import { httpPlugin } from "../../plugins/http/plugin.ts";
-import { uiPlugin } from "../../plugins/ui/plugin.ts";
-import { watchesPlugin } from "../../plugins/watches/plugin.ts";
 import { CountedMetrics } from "../support/counted.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownGround } from "../support/own-ground.ts";
@@ -212,11 +208,7 @@ async function askedFor(): Promise<ReadonlySet<string>> {
   const metrics = new CountedMetrics();
   const agent = await createEmbeddedAgent({
     createRuntime: (options) => ({ ...createRuntime(options), metrics }),
-    httpPlugin,
-    dnsPlugin,
-    uiPlugin,
-    autoJoinPlugin,
-    watchesPlugin,
+    ...embeddedPlugins,
   });
   await agent.stop();
   await failedCall(metrics);

@@ -1,0 +1,55 @@
+import type { FileStore } from "../../core/ports/storage.ts";
+import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
+import { checkedFileName } from "../shared/file-name.ts";
+import type { Cells } from "./cells.ts";
+
+const folder = "file/";
+const cellOf = (name: string): string => folder + checkedFileName(name);
+
+/** Small files, one in each cell. Calls run one by one, because `append` reads before it writes. */
+export class CellFiles implements FileStore {
+  readonly #cells: Cells;
+  #latest: Promise<unknown> = Promise.resolve();
+
+  constructor(cells: Cells) {
+    this.#cells = cells;
+  }
+
+  get(name: string): Promise<Bytes | undefined> {
+    return this.#inOrder(() => this.#cells.get(cellOf(name)));
+  }
+
+  put(name: string, content: Bytes): Promise<void> {
+    const copy = content.slice();
+    return this.#inOrder(() => this.#set(name, copy));
+  }
+
+  append(name: string, content: Bytes): Promise<void> {
+    const copy = content.slice();
+    return this.#inOrder(async () => this.#set(name, concat([(await this.#cells.get(cellOf(name))) ?? emptyBytes, copy])));
+  }
+
+  delete(name: string): Promise<void> {
+    return this.#inOrder(() => this.#set(name, undefined));
+  }
+
+  async list(prefix: string): Promise<readonly string[]> {
+    const names = await this.#inOrder(() => this.#cells.names(folder + prefix));
+    return names.map((name) => name.slice(folder.length));
+  }
+
+  /** Resolves when all calls so far have ended. */
+  async settled(): Promise<void> {
+    await this.#latest;
+  }
+
+  #set(name: string, content: Bytes | undefined): Promise<void> {
+    return this.#cells.change(new Map([[cellOf(name), content]]));
+  }
+
+  #inOrder<Result>(act: () => Promise<Result>): Promise<Result> {
+    const result = this.#latest.then(act);
+    this.#latest = result.catch(() => undefined); // its caller hears of a failure
+    return result;
+  }
+}

@@ -1,0 +1,37 @@
+/** The library `proconsul` in browsers and under workerd. `proconsul/web` names it everywhere. */
+import { AgentError } from "../../core/types/errors.ts";
+import { httpPlugin } from "../../plugins/http/plugin.ts";
+import { uiPlugin } from "../../plugins/ui/plugin.ts";
+import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
+import type { OpenCells } from "./cells.ts";
+import { createRuntime } from "./runtime.ts";
+
+export type { AgentHandle } from "../compose/embed.ts";
+export type { Cells } from "./cells.ts";
+
+export interface CreateWebAgentOptions extends CreateAgentOptions {
+  /** Opens the database that `dataDir` names. */
+  readonly openCells?: OpenCells;
+}
+
+/**
+ * Starts a server without sockets, and resolves when it is ready. Rejects with `config-invalid` if
+ * the options ask for sockets or files.
+ */
+export async function createAgent({ openCells, ...options }: CreateWebAgentOptions = {}): Promise<AgentHandle> {
+  if ((options.listen ?? "none") !== "none" || options.joinCode !== undefined)
+    refuse("Cannot listen or join: browsers and edge runtimes have no sockets. Ask the agent with agent.fetch");
+  return createEmbeddedAgent(
+    {
+      createRuntime: (logging) => createRuntime({ ...logging, openCells }),
+      plugins: [httpPlugin, uiPlugin],
+      socketPlugins: [],
+      loadPlugins: () => refuse("Cannot load plugins from files here. Import them, and give them to createAgent as plugins"),
+    },
+    { ...options, listen: "none" },
+  );
+}
+
+function refuse(message: string): never {
+  throw new AgentError("config-invalid", { message });
+}

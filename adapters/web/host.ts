@@ -1,0 +1,40 @@
+/** A machine without files, signals and network interfaces, whose terminal is the console. */
+import type { Host } from "../../core/ports/host.ts";
+import { emptyBytes, text } from "../../core/types/bytes.ts";
+import { AgentError } from "../../core/types/errors.ts";
+
+function lacks(things: string, act: string): never {
+  throw new AgentError("not-supported", { message: `Cannot ${act}: browsers and edge runtimes have no ${things}` });
+}
+
+const noFiles = async (path: string): Promise<never> => lacks("files", `use ${path}`);
+
+export const webHost: Host = {
+  platform: "web",
+  argv: [],
+  env: {},
+  pid: 0,
+  hostname: () => "web",
+  interfaces: () => [],
+  fileDescriptorsMax: () => undefined,
+  memory: () => ({ residentBytes: 0, heapUsedBytes: 0, heapTotalBytes: 0 }),
+  readFile: noFiles,
+  writeFile: noFiles,
+  removeFile: noFiles,
+  renameFile: noFiles,
+  stat: async () => undefined,
+  realPath: async (path) => path,
+  readDirectory: noFiles,
+  makeDirectory: noFiles,
+  appendFile: noFiles,
+  stdout: (output) => console.log((typeof output === "string" ? output : text(output)).trimEnd()),
+  stderr: (output) => console.error(output.trimEnd()),
+  outputInBackground() {},
+  async outputWritten() {},
+  stdin: async () => emptyBytes,
+  onSignal() {},
+  tellServiceManager() {},
+  syslog: () => lacks("log daemon", "write to syslog"),
+  exit: () => lacks("processes", "exit"),
+  endBy: () => lacks("processes", "exit"),
+};
