@@ -29,7 +29,7 @@ const common = {
   external: ["koffi"],
   // Bundled CommonJS libraries call `require`, which does not exist in an ES module.
   banner: {
-    js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url);',
+    js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url ?? process.execPath);',
   },
 };
 
@@ -68,7 +68,7 @@ if (process.argv[2] === "tests") {
   const stampedBefore = Date.now() / 1000;
   rmSync("dist.new", { recursive: true, force: true });
   // The meeting point is one file without `node:` imports, because it also runs at the edge.
-  const { rendezvous, web, ...sharing } = entryPoints;
+  const { rendezvous, client, web, ...sharing } = entryPoints;
   await build({
     ...common,
     entryPoints: { web },
@@ -78,7 +78,9 @@ if (process.argv[2] === "tests") {
     banner: {},
     minify: true,
   });
-  await build({ ...common, entryPoints: { rendezvous }, outdir: "dist.new", platform: "neutral", splitting: false, banner: {} });
+  const portable = { ...common, outdir: "dist.new", platform: "neutral", splitting: false, banner: {} };
+  await build({ ...portable, entryPoints: { rendezvous } });
+  await build({ ...portable, entryPoints: { client }, minify: true });
   await build({
     ...common,
     entryPoints: sharing,

@@ -5,7 +5,7 @@ const rule = (name, from, to) => ({ name, severity: "error", from, to });
 // plugin with all of its own. It may import only from itself and from earlier lines, so that parts
 // form no circle. A new folder has to be given a place here.
 const floors = [
-  ["core/types", "core/version[.]ts", "core/globals[.]d[.]ts"],
+  ["core/types", "core/version[.]ts", "core/globals[.]d[.]ts", "adapters/client"],
   ["core/ports", "core/go", "core/structures", "core/codec", "core/machine[.]ts"],
   ["core/time", "core/invites"],
   ["core/dns"],

@@ -50,7 +50,9 @@ function copyTypes(file, seen = new Set()) {
   for (const [, named] of text.matchAll(/(?:from|import\() ?"(\.[^"]+)\.js"/g))
     copyTypes(`${join(dirname(file), named)}.d.ts`, seen);
   mkdirSync(join(out, "types", dirname(file)), { recursive: true });
-  writeFileSync(join(out, "types", file), text);
+  // The user's `lib` need not know `await using`.
+  const library = /Symbol\.(?:asyncD|d)ispose|Disposable\b/.test(text) ? '/// <reference lib="esnext.disposable" />\n' : "";
+  writeFileSync(join(out, "types", file), library + text);
 }
 
 try {
@@ -89,7 +91,7 @@ await import(\`./dist/consul-\${runtime}.mjs\`);
     // Only systemd's units of the type "notify" need it, so it is not installed by itself.
     peerDependencies: optionalDependencies,
     peerDependenciesMeta: Object.fromEntries(Object.keys(optionalDependencies).map((name) => [name, { optional: true }])),
-    exports: { ...exports, "./consul": "./consul.mjs" },
+    exports: { ...exports, "./consul": "./consul.mjs", "./package.json": "./package.json" },
     files: ["consul.mjs", "dist", "types", "LICENSES-OF-LIBRARIES.md"],
   };
   writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);

@@ -1,6 +1,7 @@
 import { createRequire } from "node:module";
 
-const require = createRequire(import.meta.url);
+// A program that bundles us into CommonJS has no `import.meta`. Any path finds built-in modules.
+const require = createRequire(import.meta.url ?? process.execPath);
 
 /**
  * Returns a function that loads a built-in module when it is first called. A command such as

@@ -7,6 +7,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before } from "node:test";
+import { build } from "esbuild";
+import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { type Finished, root, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 
@@ -20,6 +22,8 @@ const commands: Readonly<Record<string, { readonly run: Words; readonly test: Wo
   deno: { run: [installed("deno"), "run", "-A"], test: [installed("deno"), "test", "-A", "--no-check"] },
 };
 const { run: program, test } = commands[runtime] as { readonly run: Words; readonly test: Words };
+
+const nodeTypes = ["--types", "node", "--typeRoots", join(root, "node_modules/@types")];
 
 /** The code examples in a document, in their order. */
 function examples(document: string): readonly string[] {
@@ -76,7 +80,7 @@ for (const agent of [client, server, first]) await agent.stop();`;
 
   it("has the types for the guide's plugin in TypeScript, and loads it", async () => {
     writeFileSync(join(app, "racks.ts"), examples("docs/plugins.md")[0] as string, { mode: 0o644 });
-    compile("racks.ts");
+    compile("racks.ts", ...nodeTypes);
     const { stdout, stderr } = await start(program, "node_modules/.bin/consul", "discover", "-plugin=racks.ts", "racks");
     assert.match(stdout, /The rack to join/, stderr);
   });
@@ -90,10 +94,9 @@ for (const agent of [client, server, first]) await agent.stop();`;
   });
 
   /** Compiles as a strict project does that checks its libraries, too. */
-  const compile = (file: string): void => {
-    const types = ["--types", "node", "--typeRoots", join(root, "node_modules/@types")];
+  const compile = (...args: readonly string[]): void => {
     const strict = ["--strict", "--target", "es2022", "--lib", "es2023,dom", "--module", "nodenext"];
-    execFileSync(process.execPath, [join(root, "node_modules/typescript-native/bin/tsc"), ...strict, ...types, file], {
+    execFileSync(process.execPath, [join(root, "node_modules/typescript-native/bin/tsc"), ...strict, ...args], {
       cwd: app,
       stdio: ["ignore", "inherit", "inherit"],
     });
@@ -132,6 +135,63 @@ await simulate({}).catch(() => {});
     assert.equal(stdout, "404 config-invalid true\n", stderr);
     assert.equal(code, 0, stderr);
   });
+
+  it("compiles and runs the listings of the client's guide, which print what their comments say", async () => {
+    const guide = examples("docs/client.md").join("\n");
+    writeFileSync(join(app, "guide.ts"), guide);
+    compile("guide.ts");
+    await using agent = await createAgent();
+    const { code, stdout, stderr } = await start(["env", "NO_COLOR=1", `CONSUL_HTTP_ADDR=${agent.url}`, ...program], "guide.js");
+    assert.equal(stdout, [...guide.matchAll(/console\.log.* \/\/ (.*\n)/g)].map(([, line]) => line).join(""), stderr);
+    assert.equal(code, 0, stderr);
+  });
+
+  const required = `const { createAgent } = require("proconsul");
+const { createClient } = require("proconsul/client");
+createAgent().then(async (agent) => {
+  const { kv } = createClient({ fetch: agent.fetch });
+  await kv.put("a", "stored");
+  console.log((await kv.get("a")).text);
+  await agent.stop();
+});`;
+  const bundling = { bundle: true, absWorkingDir: app, logLevel: "silent" } as const;
+
+  it("works by require", async () => {
+    writeFileSync(join(app, "required.cjs"), required);
+    const { stdout, stderr } = await start(program, "required.cjs");
+    assert.equal(stdout, "stored\n", stderr);
+  });
+
+  for (const format of ["cjs", "esm"] as const)
+    it(`works in a bundle of the format ${format}, away from node_modules`, async () => {
+      const outfile = join(temporaryFolder(), format === "cjs" ? "app.cjs" : "app.mjs");
+      const stdin = { contents: required.replace(/const (.*) = require\((.*)\)/g, "import $1 from $2"), resolveDir: app };
+      const { warnings } = await build({ ...bundling, stdin, outfile, format, platform: "node", conditions: [runtime] });
+      assert.deepEqual(warnings, []);
+      const { stdout, stderr } = await start(program, outfile);
+      assert.equal(stdout, "stored\n", stderr);
+    });
+
+  // The runtime plays no part in these.
+  if (runtime === "node") {
+    const importing = (entries: readonly string[]): string =>
+      entries.map((entry, at) => `export * as entry${at} from "${join("proconsul", entry)}";\n`).join("");
+
+    for (const condition of ["browser", "workerd"])
+      it(`bundles for ${condition} without a module of Node`, async () => {
+        const stdin = { contents: importing([".", "web", "client", "rendezvous"]), resolveDir: app };
+        const { warnings } = await build({ ...bundling, stdin, write: false, platform: "neutral", conditions: [condition] });
+        assert.deepEqual(warnings, []);
+      });
+
+    it("has types that need no others, for import, require and bundlers", () => {
+      const entries = importing(Object.keys(JSON.parse(readFileSync(join(root, "package.json"), "utf8")).exports));
+      for (const file of ["all.mts", "all.cts"]) writeFileSync(join(app, file), entries);
+      compile("all.mts", "all.cts");
+      compile("all.mts", "--module", "preserve");
+      compile("all.mts", "--lib", "es2022", ...nodeTypes);
+    });
+  }
 
   if (runtime === "deno")
     it("serves the console from Deno's task", async () => {

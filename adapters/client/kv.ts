@@ -1,0 +1,86 @@
+/** Keys and values. */
+import { ConsulError } from "./errors.ts";
+import { type CallOptions, escaped, type ReadOptions, type Transport } from "./transport.ts";
+import { backOff } from "./waiting.ts";
+import { type Watch, watch } from "./watch.ts";
+
+const updateAttemptsMax = 16;
+
+/** Text and bytes are stored as they are, everything else as JSON. */
+export type Value = string | Uint8Array | number | boolean | object | null;
+
+export interface Entry {
+  readonly key: string;
+  /** The value, read as UTF-8. */
+  readonly text: string;
+  /** The index of the last change. `cas` takes it. */
+  readonly index: number;
+  /** The session that holds the key as a lock. */
+  readonly session: string | undefined;
+  bytes(): Uint8Array;
+  /** Parses the value. Throws a SyntaxError if it is not JSON. */
+  json<Shape = unknown>(): Shape;
+}
+
+export interface WriteOptions extends CallOptions {
+  /** Writes only if the entry still has this `index`. 0 stands for a key that does not exist. */
+  readonly cas?: number;
+}
+
+export interface Kv {
+  get(key: string, options?: ReadOptions): Promise<Entry | undefined>;
+  /** The entries whose keys begin with `prefix`, ordered by key. */
+  list(prefix: string, options?: ReadOptions): Promise<Entry[]>;
+  /** Resolves with false if `cas` did not match. */
+  put(key: string, value: Value, options?: WriteOptions): Promise<boolean>;
+  /** With `recurse`, deletes all keys that begin with `key`. False if `cas` did not match. */
+  delete(key: string, options?: WriteOptions & { readonly recurse?: boolean }): Promise<boolean>;
+  /** Changes a value atomically. Calls `change` again if another writer came in between. */
+  update<Next extends Value>(key: string, change: (entry?: Entry) => Next | Promise<Next>, options?: CallOptions): Promise<Next>;
+  /** Follows `get`. */
+  watch(key: string, options?: ReadOptions): Watch<Entry | undefined>;
+  /** Follows `list`. */
+  watchList(prefix: string, options?: ReadOptions): Watch<Entry[]>;
+}
+
+interface Row {
+  readonly Key: string;
+  readonly Value: string | null;
+  readonly ModifyIndex: number;
+  readonly Session?: string;
+}
+
+export const keyPath = (key: string): string => `/v1/kv/${escaped(key)}`;
+const prefixPath = (prefix: string): string => `/v1/kv/${prefix && escaped(prefix)}?recurse`;
+const all = (rows: readonly Row[] = []): Entry[] => rows.map(entryOf);
+const first = (rows?: readonly Row[]): Entry | undefined => all(rows)[0];
+
+export function createKv(transport: Transport): Kv {
+  const { send } = transport;
+  const kv: Kv = {
+    get: async (key, options) => first(await send(keyPath(key), options)),
+    list: async (prefix, options) => all(await send(prefixPath(prefix), options)),
+    put: async (key, body, { cas, ...options } = {}) => send(keyPath(key), { ...options, method: "PUT", query: { cas }, body }),
+    delete: async (key, { cas, recurse, ...options } = {}) =>
+      send(keyPath(key), { ...options, method: "DELETE", query: { cas, recurse } }),
+    async update(key, change, options) {
+      for (let failures = 0; failures < updateAttemptsMax; failures++) {
+        const entry = await kv.get(key, options);
+        const value = await change(entry);
+        if (await kv.put(key, value, { ...options, cas: entry?.index ?? 0 })) return value;
+        await backOff(failures, options?.signal);
+      }
+      throw new ConsulError("contended", `Others keep changing "${key}". Take a lock`);
+    },
+    watch: (key, options) => watch(transport, keyPath(key), { ...options }, first),
+    watchList: (prefix, options) => watch(transport, prefixPath(prefix), { ...options }, all),
+  };
+  return kv;
+}
+
+function entryOf(row: Row): Entry {
+  const binary = atob(row.Value ?? "");
+  const bytes = () => new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at));
+  const text = new TextDecoder().decode(bytes());
+  return { key: row.Key, text, index: row.ModifyIndex, session: row.Session, bytes, json: () => JSON.parse(text) };
+}

@@ -1,0 +1,95 @@
+/** A lock that is held for as long as a function runs. lease.ts says why it is safe. */
+import { ConsulError } from "./errors.ts";
+import { createKv, keyPath, type Value } from "./kv.ts";
+import { createLease, type Lease, sessionWrite } from "./lease.ts";
+import { persist, type Transport } from "./transport.ts";
+import { abortAfter, pause, scope } from "./waiting.ts";
+
+const ttlDefault = 15_000;
+/** Consul cuts a lock-delay to a minute, and the lease relies on one as long as the TTL. */
+const ttlMax = 60_000;
+/** The end of a lock-delay wakes no query, so a free key is tried at this interval. */
+const retryInterval = 500;
+/** Marks a key as a lock for `consul lock` and the Go client. A number cannot hold it. */
+const flags = "3304740253564472344";
+
+/** `signal` aborts when the work must stop. `fence` is greater for each later holder of the key. */
+export type Work<Result> = (signal: AbortSignal, fence: number) => Result | Promise<Result>;
+
+export interface LockOptions {
+  /** Ends the waiting, or aborts the work's signal. The lock is held until the work has settled. */
+  readonly signal?: AbortSignal;
+  /** Rejects with "contended" after waiting this long for another holder. 0 tries once. */
+  readonly wait?: number;
+  /** From the servers' `session_ttl_min` (10 s) to 60 s. Default: 15 s. */
+  readonly ttl?: number;
+  /** The value of the key while the lock is held, such as the address of the holder. */
+  readonly value?: Value;
+}
+
+export async function lock<Result>(
+  transport: Transport,
+  key: string,
+  work: Work<Result>,
+  options: LockOptions = {},
+): Promise<Result> {
+  const { ttl = ttlDefault, wait = Infinity, value } = options;
+  if (!(ttl > 0 && ttl <= ttlMax)) throw new ConsulError("invalid", `The ttl of a lock must be from 1 to ${ttlMax} ms`);
+  const path = keyPath(key);
+  const kv = createKv(transport);
+  const waiting = scope(options.signal);
+  let hasWaited = false;
+
+  /** Resolves with the fence. */
+  async function acquire({ session }: Lease, signal: AbortSignal): Promise<number> {
+    for (;;) {
+      await transport.send(path, { ...sessionWrite, query: { acquire: session, flags }, body: value, signal });
+      const entry = await kv.get(key, { consistency: "consistent", signal });
+      if (entry?.session === session) return entry.index;
+      if (!hasWaited && wait < Infinity)
+        abortAfter(waiting, wait, () => new ConsulError("contended", `The lock "${key}" is taken`));
+      hasWaited = true;
+      await (entry?.session ? untilLeft(entry.session, signal) : pause(retryInterval, signal));
+    }
+  }
+  async function untilLeft(session: string, signal: AbortSignal): Promise<void> {
+    for await (const entry of kv.watch(key, { consistency: "consistent", signal })) if (entry?.session !== session) return;
+  }
+  async function hold(lease: Lease, fence: number): Promise<Result> {
+    const { signal } = scope(options.signal, lease.signal);
+    untilLeft(lease.session, lease.signal).then(() => lease.end("its key or its session was removed"), lease.end);
+    try {
+      return await work(signal, fence);
+    } finally {
+      lease.verify();
+    }
+  }
+  /** Frees the key first, because the end of a session that holds it begins a lock-delay. */
+  async function release({ session, end }: Lease): Promise<void> {
+    end("it was released");
+    await transport.send(path, { ...sessionWrite, query: { release: session, flags } });
+    await transport.send(`/v1/session/destroy/${session}`, sessionWrite);
+  }
+
+  const newLease = () => createLease(transport, key, ttl, waiting.signal);
+  try {
+    // The first failure goes to the caller, because Consul also answers a wrong TTL with 500.
+    for (let lease = await newLease(); ; lease = await persist(transport, waiting.signal, newLease)) {
+      const { signal } = scope(waiting.signal, lease.signal);
+      let hasBegun = false;
+      try {
+        const fence = await persist(transport, signal, () => acquire(lease, signal));
+        lease.verify();
+        hasBegun = true;
+        return await hold(lease, fence);
+      } catch (error) {
+        // A contender that loses its session goes on waiting with a new one.
+        if (hasBegun || !lease.signal.aborted) throw error;
+      } finally {
+        await release(lease).catch(transport.report);
+      }
+    }
+  } finally {
+    waiting.abort();
+  }
+}

@@ -1,0 +1,103 @@
+/** An instance of a service that stays registered for as long as its process lives. */
+import { ConsulError } from "./errors.ts";
+import { escaped, type Transport } from "./transport.ts";
+import { pause } from "./waiting.ts";
+
+const ttlDefault = 15_000;
+const reportsPerTtl = 3;
+/** The agent removes an instance that was critical for this long. Consul allows no less. */
+const criticalMax = "1m";
+
+export interface RegistrationOptions {
+  readonly name: string;
+  /** Unique on its agent. Default: name, address and port, joined by "-". */
+  readonly id?: string;
+  /** Default: that of the client's first agent. The instance then never moves to another agent. */
+  readonly address?: string;
+  readonly port?: number;
+  readonly tags?: readonly string[];
+  readonly meta?: Readonly<Record<string, string>>;
+  /** The instance becomes critical when its process is silent for this long. Default: 15 s. */
+  readonly ttl?: number;
+  /** Asked three times per `ttl`. The instance is critical while this throws or gives false. */
+  readonly check?: () => unknown;
+}
+
+export interface Registration {
+  readonly id: string;
+  /** Stops reporting, and removes the instance. */
+  deregister(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+interface Health {
+  readonly Status: "passing" | "critical";
+  readonly Output?: string;
+}
+
+export async function register(transport: Transport, options: RegistrationOptions): Promise<Registration> {
+  const {
+    name,
+    address,
+    port,
+    tags,
+    meta,
+    check,
+    ttl = ttlDefault,
+    id = [name, address, port].filter(Boolean).join("-"),
+  } = options;
+  if (!(ttl > 0)) throw new ConsulError("invalid", "The ttl of a service must be above 0 ms");
+  const idInPath = escaped(id);
+  const reporting = new AbortController();
+  const { signal } = reporting;
+  const put = (agent: string, path: string, body?: object) =>
+    transport.sendTo(agent, `/v1/agent/${path}`, { method: "PUT", body });
+  const remove = (agent: string) => put(agent, `service/deregister/${idInPath}`);
+  let home = "";
+  let inFlight: Promise<unknown> | undefined;
+
+  function announce({ Status }: Health): Promise<void> {
+    const Check = { TTL: `${ttl}ms`, Status, DeregisterCriticalServiceAfter: criticalMax };
+    const attempt = async (agent: string): Promise<void> => {
+      await put(agent, "service/register", { ID: id, Name: name, Address: address, Port: port, Tags: tags, Meta: meta, Check });
+      // If the old agent cannot be told, its copy expires.
+      if (home && home !== agent) remove(home).catch(transport.report);
+      home = agent;
+    };
+    return address ? transport.failOver(attempt) : attempt(transport.addresses[0]!);
+  }
+  async function keepReporting(): Promise<void> {
+    for (;;) {
+      await pause(ttl / reportsPerTtl, signal);
+      if (signal.aborted) return;
+      const health = await healthOf(check);
+      if (signal.aborted) return;
+      // Versions of Consul differ in their answer for an unknown check, so any failure counts.
+      inFlight = put(home, `check/update/service:${idInPath}`, health)
+        .catch(() => announce(health))
+        .catch(transport.report);
+      await inFlight;
+    }
+  }
+  async function deregister(): Promise<void> {
+    if (signal.aborted) return;
+    reporting.abort();
+    // A registration that is under way would bring the instance back.
+    await inFlight;
+    await remove(home).catch((error: ConsulError) => {
+      if (error.status !== 404) throw error;
+    });
+  }
+
+  await announce(await healthOf(check));
+  void keepReporting();
+  return { id, deregister, [Symbol.asyncDispose]: deregister };
+}
+
+async function healthOf(check: RegistrationOptions["check"]): Promise<Health> {
+  try {
+    return { Status: (await check?.()) === false ? "critical" : "passing" };
+  } catch (error) {
+    return { Status: "critical", Output: `${error}` };
+  }
+}

@@ -1,0 +1,180 @@
+/** Requests: their time limit, their token, and the choice of an agent. */
+import { ConsulError, isTemporary } from "./errors.ts";
+import { abortable, abortAfter, backOff, scope } from "./waiting.ts";
+
+/** Longer than the 7 s for which an agent holds a request during an election. */
+const timeoutDefault = 10_000;
+/** An error quotes this many characters of an answer. */
+const quoteMax = 200;
+
+export interface ClientOptions {
+  /**
+   * An agent, or several of one datacenter: "10.0.0.1:8500", "https://example.com/consul". Without
+   * it, CONSUL_HTTP_ADDR, CONSUL_HTTP_SSL and CONSUL_HTTP_TOKEN apply, or else "127.0.0.1:8500".
+   */
+  readonly address?: string | readonly string[] | undefined;
+  /** A function is asked before each request, so that a token can be replaced. */
+  readonly token?: string | (() => string | Promise<string>) | undefined;
+  /** Replaces the global `fetch`, for example with that of an embedded agent. */
+  readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
+  /** The time that one agent has for one answer. Default: 10 s. */
+  readonly timeout?: number;
+  /** Hears the failures that watches, locks and registrations outlive. Default: `console.warn`. */
+  readonly onError?: (error: Error) => void;
+}
+
+export interface CallOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Default: that of the agent. */
+  readonly datacenter?: string;
+}
+
+export interface ReadOptions extends CallOptions {
+  /** "stale": any server answers, even without a leader. "consistent": a quorum confirms. */
+  readonly consistency?: "stale" | "consistent";
+}
+
+export interface RequestOptions extends ReadOptions {
+  readonly method?: "GET" | "PUT" | "POST" | "DELETE";
+  /** A list repeats its parameter. False and undefined leave it out. */
+  readonly query?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+  /** Text and bytes are sent as they are, everything else as JSON. */
+  readonly body?: unknown;
+  /** Replaces the client's `timeout`. */
+  readonly timeout?: number;
+  /** Allows sending the request to a second agent. Default: only for GET. */
+  readonly repeatable?: boolean;
+}
+
+interface Answer<Body> {
+  readonly body: Body;
+  readonly index: string | null;
+}
+
+export interface Transport {
+  readonly addresses: readonly string[];
+  readonly timeout: number;
+  report(error: unknown): void;
+  /** Sends one request to one agent. */
+  sendTo<Body>(address: string, path: string, options: RequestOptions): Promise<Answer<Body>>;
+  /** Tries each agent at most once, beginning with the one that is in use. */
+  failOver<Result>(attempt: (address: string) => Promise<Result>): Promise<Result>;
+  /** Sends a request to an agent that answers. */
+  send<Body>(path: string, options?: RequestOptions): Promise<Body>;
+}
+
+export function createTransport(options: ClientOptions): Transport {
+  // The token of the environment is meant for the agent of the environment, and goes to no other.
+  const env = (!options.address && globalThis.process?.env) || {};
+  const { token = env.CONSUL_HTTP_TOKEN, timeout = timeoutDefault, onError = (error) => console.warn(`${error}`) } = options;
+  const scheme = /^(1|t|true)$/i.test(env.CONSUL_HTTP_SSL ?? "") ? "https" : "http";
+  const addresses = [options.address || env.CONSUL_HTTP_ADDR || "127.0.0.1:8500"]
+    .flat()
+    .map((address) => (address.includes("://") ? address : `${scheme}://${address}`).replace(/\/$/, ""));
+  if (addresses.length === 0 || !addresses.every((address) => /^https?:\/\/[^\s?#@]+$/.test(address)))
+    throw new ConsulError("invalid", 'An address must look like "host:8500" or "https://host"');
+  let current = 0;
+
+  const sendTo: Transport["sendTo"] = async (address, path, request) => {
+    // Without the slash, the path could continue the name of the host.
+    if (path[0] !== "/") throw new ConsulError("invalid", `The path "${path}" must begin with "/"`);
+    const secret = typeof token === "function" ? await token() : token;
+    return exchange(options.fetch ?? fetch, new URL(address + path), secret, { timeout, ...request });
+  };
+  const failOver: Transport["failOver"] = async (attempt) => {
+    for (let at = current, left = addresses.length; ; ) {
+      try {
+        return await attempt(addresses[at]!);
+      } catch (error) {
+        if (!isTemporary(error)) throw error;
+        const next = (at + 1) % addresses.length;
+        // Requests that fail together move on by one agent, not by one each.
+        if (current === at) current = next;
+        at = next;
+        if (--left === 0) throw error;
+      }
+    }
+  };
+  async function send<Body>(path: string, request: RequestOptions = {}): Promise<Body> {
+    const { method = "GET", repeatable = method === "GET", signal } = request;
+    const attempt = async (address: string) => (await sendTo<Body>(address, path, request)).body;
+    if (repeatable || addresses.length === 1) return failOver(attempt);
+    // `fetch` does not say whether a failed write arrived. So a read finds a living agent first.
+    return failOver(async (address) => {
+      if ((await sendTo(address, "/v1/status/leader", { signal })).body) return address;
+      throw new ConsulError("unavailable", `${address} has no leader`);
+    }).then(attempt);
+  }
+  return { addresses, timeout, report: onError, sendTo, failOver, send };
+}
+
+async function exchange<Body>(
+  fetch: NonNullable<ClientOptions["fetch"]>,
+  url: URL,
+  token: string | undefined,
+  { method = "GET", query, body, datacenter, consistency, signal, timeout }: RequestOptions & { readonly timeout: number },
+): Promise<Answer<Body>> {
+  signal?.throwIfAborted();
+  const subject = `${method} ${url.origin}${url.pathname}`;
+  for (const [name, values] of Object.entries({ dc: datacenter, ...(consistency && { [consistency]: "" }), ...query }))
+    for (const value of [values ?? []].flat()) if (value !== false) url.searchParams.append(name, `${value}`);
+  const isRaw = typeof body === "string" || ArrayBuffer.isView(body) || body instanceof ArrayBuffer;
+  const init: RequestInit = {
+    method,
+    body: isRaw ? (body as BodyInit) : JSON.stringify(body),
+    headers: token ? { "X-Consul-Token": token } : {},
+    // A redirect would carry the token to another host.
+    redirect: "manual",
+    // The cache of a browser makes equal requests wait for each other.
+    cache: "no-store",
+  };
+  const limit = scope(signal);
+  abortAfter(limit, timeout, () => new Error(`no answer in ${timeout} ms`));
+  let response: Response;
+  let text: string;
+  try {
+    // The `fetch` of a binding or of an embedded agent may ignore its signal.
+    response = await abortable(fetch(url.href, { ...init, signal: limit.signal }), limit.signal);
+    text = await abortable(response.text(), limit.signal);
+  } catch (cause) {
+    signal?.throwIfAborted();
+    throw new ConsulError("unavailable", `${subject} failed (${cause}). Does an agent run there?`, { cause });
+  } finally {
+    limit.abort();
+  }
+  const { ok, status, headers } = response;
+  const failure = (code: ConsulError["code"], what: string | number) =>
+    new ConsulError(code, `${subject} answered ${what}: ${text.slice(0, quoteMax)}`, { status });
+  const isMissingKey = status === 404 && !text && method === "GET" && subject.includes("/v1/kv/");
+  if (!ok && !isMissingKey) throw failure(status >= 500 || status === 429 ? "unavailable" : "refused", status);
+  try {
+    return { body: text ? JSON.parse(text) : undefined, index: headers.get("X-Consul-Index") };
+  } catch {
+    throw failure("unavailable", "no JSON");
+  }
+}
+
+/** Repeats `attempt` while it fails for temporary reasons, until `signal` aborts. */
+export async function persist<Result>(
+  transport: Transport,
+  signal: AbortSignal,
+  attempt: () => Promise<Result>,
+): Promise<Result> {
+  for (let failures = 0; ; failures++) {
+    signal.throwIfAborted();
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!isTemporary(error)) throw error;
+      transport.report(error);
+      await backOff(failures, signal);
+    }
+  }
+}
+
+/** Escapes a name for a path. Refuses those that would lead elsewhere, such as "../acl/tokens". */
+export function escaped(name: string): string {
+  if (!name || /(^|\/)(\/|\.\.?(\/|$))/.test(name))
+    throw new ConsulError("invalid", `No part of the name "${name}" may be empty, "." or ".."`);
+  return name.split("/").map(encodeURIComponent).join("/");
+}

@@ -1,0 +1,50 @@
+/** Pauses and cancellation that leave no timer and no listener behind. */
+
+const backoffMin = 100;
+const backoffMax = 5000;
+
+/**
+ * A controller that also aborts with any of `parents`. Its owner aborts it in the end, which
+ * detaches it. `AbortSignal.any` would leak on Node 20 under a parent that lives long.
+ */
+export function scope(...parents: readonly (AbortSignal | undefined)[]): AbortController {
+  const controller = new AbortController();
+  for (const parent of parents) {
+    if (!parent) continue;
+    const detach = whenAborted(parent, () => controller.abort(parent.reason));
+    whenAborted(controller.signal, detach);
+  }
+  return controller;
+}
+
+/** Calls `act` at once if the signal has aborted already. Returns a function that cancels. */
+function whenAborted(signal: AbortSignal, act: () => void): () => void {
+  if (signal.aborted) act();
+  else signal.addEventListener("abort", act);
+  return () => signal.removeEventListener("abort", act);
+}
+
+/** Settles as `promise` does, or rejects when `signal` aborts. */
+export function abortable<Result>(promise: Promise<Result>, signal: AbortSignal): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    promise.then(resolve, reject).finally(whenAborted(signal, () => reject(signal.reason)));
+  });
+}
+
+/** Aborts the controller after a time, unless it has aborted by then. */
+export function abortAfter(controller: AbortController, millis: number, reason?: () => Error): void {
+  const timer = setTimeout(() => controller.abort(reason?.()), Math.max(millis, 0));
+  whenAborted(controller.signal, () => clearTimeout(timer));
+}
+
+/** Resolves after a time, or when `signal` aborts. */
+export function pause(millis: number, signal?: AbortSignal): Promise<void> {
+  const over = scope(signal);
+  abortAfter(over, millis);
+  return new Promise((resolve) => whenAborted(over.signal, resolve));
+}
+
+/** Pauses after a failure. The time is random, so that clients do not all return at once. */
+export function backOff(failures: number, signal?: AbortSignal): Promise<void> {
+  return pause(Math.min(backoffMin * 2 ** failures, backoffMax) * (1 - Math.random() / 2), signal);
+}

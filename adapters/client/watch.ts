@@ -1,0 +1,73 @@
+/** Blocking queries as an async iterator. */
+import { ConsulError } from "./errors.ts";
+import { persist, type RequestOptions, type Transport } from "./transport.ts";
+import { pause, scope } from "./waiting.ts";
+
+/** Shorter than the minute after which many proxies end a silent request. */
+const waitMax = 30_000;
+/** An agent adds up to a sixteenth to the wait. */
+const jitterMax = waitMax / 16;
+/** The least time between two queries, so that a busy key does not make a busy loop. */
+const intervalMin = 50;
+
+/**
+ * Yields the present state, and then each different one. A slow reader skips states, but always
+ * gets the last. Ends with `break` or the `signal`. Outlives "unavailable", and throws other errors.
+ */
+export type Watch<State> = AsyncGenerator<State, void, void>;
+
+/** Yields what `shape` makes of the answers. States count as equal if their JSON is. */
+export function watch<Body, State>(
+  transport: Transport,
+  path: string,
+  options: RequestOptions,
+  shape: (body: Body) => State,
+): Watch<State> {
+  const watching = scope(options.signal);
+  const { signal } = watching;
+  let known: { readonly address: string; readonly index: number } | undefined;
+
+  async function ask(address: string): Promise<Body> {
+    // The first query after a failure or at another agent does not block: the cluster may have
+    // begun anew, with lower indexes.
+    const since = known?.address === address ? known.index : 0;
+    known = undefined;
+    const blocking = since > 0 && {
+      query: { ...options.query, index: since, wait: `${waitMax}ms` },
+      timeout: waitMax + jitterMax + transport.timeout,
+    };
+    const answer = await transport.sendTo<Body>(address, path, { ...options, ...blocking, signal });
+    if (!answer.index)
+      throw new ConsulError("invalid", `${path} cannot be watched: X-Consul-Index is missing, or CORS does not expose it`);
+    // Consul's rules: an index of 0 would never block, and one that went back must be dropped.
+    const index = Number(answer.index) || 1;
+    if (index >= since) known = { address, index };
+    return answer.body;
+  }
+
+  async function* states(): Watch<State> {
+    try {
+      for (let last = ""; ; ) {
+        const interval = pause(intervalMin, signal);
+        const state = shape(await persist(transport, signal, () => transport.failOver(ask)));
+        const json = JSON.stringify([state]);
+        if (json !== last) yield state;
+        last = json;
+        await interval;
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    } finally {
+      watching.abort();
+    }
+  }
+
+  // A generator would put `return` off until the query in flight has an answer.
+  const iterator = states();
+  const finish = iterator.return.bind(iterator);
+  iterator.return = () => {
+    watching.abort();
+    return finish();
+  };
+  return iterator;
+}

@@ -1,0 +1,35 @@
+/** `proconsul/client` before the real Consul. */
+import { after, before } from "node:test";
+import { createClient } from "../../adapters/client/client.ts";
+import { caseNames, runCase, suiteConfig } from "../adapters/client/suite.ts";
+import { freePorts } from "../support/free-ports.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { patience } from "../support/patience.ts";
+import { eventually, findPeer, type Peer, runPeer, startPeer } from "./peers.ts";
+
+const found = findPeer("consul");
+const path = "path" in found ? found.path : "";
+
+describe("proconsul/client before the real Consul", { skip: "missing" in found && found.missing }, () => {
+  let peer: Peer;
+  let address: string;
+  before(async () => {
+    const [http, server, serf] = await freePorts(3);
+    const ports = `ports { http = ${http}, server = ${server}, serf_lan = ${serf}, serf_wan = -1, dns = -1, grpc = -1 }`;
+    const config = [ports, "disable_update_check = true", `session_ttl_min = "${suiteConfig.session_ttl_min}"`];
+    peer = startPeer(path, ["agent", "-dev", ...config.map((line) => `-hcl=${line}`)]);
+    address = `127.0.0.1:${http}`;
+    await eventually("it is in its catalog", () => createClient(address).service("consul").pick().then(Boolean), peer.output);
+  });
+  after(() => peer.stop());
+
+  for (const name of caseNames) it(name, () => runCase(name, address));
+
+  it("shares its locks with consul lock", async () => {
+    const command = (timeout: string) =>
+      runPeer(path, ["lock", `-http-addr=${address}`, `-timeout=${timeout}`, "job", "echo held"]);
+    const work = () => assert.rejects(command("10ms"), /timeout during lock acquisition/);
+    await createClient({ address, timeout: patience }).lock("job/.lock", work, { ttl: 60_000 });
+    assert.equal(await command(`${patience}ms`), "held\n");
+  });
+});
