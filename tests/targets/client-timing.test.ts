@@ -1,0 +1,163 @@
+/** The built `proconsul/client` in virtual time, before agents that a script plays. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { compileFunction } from "node:vm";
+import { gzipSync } from "node:zlib";
+import { transformSync } from "esbuild";
+import type { Client, ClientOptions } from "../../adapters/client/client.ts";
+import type { Timer } from "../../core/ports/clock.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { root } from "../support/program.ts";
+import { settle, VirtualClock } from "../support/virtual-clock.ts";
+
+const built = readFileSync(join(root, "dist/client.mjs"), "utf8");
+const { code } = transformSync(built, { format: "iife", globalName: "library" });
+const load = compileFunction(`${code}; return library`, ["setTimeout", "clearTimeout", "performance", "globalThis"]);
+const silence = new Promise<never>(() => {});
+const answer = (body: unknown, index = 1): Response => Response.json(body, { headers: { "X-Consul-Index": `${index}` } });
+const status = (status: number): Response => new Response("no", { status });
+
+type Script = (url: URL, init: RequestInit) => Response | Promise<Response>;
+
+function stage(script: Script, options: ClientOptions = {}, env = {}) {
+  const clock = new VirtualClock();
+  /** Time that has passed without any timer firing. */
+  const standstill = { millis: 0 };
+  const consul: Client = load(
+    (fire: () => void, delay: number) => clock.after(delay, fire),
+    (timer?: Timer) => timer?.cancel(),
+    { now: () => clock.monotonic() + standstill.millis },
+    { process: { env } },
+  ).createClient({ onError() {}, ...options, fetch: async (url: string, init: RequestInit) => script(new URL(url), init) });
+  return { consul, clock, standstill, pass: (time: number) => settle().then(() => clock.advance(time)) };
+}
+
+/** An agent that grants the lock, never reports a change, and leaves renewals to `renew`. */
+function granting(renew: Script): Script {
+  return (url, init) => {
+    if (url.pathname.includes("/renew/")) return renew(url, init);
+    if (init.method === "PUT") return answer({ ID: "mine" });
+    return url.searchParams.has("index") ? silence : answer([{ Session: "mine", ModifyIndex: 7 }]);
+  };
+}
+
+describe("the built client", () => {
+  it("is under 5 KB gzipped", () => {
+    const { length } = gzipSync(built);
+    console.log(`MEASURED: proconsul/client has ${built.length} bytes, ${length} gzipped`);
+    assert.ok(length < 5000, `${length} bytes`);
+  });
+
+  it("sends the present token, and that of the environment only to the agent of the environment", async () => {
+    const seen: string[] = [];
+    const script: Script = ({ origin }, { headers }) => answer(seen.push(`${origin} ${new Headers(headers).get("X-Consul-Token")}`));
+    const env = { CONSUL_HTTP_ADDR: "home", CONSUL_HTTP_SSL: "true", CONSUL_HTTP_TOKEN: "secret" };
+    await stage(script, {}, env).consul.request("/");
+    await stage(script, { address: "other" }, env).consul.request("/");
+    const { consul } = stage(script, { address: "a", token: async () => `t${seen.length}` });
+    await consul.request("/");
+    await consul.request("/");
+    assert.deepEqual(seen, ["https://home secret", "http://other null", "http://a t2", "http://a t3"]);
+  });
+
+  it("sends a write once, to an agent that has a leader", async () => {
+    const written: string[] = [];
+    const script: Script = ({ host }, { method }) => {
+      if (method === "GET") return answer(host === "a" ? "" : "leader");
+      written.push(host);
+      return status(500);
+    };
+    await assert.rejects(stage(script, { address: ["a", "b", "c"] }).consul.kv.put("k", ""), { code: "unavailable", status: 500 });
+    assert.deepEqual(written, ["b"]);
+  });
+});
+
+describe("a watch of the client", () => {
+  it("follows Consul's rules for indexes, and yields no state twice", async () => {
+    const steps = [
+      ["a null", answer("one", 0)],
+      ["a 1", answer("one", 9)],
+      ["a 9", answer("restored", 4)],
+      ["a null", answer("restored", 4)],
+      ["a 4", silence],
+      ["b null", answer("last", 2)],
+      ["b 2", status(403)],
+    ] as const;
+    const asked: string[] = [];
+    const script: Script = ({ host, searchParams }) => steps[asked.push(`${host} ${searchParams.get("index")}`) - 1]![1];
+    const { consul, clock, pass } = stage(script, { address: ["a", "b"] });
+    const states: unknown[] = [];
+    const read = async () => {
+      for await (const state of consul.watch("/")) states.push(state);
+    };
+    await Promise.all([assert.rejects(read, { status: 403 }), pass(43_000)]);
+    assert.deepEqual(asked, steps.map(([query]) => query));
+    assert.deepEqual([states, clock.pending], [["one", "restored", "last"], 0]);
+  });
+
+  for (const [agent, reply, queriesMax] of [["fails", () => status(500), 11], ["never blocks", () => answer(0), 201]] as const)
+    it(`spares an agent that ${agent}, and ends with its signal`, async () => {
+      let queries = 0;
+      const { consul, clock, pass } = stage(() => (++queries > queriesMax ? status(400) : reply()));
+      const cancel = new AbortController();
+      const watch = consul.watch("/", { signal: cancel.signal });
+      const [, last] = await Promise.all([watch.next(), watch.next(), pass(10_000).then(() => cancel.abort())]);
+      assert.deepEqual([last.done, queries > 5, clock.pending], [true, true, 0]);
+    });
+});
+
+describe("a lock of the client", () => {
+  it("is held for many TTLs through the one of three agents that still answers", async () => {
+    const { consul, clock, pass } = stage(granting(({ host }) => (host === "c" ? answer([]) : silence)), { address: ["a", "b", "c"] });
+    assert.equal(await consul.lock("k", (_, fence) => pass(100_000).then(() => fence)), 7);
+    assert.equal(clock.pending, 0);
+  });
+
+  it("counts its lease from the sending of a renewal, not from the answer", async () => {
+    const slowly = () => new Promise<Response>((resolve) => clock.after(2000, () => resolve(answer([]))));
+    const { consul, clock, pass } = stage(granting((): Promise<Response> => (clock.monotonic() === 3000 ? slowly() : silence)));
+    let lostAt = 0;
+    const work = (signal: AbortSignal) => {
+      signal.onabort = () => (lostAt = clock.monotonic());
+      return pass(20_000);
+    };
+    await assert.rejects(consul.lock("k", work), { code: "lock-lost" });
+    assert.equal(lostAt, 3000 + 12_000);
+  });
+
+  it("is lost at the first renewal that is refused", async () => {
+    const { consul, pass } = stage(granting(() => status(404)));
+    await assert.rejects(consul.lock("k", () => pass(3000)), /is lost.*404/);
+  });
+
+  it("is lost if the work has blocked the timers beyond the lease", async () => {
+    const { consul, standstill } = stage(granting(() => answer([])));
+    await assert.rejects(consul.lock("k", () => (standstill.millis = 12_000)), { code: "lock-lost" });
+  });
+
+  it("goes on waiting with a new session when the first has ended", async () => {
+    const sessions = ["ended", "mine"];
+    const agent = granting(() => status(404));
+    const { consul, pass } = stage((url, init) => (url.pathname.endsWith("/create") ? answer({ ID: sessions.shift() }) : agent(url, init)));
+    const [fence] = await Promise.all([consul.lock("k", (_, fence) => fence), pass(3000)]);
+    assert.deepEqual([fence, sessions], [7, []]);
+  });
+});
+
+describe("a registration of the client", () => {
+  it("stays with the agent whose address it has, and is not brought back by a late request", async () => {
+    const arrived: string[] = [];
+    const script: Script = async ({ host, pathname }) => {
+      const act = pathname.split("/")[4];
+      const isLate = act === "register" && arrived.length > 0;
+      if (isLate) await new Promise<void>((resolve) => clock.after(1000, resolve));
+      arrived.push(`${host} ${act}`);
+      return act === "update" || isLate ? status(500) : answer(null);
+    };
+    const { consul, clock, pass } = stage(script, { address: ["a", "b"] });
+    const { deregister } = await consul.register({ name: "web" });
+    await pass(5500);
+    await Promise.all([deregister(), pass(60_000)]);
+    assert.deepEqual(arrived, ["a register", "a update", "a register", "a deregister"]);
+  });
+});
