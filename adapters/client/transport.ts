@@ -116,7 +116,7 @@ async function exchange<Body>(
 ): Promise<Answer<Body>> {
   signal?.throwIfAborted();
   const subject = `${method} ${url.origin}${url.pathname}`;
-  for (const [name, values] of Object.entries({ dc: datacenter, ...(consistency && { [consistency]: "" }), ...query }))
+  for (const [name, values] of Object.entries<unknown>({ dc: datacenter, ...(consistency && { [consistency]: "" }), ...query }))
     for (const value of [values ?? []].flat()) if (value !== false) url.searchParams.append(name, `${value}`);
   const isRaw = typeof body === "string" || ArrayBuffer.isView(body) || body instanceof ArrayBuffer;
   const init: RequestInit = {
