@@ -50,7 +50,8 @@ describe("the built client", () => {
 
   it("sends the present token, and that of the environment only to the agent of the environment", async () => {
     const seen: string[] = [];
-    const script: Script = ({ origin }, { headers }) => answer(seen.push(`${origin} ${new Headers(headers).get("X-Consul-Token")}`));
+    const script: Script = ({ origin }, { headers }) =>
+      answer(seen.push(`${origin} ${new Headers(headers).get("X-Consul-Token")}`));
     const env = { CONSUL_HTTP_ADDR: "home", CONSUL_HTTP_SSL: "true", CONSUL_HTTP_TOKEN: "secret" };
     await stage(script, {}, env).consul.request("/");
     await stage(script, { address: "other" }, env).consul.request("/");
@@ -67,7 +68,10 @@ describe("the built client", () => {
       written.push(host);
       return status(500);
     };
-    await assert.rejects(stage(script, { address: ["a", "b", "c"] }).consul.kv.put("k", ""), { code: "unavailable", status: 500 });
+    await assert.rejects(stage(script, { address: ["a", "b", "c"] }).consul.kv.put("k", ""), {
+      code: "unavailable",
+      status: 500,
+    });
     assert.deepEqual(written, ["b"]);
   });
 });
@@ -91,11 +95,17 @@ describe("a watch of the client", () => {
       for await (const state of consul.watch("/")) states.push(state);
     };
     await Promise.all([assert.rejects(read, { status: 403 }), pass(43_000)]);
-    assert.deepEqual(asked, steps.map(([query]) => query));
+    assert.deepEqual(
+      asked,
+      steps.map(([query]) => query),
+    );
     assert.deepEqual([states, clock.pending], [["one", "restored", "last"], 0]);
   });
 
-  for (const [agent, reply, queriesMax] of [["fails", () => status(500), 11], ["never blocks", () => answer(0), 201]] as const)
+  for (const [agent, reply, queriesMax] of [
+    ["fails", () => status(500), 11],
+    ["never blocks", () => answer(0), 201],
+  ] as const)
     it(`spares an agent that ${agent}, and ends with its signal`, async () => {
       let queries = 0;
       const { consul, clock, pass } = stage(() => (++queries > queriesMax ? status(400) : reply()));
@@ -108,7 +118,10 @@ describe("a watch of the client", () => {
 
 describe("a lock of the client", () => {
   it("is held for many TTLs through the one of three agents that still answers", async () => {
-    const { consul, clock, pass } = stage(granting(({ host }) => (host === "c" ? answer([]) : silence)), { address: ["a", "b", "c"] });
+    const { consul, clock, pass } = stage(
+      granting(({ host }) => (host === "c" ? answer([]) : silence)),
+      { address: ["a", "b", "c"] },
+    );
     assert.equal(await consul.lock("k", (_, fence) => pass(100_000).then(() => fence)), 7);
     assert.equal(clock.pending, 0);
   });
@@ -127,18 +140,26 @@ describe("a lock of the client", () => {
 
   it("is lost at the first renewal that is refused", async () => {
     const { consul, pass } = stage(granting(() => status(404)));
-    await assert.rejects(consul.lock("k", () => pass(3000)), /is lost.*404/);
+    await assert.rejects(
+      consul.lock("k", () => pass(3000)),
+      /is lost.*404/,
+    );
   });
 
   it("is lost if the work has blocked the timers beyond the lease", async () => {
     const { consul, standstill } = stage(granting(() => answer([])));
-    await assert.rejects(consul.lock("k", () => (standstill.millis = 12_000)), { code: "lock-lost" });
+    await assert.rejects(
+      consul.lock("k", () => (standstill.millis = 12_000)),
+      { code: "lock-lost" },
+    );
   });
 
   it("goes on waiting with a new session when the first has ended", async () => {
     const sessions = ["ended", "mine"];
     const agent = granting(() => status(404));
-    const { consul, pass } = stage((url, init) => (url.pathname.endsWith("/create") ? answer({ ID: sessions.shift() }) : agent(url, init)));
+    const { consul, pass } = stage((url, init) =>
+      url.pathname.endsWith("/create") ? answer({ ID: sessions.shift() }) : agent(url, init),
+    );
     const [fence] = await Promise.all([consul.lock("k", (_, fence) => fence), pass(3000)]);
     assert.deepEqual([fence, sessions], [7, []]);
   });
