@@ -2,6 +2,8 @@
 
 const backoffMin = 100;
 const backoffMax = 5000;
+/** A timer with a longer delay would fire at once. */
+const delayMax = 2 ** 31 - 1;
 
 /**
  * A controller that also aborts with any of `parents`. Its owner aborts it in the end, which
@@ -33,7 +35,7 @@ export function abortable<Result>(promise: Promise<Result>, signal: AbortSignal)
 
 /** Aborts the controller after a time, unless it has aborted by then. */
 export function abortAfter(controller: AbortController, millis: number, reason?: () => Error): void {
-  const timer = setTimeout(() => controller.abort(reason?.()), Math.max(millis, 0));
+  const timer = setTimeout(() => controller.abort(reason?.()), Math.min(Math.max(millis, 0), delayMax));
   whenAborted(controller.signal, () => clearTimeout(timer));
 }
 

@@ -136,15 +136,21 @@ await simulate({}).catch(() => {});
     assert.equal(code, 0, stderr);
   });
 
-  it("compiles and runs the listings of the client's guide, which print what their comments say", async () => {
-    const guide = examples("docs/client.md").join("\n");
-    writeFileSync(join(app, "guide.ts"), guide);
-    compile("guide.ts");
-    await using agent = await createAgent();
-    const { code, stdout, stderr } = await start(["env", "NO_COLOR=1", `CONSUL_HTTP_ADDR=${agent.url}`, ...program], "guide.js");
-    assert.equal(stdout, [...guide.matchAll(/console\.log.* \/\/ (.*\n)/g)].map(([, line]) => line).join(""), stderr);
-    assert.equal(code, 0, stderr);
-  });
+  for (const [place, guide] of Object.entries({
+    "its guide": examples("docs/client.md").join("\n"),
+    "the README": examples("README.md").find((code) => code.includes("createClient")) as string,
+  }))
+    it(`runs the client's listings in ${place}, which print what their comments say`, async () => {
+      writeFileSync(join(app, "guide.ts"), guide);
+      compile("guide.ts");
+      await using agent = await createAgent();
+      const { code, stdout, stderr } = await start(
+        ["env", "NO_COLOR=1", `CONSUL_HTTP_ADDR=${agent.url}`, ...program],
+        "guide.js",
+      );
+      assert.equal(stdout, [...guide.matchAll(/console\.log.* \/\/ (.*\n)/g)].map(([, line]) => line).join(""), stderr);
+      assert.equal(code, 0, stderr);
+    });
 
   const required = `const { createAgent } = require("proconsul");
 const { createClient } = require("proconsul/client");

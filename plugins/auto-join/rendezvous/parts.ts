@@ -4,7 +4,10 @@ import type { StringMap } from "../../../core/types/json.ts";
 import type { Limits, writeQueue } from "./limits.ts";
 import type { RendezvousStorage } from "./storage.ts";
 
-/** `from` is the client's IP address. */
+/**
+ * `from` is the client's IP address.
+ * @internal The types of the package must not need those of Hono.
+ */
 export type App = Hono<{ Bindings: { readonly from: string } }>;
 
 /** The parts that all routes share. */

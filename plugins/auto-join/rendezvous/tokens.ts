@@ -61,6 +61,7 @@ export class Tokens {
   }
 }
 
+/** @internal */
 export function tokenRoutes(app: App, { audit, serially }: Parts, tokens: Tokens): void {
   app.get("/v1/admin/tokens", (context) => context.json({ tokens: tokens.list() }));
   app.post("/v1/admin/tokens", async (context) => {
