@@ -68,13 +68,14 @@ if (process.argv[2] === "tests") {
   const stampedBefore = Date.now() / 1000;
   rmSync("dist.new", { recursive: true, force: true });
   // The meeting point is one file without `node:` imports, because it also runs at the edge.
-  const { rendezvous, client, web, ...sharing } = entryPoints;
+  const { rendezvous, client, web, edge, ...sharing } = entryPoints;
+  // Browsers and workerd have chunks of their own, which import no `node:` module either.
   await build({
     ...common,
-    entryPoints: { web },
+    entryPoints: { web, edge, "web-plugin": sharing.plugin, "web-http": sharing.http },
     outdir: "dist.new",
     platform: "browser",
-    splitting: false,
+    chunkNames: "chunks/web-[hash]",
     banner: {},
     minify: true,
   });

@@ -24,6 +24,7 @@ const floors = [
   ["adapters/compose"],
   ["adapters/compose/cluster"],
   ["adapters/node", "adapters/bun", "adapters/deno", "adapters/web"],
+  ["adapters/edge"],
 ];
 const pattern = (part) => (part.endsWith("ts") ? part : part.startsWith("plugins/") ? `${part}/` : `${part}/[^/]+$`);
 const within = (folders) => `^(?:${folders.map(pattern).join("|")})`;
@@ -60,7 +61,7 @@ module.exports = {
     rule("the catalog sees no port", { path: "^core/catalog/" }, { path: "^core/(ports|time)/" }),
     rule(
       "runtimes know only ports",
-      { path: "^adapters/(?!compose/|sim/)([^/]+)/(?!main\\.ts|embed\\.ts)" },
+      { path: "^adapters/(?!compose/|edge/|sim/)([^/]+)/(?!main\\.ts|embed\\.ts)" },
       { path: "^(core/(?!ports/|types/|codec/|time/|go/|dns/)|plugins/|adapters/(?!$1/|shared/|node-api/))" },
     ),
     rule("the page's base looks down", { path: `${page}base/` }, { path: `${page}(?!base/)` }),

@@ -125,9 +125,9 @@ export interface EmbeddedParts {
   readonly settings?: object;
   readonly plugins: readonly AnyPlugin[];
   /** Run only in an agent that has sockets. */
-  readonly socketPlugins: readonly AnyPlugin[];
+  readonly socketPlugins?: readonly AnyPlugin[];
   /** Adds the modules that the configuration names to the `others`. */
-  loadPlugins(entries: AgentConfig["plugins"], runtime: Runtime, others: readonly AnyPlugin[]): Promise<readonly AnyPlugin[]>;
+  loadPlugins?(entries: AgentConfig["plugins"], runtime: Runtime, others: readonly AnyPlugin[]): Promise<readonly AnyPlugin[]>;
 }
 
 /**
@@ -214,10 +214,14 @@ async function pluginsOf(
 ): Promise<readonly AnyPlugin[]> {
   const others = [
     ...parts.plugins,
-    ...(options.listen === "none" ? [] : [...parts.socketPlugins, twoGroupsWarning(options.log !== undefined)]),
+    ...(options.listen === "none" ? [] : [...(parts.socketPlugins ?? []), twoGroupsWarning(options.log !== undefined)]),
     ...(options.plugins ?? []).map(asPlugin),
   ];
   if (config.plugins.length === 0) return others;
+  if (parts.loadPlugins === undefined) {
+    const message = 'Cannot load plugins from files here. Import them, and pass them in the option "plugins"';
+    throw new AgentError("config-invalid", { message });
+  }
   // Without a log, a plugin that is left out would go unnoticed.
   const logSink = (line: string) => runtime.host?.stderr(`${line}\n`);
   const { logger } = options.log === undefined ? parts.createRuntime({ logSink, logLevel: "error" }) : runtime;

@@ -5,6 +5,7 @@ import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
 import type { OpenCells } from "./cells.ts";
 import { createRuntime } from "./runtime.ts";
+import { uncompressed } from "./uncompressed.ts";
 
 export type { AgentHandle } from "../compose/embed.ts";
 export type { Cells } from "./cells.ts";
@@ -25,11 +26,9 @@ export async function createAgent({ openCells, ...options }: CreateWebAgentOptio
     {
       createRuntime: (logging) => createRuntime({ ...logging, openCells }),
       plugins: [httpPlugin, uiPlugin],
-      socketPlugins: [],
-      loadPlugins: () => refuse("Cannot load plugins from files here. Import them, and give them to createAgent as plugins"),
     },
     { ...options, listen: "none" },
-  );
+  ).then(uncompressed);
 }
 
 function refuse(message: string): never {

@@ -197,15 +197,19 @@ export class Agent implements AgentApi {
       await this.#role.start();
       this.#metrics.start();
       await this.#plugins.start();
-      this.#logger.log("info", "started state syncer");
-      this.#antiEntropy.start();
-      if (!this.#config.disableCoordinates) this.#coordinateSender.start();
+      if (!this.#config.snapshotCopy) this.#startSyncing();
       await this.#joins.start();
       if (this.#config.autoReloadConfig) this.#followFiles();
     } catch (error) {
       await this.stop();
       throw error;
     }
+  }
+
+  #startSyncing(): void {
+    this.#logger.log("info", "started state syncer");
+    this.#antiEntropy.start();
+    if (!this.#config.disableCoordinates) this.#coordinateSender.start();
   }
 
   /** Resolves when a leader is known and the catalog holds this agent's node. */
@@ -363,9 +367,10 @@ export class Agent implements AgentApi {
   }
 
   #createRole(events: Events): Role {
-    const { config, onEnd } = this.#dependencies;
+    const { config, sockets, onEnd } = this.#dependencies;
     const options: RoleOptions = {
       ...this.#dependencies,
+      sockets: sockets && !config.snapshotCopy,
       currentConfig: () => this.#config,
       logger: this.#logger,
       onMember: (member) => this.#onMember(member),

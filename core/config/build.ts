@@ -52,8 +52,8 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
   const dataDir = values.text("data_dir");
   const config: AgentConfig = {
     devMode,
-    server: values.flag("server"),
-    bootstrap: values.flag("bootstrap"),
+    server: values.flag("server") || values.flag("snapshot_copy"),
+    bootstrap: values.flag("bootstrap") || values.flag("snapshot_copy"),
     bootstrapExpect: values.number("bootstrap_expect"),
     datacenter: values.text("datacenter").toLowerCase(),
     nodeName: values.text("node_name").trim() || host.hostname(),
@@ -382,6 +382,7 @@ function logging(values: Values) {
 
 function switches(values: Values) {
   return {
+    snapshotCopy: values.flag("snapshot_copy"),
     autoReloadConfig: values.flag("auto_reload_config"),
     pidFile: values.text("pid_file"),
     enableDebug: values.flag("enable_debug"),

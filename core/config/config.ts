@@ -193,6 +193,8 @@ export interface AgentConfig {
   readonly logRotateMaxFiles: number;
   /** Whether the agent reads its configuration files again when one of them changes. */
   readonly autoReloadConfig: boolean;
+  /** See snapshot-copy.ts. Implies `server` and `bootstrap`. */
+  readonly snapshotCopy: boolean;
   readonly pidFile: string;
   readonly enableDebug: boolean;
   readonly disableUpdateCheck: boolean;

@@ -105,6 +105,7 @@ const rows: readonly Row[] = [
   ["serf-wan-port", "int", "ports.serf_wan", "The port for gossip between datacenters."],
   ["server", "bool", "server", "Be a server: hold the catalog and take part in consensus."],
   ["server-port", "int", "ports.server", "The port for requests between agents."],
+  ["snapshot-copy", "bool", "snapshot_copy", "Be a read-only copy of the snapshot that `consul snapshot restore` brings."],
   ["syslog", "bool", "enable_syslog", "Log to syslog as well."],
   ["ui", "bool", "ui", "Serve the built-in web UI."],
   ["ui-content-path", "string", "ui_content_path", "The path of the URL at which the web UI is served."],

@@ -464,6 +464,7 @@ const ownRows: readonly Row[] = [
   ["kv_history.max_versions", "int", defaultRetention.versionsMax, "yes", "built"],
   ["kv_history.prefixes[].max_versions", "int", none, "yes", "built"],
   ["kv_history.prefixes[].prefix", "string", none, "yes", "built"],
+  ["snapshot_copy", "bool", false, "no", "built", "snapshot-copy"],
   ["reported_version", "string", consulVersion, "no", "built"],
 ];
 

@@ -8,6 +8,7 @@ import { AgentError, messageOf } from "../types/errors.ts";
 import { formatListen } from "./addresses.ts";
 import { isAny } from "./network.ts";
 import type { AgentConfig, ListenAddress } from "./config.ts";
+import { checkSnapshotCopy } from "./snapshot-copy.ts";
 import type { Settings } from "./decode.ts";
 import { metadataProblem } from "../definitions/validate.ts";
 import { goQuote } from "../go/text.ts";
@@ -44,6 +45,7 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
     "Network segments are not supported in this version of Consul",
   );
   checkDns(config);
+  checkSnapshotCopy(config);
   checkBootstrap(config, warnings);
   checkLimits(config, options.host);
   const meta = metadataProblem(config.nodeMeta, false);

@@ -2,6 +2,7 @@
  * Every port in one list. A runtime implements them, and they are the only access that core and
  * plugins have to the outside.
  */
+import type { Agenda } from "./agenda.ts";
 import type { Compression } from "./compression.ts";
 import type { Clock } from "./clock.ts";
 import type { Crypto } from "./crypto.ts";
@@ -15,6 +16,7 @@ import type { Storage } from "./storage.ts";
 import type { Streams, Tls } from "./streams.ts";
 import type { LogFollow, Logger, Metrics } from "./telemetry.ts";
 
+export type { Agenda } from "./agenda.ts";
 export type { Clock, Timer } from "./clock.ts";
 export type { Crypto } from "./crypto.ts";
 export { uuid } from "./crypto.ts";
@@ -68,6 +70,7 @@ export interface Runtime {
   readonly fileWatch?: FileWatch;
   readonly logFollow?: LogFollow;
   readonly compression?: Compression;
+  readonly agenda?: Agenda;
 }
 
 export type Capability = Exclude<keyof Runtime, "name">;

@@ -117,7 +117,9 @@ export function readDatacenter(request: HttpRequest, agent: AgentApi): string | 
 const bearer = /^bearer +(\S+)/i;
 
 /** Looks at `?token` first, then at `X-Consul-Token`, then at `Authorization: Bearer`. */
-export function readToken(request: HttpRequest): string | undefined {
+export function readToken(
+  request: Pick<HttpRequest, "header"> & { readonly query: { get(name: string): string | null | undefined } },
+): string | undefined {
   const token =
     request.query.get("token") || request.header("x-consul-token") || bearer.exec(request.header("authorization") ?? "")?.[1];
   return token === undefined || token === "" ? undefined : token;

@@ -1,34 +1,12 @@
 /** The built `proconsul/rendezvous` in workerd, without its compatibility with Node. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Readable } from "node:stream";
 import { rendezvousSuite, type Subject, suiteOptions } from "../plugins/auto-join/rendezvous-suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/patience.ts";
-import { consulPath, root, run, temporaryFolder } from "../support/program.ts";
-
-const workerd: string = createRequire(join(root, "package.json"))("workerd").default;
-const folders = temporaryFolder();
-let made = 0;
-
-/** An eviction on a starved machine would lose the suite's audit lines. */
-const config = `using Workerd = import "/workerd/workerd.capnp";
-const config :Workerd.Config = (
-  sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")],
-  services = [
-    (name = "disk", disk = (path = ".", writable = true)),
-    (name = "main", worker = (
-      compatibilityDate = "2025-09-01",
-      modules = [(name = "worker", esModule = embed "worker.js"), (name = "proconsul/rendezvous", esModule = embed "built.js")],
-      durableObjectNamespaces = [(className = "MeetingPoint", uniqueKey = "meet", enableSql = true, preventEviction = true)],
-      durableObjectStorage = (localDisk = "disk"),
-      bindings = [
-        (name = "MEETING_POINT", durableObjectNamespace = "MeetingPoint"),
-        (name = "ADMIN_TOKEN", text = "${suiteOptions.adminToken}")]))]);`;
+import { consulPath, root, run } from "../support/program.ts";
+import { startWorkerd, workerFolder } from "../support/workerd.ts";
 
 /** Takes the time and the client from headers, and shows its inside. */
 const suiteWorker = `import { createRendezvous, durableObjectStorage } from "proconsul/rendezvous";
@@ -49,42 +27,25 @@ export class MeetingPoint {
 export default { fetch: (request, env) => env.MEETING_POINT.getByName("main").fetch(request) };`;
 
 function folderWith(worker: string): string {
-  const folder = join(folders, String(made++));
-  mkdirSync(folder);
-  writeFileSync(join(folder, "config.capnp"), config);
-  writeFileSync(join(folder, "worker.js"), worker);
-  copyFileSync(join(root, "dist/rendezvous.mjs"), join(folder, "built.js"));
-  return folder;
-}
-
-async function start(cwd: string): Promise<{ readonly url: string; kill(): Promise<void> }> {
-  const child = spawn(workerd, ["serve", "config.capnp", "--control-fd=3"], {
-    cwd,
-    stdio: ["ignore", "ignore", "inherit", "pipe"],
+  return workerFolder({
+    modules: { worker, "proconsul/rendezvous": readFileSync(join(root, "dist/rendezvous.mjs"), "utf8") },
+    object: { name: "MEETING_POINT", class_name: "MeetingPoint" },
+    variables: { ADMIN_TOKEN: suiteOptions.adminToken },
+    // An eviction on a starved machine would lose the suite's audit lines.
+    preventEviction: true,
   });
-  const kill = (): boolean => child.kill("SIGKILL");
-  process.once("exit", kill);
-  const ended = once(child, "close").then(() => void process.off("exit", kill));
-  const [line] = (await Promise.race([once(child.stdio[3] as Readable, "data"), ended])) ?? assert.fail("workerd did not start");
-  return {
-    url: `http://127.0.0.1:${JSON.parse(String(line)).port}`,
-    kill() {
-      kill();
-      return ended;
-    },
-  };
 }
 
 describe("the meeting point in a Durable Object", () => {
   rendezvousSuite(async () => {
     const folder = folderWith(suiteWorker);
-    let host = await start(folder);
+    let host = await startWorkerd(folder);
     return {
       fetch: (path, init, { from, now }) =>
         fetch(host.url + path, { ...init, headers: { ...init.headers, from, now: `${now}` } }),
       async restart() {
         await host.kill();
-        host = await start(folder);
+        host = await startWorkerd(folder);
       },
       inspect: async () => (await fetch(`${host.url}/inspect`)).json() as ReturnType<Subject["inspect"]>,
       close: () => host.kill(),
@@ -93,7 +54,7 @@ describe("the meeting point in a Durable Object", () => {
 
   it("lets two agents meet, as the documentation lists it", async (test) => {
     const listing = /\/\/ worker\.js\n(.*?)```/s.exec(readFileSync(join(root, "docs/rendezvous.md"), "utf8"))?.[1];
-    const host = await start(folderWith(listing ?? assert.fail("no listing")));
+    const host = await startWorkerd(folderWith(listing ?? assert.fail("no listing")));
     test.after(host.kill);
     const env = { CONSUL_RENDEZVOUS_ADMIN_TOKEN: suiteOptions.adminToken };
     const { stdout, stderr } = await run(consulPath, ["rendezvous", "token", "create", "me/a", `-endpoint=${host.url}`], { env });

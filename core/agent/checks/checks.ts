@@ -14,6 +14,7 @@
  *   plan.ts     what a definition comes to        driver.ts    doing the machine's I/O
  *   one run:    runs.ts  HTTP, TCP, script        connections.ts  TLS, UDP, gRPC, HTTP/2 (http2.ts)
  *               os-service.ts  docker.ts          alias.ts
+ *   standing.ts what outlasts the agent, where the runtime has an agenda
  *
  * Invariants: a check never has two runs at a time. At most `runsMax` checks run together, and at
  * most `scriptsMax` of them are processes. If a check is removed or replaced during a run, the
@@ -29,6 +30,7 @@ import { assert, unreachable } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { expiredOutput } from "./output.ts";
 import { type CheckPlan, intervalMin } from "./plan.ts";
+import type { CheckStanding, CheckTimes } from "./standing.ts";
 
 export type CheckInput =
   | { readonly kind: "wake" }
@@ -44,6 +46,8 @@ export type CheckInput =
    */
   | { readonly kind: "overdue"; readonly run: number; readonly outcome: CheckOutcome }
   | { readonly kind: "ttlUpdate"; readonly id: string; readonly status: CheckStatus; readonly output: string }
+  /** The check goes on as an earlier run of the agent left it. */
+  | { readonly kind: "resume"; readonly id: string; readonly standing: CheckStanding }
   /** A local check or service changed, so aliases may have another status. */
   | { readonly kind: "localChanged" };
 
@@ -170,6 +174,15 @@ export class ChecksMachine implements Machine<CheckInput> {
     return { failuresInARow, lastRun, nextRun: plan.kind === "ttl" || run !== 0 ? undefined : at };
   }
 
+  times(id: string): CheckTimes | undefined {
+    const entry = this.#entries.get(id);
+    if (entry === undefined) return undefined;
+    const { plan, criticalSince } = entry;
+    const expires = plan.kind === "ttl" && entry.heapAt >= 0 ? entry.at : undefined;
+    const due = Math.min(expires ?? Infinity, (criticalSince ?? Infinity) + plan.reapAfter + reapInterval);
+    return { expires, criticalSince, due: due === Infinity ? undefined : due };
+  }
+
   step(now: Millis, input: CheckInput): void {
     switch (input.kind) {
       case "wake":
@@ -195,6 +208,9 @@ export class ChecksMachine implements Machine<CheckInput> {
       }
       case "ttlUpdate":
         this.#ttlUpdate(now, input.id, input.status, input.output);
+        break;
+      case "resume":
+        this.#resume(now, input.id, input.standing);
         break;
       case "localChanged":
         for (const entry of this.#entries.values())
@@ -343,6 +359,19 @@ export class ChecksMachine implements Machine<CheckInput> {
     entry.lastRun = now;
     this.#schedule(entry, now + entry.plan.ttl);
     this.#report(now, entry, "update", { status, output });
+  }
+
+  #resume(now: Millis, id: string, standing: CheckStanding): void {
+    const entry = this.#entries.get(id);
+    if (entry === undefined) return;
+    const { expires, criticalSince } = standing;
+    entry.lastOutput = standing.output;
+    this.#results.push({ id, status: standing.status, output: standing.output, cause: "update" });
+    entry.criticalSince = criticalSince ?? (expires !== undefined && expires <= now ? expires : undefined);
+    this.#reapAt = now;
+    if (entry.plan.kind !== "ttl") return;
+    if (expires === undefined) this.#due.remove(entry);
+    else this.#schedule(entry, Math.min(expires, now + entry.plan.ttl));
   }
 
   #report(

@@ -5,7 +5,7 @@
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { CheckFields, CheckStatus } from "../../catalog/records.ts";
 import type { CheckDefinition } from "../../definitions/definitions.ts";
-import type { Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
+import type { Agenda, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
@@ -17,6 +17,7 @@ import { Demands } from "./demands.ts";
 import { runDocker } from "./docker.ts";
 import { runOsService } from "./os-service.ts";
 import { runHttp, type RunLimits, type RunPorts, runScript, runTcp } from "./runs.ts";
+import { KeptStandings } from "./standing.ts";
 import {
   type CheckInput,
   type CheckOutcome,
@@ -30,6 +31,7 @@ export interface ChecksDriverOptions extends RunPorts {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics?: Metrics;
+  readonly agenda?: Agenda;
   /** The agent's `check_output_max_size`, in bytes. */
   readonly outputMaxSize: () => number;
   /** The state that alias checks depend on. */
@@ -70,6 +72,8 @@ export class ChecksDriver {
   /** Ends a run. The key is the run's number. */
   readonly #cancels = new Map<number, { readonly id: string; readonly cancel: CancelSource }>();
   readonly #waiting: { set(value: number): void } | undefined;
+  /** Undefined until `resume`, so that loading the checks does not overwrite what was kept. */
+  #standings: KeptStandings | undefined;
   #timer: Timer | undefined;
   #poll: Timer | undefined;
   #turning = false;
@@ -105,6 +109,28 @@ export class ChecksDriver {
     }
     this.#definitions.set(definition.id, definition);
     this.#feed({ kind: "add", plan });
+    this.#keep(definition.id);
+  }
+
+  /** Lets the checks go on as the agenda has them. Called once, when all checks are loaded. */
+  resume(): void {
+    const { agenda, clock } = this.#options;
+    if (agenda === undefined) return;
+    this.#standings = new KeptStandings(agenda, clock);
+    for (const id of this.#definitions.keys()) {
+      const standing = this.#standings.get(id);
+      if (standing === undefined) this.#keep(id);
+      else this.#machine.step(clock.monotonic(), { kind: "resume", id, standing });
+    }
+    this.#feed({ kind: "wake" });
+  }
+
+  #keep(id: string): void {
+    if (this.#standings === undefined) return;
+    const times = this.#machine.times(id);
+    const check = this.#options.localState.checks.get(id)?.check;
+    if (times === undefined || check === undefined) this.#standings.delete(id);
+    else this.#standings.set(id, { ...times, status: check.status as CheckStatus, output: check.output });
   }
 
   /** Ends the current run and drops its result. Does nothing if there is no such check. */
@@ -112,6 +138,7 @@ export class ChecksDriver {
     this.#cancel(id);
     this.#definitions.delete(id);
     this.#feed({ kind: "remove", id });
+    this.#keep(id);
   }
 
   /** Reports the result before it returns. Returns false if this is no TTL check. */
@@ -184,6 +211,7 @@ export class ChecksDriver {
     for (const result of results) {
       this.#say(result);
       this.#options.onResult(result.id, result.status, result.output);
+      this.#keep(result.id);
     }
     const reaps = this.#machine.takeReaps();
     for (const { serviceId, checkId } of reaps) this.#options.onReap(serviceId, checkId);

@@ -19,7 +19,16 @@ import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { BarrierCommand, Command, CommandResult } from "../../catalog/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { type Clock, type Counter, type Logger, type Metrics, noMetrics, type Sample, type Timer } from "../../ports/mod.ts";
+import {
+  type Agenda,
+  type Clock,
+  type Counter,
+  type Logger,
+  type Metrics,
+  noMetrics,
+  type Sample,
+  type Timer,
+} from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
@@ -44,7 +53,8 @@ export interface LeaderDutiesOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics?: Metrics;
-  readonly config: Pick<AgentConfig, "datacenter" | "nodeName">;
+  readonly agenda?: Agenda | undefined;
+  readonly config: Pick<AgentConfig, "datacenter" | "nodeName"> & { readonly snapshotCopy?: boolean };
   readonly currentConfig: () => Pick<AgentConfig, "autopilot" | "retention">;
   readonly catalog: Catalog;
   readonly group: Pick<LedGroup, "write" | "lastTerm">;
@@ -142,14 +152,21 @@ export class LeaderDuties {
   }
 
   #begin(): void {
-    const { catalog, sessions, autopilot, health } = this.#options;
+    const { autopilot, health } = this.#options;
     this.#leading = true;
-    sessions.start();
-    this.#tombstones.note(catalog.lastIndex);
+    this.#tendState();
     this.#watchRestore();
-    this.#reconciliation.start();
     autopilot.start();
     health.start();
+  }
+
+  /** A copy keeps its nodes and sessions, although it never hears from them. */
+  #tendState(): void {
+    const { catalog, sessions, config } = this.#options;
+    if (config.snapshotCopy) return;
+    sessions.start();
+    this.#tombstones.note(catalog.lastIndex);
+    this.#reconciliation.start();
   }
 
   /**
@@ -252,9 +269,8 @@ export class LeaderDuties {
    * are compared again.
    */
   #startAfresh(): void {
-    const { sessions, catalog, logger } = this.#options;
-    sessions.start();
-    this.#tombstones.note(catalog.lastIndex);
+    const { logger } = this.#options;
+    this.#tendState();
     this.#initialise().catch((error: unknown) =>
       logger.log("warn", "failed to write the autopilot's settings", { error: messageOf(error) }),
     );

@@ -1,6 +1,6 @@
 /**
  * Ends sessions whose TTL is over. Only the leader has these timers. A new leader starts each one
- * from the beginning.
+ * from the beginning, unless the runtime keeps them in an agenda.
  *
  * A session ends after twice its TTL, because it must live for at least its TTL. (Consul 1.8,
  * session_ttl.go. A session with a TTL of 10 s was measured to live for 19.6 s.) One timer serves
@@ -9,7 +9,7 @@
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { SessionRecord } from "../../catalog/records.ts";
 import { parseDuration } from "../../go/duration.ts";
-import { type Clock, type Logger, type Metrics, noMetrics, type Timer } from "../../ports/mod.ts";
+import { type Agenda, type Clock, type Logger, type Metrics, noMetrics, type Timer } from "../../ports/mod.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
 import { Turns } from "../../time/turns.ts";
 import { messageOf } from "../../types/errors.ts";
@@ -20,6 +20,7 @@ export interface SessionsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics?: Metrics;
+  readonly agenda?: Agenda | undefined;
   readonly catalog: Catalog;
   readonly group: Pick<LedGroup, "write">;
 }
@@ -38,6 +39,7 @@ export class Sessions {
     this.#timers = new SessionTimers({
       clock,
       logger,
+      agenda: options.agenda,
       parseTtl: (ttl) => {
         const parsed = parseDuration(ttl);
         return parsed.kind === "duration" ? parsed.millis : undefined;
@@ -60,7 +62,7 @@ export class Sessions {
    * whole state was replaced.
    */
   start(): void {
-    this.#timers.clear();
+    this.#timers.removeAll();
     for (const session of this.#catalog.evaluate({ kind: "sessions" }).answer) {
       this.#timers.add(session);
       // The leader that began to end it may be gone.
@@ -96,6 +98,8 @@ export class Sessions {
   }
 }
 
+const itemOf = (id: string): string => `session/${id}`;
+
 const ttlMultiplier = 2;
 const destroyAttemptsMax = 6;
 const destroyBackoff: Millis = 10_000;
@@ -103,6 +107,7 @@ const destroyBackoff: Millis = 10_000;
 export interface SessionTimersOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly agenda?: Agenda | undefined;
   /** Writes the end of a session to the log. */
   readonly destroy: (id: string) => Promise<void>;
   /** Converts a Go duration to milliseconds. Returns undefined if it is none. */
@@ -142,12 +147,14 @@ export class SessionTimers {
     return this.#deadlines.size;
   }
 
-  /** Gives a session its full time, from now on. */
+  /** Gives a session the time that the agenda has left for it, or else its full time. */
   add(session: Pick<SessionRecord, "id" | "ttl">): void {
     const ttl = session.ttl === "" ? 0 : (this.#options.parseTtl(session.ttl) ?? 0);
     if (ttl <= 0) return;
-    const at = this.#options.clock.monotonic() + ttl * ttlMultiplier;
     this.remove(session.id);
+    const { clock, agenda } = this.#options;
+    const left = (agenda?.get(itemOf(session.id))?.due ?? Number.POSITIVE_INFINITY) - clock.wall();
+    const at = this.#endAfter(session.id, Math.min(left, ttl * ttlMultiplier));
     const deadline: Deadline = { id: session.id, ttl, order: ++this.#added, at, due: at, attempts: 0, heapAt: -1 };
     this.#deadlines.set(session.id, deadline);
     this.#byDue.push(deadline);
@@ -163,7 +170,7 @@ export class SessionTimers {
     const deadline = this.#deadlines.get(id);
     if (deadline === undefined) return true;
     if (deadline.attempts > 0) return false;
-    deadline.at = this.#options.clock.monotonic() + deadline.ttl * ttlMultiplier;
+    deadline.at = this.#endAfter(id, deadline.ttl * ttlMultiplier);
     if (deadline.heapAt < 0) this.#file(deadline);
     this.#arm(deadline.due);
     return true;
@@ -174,9 +181,22 @@ export class SessionTimers {
     if (deadline === undefined) return;
     this.#deadlines.delete(id);
     this.#byDue.remove(deadline);
+    this.#options.agenda?.delete(itemOf(id));
   }
 
-  /** Forgets all sessions. Called when this server leads no more. */
+  removeAll(): void {
+    for (const id of this.#deadlines.keys()) this.#options.agenda?.delete(itemOf(id));
+    this.clear();
+  }
+
+  /** Notes the end of a session in the agenda, and returns its time on the monotonic clock. */
+  #endAfter(id: string, left: Millis): Millis {
+    const { clock, agenda } = this.#options;
+    agenda?.set(itemOf(id), { due: clock.wall() + left });
+    return clock.monotonic() + left;
+  }
+
+  /** Forgets all sessions, but leaves the agenda as it is. Called when this server leads no more. */
   clear(): void {
     this.#deadlines.clear();
     this.#byDue.clear();

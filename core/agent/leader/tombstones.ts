@@ -2,9 +2,9 @@
  * Deleted keys leave tombstones in the catalog, so that readers of a prefix notice the deletion.
  * The leader removes them after 15 minutes (Consul 1.8, tombstone_gc.go).
  */
-import { type Clock, type Logger, type Metrics, noMetrics, type Sample, type Timer } from "../../ports/mod.ts";
+import { type Agenda, type Clock, type Logger, type Metrics, noMetrics, type Sample, type Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
-import type { LogIndex, Millis } from "../../types/ids.ts";
+import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
 import type { LedGroup } from "./led-group.ts";
 
 const timeToLive: Millis = 15 * 60_000;
@@ -15,6 +15,7 @@ export interface TombstonesOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics?: Metrics;
+  readonly agenda?: Agenda | undefined;
   readonly group: Pick<LedGroup, "write">;
 }
 
@@ -40,6 +41,19 @@ export class Tombstones {
     if (last !== undefined && last.at === at) last.index = index;
     else this.#due.push({ at, index });
     this.#arm();
+    this.#noteInAgenda(index);
+  }
+
+  /**
+   * An agent with an agenda may never run for 15 minutes on end. Tombstones are not worth waking it,
+   * so they go at the first start or deletion after their time.
+   */
+  #noteInAgenda(index: LogIndex): void {
+    const { agenda, clock } = this.#options;
+    const kept = agenda?.get<{ readonly at: EpochMillis; readonly index: LogIndex }>("tombstones")?.note;
+    if (kept !== undefined && kept.at > clock.wall()) return;
+    if (kept !== undefined) void this.#reap(kept.index);
+    agenda?.set("tombstones", { note: { at: clock.wall() + timeToLive, index } });
   }
 
   /** Called when this server leads no more. */

@@ -11,6 +11,8 @@
 import { type CheckRuns, type LocalApi, type LocalCheck, type LocalService, unknownId } from "../../api/local.ts";
 import type { CheckFields, ServiceFields } from "../../catalog/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { requireWritable } from "../../config/snapshot-copy.ts";
+import { checkDefinition } from "../../definitions/defaults.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
 import { checkTypeProblem } from "../../definitions/validate.ts";
 import type { Hooks } from "../../plugin/hooks.ts";
@@ -86,19 +88,26 @@ export class Registrations implements LocalApi {
     from: "remote" | "file",
     options: { readonly replaceExistingChecks?: boolean } = {},
   ): Promise<void> {
-    return this.#inTurn(() => this.#registerService(given, from, options));
+    return this.#change(() => this.#registerService(given, from, options));
   }
 
   deregisterService(id: string): Promise<void> {
-    return this.#inTurn(() => this.#deregisterService(id));
+    return this.#change(() => this.#deregisterService(id));
   }
 
   registerCheck(given: CheckDefinition, from: "remote" | "file"): Promise<void> {
-    return this.#inTurn(() => this.#registerCheck(given, from));
+    return this.#change(() => this.#registerCheck(given, from));
   }
 
   deregisterCheck(id: string): Promise<void> {
-    return this.#inTurn(() => this.#deregisterCheck(id));
+    return this.#change(() => this.#deregisterCheck(id));
+  }
+
+  #change<Value>(act: () => Promise<Value>): Promise<Value> {
+    return this.#inTurn(() => {
+      requireWritable(this.#options.config());
+      return act();
+    });
   }
 
   /**
@@ -231,7 +240,7 @@ export class Registrations implements LocalApi {
   }
 
   setServiceMaintenance(id: string, enable: boolean, reason: string): Promise<boolean> {
-    return this.#inTurn(() => this.#setServiceMaintenance(id, enable, reason));
+    return this.#change(() => this.#setServiceMaintenance(id, enable, reason));
   }
 
   async #setServiceMaintenance(id: string, enable: boolean, reason: string): Promise<boolean> {
@@ -249,7 +258,7 @@ export class Registrations implements LocalApi {
   setNodeMaintenance(enable: boolean, reason: string): Promise<void> {
     const notes = reason === "" ? nodeMaintenanceReason : reason;
     const check = { ...maintenanceCheck, checkId: nodeMaintenanceId, name: "Node Maintenance Mode", notes, serviceId: "" };
-    return this.#inTurn(() => this.#setMaintenance(enable, check, ""));
+    return this.#change(() => this.#setMaintenance(enable, check, ""));
   }
 
   /**
@@ -290,7 +299,7 @@ export class Registrations implements LocalApi {
       service: serviceId,
       check: checkId,
     });
-    await this.deregisterService(serviceId);
+    await this.#inTurn(() => this.#deregisterService(serviceId));
   }
 
   /**
@@ -301,6 +310,7 @@ export class Registrations implements LocalApi {
     return this.#inTurn(async () => {
       const kept = await this.#readKept();
       await this.#forget(this.#load(kept));
+      this.#runner?.resume();
     });
   }
 
@@ -419,6 +429,11 @@ export class Registrations implements LocalApi {
       obsolete.checks.push(definition.id);
       return;
     }
+    const { id, name, notes, serviceId, token } = definition;
+    if (id === nodeMaintenanceId || id === serviceMaintenanceId(serviceId)) {
+      this.#state.setCheck({ ...maintenanceCheck, checkId: id, name, notes, serviceId }, token);
+      return;
+    }
     try {
       requireAllowed(definition, "persisted", this.#options.config());
       // After a restart, nobody knows how the service is. So the check begins as critical, whatever
@@ -462,6 +477,8 @@ export class Registrations implements LocalApi {
         check.serviceId === "" ? "Node entered maintenance mode" : "Service entered maintenance mode",
         check.serviceId === "" ? {} : { service: check.serviceId },
       );
+      const { checkId: id, name, notes, serviceId } = check;
+      await this.#options.persisted?.saveCheck(checkDefinition({ id, name, notes, serviceId, token }));
     } else await this.#deregisterCheck(check.checkId);
   }
 }

@@ -252,10 +252,10 @@ type Parts = ReturnType<typeof partsOf> & ReturnType<typeof surfacesOf>;
 /** The options that many parts need. Each part takes some of them. */
 function givenBy(options: RoleOptions) {
   const { runtime, sockets, config } = options;
-  const { clock, crypto, metrics } = runtime;
+  const { clock, crypto, metrics, agenda } = runtime;
   const logger = options.logger.child("server");
   const streams = sockets && runtime.streams !== undefined ? fromBindAddress(runtime.streams, config.bindAddr) : undefined;
-  return { ...options, clock, crypto, metrics, streams, logger, agentLogger: options.logger };
+  return { ...options, clock, crypto, metrics, agenda, streams, logger, agentLogger: options.logger };
 }
 
 /** Builds the server's parts. Each one gets parts that stand above it. */

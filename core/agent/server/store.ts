@@ -22,6 +22,7 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult } from "../../catalog/commands.ts";
 import { answerOf, type Answers, type ItemOf, type QueryKind, type QueryOf } from "../../catalog/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { requireWritable } from "../../config/snapshot-copy.ts";
 import type { Clock } from "../../ports/mod.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
@@ -62,6 +63,14 @@ export interface ServerStoreOptions {
   readonly datacenters: { store(datacenter: string): StoreApi };
   readonly metrics: StoreMetrics;
 }
+
+const allowedInCopy: ReadonlySet<Command["kind"]> = new Set([
+  "barrier",
+  "restoreBegin",
+  "restoreChunk",
+  "restoreEnd",
+  "restoreDiscard",
+]);
 
 type ServedRequest = Extract<ServerRequest, { readonly kind: "write" | "writePiece" | "readIndex" | "renewSession" }>;
 
@@ -173,6 +182,7 @@ export class ServerStore implements StoreApi {
   async write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.write(command, options);
+    if (!allowedInCopy.has(command.kind)) requireWritable(this.#options.currentConfig());
     const data = encodeCommand(command);
     if (this.#options.group.isLeader()) {
       try {
@@ -195,6 +205,7 @@ export class ServerStore implements StoreApi {
   async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.renewSession(id, options);
+    requireWritable(this.#options.currentConfig());
     const { requests } = this.#options;
     const { value } = await this.#line.act({
       here: async () => this.#renewHere(id),

@@ -22,7 +22,7 @@ import { inviteRoutes } from "./invites.ts";
 import { defaultLimits, type Limits, rateLimiter, writeQueue } from "./limits.ts";
 import type { App, Parts } from "./parts.ts";
 import { bearerOf, refusal } from "./request.ts";
-import { hashOf, matchesHash } from "./secrets.ts";
+import { hashOf, isStrongSecret, matchesHash } from "./secrets.ts";
 import type { RendezvousStorage } from "./storage.ts";
 import { openTable } from "./table.ts";
 import { Tokens, tokenRoutes } from "./tokens.ts";
@@ -47,7 +47,7 @@ const bodyBytesMax = 8192;
 /** Reads the storage, and rejects if that fails. Rejects with `config-invalid` at a bad option. */
 export async function createRendezvous(options: RendezvousOptions): Promise<Rendezvous> {
   const { storage, adminToken, now = Date.now } = options;
-  if (adminToken !== undefined && !/^[!-~]{16,512}$/.test(adminToken)) {
+  if (adminToken !== undefined && !isStrongSecret(adminToken)) {
     const message = 'The admin token must have 16 to 512 characters and no spaces. "consul keygen" makes a good one.';
     throw new AgentError("config-invalid", { message });
   }

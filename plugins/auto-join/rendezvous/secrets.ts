@@ -5,6 +5,11 @@ export function randomHex(bytes: number): string {
   return toHex(crypto.getRandomValues(new Uint8Array(bytes)));
 }
 
+/** True for 16 to 512 characters that fit into a header. */
+export function isStrongSecret(secret: string): boolean {
+  return /^[!-~]{16,512}$/.test(secret);
+}
+
 /** SHA-256, in hexadecimal. */
 export async function hashOf(secret: string): Promise<string> {
   return toHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(secret))));

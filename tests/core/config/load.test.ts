@@ -556,6 +556,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   logRotateMaxFiles: 0,
   watches: [],
   autoReloadConfig: false,
+  snapshotCopy: false,
   plugins: [],
   pidFile: "",
   enableDebug: true,

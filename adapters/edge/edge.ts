@@ -1,0 +1,91 @@
+/**
+ * `proconsul/edge`: Consul as a Durable Object. docs/edge.md tells how to deploy it.
+ *
+ *   request ─► /rendezvous/… ─► the meeting point, which has tokens of its own
+ *          └─► the token ─► sleeper.ts ─► the agent ─► sql-cells.ts    its log, snapshots and files
+ *   alarm ─────────────────────┘              └──────► sql-agenda.ts   its deadlines, and the alarm
+ *
+ * The platform may evict the object at any moment. It holds each answer back until all writes before
+ * it are durable, so nothing that a client has seen is lost. settings.ts reads the Worker's
+ * variables, and platform.ts has the types of the platform.
+ */
+import type { AnyPlugin } from "../../core/plugin/host.ts";
+import { AgentError, messageOf } from "../../core/types/errors.ts";
+import { createRendezvous, durableObjectStorage, type Rendezvous } from "../../plugins/auto-join/rendezvous/extension.ts";
+import { hashOf, matchesHash } from "../../plugins/auto-join/rendezvous/secrets.ts";
+import { httpPlugin } from "../../plugins/http/plugin.ts";
+import { readToken } from "../../plugins/http/query.ts";
+import { createEmbeddedAgent } from "../compose/embed.ts";
+import { createClock } from "../web/clock.ts";
+import { createRuntime } from "../web/runtime.ts";
+import { uncompressed } from "../web/uncompressed.ts";
+import type { ObjectState } from "./platform.ts";
+import { agentDefaults, configOf, type ConsulVariables, tokenOf } from "./settings.ts";
+import { Sleeper } from "./sleeper.ts";
+import { SqlAgenda } from "./sql-agenda.ts";
+import { sqlCells } from "./sql-cells.ts";
+
+export type { ConsulVariables } from "./settings.ts";
+
+/** A subclass passes these to `super`. */
+export interface ConsulOptions {
+  readonly plugins?: readonly AnyPlugin[];
+  /** Milliseconds without a request after which the agent stops. Default: 30,000. */
+  readonly idleTime?: number;
+}
+
+const rendezvousPath = "/rendezvous";
+
+/** The class of the Durable Object. Each object is a Consul of its own, and needs SQLite storage. */
+export class Consul {
+  readonly #state: ObjectState;
+  readonly #variables: ConsulVariables;
+  readonly #sleeper: Sleeper;
+  #rendezvous: Promise<Rendezvous> | undefined;
+
+  constructor(state: ObjectState, variables: ConsulVariables, { plugins = [], idleTime = 30_000 }: ConsulOptions = {}) {
+    this.#state = state;
+    this.#variables = variables;
+    const agenda = new SqlAgenda(state.storage);
+    const openCells = async () => sqlCells(state.storage);
+    const start = () =>
+      createEmbeddedAgent(
+        {
+          createRuntime: (logging) => ({ ...createRuntime({ ...logging, openCells }), agenda }),
+          settings: agentDefaults,
+          plugins: [httpPlugin],
+        },
+        { listen: "none", dataDir: "durable-object", config: configOf(variables), plugins, log: (line) => console.log(line) },
+      ).then(uncompressed);
+    this.#sleeper = new Sleeper({ clock: createClock(), agenda, idleTime, start });
+  }
+
+  /** Answers 403 without the token, and 500 with the reason if the agent cannot start. */
+  async fetch(request: Request): Promise<Response> {
+    try {
+      const token = tokenOf(this.#variables);
+      const url = new URL(request.url);
+      if (url.pathname.startsWith(`${rendezvousPath}/`)) return await this.#meet(request, token);
+      const given = readToken({ query: url.searchParams, header: (name) => request.headers.get(name) ?? undefined });
+      if (await matchesHash(given ?? "", await hashOf(token))) return await this.#sleeper.fetch(request);
+      return new Response("Permission denied: send this Consul's token as X-Consul-Token", { status: 403 });
+    } catch (error) {
+      if (!(error instanceof AgentError)) throw error;
+      return new Response(messageOf(error), { status: 500 });
+    }
+  }
+
+  /** The platform calls this when something is due, and again if it rejects. */
+  alarm(): Promise<void> {
+    return this.#sleeper.onAlarm();
+  }
+
+  async #meet(request: Request, adminToken: string): Promise<Response> {
+    const storage = durableObjectStorage(this.#state.storage);
+    // If this fails, the platform makes a new object, which tries again.
+    this.#rendezvous ??= this.#state.blockConcurrencyWhile(() => createRendezvous({ storage, adminToken }));
+    const url = new URL(request.url);
+    url.pathname = url.pathname.slice(rendezvousPath.length);
+    return (await this.#rendezvous).fetch(new Request(url, request), request.headers.get("CF-Connecting-IP"));
+  }
+}

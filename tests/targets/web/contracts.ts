@@ -1,0 +1,82 @@
+/** The contracts of the web runtime. bundle.ts makes them fit for a browser and for workerd. */
+import { openCellStorage } from "../../../adapters/web/cell-storage.ts";
+import { type OpenCells, removalOf } from "../../../adapters/web/cells.ts";
+import { createRuntime } from "../../../adapters/web/runtime.ts";
+import type { Capability } from "../../../core/ports/mod.ts";
+import { utf8 } from "../../../core/types/bytes.ts";
+import { clockContract } from "../../contract/clock.ts";
+import { compressionContract } from "../../contract/compression.ts";
+import { cryptoContract } from "../../contract/crypto.ts";
+import { logFollowContract } from "../../contract/log-follow.ts";
+import { randomContract } from "../../contract/random.ts";
+import { collect, entry, storageContract, stream } from "../../contract/storage.ts";
+import { pattern } from "../../contract/subject.ts";
+import { telemetryContract } from "../../contract/telemetry.ts";
+import { assert, it } from "../../support/harness.ts";
+import { type Outcome, runCollected } from "./node-test.ts";
+
+/** The ports that the web runtime lacks, and why. */
+const gaps: Partial<Record<Capability, string>> = {
+  datagrams: "there is no UDP",
+  streams: "nothing can listen for TCP",
+  tls: "there are no streams to secure",
+  httpServer: "requests arrive through agent.fetch",
+  httpClient: "fetch gives no control over TLS, proxies and headers",
+  processes: "there are no processes",
+  fileWatch: "there are no files",
+};
+
+/** `openCells` may give the same cells for every name, because each test empties them. */
+export function runWebContracts(name: string, openCells: OpenCells): Promise<readonly Outcome[]> {
+  const runtime = createRuntime({ logSink() {}, logLevel: "error" });
+  const subject = { name, runtime, address: "", port: async () => 0, run: (body: () => Promise<void>) => body() };
+  for (const contract of [clockContract, randomContract, cryptoContract, logFollowContract]) contract(subject);
+  telemetryContract();
+  compressionContract(name, runtime.compression!);
+  cellsContract(name, () => openCells("contracts"));
+  for (const [port, reason] of Object.entries(gaps))
+    it(`gap: no ${port}, because ${reason}`, () => assert.ok(!(port in runtime)));
+  it("gap: the host has no files", () => assert.rejects(runtime.host.readFile("a"), { code: "not-supported" }));
+  return runCollected();
+}
+
+function cellsContract(name: string, openCells: () => ReturnType<OpenCells>): void {
+  const open = async () => openCellStorage(await openCells());
+  const remove = async (prefix: string): Promise<void> => {
+    const cells = await openCells();
+    await cells.change(removalOf(await cells.names(prefix)));
+    await cells.close();
+  };
+  storageContract(name, async () => ({ open, survives: true, dispose: () => remove("") }));
+
+  it("a cell may be larger than a row of the database, and shrink again", async () => {
+    const cells = await openCells();
+    for (const length of [5_000_000, 3]) {
+      await cells.change(new Map([["large", pattern(length)]]));
+      assert.deepEqual(await cells.contents("lar"), [pattern(length)]);
+    }
+    await cells.close();
+  });
+
+  it("a lost entry and a lost piece of a snapshot are noticed", async () => {
+    const before = await open();
+    await before.raft.write({ entries: [entry(1, 1), entry(2, 1), entry(3, 1)] });
+    const meta = await before.snapshots.save(
+      { index: 1, term: 1, configuration: utf8(""), configurationIndex: 1 },
+      stream(utf8("a")),
+    );
+    await before.close();
+    for (const prefix of ["log/0000000000000002", "piece/"]) await remove(prefix);
+    const after = await open();
+    await assert.rejects(after.raft.load(), { code: "wal-corrupt" });
+    await assert.rejects(collect(after.snapshots.read(meta)), { code: "snapshot-corrupt" });
+    await after.close();
+  });
+
+  it("data of a newer format are refused", async () => {
+    const cells = await openCells();
+    await cells.change(new Map([["format", utf8("2").slice()]]));
+    await assert.rejects(openCellStorage(cells), /Use the newer Proconsul/);
+    await remove("");
+  });
+}
