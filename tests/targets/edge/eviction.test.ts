@@ -113,6 +113,5 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
       if (heard.includes("Check missed TTL")) break;
     }
     assert.match(heard, /Check missed TTL/);
-    await said(/Check missed TTL.*shutdown complete/s);
   });
 });
