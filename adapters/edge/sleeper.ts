@@ -5,6 +5,7 @@
  *   asleep ──request or alarm──► starts, and does all that is overdue ──► awake ──idle──► asleep
  */
 import type { Clock, Timer } from "../../core/ports/clock.ts";
+import { inTime } from "../../core/time/in-time.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { AgentHandle } from "../compose/embed.ts";
@@ -37,10 +38,11 @@ export class Sleeper {
     return this.#use(async (agent) => {
       const response = await agent.fetch(request);
       if (response.body === null || response.headers.has("content-length")) return response;
-      // A stream, such as that of `consul monitor`, keeps the agent awake until either side ends it.
+      // A stream keeps the agent awake, but only as long as a blocking query may: the platform
+      // notices a lost client at the next write, and a quiet stream has none.
       const { readable, writable } = new TransformStream();
       const release = this.#hold();
-      response.body.pipeTo(writable).then(release, release);
+      inTime(this.#options.clock, agent.config.maxQueryTime, response.body.pipeTo(writable)).then(release, release);
       return new Response(readable, response);
     });
   }

@@ -21,8 +21,8 @@ const worker = await bundleWorker(`import { Consul as Original } from "proconsul
     }
   }`);
 
-async function start(test: TestContext) {
-  const edge = await deploy(test, worker, { CONSUL_LOCAL_CONFIG: { log_level: "debug", session_ttl_min: "1ms" } });
+async function start(test: TestContext, config: object = {}) {
+  const edge = await deploy(test, worker, { CONSUL_LOCAL_CONFIG: { log_level: "debug", session_ttl_min: "1ms", ...config } });
   const killUntil = async (hour: number): Promise<void> => {
     await edge.killAndRestart();
     await edge.get(`/hours/${hour}`);
@@ -96,22 +96,31 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
     await said(/Session TTL expired.*shutdown complete/s);
   });
 
-  it("stays awake for a blocking query and for a stream, and then sleeps", async (test) => {
-    const { put, get, ask, said } = await start(test);
+  it("stays awake for a blocking query", async (test) => {
+    const { put, get } = await start(test);
     await put("/v1/kv/a", 1);
     const [{ ModifyIndex }] = await get("/v1/kv/a");
     assert.equal(await get(`/v1/kv/a?raw&index=${ModifyIndex}&wait=100ms`), 1);
     const waiting = get(`/v1/kv/a?raw&index=${ModifyIndex}`);
     await put("/v1/kv/a", 2);
     assert.equal(await waiting, 2);
+  });
 
-    const { body } = await ask("/v1/agent/monitor?loglevel=debug");
+  it("ends a quiet stream after max_query_time, and sleeps", async (test) => {
+    const { ask, said } = await start(test, { max_query_time: "100ms" });
+    await (await ask("/v1/agent/monitor")).text();
+    await said(/shutdown complete/);
+  });
+
+  it("stays awake for a stream", async (test) => {
+    const { put, ask } = await start(test);
+    const { body } = await ask("/v1/agent/monitor");
     await put("/v1/agent/check/register", { Name: "beat", TTL: "100ms" });
     let heard = "";
     for await (const piece of body!) {
       heard += Buffer.from(piece);
-      if (heard.includes("Check missed TTL")) break;
+      if (heard.includes("Check missed TTL")) return;
     }
-    assert.match(heard, /Check missed TTL/);
+    assert.fail(`the stream ended after: ${heard}`);
   });
 });
