@@ -27,7 +27,8 @@ const floors = [
   ["adapters/edge"],
 ];
 const pattern = (part) => (part.endsWith("ts") ? part : part.startsWith("plugins/") ? `${part}/` : `${part}/[^/]+$`);
-const within = (folders) => `^(?:${folders.map(pattern).join("|")})`;
+// The pattern of no folders must match no path.
+const within = (folders) => `^(?:${folders.map(pattern).join("|") || "$"})`;
 const oneWay = floors.flatMap((folders, at) =>
   folders.map((folder) =>
     rule(

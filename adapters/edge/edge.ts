@@ -5,8 +5,8 @@
  *          └─► the token ─► sleeper.ts ─► the agent ─► sql-cells.ts    its log, snapshots and files
  *   alarm ─────────────────────┘              └──────► sql-agenda.ts   its deadlines, and the alarm
  *
- * The platform may evict the object at any moment. It holds each answer back until all writes before
- * it are durable, so nothing that a client has seen is lost. settings.ts reads the Worker's
+ * The platform may evict the object at any moment. It holds each answer back until all writes
+ * before it are durable, so nothing that a client has seen is lost. settings.ts reads the Worker's
  * variables, and platform.ts has the types of the platform.
  */
 import type { AnyPlugin } from "../../core/plugin/host.ts";
@@ -36,7 +36,7 @@ export interface ConsulOptions {
 
 const rendezvousPath = "/rendezvous";
 
-/** The class of the Durable Object. Each object is a Consul of its own, and needs SQLite storage. */
+/** The Durable Object. Each one is a Consul of its own, and needs SQLite storage. */
 export class Consul {
   readonly #state: ObjectState;
   readonly #variables: ConsulVariables;

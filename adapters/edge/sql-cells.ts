@@ -8,8 +8,8 @@ const rowBytesMax = 1024 * 1024;
 const lastCharacter = "\u{10ffff}";
 
 /**
- * Cells in a Durable Object's SQLite. `change` does not wait for the disk: the platform lets nothing
- * leave the object before that, and discards the object if the write fails.
+ * Cells in a Durable Object's SQLite. `change` does not wait for the disk: the platform lets
+ * nothing leave the object before that, and discards the object if the write fails.
  */
 export function sqlCells(storage: SqlStorage): Cells {
   const { sql } = storage;

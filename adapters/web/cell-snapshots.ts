@@ -5,8 +5,8 @@ import { snapshotsKept } from "../shared/memory.ts";
 import { type Cells, removalOf, sortable } from "./cells.ts";
 
 /**
- * Snapshots in pieces. The description is written last, and makes a snapshot visible. Pieces without
- * one are swept away, unless they are being read or written.
+ * Snapshots in pieces. The description is written last, and makes a snapshot visible. Pieces
+ * without one are swept away, unless they are being read or written.
  */
 export class CellSnapshots implements SnapshotStore {
   readonly #cells: Cells;
