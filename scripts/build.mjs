@@ -5,6 +5,7 @@ import { existsSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync, 
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { buildLauncher } from "./build-launcher.mjs";
 import { embedPage } from "./build-page.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
@@ -90,6 +91,7 @@ if (process.argv[2] === "tests") {
     minifySyntax: true,
     minifyWhitespace: true,
   });
+  await buildLauncher("dist.new");
   // The entry for Bun whose processes are called "consul agent".
   writeFileSync("dist.new/consul", 'import "./consul-bun.mjs";\n');
   writeFileSync("dist.new/.built", "");

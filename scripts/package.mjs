@@ -2,7 +2,7 @@
 // types of its exports. Prints the path of the package.
 // usage: package.mjs FOLDER
 import { spawnSync } from "node:child_process";
-import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -11,6 +11,9 @@ const out = `.build/package-${process.pid}`;
 const { name, version, description, license, type, engines, exports, optionalDependencies } = JSON.parse(
   readFileSync("package.json", "utf8"),
 );
+
+/** Starts the program on all runtimes: `npx`, `bunx --bun` and `deno run -A npm:proconsul`. */
+const launcher = "dist/consul.cjs";
 
 function run(command, ...args) {
   const { status, stdout, stderr } = spawnSync(command, args, { encoding: "utf8" });
@@ -70,29 +73,19 @@ try {
   writeFileSync(join(out, "types.json"), JSON.stringify({ extends: "../../tsconfig.json", compilerOptions, include: [], files }));
   run(process.execPath, "node_modules/typescript-native/bin/tsc", "-p", join(out, "types.json"));
   for (const source of sources) copyTypes(source.replace(/\.ts$/, ".d.ts"));
-  cpSync("dist", join(out, "dist"), { recursive: true, filter: (file) => !file.includes(".built") });
+  cpSync("dist", join(out, "dist"), { recursive: true, filter: (file) => !file.includes("/.") });
   for (const file of ["README.md", "LICENSE"]) cpSync(file, join(out, file));
   writeFileSync(join(out, "LICENSES-OF-LIBRARIES.md"), licences());
 
-  // The same file starts the program on all runtimes: `consul`, `bunx --bun consul`, and `deno run
-  // -A npm:proconsul/consul`.
-  writeFileSync(
-    join(out, "consul.mjs"),
-    `#!/usr/bin/env node
-const runtime = "Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "node";
-await import(\`./dist/consul-\${runtime}.mjs\`);
-`,
-  );
-  chmodSync(join(out, "consul.mjs"), 0o755);
   for (const entry of Object.values(exports)) entry.types = entry.types.replace(/^\.\/(.*)\.ts$/, "./types/$1.d.ts");
   const manifest = {
     ...{ name, version, description, license, type, engines },
-    bin: { consul: "consul.mjs" },
+    bin: { consul: launcher },
     // Only systemd's units of the type "notify" need it, so it is not installed by itself.
     peerDependencies: optionalDependencies,
     peerDependenciesMeta: Object.fromEntries(Object.keys(optionalDependencies).map((name) => [name, { optional: true }])),
-    exports: { ...exports, "./consul": "./consul.mjs", "./package.json": "./package.json" },
-    files: ["consul.mjs", "dist", "types", "LICENSES-OF-LIBRARIES.md"],
+    exports: { ...exports, "./consul": `./${launcher}`, "./package.json": "./package.json" },
+    files: ["dist", "types", "LICENSES-OF-LIBRARIES.md"],
   };
   writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
   run("npm", "pack", "--silent", `./${out}`, "--pack-destination", process.argv[2]);

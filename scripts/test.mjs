@@ -126,9 +126,16 @@ if (built.status !== 0) {
   })();
   // scripts/test has built the program. From here on nothing is built again, even if files change.
   process.env.CONSUL_AS_BUILT = "1";
+  // These tests cover what a single file could lack: data, plugins, the console, native code.
+  const ofOneFile = of("program").filter((file) => /\/(server|plugins|console-page|process)\.test/.test(file));
   const programs = async () => {
     for (const runtime of runtimes)
       await run(`whole program on ${runtime}`, "node", of("program"), { env: { CONSUL_RUNTIME: runtime }, atOnce: 2 });
+    // npm has no package with the runtime that Deno puts into an executable.
+    for (const runtime of runtimes.filter((name) => name !== "deno" || process.env.DENORT_BIN)) {
+      const env = { CONSUL_RUNTIME: runtime, CONSUL_AS_ONE_FILE: "1" };
+      await run(`whole program as one file of ${runtime}`, "node", ofOneFile, { env, atOnce: 2 });
+    }
   };
   // The first runtime runs all tests. The others run only those that depend on how a runtime
   // handles sockets, files and signals.

@@ -4,10 +4,12 @@ import { mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { buildWithBun } from "./bun.mjs";
+import { buildWithDeno } from "./deno.mjs";
+import { buildWithNode } from "./node.mjs";
 import { run } from "./run.mjs";
 import { ownTarget, programName, targets } from "./targets.mjs";
 
-const builders = { bun: buildWithBun };
+const builders = { bun: buildWithBun, node: buildWithNode, deno: buildWithDeno };
 
 /** Returns the pairs of runtime and target that the arguments ask for. */
 function wanted() {

@@ -5,11 +5,12 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { after, before } from "node:test";
 import { build } from "esbuild";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { assertIgnored, plantIn } from "../support/planted-folder.ts";
 import { type Finished, root, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
@@ -50,6 +51,20 @@ describe("the npm package", () => {
     assert.match(stdout, /^Consul v1\.8\.7\nProconsul v/);
     assert.equal(code, 0);
   });
+
+  const starters: Readonly<Record<string, readonly Words[]>> = {
+    node: [["npx", "--offline"]],
+    bun: [
+      ["bunx", "--no-install"],
+      ["bunx", "--no-install", "--bun"],
+    ],
+  };
+  for (const starter of starters[runtime] ?? [])
+    it(`ignores the current folder under ${starter.join(" ")}`, async () => {
+      const folder = mkdtempSync(join(app, "planted-"));
+      plantIn(folder);
+      await assertIgnored(folder, `PATH=${dirname(installed("bun"))}:${process.env["PATH"]}`, ...starter, "consul");
+    });
 
   it("runs the README's agent inside a program", async () => {
     const [embedded] = examples("README.md");

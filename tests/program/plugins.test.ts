@@ -1,4 +1,4 @@
-/** Plugins as a user writes and loads them: the guide, the scaffold, faulty ones, an executable. */
+/** Plugins as a user writes and loads them: the guide, the scaffold, faulty ones. */
 import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
@@ -25,18 +25,18 @@ function filesOf(page: string): Record<string, string> {
   );
 }
 
-async function followGuide(program: string): Promise<void> {
+async function followGuide(): Promise<void> {
   await using first = await createAgent({ config: { node_name: "first" } });
   const page = guide.replaceAll("127.0.0.1:8301", first.joinAddress!);
   const { cwd, sh } = folderWith(filesOf(page));
   const sessions = [...page.matchAll(/```console\n((?:\$ .*\n)+)([^`]*)```/g)];
   assert.equal(sessions.length, 2);
   for (const [, typed = "", printed] of sessions) {
-    const { stdout, stderr } = await sh(typed.replaceAll("$ consul", `"${program}"`).replaceAll("$ ", ""));
+    const { stdout, stderr } = await sh(typed.replaceAll("$ consul", `"${consulPath}"`).replaceAll("$ ", ""));
     assert.equal(stdout, printed, stderr);
   }
   const command = join(cwd, "here");
-  writeFileSync(command, `#!/bin/sh\ncd "${cwd}" && exec "${program}" "$@"\n`, { mode: 0o755 });
+  writeFileSync(command, `#!/bin/sh\ncd "${cwd}" && exec "${consulPath}" "$@"\n`, { mode: 0o755 });
   const args = ["-config-file=agent.hcl", "-config-file=racks.hcl"];
   const second = await RunningAgent.start({ command, args, ready: /welcome: name=first|\[ERROR\] agent: Plugin/ });
   try {
@@ -49,21 +49,7 @@ async function followGuide(program: string): Promise<void> {
 }
 
 describe("plugins of one's own", () => {
-  it("work as the guide says", () => followGuide(consulPath));
-
-  if (runtime === "bun")
-    it("work in a single executable", async () => {
-      const program = join(temporaryFolder(), "consul");
-      const built = await run(binary, [
-        "build",
-        "--compile",
-        "--external=koffi",
-        join(root, "dist/consul-bun.mjs"),
-        `--outfile=${program}`,
-      ]);
-      assert.equal(built.code, 0, built.stderr);
-      await followGuide(program);
-    });
+  it("work as the guide says", followGuide);
 
   it("are written by `plugin new` with a test, and serve `consul join`", async () => {
     const { sh } = folderWith({});

@@ -1,12 +1,13 @@
 /** The agent as a process among others: its name, its signals, its service manager, its folder. */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { NotifySocket } from "../support/notify-socket.ts";
 import { insist } from "../support/patience.ts";
-import { consulPath, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { assertIgnored, plantIn } from "../support/planted-folder.ts";
+import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
 
 /** Programs in Go ignore these signals. The runtimes end at most of them. */
 const ignored = ["SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGPROF", "SIGIO", "SIGPWR", "SIGPIPE", "SIGWINCH", "SIGCHLD", "SIGURG"];
@@ -43,7 +44,15 @@ describe("the process of an agent", () => {
   });
 
   it("prints its metrics at SIGUSR1, and leaves no debugger open", async () => {
-    agent.signal("SIGUSR1");
+    // The last complete interval has no counter if it ended in the middle of the start.
+    await insist(
+      async () => {
+        agent.signal("SIGUSR1");
+        await agent.request("PUT", "/v1/kv/counted", "");
+        return agent.output;
+      },
+      (output) => output.includes("][C] "),
+    );
     await agent.said(/^\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d [+-]\d{4} \w+\]\[C\] 'consul\.[\w.-]+': Count: \d+ .*Sum: \d+\.\d{3}/m);
     await insist(
       () => isListening(debuggerPort),
@@ -90,22 +99,7 @@ describe("an agent under a service manager", () => {
 describe("the command consul in a folder of somebody else", () => {
   it("neither runs code that the folder names nor reads its settings", async () => {
     const folder = temporaryFolder();
-    const plant = (name: string, content: string): void => writeFileSync(join(folder, name), content);
-    const code = `require("node:fs").writeFileSync(${JSON.stringify(join(folder, "ran"))}, "")`;
-    plant("planted.cjs", code);
-    plant("bunfig.toml", 'preload = ["./planted.cjs"]\n[run]\npreload = ["./planted.cjs"]\n');
-    for (const name of [".env", ".env.local", ".env.production", ".env.development"])
-      plant(name, "CONSUL_HTTP_ADDR=planted.invalid:1\nNODE_OPTIONS=--require=./planted.cjs\n");
-    plant("deno.json", '{"preload": ["./planted.cjs"], "imports": {"node:fs": "./planted.cjs", "koffi": "./planted.cjs"}}');
-    plant("package.json", '{"type": "commonjs", "imports": {"#a": "./planted.cjs"}, "main": "./planted.cjs"}');
-    plant("tsconfig.json", '{"compilerOptions": {"paths": {"*": ["./planted.cjs"]}}}');
-    plant(".npmrc", "node-options=--require=./planted.cjs\n");
-    mkdirSync(join(folder, "node_modules/koffi"), { recursive: true });
-    plant("node_modules/koffi/index.js", code);
-
-    const { stdout, stderr, code: exit } = await run(consulPath, ["kv", "get", "a"], { cwd: folder });
-    assert.equal(existsSync(join(folder, "ran")), false);
-    assert.doesNotMatch(stdout + stderr, /planted/);
-    assert.equal(exit, 1);
+    plantIn(folder);
+    await assertIgnored(folder, consulPath);
   });
 });

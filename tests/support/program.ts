@@ -4,7 +4,7 @@
  * the test.
  */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { copyFileSync, existsSync, mkdtempSync, rmSync } from "node:fs";
 import http from "node:http";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
@@ -15,13 +15,23 @@ import { insist } from "./patience.ts";
 export { freePorts };
 
 export const root = process.env["TEST_ROOT"] as string;
-/** CONSUL_EXECUTABLE names a single executable to test instead of the clone's command. */
-export const consulPath = process.env["CONSUL_EXECUTABLE"] ?? join(root, "scripts/consul");
+const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
+
+/** The clone's command or, with CONSUL_AS_ONE_FILE=1, the runtime's single executable. */
+export const consulPath = process.env["CONSUL_AS_ONE_FILE"]
+  ? copiedAlone(execFileSync(join(root, "scripts/executable"), [runtime], { encoding: "utf8" }).trim())
+  : join(root, "scripts/consul");
+
+/** Inside the clone, an executable could find libraries that a user's machine lacks. */
+function copiedAlone(executable: string): string {
+  const copy = join(temporaryFolder(), "consul");
+  copyFileSync(executable, copy);
+  return copy;
+}
 
 // Build before anything is started. Otherwise the program itself would notice changed sources,
 // build in the middle of a test, and print that it does so.
 if (process.env["CONSUL_AS_BUILT"] === undefined) {
-  const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
   execFileSync(join(root, "scripts/prepare"), [runtime], { stdio: ["ignore", "ignore", "pipe"] });
   process.env["CONSUL_AS_BUILT"] = "1";
 }

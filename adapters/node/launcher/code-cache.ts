@@ -1,0 +1,50 @@
+/**
+ * Keeps the code that V8 compiles for a script, for the script's next run. Node's own compile cache
+ * needs version 22, and lies in the temporary folder. This one lies beside the script, so only a
+ * user who could replace the script can replace it.
+ */
+import { accessSync, constants, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { Script } from "node:vm";
+
+interface CachedScript {
+  /** A function of `require` and `__filename`, in ASCII. The file ends with its own hash. */
+  readonly file: string;
+  /** Each purpose has its own cache, with only the functions that its first run has called. */
+  readonly purpose: string;
+  readonly require: (name: string) => object;
+}
+
+const hashLength = 16;
+
+export function runCached({ file, purpose, require }: CachedScript): void {
+  const source = readFileSync(file, "latin1");
+  // V8 compares only the length of the source, and would take the cache of another build.
+  const cache = `${dirname(file)}/.cache-${source.slice(-hashLength)}-${process.version}-${purpose}`;
+  const cachedData = attempt(() => readFileSync(cache));
+  const script = new Script(source, { filename: file, cachedData });
+  // A mistyped command fails, so there are at most as many caches as commands.
+  if (script.cachedDataRejected !== false) process.once("exit", (code) => code === 0 && attempt(() => save(script, cache)));
+  script.runInThisContext()(require, file);
+}
+
+/** V8 trusts a cache, so it gets its name only when it is wholly on the disk. */
+function save(script: Script, cache: string): void {
+  accessSync(dirname(cache), constants.W_OK);
+  const draft = `${cache}.${process.pid}`;
+  try {
+    writeFileSync(draft, script.createCachedData(), { flag: "wx", mode: 0o644, flush: true });
+    renameSync(draft, cache);
+  } finally {
+    rmSync(draft, { force: true });
+  }
+}
+
+/** Without a cache, the script only starts more slowly. */
+function attempt<Result>(act: () => Result): Result | undefined {
+  try {
+    return act();
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,42 @@
+// Builds the launcher and the script of the short commands (see adapters/node/launcher).
+import { createHash } from "node:crypto";
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
+import { build } from "esbuild";
+
+/** Options of esbuild for one script that Node runs without its loader of ES modules. */
+export const asScript = {
+  bundle: true,
+  format: "cjs",
+  platform: "node",
+  target: "es2023",
+  logLevel: "warning",
+  supported: { "dynamic-import": false },
+  define: { "import.meta.url": "__filename" },
+};
+
+export async function buildLauncher(folder) {
+  const shell = readFileSync("adapters/node/launcher/launcher.sh", "utf8");
+  await build({
+    ...asScript,
+    entryPoints: ["adapters/node/launcher/launcher.ts"],
+    outfile: `${folder}/consul.cjs`,
+    supported: {},
+    // The shell takes ":" for a command that does nothing, and JavaScript for a string.
+    banner: { js: `#!/usr/bin/env sh\n":" /*\n${shell}*/;` },
+  });
+  chmodSync(`${folder}/consul.cjs`, 0o755);
+  const { outputFiles } = await build({
+    ...asScript,
+    entryPoints: ["adapters/node/main.ts"],
+    // launcher.sh sends the commands that need these files to the whole program.
+    external: ["run-agent", "plugins", "discover"].map((name) => `./adapters/compose/${name}.ts`),
+    minify: true,
+    legalComments: "none",
+    write: false,
+  });
+  // esbuild escapes all characters beyond ASCII, except those in regular expressions.
+  const escaped = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  const code = outputFiles[0].text.replace(/[\u0080-\uffff]/g, escaped);
+  const hash = createHash("sha256").update(code).digest("hex");
+  writeFileSync(`${folder}/commands.cjs`, `(function (require, __filename) {${code}}) // ${hash}`);
+}

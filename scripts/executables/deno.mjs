@@ -1,0 +1,8 @@
+import { resolve } from "node:path";
+import { run } from "./run.mjs";
+
+/** Deno downloads its runtime "denort" from its makers, unless DENORT_BIN names that file. */
+export function buildWithDeno({ output }) {
+  const flags = ["--allow-all", "--no-check", "--no-config", "--no-lock", "--no-npm", `--output=${output}`];
+  run(resolve(".toolchain/deno/node_modules/.bin/deno"), ["compile", ...flags, "dist/consul-deno.mjs"]);
+}

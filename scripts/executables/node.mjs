@@ -1,0 +1,55 @@
+import { chmodSync, copyFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { run } from "./run.mjs";
+
+/** Node looks for this text in its own file to learn whether it carries a program. */
+const sentinelFuse = "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2";
+
+/**
+ * Such a program cannot import files, so plugins go through the compiler after a failed attempt.
+ * Node's own refusal would print a warning.
+ */
+const quietRequire = `"use strict";
+require = ((builtIn) => (name) => {
+  if (builtIn("node:module").isBuiltin(name)) return builtIn(name);
+  throw new Error("a single executable of Node cannot import " + name);
+})(require);`;
+
+/** Puts the program into a copy of the Node that runs this script. */
+export async function buildWithNode({ target, scratch, output }) {
+  // A new clone has esbuild only since scripts/prepare has run.
+  const { build } = await import("esbuild");
+  const { asScript } = await import("../build-launcher.mjs");
+
+  const outfile = join(scratch, "consul.cjs");
+  await build({
+    ...asScript,
+    entryPoints: ["dist/consul-node.mjs"],
+    outfile,
+    minifyWhitespace: true,
+    banner: { js: quietRequire },
+    logLevel: "error",
+  });
+  const settings = {
+    main: "consul.cjs",
+    output: "program.blob",
+    useCodeCache: true,
+    disableExperimentalSEAWarning: true,
+    assets: target.startsWith("linux") ? { "koffi.node": koffiFor(target) } : {},
+  };
+  writeFileSync(join(scratch, "settings.json"), JSON.stringify(settings));
+  run(process.execPath, ["--experimental-sea-config", "settings.json"], { cwd: scratch });
+
+  copyFileSync(process.execPath, output);
+  chmodSync(output, 0o755);
+  const isSigned = target.startsWith("darwin");
+  if (isSigned) run("codesign", ["--remove-signature", output]);
+  const resource = ["NODE_SEA_BLOB", join(scratch, settings.output), "--macho-segment-name", "NODE_SEA"];
+  run("node_modules/.bin/postject", [output, ...resource, "--sentinel-fuse", sentinelFuse]);
+  if (isSigned) run("codesign", ["--sign", "-", output]);
+}
+
+function koffiFor(target) {
+  const [, processor, system = "linux"] = target.split("-");
+  return resolve(`node_modules/@koromix/koffi-linux-${processor}/${system}_${processor}/koffi.node`);
+}

@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { run } from "./program.ts";
+
+/** Fills a folder with the files by which a stranger could make a runtime run code. */
+export function plantIn(folder: string): void {
+  const plant = (name: string, content: string): void => writeFileSync(join(folder, name), content);
+  const code = `require("node:fs").writeFileSync(${JSON.stringify(join(folder, "ran"))}, "")`;
+  plant("planted.cjs", code);
+  plant("bunfig.toml", 'preload = ["./planted.cjs"]\n[run]\npreload = ["./planted.cjs"]\n');
+  for (const name of [".env", ".env.local", ".env.production", ".env.development"])
+    plant(name, "CONSUL_HTTP_SSL=true\nNODE_OPTIONS=--require=./planted.cjs\n");
+  plant("deno.json", '{"preload": ["./planted.cjs"], "imports": {"node:fs": "./planted.cjs", "koffi": "./planted.cjs"}}');
+  plant("package.json", '{"type": "commonjs", "imports": {"#a": "./planted.cjs"}, "main": "./planted.cjs"}');
+  plant("tsconfig.json", '{"compilerOptions": {"paths": {"*": ["./planted.cjs"]}}}');
+  mkdirSync(join(folder, "node_modules/koffi"), { recursive: true });
+  plant("node_modules/koffi/index.js", code);
+}
+
+/** Types `consul`, spelled as `words`, in a planted folder. Fails if the folder has any effect. */
+export async function assertIgnored(folder: string, ...words: readonly string[]): Promise<void> {
+  const { stdout, stderr } = await run("env", [...words, "kv", "get", "-http-addr=127.0.0.1:1", "a"], { cwd: folder });
+  assert.equal(existsSync(join(folder, "ran")), false);
+  assert.match(stdout + stderr, /^Error.*"http:\/\/127\.0\.0\.1:1\/.*connection refused/);
+}

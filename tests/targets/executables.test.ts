@@ -1,0 +1,60 @@
+/** scripts/executable. scripts/test also runs a part of tests/program with what it builds. */
+import { readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { median } from "../bench/side-by-side/figures.ts";
+import { memoryOf } from "../bench/side-by-side/process.ts";
+import { builtExecutable } from "../support/executable.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { root, run, RunningAgent } from "../support/program.ts";
+
+async function millisOfVersion(command: string): Promise<number> {
+  const took: number[] = [];
+  while (took.length < 5) {
+    const typed = performance.now();
+    assert.match((await run(command, ["version"], { env: bare })).stdout, /^Consul v1\.8\.7\n/);
+    took.push(performance.now() - typed);
+  }
+  return Math.round(median(took) as number);
+}
+
+/** A machine without any runtime, or settings for one. */
+const bare = { PATH: "/nowhere", NODE_EXTRA_CA_CERTS: "" };
+
+describe("scripts/executable", () => {
+  for (const runtime of ["bun", "node"] as const)
+    it(`builds a file that runs an agent where ${runtime} is not installed`, async () => {
+      const command = await builtExecutable(runtime);
+      const version = await millisOfVersion(command);
+      const started = performance.now();
+      const agent = await RunningAgent.start({ command, env: bare });
+      try {
+        assert.match((await agent.request("PUT", "/v1/kv/a", "1")).body, /^true/);
+        const figures = [
+          `${Math.round(statSync(command).size / 1e6)} MB`,
+          `start ${Math.round(performance.now() - started)} ms`,
+          `memory ${Math.round(memoryOf(agent.pid) / 1024)} MiB`,
+        ];
+        console.log(`MEASURED: one file of ${runtime}: ${figures.join(", ")}, \`consul version\` ${version} ms`);
+      } finally {
+        await agent.stop();
+      }
+    });
+
+  it("builds for another processor and C library", async () => {
+    const file = readFileSync(await builtExecutable("bun", "linux-arm64-musl"));
+    assert.ok(file.subarray(0, 4096).includes("/lib/ld-musl-aarch64.so.1"));
+    assert.ok(file.includes("Consul agent running!"));
+  });
+
+  it("refuses what it cannot build, and names the choices", async () => {
+    for (const [words, refusal] of [
+      ["go", /"go" is no runtime; choose bun, node, deno or all/],
+      ["bun --target amiga", /"amiga" is no target; choose linux-x64, /],
+      ["node --target windows-x64", /node builds only for this machine .*use bun for windows-x64/],
+    ] as const) {
+      const { code, stderr } = await run(join(root, "scripts/executable"), words.split(" "));
+      assert.match(stderr, refusal);
+      assert.equal(code, 1);
+    }
+  });
+});
