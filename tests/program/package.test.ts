@@ -200,7 +200,7 @@ createAgent().then(async (agent) => {
 
     for (const condition of ["browser", "workerd"])
       it(`bundles for ${condition} without a module of Node`, async () => {
-        const stdin = { contents: importing([".", "web", "client", "rendezvous"]), resolveDir: app };
+        const stdin = { contents: importing([".", "web", "edge", "plugin", "http", "client", "rendezvous"]), resolveDir: app };
         const { warnings } = await build({ ...bundling, stdin, write: false, platform: "neutral", conditions: [condition] });
         assert.deepEqual(warnings, []);
       });

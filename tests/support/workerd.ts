@@ -8,7 +8,8 @@ import type { Readable } from "node:stream";
 import { assert } from "./harness.ts";
 import { root, temporaryFolder } from "./program.ts";
 
-const workerd: string = createRequire(join(root, "package.json"))("workerd").default;
+/** The path of the program. */
+export const workerd: string = createRequire(join(root, "package.json"))("workerd").default;
 const folders = temporaryFolder();
 
 export interface Worker {

@@ -1,9 +1,7 @@
 /** The client's suite in workerd, without its compatibility with Node, and in Chromium. */
 import { readFileSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, before } from "node:test";
-import { buildSync } from "esbuild";
 import type { Page } from "playwright-core";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { caseNames, suiteConfig } from "../adapters/client/suite.ts";
@@ -12,10 +10,10 @@ import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { patience } from "../support/patience.ts";
 import { root, run, temporaryFolder } from "../support/program.ts";
+import { workerd } from "../support/workerd.ts";
+import { bundleForWeb } from "./web/bundle.ts";
 
-const workerd: string = createRequire(join(root, "package.json"))("workerd").default;
-const entryPoints = [join(root, "tests/adapters/client/suite.ts")];
-const suite = buildSync({ entryPoints, bundle: true, format: "esm", write: false }).outputFiles[0]!.text;
+const suite = await bundleForWeb("tests/adapters/client/suite.ts");
 const read = (file: string): string => readFileSync(join(root, file), "utf8");
 
 /** The date is the earliest that docs/client.md allows. */
