@@ -12,7 +12,7 @@ const intervalMin = 50;
 
 /**
  * Yields the present state, and then each different one. A slow reader skips states, but always
- * gets the last. Ends with `break` or the `signal`. Outlives "unavailable", and throws other errors.
+ * gets the last. Ends with `break` or the `signal`. Outlives "unavailable", and no other error.
  */
 export type Watch<State> = AsyncGenerator<State, void, void>;
 
