@@ -5,9 +5,10 @@ import { relative } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 
-const page = "plugins/ui/page";
+export const page = "plugins/ui/page";
 /** The main script, the icons of the tab, workers, and each style sheet named after its folder. */
 const entry = /^main\.tsx$|^style\/tab.*\.svg$|\/worker\.ts$|^([\w-]+)\/\1\.css$/;
+export const pageEntries = () => readdirSync(page, { recursive: true }).filter((file) => entry.test(file)).sort();
 
 /** An esbuild plugin that puts the built page in the place of plugins/ui/bundle.ts. */
 export const embedPage = {
@@ -20,9 +21,8 @@ export const embedPage = {
 };
 
 async function buildPage() {
-  const entries = readdirSync(page, { recursive: true }).filter((file) => entry.test(file));
   const { outputFiles, metafile } = await build({
-    entryPoints: entries.sort().map((file) => `${page}/${file}`),
+    entryPoints: pageEntries().map((file) => `${page}/${file}`),
     outbase: page,
     outdir: "page",
     chunkNames: "[hash]",

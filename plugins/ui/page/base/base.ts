@@ -12,7 +12,14 @@
  */
 import type { PageFacts } from "../../facts.ts";
 
-export const facts: PageFacts & { api: string; assets: string } = JSON.parse(document.getElementById("facts")!.textContent);
+interface Places {
+  readonly api: string;
+  readonly assets: string;
+  /** The addresses of built files by their names, in a page that has no server. */
+  readonly files?: Readonly<Record<string, string>>;
+}
+
+export const facts: PageFacts & Places = JSON.parse(document.getElementById("facts")!.textContent);
 
 /** The address of the console, with a slash at its end. */
 export const root = new URL(document.baseURI);
@@ -20,4 +27,4 @@ export const root = new URL(document.baseURI);
 document.querySelector("base")!.href = root.href;
 
 /** The address of a built file, such as "kv/worker/worker.js". */
-export const assetUrl = (file: string): string => `${root.href}${facts.assets}${file}`;
+export const assetUrl = (file: string): string => facts.files?.[file] ?? `${root.href}${facts.assets}${file}`;

@@ -1,0 +1,53 @@
+/** One lesson at a time. Its commands are buttons that type into the terminal. */
+import { useSignal } from "@preact/signals";
+import { Icon } from "./icon.tsx";
+import { lessons } from "./lessons.ts";
+import type { Session } from "./session.ts";
+
+interface TourProps {
+  readonly session: Session;
+  readonly showPage: (page: string) => void;
+  readonly onEnd: () => void;
+}
+
+export function Tour({ session, showPage, onEnd }: TourProps) {
+  const at = useSignal(0);
+  const done = useSignal<ReadonlySet<string>>(new Set());
+  const { title, text, commands, page } = lessons[at.value]!;
+  const isLast = at.value === lessons.length - 1;
+
+  function turn(step: number): void {
+    session.interrupt();
+    at.value += step;
+  }
+  async function run(command: string): Promise<void> {
+    session.interrupt();
+    showPage(page);
+    if ((await session.run(command)) === 0) done.value = new Set(done.value).add(title + command);
+  }
+  return (
+    <section class="card tour" aria-label="Tour">
+      <header>
+        <h2 aria-live="polite">{title}</h2>
+        <small class="faint grow">
+          {at.value + 1} of {lessons.length}
+        </small>
+        <button type="button" class="btn tiny icon" aria-label="Back" disabled={at.value === 0} onClick={() => turn(-1)}>
+          <Icon name="back" />
+        </button>
+        <button type="button" class="btn tiny main" onClick={isLast ? onEnd : () => turn(1)}>
+          {isLast ? "Finish" : "Next"}
+        </button>
+      </header>
+      <div class="pad">
+        <p class="dim">{text}</p>
+        {commands.map((command) => (
+          <button type="button" class="lesson-command" key={title + command} onClick={() => run(command)}>
+            <code class="grow">{command}</code>
+            <Icon name={done.value.has(title + command) ? "check" : "play"} /> Run
+          </button>
+        ))}
+      </div>
+    </section>
+  );
+}
