@@ -8,7 +8,10 @@ import { build } from "esbuild";
 export const page = "plugins/ui/page";
 /** The main script, the icons of the tab, workers, and each style sheet named after its folder. */
 const entry = /^main\.tsx$|^style\/tab.*\.svg$|\/worker\.ts$|^([\w-]+)\/\1\.css$/;
-export const pageEntries = () => readdirSync(page, { recursive: true }).filter((file) => entry.test(file)).sort();
+export const pageEntries = () =>
+  readdirSync(page, { recursive: true })
+    .filter((file) => entry.test(file))
+    .sort();
 
 /** An esbuild plugin that puts the built page in the place of plugins/ui/bundle.ts. */
 export const embedPage = {

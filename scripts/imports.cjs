@@ -24,7 +24,9 @@ const floors = [
   ["adapters/compose"],
   ["adapters/compose/cluster"],
   ["adapters/node", "adapters/bun", "adapters/deno", "adapters/web"],
-  ["adapters/edge"],
+  ["adapters/playground/shell"],
+  ["adapters/playground/page"],
+  ["adapters/edge", "adapters/playground"],
 ];
 const pattern = (part) => (part.endsWith("ts") ? part : part.startsWith("plugins/") ? `${part}/` : `${part}/[^/]+$`);
 // The pattern of no folders must match no path.
@@ -62,7 +64,7 @@ module.exports = {
     rule("the catalog sees no port", { path: "^core/catalog/" }, { path: "^core/(ports|time)/" }),
     rule(
       "runtimes know only ports",
-      { path: "^adapters/(?!compose/|edge/|sim/)([^/]+)/(?!main\\.ts|embed\\.ts)" },
+      { path: "^adapters/(?!compose/|edge/|playground/|sim/)([^/]+)/(?!main\\.ts|embed\\.ts)" },
       { path: "^(core/(?!ports/|types/|codec/|time/|go/|dns/)|plugins/|adapters/(?!$1/|shared/|node-api/))" },
     ),
     rule("the page's base looks down", { path: `${page}base/` }, { path: `${page}(?!base/)` }),

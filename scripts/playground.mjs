@@ -20,7 +20,8 @@ async function bundle(entry, options) {
   return outputFiles[0].text;
 }
 
-const json = (id, value) => `<script type="application/json" id="${id}">${JSON.stringify(value).replaceAll("<", "\\u003c")}</script>`;
+const json = (id, value) =>
+  `<script type="application/json" id="${id}">${JSON.stringify(value).replaceAll("<", "\\u003c")}</script>`;
 const hashOf = (script) => `'sha256-${createHash("sha256").update(script).digest("base64")}'`;
 
 const files = {};

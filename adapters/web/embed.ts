@@ -4,14 +4,18 @@ import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
 import type { OpenCells } from "./cells.ts";
+import { openIndexedDb } from "./indexed-db.ts";
 import { createRuntime } from "./runtime.ts";
 import { uncompressed } from "./uncompressed.ts";
 
 export type { AgentHandle } from "../compose/embed.ts";
 export type { Cells } from "./cells.ts";
+export { eraseData } from "./indexed-db.ts";
+
+const platformCells = typeof indexedDB === "undefined" ? undefined : openIndexedDb;
 
 export interface CreateWebAgentOptions extends CreateAgentOptions {
-  /** Opens the database that `dataDir` names. */
+  /** Opens the database that `dataDir` names. In a browser, the default is IndexedDB. */
   readonly openCells?: OpenCells;
 }
 
@@ -19,7 +23,7 @@ export interface CreateWebAgentOptions extends CreateAgentOptions {
  * Starts a server without sockets, and resolves when it is ready. Rejects with `config-invalid` if
  * the options ask for sockets or files.
  */
-export async function createAgent({ openCells, ...options }: CreateWebAgentOptions = {}): Promise<AgentHandle> {
+export async function createAgent({ openCells = platformCells, ...options }: CreateWebAgentOptions = {}): Promise<AgentHandle> {
   if ((options.listen ?? "none") !== "none" || options.joinCode !== undefined)
     refuse("Cannot listen or join: browsers and edge runtimes have no sockets. Ask the agent with agent.fetch");
   return createEmbeddedAgent(

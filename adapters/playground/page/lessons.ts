@@ -45,7 +45,7 @@ export const lessons: readonly Lesson[] = [
   {
     title: "Share configuration",
     text: "Store a key and watch it. Then edit its value in the console: the watch prints each change until you stop it.",
-    commands: ["consul kv put greeting hello", "consul watch -type=key -key=greeting consul kv get greeting"],
+    commands: ["consul kv put greeting hello", "consul watch -type=key -key=greeting \\\n  'consul kv get greeting'"],
     page: "kv",
   },
   {

@@ -14,12 +14,18 @@ export function Terminal({ session }: { session: Session }) {
   useLayoutEffect(() => void log.current?.scrollTo(0, 0), [blocks.findLast(({ kind }) => kind === "command")]);
   useLayoutEffect(() => {
     // Ctrl-C also works while a button of the tour has the focus. With a selection it copies.
-    const listen = ({ ctrlKey, key }: KeyboardEvent) => ctrlKey && key === "c" && `${getSelection()}` === "" && session.interrupt();
+    const listen = ({ ctrlKey, key }: KeyboardEvent) =>
+      ctrlKey && key === "c" && `${getSelection()}` === "" && session.interrupt();
     addEventListener("keydown", listen);
     return () => removeEventListener("keydown", listen);
   }, [session]);
   return (
-    <section class="card terminal" aria-label="Terminal" data-busy={isBusy}>
+    <section
+      class="card terminal"
+      aria-label="Terminal"
+      onPointerUp={({ currentTarget }) => `${getSelection()}` === "" && focusWithMouse(currentTarget.querySelector("textarea"))}
+      data-busy={isBusy}
+    >
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it */}
       <div class="screen" ref={log} role="log" aria-label="Output" tabIndex={0}>
         <div>
@@ -41,6 +47,9 @@ export function Terminal({ session }: { session: Session }) {
     </section>
   );
 }
+
+/** On a touch screen, the focus would bring up a keyboard that covers the tour. */
+const focusWithMouse = (field: HTMLElement | null): void => void (matchMedia("(hover: hover)").matches && field?.focus());
 
 function Prompt({ session, placeholder }: { session: Session; placeholder: string }) {
   /** The place in the history. At -1 stands the line that was being typed. */
@@ -72,13 +81,24 @@ function Prompt({ session, placeholder }: { session: Session; placeholder: strin
     else if (key === "ArrowDown" && !value.slice(selectionEnd).includes("\n")) recall(field, -1);
     // On an empty line Tab moves on, so that the keyboard is not trapped.
     else if (key === "Tab" && value !== "") void complete(field);
-    else if (key === "^c" && selectionStart === selectionEnd && !session.running.value) session.print("command", `${take(field)}^C`);
+    else if (key === "^c" && selectionStart === selectionEnd && !session.running.value)
+      session.print("command", `${take(field)}^C`);
     else if (key === "^l") session.print("output", formFeed);
     else if (key === "^u") take(field);
     else return;
     event.preventDefault();
   }
   return (
-    <textarea aria-label="Command" rows={1} placeholder={placeholder} spellcheck={false} autocapitalize="off" autocomplete="off" enterkeyhint="send" onKeyDown={onKeyDown} />
+    <textarea
+      ref={focusWithMouse}
+      aria-label="Command"
+      rows={1}
+      placeholder={placeholder}
+      spellcheck={false}
+      autocapitalize="off"
+      autocomplete="off"
+      enterkeyhint="send"
+      onKeyDown={onKeyDown}
+    />
   );
 }

@@ -32,8 +32,8 @@ export function Tour({ session, showPage, onEnd }: TourProps) {
         <small class="faint grow">
           {at.value + 1} of {lessons.length}
         </small>
-        <button type="button" class="btn tiny icon" aria-label="Back" disabled={at.value === 0} onClick={() => turn(-1)}>
-          <Icon name="back" />
+        <button type="button" class="btn tiny bare" disabled={at.value === 0} onClick={() => turn(-1)}>
+          Back
         </button>
         <button type="button" class="btn tiny main" onClick={isLast ? onEnd : () => turn(1)}>
           {isLast ? "Finish" : "Next"}

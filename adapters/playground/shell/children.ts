@@ -17,11 +17,12 @@ export function childrenOf(parent: Process, execute: Program): ProcessRunner {
       const pipe = new Pipe();
       const streams = { stdin, stdout: pipe.write, stderr: pipe.write };
       const code = await execute(argv, { ...parent, ...streams, env: { ...parent.env, ...env }, interrupt: stop.signal });
+      const wasStopped = stop.signal.aborted;
       timer.cancel();
       unlink();
       const all = pipe.read();
       const written = { output: all.subarray(-outputBytesMax), outputBytesTotal: all.length };
-      return stop.signal.aborted ? { kind: "timeout", ...written } : { kind: "exited", code, ...written };
+      return wasStopped ? { kind: "timeout", ...written } : { kind: "exited", code, ...written };
     },
     start({ argv, env, stdin }) {
       const stop = new AbortController();

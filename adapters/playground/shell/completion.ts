@@ -5,7 +5,16 @@ import { Pipe } from "./pipe.ts";
 import type { Process } from "./program.ts";
 import { programs, runScript } from "./shell.ts";
 
-const paths = ["agent/checks", "agent/self", "catalog/nodes", "catalog/services", "health/service/", "kv/", "session/list", "status/leader"];
+const paths = [
+  "agent/checks",
+  "agent/self",
+  "catalog/nodes",
+  "catalog/services",
+  "health/service/",
+  "kv/",
+  "session/list",
+  "status/leader",
+];
 
 /** `line` ends at the cursor. All `choices` agree on `addition`, which goes there. */
 export async function complete(line: string, process: Process): Promise<{ addition: string; choices: readonly string[] }> {

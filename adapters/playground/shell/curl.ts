@@ -4,7 +4,8 @@ import { type Bytes, utf8 } from "../../../core/types/bytes.ts";
 import { reasonOf } from "../../shared/http-status.ts";
 import type { Process, Program } from "./program.ts";
 
-const usage = "usage: curl [-fiLsS] [-X METHOD] [-H 'NAME: VALUE'] [-d DATA|@FILE] [--data-binary DATA|@FILE] localhost:8500/v1/…";
+const usage =
+  "usage: curl [-fiLsS] [-X METHOD] [-H 'NAME: VALUE'] [-d DATA|@FILE] [--data-binary DATA|@FILE] localhost:8500/v1/…";
 const switches = { f: "fail", i: "include", L: "location", s: "silent", S: "show-error", h: "help" };
 const longNames: Readonly<Record<string, string>> = { ...switches, X: "request", H: "header", d: "data" };
 const valued = ["request", "header", "data", "data-binary", "url"];

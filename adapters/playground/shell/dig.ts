@@ -10,7 +10,12 @@ const edns = { type: "OPT", name: ".", udpPayloadSize: 4096 } as Answer;
 export const dig: Program = async (args, { machine, stdout }) => {
   const { name, type } = readQuestion(args);
   const query = dnsPacket.encode({ type: "query", questions: [{ name, type }], additionals: [edns] });
-  const { flags = 0, answers = [], authorities = [], additionals = [] } = dnsPacket.decode(Buffer.from(await machine.askDns(query)));
+  const {
+    flags = 0,
+    answers = [],
+    authorities = [],
+    additionals = [],
+  } = dnsPacket.decode(Buffer.from(await machine.askDns(query)));
   if (args.includes("+short")) {
     for (const record of answers) stdout(`${dataOf(record)}\n`);
     return 0;
@@ -42,7 +47,10 @@ function dataOf(record: Answer): string {
       return `${mname}. ${rname}. ${serial} ${refresh} ${retry} ${expire} ${minimum}`;
     }
     case "TXT":
-      return [record.data].flat().map((part) => JSON.stringify(String(part))).join(" ");
+      return [record.data]
+        .flat()
+        .map((part) => JSON.stringify(String(part)))
+        .join(" ");
     case "CNAME":
     case "NS":
     case "PTR":

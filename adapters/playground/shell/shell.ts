@@ -20,7 +20,12 @@ import { expand, parse, type Stage } from "./syntax.ts";
 import { assignment, tools } from "./tools.ts";
 
 export const programs: ReadonlyMap<string, Program> = new Map(
-  Object.entries<Program>({ consul: (args, process) => consul(args, process, childrenOf(process, execute)), curl, dig, ...tools }),
+  Object.entries<Program>({
+    consul: (args, process) => consul(args, process, childrenOf(process, execute)),
+    curl,
+    dig,
+    ...tools,
+  }),
 );
 
 /** Resolves with the exit code of the last command. Never rejects. */

@@ -12,7 +12,8 @@ interface Pipeline {
   readonly stages: Stage[];
 }
 
-const token = /[^\S\n]+|\\\n|#[^\n]*|(?<sign>&&|\|\||>>|[|;\n>]|<(?!<))|(?<word>(?!\d>)(?:'[^']*'|"(?:\\.|[^"\\`])*"|\\.|[^\s'"\\|&;<>()`])+)|(?<stray><<|\d>|.)/gs;
+const token =
+  /[^\S\n]+|\\\n|#[^\n]*|(?<sign>&&|\|\||>>|[|;\n>]|<(?!<))|(?<word>(?!\d>)(?:'[^']*'|"(?:\\.|[^"\\`])*"|\\.|[^\s'"\\|&;<>()`])+)|(?<stray><<|\d>|.)/gs;
 
 /** Throws an error that names the mistake. */
 export function parse(script: string): readonly Pipeline[] {

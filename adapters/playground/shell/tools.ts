@@ -53,7 +53,9 @@ export const tools: Readonly<Record<string, Program>> = {
   }),
   async grep([wanted, ...paths], process) {
     if (wanted === undefined || wanted.startsWith("-")) throw new Error("usage: grep PLAIN-TEXT [FILE…]");
-    const found = text(await input(paths, process)).split("\n").filter((line) => line.includes(wanted));
+    const found = text(await input(paths, process))
+      .split("\n")
+      .filter((line) => line.includes(wanted));
     process.stdout(lines(found));
     return found.length > 0 ? 0 : 1;
   },
