@@ -51,7 +51,11 @@ const consoleHtml = documentOf({
   script: consoleScript,
 });
 
-const script = await bundle(`${playground}/playground.tsx`, { inject: [`${playground}/buffer.ts`] });
+const script = await bundle(`${playground}/playground.tsx`, {
+  inject: [`${playground}/buffer.ts`],
+  // The usual build tries `eval` once, which the policy reports.
+  alias: { "cbor-x/encode": "cbor-x/index-no-eval" },
+});
 // The frame inherits the policy. It lets no request leave the page.
 const policy = `default-src 'none'; script-src ${hashOf(script)} ${hashOf(consoleScript)}; style-src 'unsafe-inline' data:; img-src data:; worker-src data:; form-action 'none'`;
 const html = documentOf({

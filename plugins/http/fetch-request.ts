@@ -55,7 +55,8 @@ export class FetchRequest implements HttpRequest {
     if (declared !== null && Number(declared) > bytesMax) throw tooLarge(Number(declared), bytesMax);
     const stream = this.#request.body;
     if (stream === null) return emptyBytes;
-    if (declared !== null) {
+    // The requests of some browsers, such as Firefox, have no stream.
+    if (declared !== null || stream === undefined) {
       const whole = new Uint8Array(await this.#request.arrayBuffer().catch(gone));
       if (whole.length > bytesMax) throw tooLarge(whole.length, bytesMax);
       return whole;

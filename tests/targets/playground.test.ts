@@ -1,14 +1,13 @@
 /** The built playground, opened from a file in Chromium. */
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { pathToFileURL } from "node:url";
-import { gzipSync } from "node:zlib";
 import type { Page } from "playwright-core";
 import { accessible, closeBrowser, needsChromium, sees, visit } from "../console/support/browser.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { root } from "../support/program.ts";
+import { printFigures } from "./browser/figures.ts";
 
 const file = join(root, ".build/playground.html");
 const url = pathToFileURL(file).href;
@@ -52,6 +51,7 @@ async function shareKeys(page: Page): Promise<void> {
   await click(page, "consul watch");
   await sees(page.getByRole("log"), /^hello\s*$/);
   await consoleOf(page).getByText("greeting").first().click();
+  await consoleOf(page).getByRole("button", { name: "Edit", exact: true }).click();
   await consoleOf(page).locator("textarea").fill("salve");
   await consoleOf(page).getByRole("button", { name: "Save" }).click();
   await sees(page.getByRole("log"), "salve");
@@ -72,12 +72,7 @@ async function shareKeys(page: Page): Promise<void> {
 async function measure(page: Page): Promise<void> {
   await consoleOf(page).locator("h1").waitFor();
   const start = await page.evaluate(() => performance.getEntriesByName("ready")[0]!.startTime);
-  const tools = await page.context().newCDPSession(page);
-  await tools.send("HeapProfiler.collectGarbage");
-  const { usedSize } = await tools.send("Runtime.getHeapUsage");
-  const html = readFileSync(file);
-  const size = `${Math.round(html.length / 1e3)} kB (${Math.round(gzipSync(html).length / 1e3)} gzipped)`;
-  console.log(`MEASURED: playground: ${size}, ready after ${Math.round(start)} ms, heap ${Math.round(usedSize / 1e6)} MB`);
+  await printFigures(page, { target: "the playground", file, start });
 }
 
 describe("the playground", () => {

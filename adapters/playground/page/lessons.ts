@@ -24,13 +24,13 @@ export const lessons: readonly Lesson[] = [
     title: "Register a service",
     text: "Consul knows which services run where. Tell it of two web servers, and see them appear in the console.",
     commands: ["cat web.hcl", "consul services register web.hcl"],
-    page: "overview",
+    page: "services",
   },
   {
     title: "Find it",
     text: "Programs ask for a service by its name, over DNS or HTTP. They need no library and no list of addresses.",
     commands: ["dig +short web.service.consul", "curl 'localhost:8500/v1/catalog/service/web?pretty'"],
-    page: "services",
+    page: "services/web",
   },
   {
     title: "Break it",

@@ -43,7 +43,9 @@ export function Tour({ session, showPage, onEnd }: TourProps) {
         <p class="dim">{text}</p>
         {commands.map((command) => (
           <button type="button" class="lesson-command" key={title + command} onClick={() => run(command)}>
-            <code class="grow">{command}</code>
+            <code class="grow">
+              {command.split(/(\s+)/).map((word) => (word.startsWith("-") ? <span key={word}>{word}</span> : word))}
+            </code>
             <Icon name={done.value.has(title + command) ? "check" : "play"} /> Run
           </button>
         ))}

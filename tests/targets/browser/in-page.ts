@@ -1,0 +1,31 @@
+/** The parts of the tests that need sources in the page, and not the built library. */
+import { openIndexedDb } from "../../../adapters/web/indexed-db.ts";
+import { type Bytes, utf8 } from "../../../core/types/bytes.ts";
+import { assert, it } from "../../support/harness.ts";
+import { runWebContracts } from "../web/contracts.ts";
+
+it("a change is one strict transaction", async () => {
+  const cells = await openIndexedDb("strict");
+  const { transaction } = IDBDatabase.prototype;
+  const seen: string[] = [];
+  IDBDatabase.prototype.transaction = function (this: IDBDatabase, ...args: Parameters<typeof transaction>) {
+    const begun = transaction.apply(this, args);
+    seen.push(begun.durability);
+    begun.addEventListener("complete", () => seen.push("complete"));
+    return begun;
+  };
+  await cells.change(new Map(Object.entries({ a: utf8("1"), b: undefined, c: utf8("3") })));
+  IDBDatabase.prototype.transaction = transaction;
+  assert.deepEqual(seen, ["strict", "complete"]);
+  await cells.close();
+});
+
+it("a change that fails halfway leaves nothing", async () => {
+  const cells = await openIndexedDb("halfway");
+  const unstorable = Symbol() as unknown as Bytes;
+  await assert.rejects(cells.change(new Map(Object.entries({ a: utf8("1"), b: unstorable }))), /cloned/);
+  assert.deepEqual(await cells.names(""), []);
+  await cells.close();
+});
+
+export const outcomes = await runWebContracts("Chromium", openIndexedDb);
