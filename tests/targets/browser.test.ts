@@ -1,15 +1,13 @@
 /** The web runtime and the built library `proconsul/web` in Chromium. */
-import { join } from "node:path";
 import { after } from "node:test";
 import type { JSHandle, Page } from "playwright-core";
 import type { AgentHandle } from "../../adapters/web/embed.ts";
 import { closeBrowser, needsChromium, newProfile } from "../console/support/browser.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { root } from "../support/program.ts";
 import { printFigures } from "./browser/figures.ts";
 import { bundleForWeb, judge } from "./web/bundle.ts";
 
-const library = join(root, "dist/web.mjs");
+const library = await bundleForWeb("dist/web.mjs");
 /** The test answers all requests itself. */
 const origin = "http://localhost";
 
@@ -17,7 +15,7 @@ async function inProfile(act: (openTab: () => Promise<Page>) => Promise<void>): 
   const profile = await newProfile({});
   const headers = { "content-type": "text/html", "content-security-policy": "default-src 'none'; script-src 'self'" };
   await profile.route("**", (route) => route.fulfill({ headers, body: "<!doctype html>" }));
-  await profile.route("**/web.mjs", (route) => route.fulfill({ path: library }));
+  await profile.route("**/web.mjs", (route) => route.fulfill({ body: library, contentType: "text/javascript" }));
   await act(async () => {
     const page = await profile.newPage();
     await page.goto(origin);
@@ -60,7 +58,11 @@ describe("an agent in a browser", () => {
       const [first, second] = [await openTab(), await openTab()];
       const begun = performance.now();
       const agent = await startKept(first);
-      await printFigures(first, { target: "an agent in IndexedDB", file: library, start: performance.now() - begun });
+      await printFigures(first, {
+        target: "an agent in IndexedDB",
+        content: Buffer.from(library),
+        start: performance.now() - begun,
+      });
       await Promise.all(
         [startKept(second), call(second, 'eraseData("kept")')].map((tried) => assert.rejects(tried, /another tab/)),
       );

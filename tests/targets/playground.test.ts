@@ -1,5 +1,6 @@
 /** The built playground, opened from a file in Chromium. */
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -72,7 +73,7 @@ async function shareKeys(page: Page): Promise<void> {
 async function measure(page: Page): Promise<void> {
   await consoleOf(page).locator("h1").waitFor();
   const start = await page.evaluate(() => performance.getEntriesByName("ready")[0]!.startTime);
-  await printFigures(page, { target: "the playground", file, start });
+  await printFigures(page, { target: "the playground", content: readFileSync(file), start });
 }
 
 describe("the playground", () => {

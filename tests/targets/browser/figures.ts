@@ -1,16 +1,14 @@
-import { readFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import type { Page } from "playwright-core";
 
 /** Prints a row of the README's table of targets. `start` is in milliseconds. */
 export async function printFigures(
   page: Page,
-  { target, file, start }: { target: string; file: string; start: number },
+  { target, content, start }: { target: string; content: Buffer; start: number },
 ): Promise<void> {
   const tools = await page.context().newCDPSession(page);
   await tools.send("HeapProfiler.collectGarbage");
   const { usedSize } = await tools.send("Runtime.getHeapUsage");
-  const content = readFileSync(file);
   const size = `${Math.round(content.length / 1e3)} kB (${Math.round(gzipSync(content).length / 1e3)} gzipped)`;
   console.log(`MEASURED: ${target}: ${size}, start ${Math.round(start)} ms, heap ${Math.round(usedSize / 1e6)} MB`);
 }
