@@ -25,24 +25,31 @@ export async function* changes(terms: Terms): AsyncGenerator<Figure> {
   const baseline = await (command ? startServer({ ...terms, command }) : startServer(terms, temporaryFolder(), keepsNothing));
   await inTurns(ours, baseline, 64, fillSeconds);
   for (const clients of [1, 64]) {
-    const fewer: number[] = [];
-    const dearer: number[] = [];
+    const rates: Pair[] = [];
+    const times: Pair[] = [];
     for (let pair = 0; pair < pairs; pair++) {
       // The longer load includes several snapshots.
       const [own, other] = await inTurns(ours, baseline, clients, clients === 1 ? 1 : terms.seconds);
-      fewer.push(100 * (1 - own.rate / other.rate));
-      dearer.push(100 * (own.processor / other.processor - 1));
+      rates.push({ cost: other.rate - own.rate, base: other.rate });
+      times.push({ cost: own.processor - other.processor, base: other.processor });
     }
     const name = `changes and history, ${clients === 1 ? "1 client" : `${clients} clients`}`;
-    yield* withError(`${name}, fewer KV puts`, fewer);
-    yield* withError(`${name}, more processor time for one`, dearer);
+    yield* withError(`${name}, fewer KV puts`, rates);
+    yield* withError(`${name}, more processor time for one`, times);
   }
   const value = (memoryOf(ours.pid) - memoryOf(baseline.pid)) / 1024;
   yield { name: "changes and history, more memory when full of small values", unit: "MiB", value };
 }
 
-function* withError(name: string, percentages: readonly number[]): Generator<Figure> {
-  const { mean, standardError } = meanOf(percentages);
+interface Pair {
+  readonly cost: number;
+  readonly base: number;
+}
+
+function* withError(name: string, measured: readonly Pair[]): Generator<Figure> {
+  // A mean of ratios would count a snapshot of one server more than a snapshot of the other.
+  const base = meanOf(measured.map((pair) => pair.base)).mean;
+  const { mean, standardError } = meanOf(measured.map(({ cost }) => (100 * cost) / base));
   yield { name, unit: "%", value: mean };
   yield { name: `${name}, standard error`, unit: "%", value: standardError };
 }
