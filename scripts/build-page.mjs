@@ -23,6 +23,13 @@ export const embedPage = {
   },
 };
 
+/** Only main.tsx and the pages, which are NAME/NAME.tsx, have preloads. */
+function preloadsOf([output, { entryPoint = "", imports }]) {
+  const [, main, name] = /\/page\/(?:(main)|([\w-]+)\/\2)\.tsx$/.exec(entryPoint) ?? [];
+  const imported = imports.filter(({ kind }) => kind === "import-statement").map(({ path }) => path);
+  return main || name ? [{ entry: main ?? name, scripts: [output, ...imported].map((path) => relative("page", path)) }] : [];
+}
+
 async function buildPage() {
   const { outputFiles, metafile } = await build({
     entryPoints: pageEntries().map((file) => `${page}/${file}`),
@@ -43,11 +50,10 @@ async function buildPage() {
   const files = Object.fromEntries(
     outputFiles.map(({ path, contents }) => [relative("page", path), gzipSync(contents, { level: 9 }).toString("base64")]),
   );
-  const imported = metafile.outputs["page/main.js"].imports.filter(({ kind }) => kind === "import-statement");
   return {
     version: createHash("sha256").update(JSON.stringify(files)).digest("hex").slice(0, 10),
     sprite: readFileSync(`${page}/style/sprite.svg`, "utf8"),
-    preloads: imported.map(({ path }) => relative("page", path)),
+    preloads: Object.entries(metafile.outputs).flatMap(preloadsOf),
     files,
   };
 }

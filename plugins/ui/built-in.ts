@@ -33,7 +33,7 @@ export async function serveBuiltIn(request: PageRequest, path: string, facts: Pa
   if (!rest.startsWith("~")) {
     // The browser resolves against the path as it was sent, in which "%2F" is no slash.
     const base = upwards(depth(target.split("?")[0] as string) - depth(path));
-    const html = documentOf(bundle, base, { ...facts, api: `${upwards(depth(path))}v1/` });
+    const html = documentOf(bundle, base, rest.split("/")[1] || "overview", { ...facts, api: `${upwards(depth(path))}v1/` });
     return fileReply("index.html", utf8(html), [...guards, "Cache-Control", "no-cache"]);
   }
   const zipped = files.get(rest);
@@ -47,8 +47,15 @@ const depth = (path: string): number => path.split("/").length - 2;
 const upwards = (levels: number): string => (levels > 0 ? "../".repeat(levels) : "./");
 
 /** Every address in it is relative, so a reverse proxy may put any path before it. */
-function documentOf({ version, sprite, preloads }: Bundle, base: string, facts: PageFacts & { api: string }): string {
+function documentOf(
+  { version, sprite, preloads, files }: Bundle,
+  base: string,
+  page: string,
+  facts: PageFacts & { api: string },
+): string {
   const assets = `~${version}/`;
+  const scripts = new Set(preloads.flatMap(({ entry, scripts }) => (entry === "main" || entry === page ? scripts : [])));
+  const style = `${page}/${page}.css`;
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -59,10 +66,13 @@ function documentOf({ version, sprite, preloads }: Bundle, base: string, facts: 
 <link rel="stylesheet" href="${assets}style/style.css">
 <script type="application/json" id="facts">${JSON.stringify({ ...facts, assets }).replaceAll("<", "\\u003c")}</script>
 <script type="module" src="${assets}main.js"></script>
-${preloads.map((file) => `<link rel="modulepreload" href="${assets}${file}">`).join("\n")}
+${[...scripts].map((file) => `<link rel="modulepreload" href="${assets}${file}">`).join("\n")}
+${style in files ? `<link rel="preload" as="style" href="${assets}${style}">` : ""}
 <body>
 ${sprite}
 <noscript>The console of this Consul agent needs JavaScript.</noscript>
-<div id="console"></div>
+<div id="console"><header class="side"><div class="brand">
+<svg class="logo" aria-hidden="true"><use href="#logo"/></svg><span>Proconsul</span>
+</div></header></div>
 `;
 }

@@ -4,8 +4,8 @@ export interface Bundle {
   readonly version: string;
   /** The icons, as one SVG element. */
   readonly sprite: string;
-  /** The files that main.js imports at once. */
-  readonly preloads: readonly string[];
+  /** The scripts that "main" and each page need at once. The browser would find them one by one. */
+  readonly preloads: readonly { readonly entry: string; readonly scripts: readonly string[] }[];
   /** The content of each file, compressed with gzip, in base64. */
   readonly files: Readonly<Record<string, string>>;
 }

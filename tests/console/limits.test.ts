@@ -4,6 +4,7 @@ import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before } from "node:test";
 import { gzipSync } from "node:zlib";
+import type { Page } from "playwright-core";
 import { bundle } from "../../plugins/ui/bundle.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { accessible, needsChromium, sees, timed, visit } from "./support/browser.ts";
@@ -11,6 +12,16 @@ import { heading, lists, press } from "./support/hands.ts";
 import { hostile } from "./support/hostile.ts";
 import { measureChanges, measureOpening, measureScrolling, measureTyping } from "./support/measures.ts";
 import { Site } from "./support/site.ts";
+
+/** Files that the page fetches ahead for later use are no part of the first page. */
+const filesOfFirstPage = (page: Page): Promise<string[]> =>
+  page.evaluate(() => {
+    const ahead = performance.getEntriesByName("first page loaded")[0]!.startTime;
+    return performance
+      .getEntriesByType("resource")
+      .filter(({ startTime }) => startTime < ahead)
+      .map(({ name }) => name);
+  });
 
 describe("the console under strain", needsChromium, () => {
   let site: Site;
@@ -25,15 +36,8 @@ describe("the console under strain", needsChromium, () => {
   it("stays within its budget of bytes", () =>
     visit(site.url("overview"), {}, async (page) => {
       await heading(page, "Both services are passing");
-      await measureOpening(page);
-      // Files that the page fetches ahead for later use are no part of the first page.
-      const loaded = await page.evaluate(() => {
-        const ahead = performance.getEntriesByName("first page loaded")[0]!.startTime;
-        return performance
-          .getEntriesByType("resource")
-          .filter(({ startTime }) => startTime < ahead)
-          .map(({ name }) => name);
-      });
+      await measureOpening(page, "while the browser starts");
+      const loaded = await filesOfFirstPage(page);
       const bytes = (wanted: (file: string) => boolean) =>
         Object.entries(bundle!.files).reduce(
           (sum, [file, content]) => sum + (wanted(file) ? Buffer.byteLength(content, "base64") : 0),
@@ -50,6 +54,13 @@ describe("the console under strain", needsChromium, () => {
       for (const [part, [size, limit]] of Object.entries(budget))
         console.log(`MEASURED: console, ${part}: ${(size / 1024).toFixed(1)} of ${limit} KiB`);
       for (const [part, [size, limit]] of Object.entries(budget)) assert.ok(size > 0 && size <= limit * 1024, part);
+    }));
+
+  it("names all scripts of the first page in its document", () =>
+    visit(site.url("services"), {}, async (page) => {
+      await measureOpening(page, "with an empty cache");
+      const named = await page.$$eval("link[rel=modulepreload]", (links: HTMLLinkElement[]) => links.map(({ href }) => href));
+      assert.deepEqual((await filesOfFirstPage(page)).filter((url) => url.endsWith(".js")).sort(), named.sort());
     }));
 
   it("works behind a reverse proxy under any path", async () => {
@@ -179,6 +190,10 @@ describe("the console under strain", needsChromium, () => {
       await few();
       await measureTyping(page.getByLabel("Search services"), "svc-4321");
       await lists(page, "svc-4321");
+      await page.getByRole("link", { name: "svc-4321" }).focus();
+      await press(page, "Escape");
+      await sees(page, "svc-1");
+      assert.equal(await page.locator("tbody :focus").count(), 0, "the focus has passed to another row");
       await page.goto(site.url("services/fleet"));
       await fill(() => "fleet");
       await sees(page, "All 5,000 instances are passing.");

@@ -19,4 +19,7 @@ import { Shell } from "./shell/shell.tsx";
 followLinks();
 listenToKeys();
 watchAgent();
-render(<Shell />, document.getElementById("console") as HTMLElement);
+const container = document.getElementById("console") as HTMLElement;
+// The document brings an empty side bar, which the browser shows while the scripts load.
+container.replaceChildren();
+render(<Shell />, container);

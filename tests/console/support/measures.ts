@@ -5,12 +5,12 @@ import type { Site } from "./site.ts";
 
 const print = (text: string): void => console.log(`MEASURED: console, ${text}`);
 
-export async function measureOpening(page: Page): Promise<void> {
+export async function measureOpening(page: Page, occasion: string): Promise<void> {
   const times = await page.waitForFunction(() => {
     const [paint, loaded] = ["first-contentful-paint", "first page loaded"].map((name) => performance.getEntriesByName(name)[0]);
     return paint && loaded && `first paint: ${paint.startTime.toFixed()} ms, page loaded: ${loaded.startTime.toFixed()} ms`;
   });
-  print(String(await times.jsonValue()));
+  print(`${occasion}, ${await times.jsonValue()}`);
 }
 
 /** Reads the CPU time of the main thread from now on, and the heap without its garbage. */
@@ -53,8 +53,10 @@ export async function measureScrolling(page: Page): Promise<void> {
 }
 
 export async function measureTyping(field: Locator, text: string): Promise<void> {
+  // Finding the field is Playwright's work, so it comes before the meter starts.
+  const found = (await field.elementHandle())!;
   const meter = await meterOf(field.page());
-  const times = await field.evaluate(async (input: HTMLInputElement, text) => {
+  const times = await found.evaluate(async (input: HTMLInputElement, text) => {
     const times: number[] = [];
     for (const key of text) {
       const begun = performance.now();

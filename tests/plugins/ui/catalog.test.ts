@@ -1,4 +1,6 @@
 /** The console's reasoning about health, without a browser. */
+import { utf8 } from "../../../core/types/bytes.ts";
+import { parseList } from "../../../plugins/ui/page/base/json-list.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { buildCatalog, type Check, type NodeRecord } from "../../../plugins/ui/page/catalog/model.ts";
 import { matcher, nearest } from "../../../plugins/ui/page/catalog/search.ts";
@@ -26,6 +28,24 @@ describe("the console's catalog", () => {
 
   it("rates a service by its worst instance, and lets maintenance hide a failure", () => {
     assert.equal(catalog.services.map(({ name, health }) => `${name} ${health}`).join(), "cart crit,web crit,db maint,auth ok");
+  });
+
+  it("sorts rightly after names have come or gone", () => {
+    const after = (...names: string[]) => {
+      const { services, instances } = finish(buildCatalog([node("n", names)], catalog));
+      return [services, instances].map((list) => list.map(({ name }) => name).join());
+    };
+    assert.deepEqual(after("web", "auth"), ["auth,web", "auth,web"]);
+    assert.deepEqual(after("web", "b10", "b9"), ["b9,b10,web", "b9,b10,web"]);
+  });
+
+  it("parses a list object by object, and refuses anything else", () => {
+    const parse = (text: string) => finish(parseList(utf8(text)));
+    const list = [{ "}": '"}{', path: "订单\\" }, {}, { deep: [{ er: {} }] }];
+    for (const indent of [0, 4]) assert.deepEqual(parse(JSON.stringify(list, null, indent)), list);
+    for (const empty of ["null\n", "[]"]) assert.deepEqual(parse(empty), []);
+    for (const wrong of ["", "<html>", "{}", "[{}", "[{}{}]", '[{"a":"}]', '["{}"]', "[[{}]]"])
+      assert.throws(() => parse(wrong), SyntaxError);
   });
 
   it("tells a lost node once, and a service's own trouble beside it", () => {

@@ -6,6 +6,7 @@
  *   router.ts                        the address bar
  *   api.ts  agent.ts                 single requests, and the agent that answers them
  *   live.ts  connections.ts          blocking queries, within the browser's six connections
+ *   turns.ts  json-list.ts           long work, and long answers, between frames
  *   keyboard.ts  commands.ts         keys and palette entries, offered by mounted components
  *
  * This file knows where the page has come from.

@@ -98,7 +98,7 @@ async function follow<Data>(question: Question<Data>, stop: AbortSignal): Promis
       if (question.index !== undefined) giveBack ??= takeConnection();
       const interval = giveBack && question.index ? gatherTime : (question.every ?? pollInterval);
       const rest = (answer.value.data && question.restAfter?.(answer.value.data)) || 0;
-      await pause(Math.max(interval, rest, readingTime * restFactor), stop);
+      await pause(Math.max(interval - readingTime, rest, readingTime * restFactor), stop);
     } catch (error) {
       if (stop.aborted) break;
       // The agent may come back with another state, in which the index means nothing.

@@ -15,7 +15,8 @@ setInterval(() => {
 
 const formats = computed(() => {
   const locale = settings.language.value === "zh" ? "zh-CN" : "en-GB";
-  const format = (options: Intl.DateTimeFormatOptions) => new Intl.DateTimeFormat(locale, options).format;
+  // Making a format takes milliseconds, so each waits for its first use.
+  const format = (options: Intl.DateTimeFormatOptions) => computed(() => new Intl.DateTimeFormat(locale, options));
   return {
     clock: format({ timeStyle: "short" }),
     seconds: format({ timeStyle: "medium" }),
@@ -29,7 +30,7 @@ const formats = computed(() => {
 /** Without a form: the clock within 24 hours, the weekday within 6 days, then the date. */
 export function timeText(time: number, form?: keyof typeof formats.value): string {
   const age = Date.now() - time;
-  return formats.value[form ?? (age < day ? "clock" : age < 6 * day ? "weekday" : "date")](time);
+  return formats.value[form ?? (age < day ? "clock" : age < 6 * day ? "weekday" : "date")].value.format(time);
 }
 
 const units = words(

@@ -6,10 +6,13 @@ export function words<Words extends object>(en: Words, zh: NoInfer<Words>): Word
   return new Proxy(en, { get: (_, name) => (settings.language.value === "zh" ? zh : en)[name as keyof Words] });
 }
 
-const grouped = new Intl.NumberFormat("en");
+let grouped: Intl.NumberFormat | undefined;
 
 /** "4,812", in both languages. */
-export const figure = (count: number): string => grouped.format(count);
+export function figure(count: number): string {
+  grouped ??= new Intl.NumberFormat("en");
+  return grouped.format(count);
+}
 
 /** "1 check", "2 checks". */
 export const plural = (count: number, one: string, many = `${one}s`): string => `${figure(count)} ${count === 1 ? one : many}`;

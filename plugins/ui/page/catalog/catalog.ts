@@ -10,12 +10,16 @@
  *   detail.tsx                   the frame of one service or node
  *   health.tsx  instances.tsx    marks, pulses, and a table of instances
  */
+import { parseList } from "../base/json-list.ts";
 import { type Live, useLive } from "../base/live.ts";
 import { href } from "../base/router.ts";
 import { betweenFrames } from "../base/turns.ts";
-import { buildCatalog, type Catalog, type Subject } from "./model.ts";
+import { buildCatalog, type Catalog, type NodeRecord, type Subject } from "./model.ts";
 
-const read = async (response: Response) => betweenFrames(buildCatalog((await response.json()) ?? []));
+async function read(response: Response, before: Catalog | undefined): Promise<Catalog> {
+  const records = await betweenFrames(parseList<NodeRecord>(new Uint8Array(await response.arrayBuffer())));
+  return betweenFrames(buildCatalog(records, before));
+}
 
 export const useCatalog = (): Live<Catalog> => useLive("internal/ui/nodes", { read });
 

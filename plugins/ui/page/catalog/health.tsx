@@ -1,11 +1,12 @@
 /** Small pictures and phrases for the health of one subject. */
+import { useMemo } from "preact/hooks";
 import { day, timeText } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { type Health, healthWords, Icon, Mark, Time } from "../parts/parts.ts";
 import { hrefOf } from "./catalog.ts";
 import { causesOf, countOf, type Instance, isTroubled, type Service, type Subject, worst } from "./model.ts";
 import { type Past, useSince } from "./past.ts";
-import { joined } from "./spans.ts";
+import { joined, type Span } from "./spans.ts";
 import { t } from "./words.ts";
 
 const pipsMax = 12;
@@ -59,8 +60,8 @@ export function Tags({ tags }: { tags: readonly string[] }) {
   const shown = [...tags.slice(0, tagsMax), ...(tags.length > tagsMax ? [`+${tags.length - tagsMax}`] : [])];
   return (
     <div class="cut no-phone">
-      {shown.map((tag) => [
-        <span key={tag} class="tag">
+      {shown.map((tag, at) => [
+        <span key={at} class="tag">
           {visible(tag)}
         </span>,
         " ",
@@ -74,8 +75,8 @@ export function Pips({ service: { instances, health } }: { service: Service }) {
   if (instances.length > pipsMax) return <span class="small dim cut">{share(health)}</span>;
   return (
     <span class="pips" role="img" aria-label={share("ok")}>
-      {instances.map(({ key, health }) => (
-        <Icon key={key} class="pip" name={`p-${health}`} />
+      {instances.map(({ health }, at) => (
+        <Icon key={at} class="pip" name={`p-${health}`} />
       ))}
     </span>
   );
@@ -94,13 +95,19 @@ const strokes = { ok: ["p0", 15], warn: ["p1", 12], crit: ["p2", 8], maint: ["pm
 /** The worst state of each half hour. The time before the servers' memory begins is grey. */
 export function Pulse({ subject, past }: { subject: Service | Instance; past: Past }) {
   const spans = past.of(subject);
+  // Most days are quiet, and stay the same picture through any change of the catalog.
+  return useMemo(() => <Strokes spans={spans} past={past} />, [spans.length > 0 && spans, past.start, past.knownFrom]);
+}
+
+function Strokes({ spans, past }: { spans: readonly Span[]; past: Pick<Past, "start" | "knownFrom"> }) {
   const timeAt = (step: number) => past.start + step * stepTime;
   const runs: Run[] = [];
   for (let step = 0; step < steps; step++) {
     // The last step is open, because the servers' clocks may be ahead of the browser's.
     const end = step === steps - 1 ? Infinity : timeAt(step + 1);
-    const within = spans.filter(({ from, to }) => from < end && to > timeAt(step));
-    const health = end <= past.knownFrom ? "lost" : worst(within.map((span) => span.health));
+    let health: Health = "ok";
+    for (const span of spans) if (span.from < end && span.to > timeAt(step)) health = worst([health, span.health]);
+    if (end <= past.knownFrom) health = "lost";
     const last = runs.at(-1);
     if (last?.health === health) last.to++;
     else runs.push({ health, from: step, to: step + 1 });

@@ -44,9 +44,12 @@ export function Listing<Row extends Listed>({ kind, all, search, columns, cells,
   const selection = useSignal<ReadonlySet<string>>(new Set(history.state?.selected));
   const asks = isExpression(text);
   const filter = useLive(asks ? `internal/ui/${kind}s` : undefined, { query: { filter: text }, read: readNames });
-  const found = useMemo(() => all.filter(asks ? ({ name }) => filter.data?.has(name) : matcher(text)), [all, text, filter.data]);
+  const found = useMemo(
+    () => (text === "" ? all : all.filter(asks ? ({ name }) => filter.data?.has(name) : matcher(text))),
+    [all, text, filter.data],
+  );
   const rows = useMemo(() => {
-    const kept = found.filter(({ health }) => state === "" || stateNames[health] === state);
+    const kept = state === "" ? [...found] : found.filter(({ health }) => stateNames[health] === state);
     const order = orders.get(sort.replace(/^-/, ""));
     return order ? kept.sort(sort.startsWith("-") ? (a, b) => order(b, a) : order) : kept;
   }, [found, state, sort]);

@@ -71,6 +71,8 @@ export type Subject = Instance | Node | Service;
 export interface Catalog {
   readonly nodes: readonly Node[];
   readonly services: readonly Service[];
+  /** The alphabetical place of each name of a service. It may hold names that are gone. */
+  readonly places: ReadonlyMap<string, number>;
   readonly instances: readonly Instance[];
 }
 
@@ -86,7 +88,20 @@ export const worst = (all: readonly Health[]): Health => all.reduce((a, b) => (s
 export const isTroubled = ({ health }: { health: Health }): boolean => health === "crit" || health === "warn";
 /** DNS hands out instances that warn, too. */
 export const answers = ({ health }: Rated): boolean => health === "ok" || health === "warn";
-export const countOf = (all: readonly Rated[], health: Health): number => all.filter((one) => one.health === health).length;
+
+const tallies = new WeakMap<readonly Rated[], Record<Health, number>>();
+
+/** Goes through a list only once, however many parts of the page ask. The list must not change. */
+export function countOf(all: readonly Rated[], health: Health): number {
+  let tally = tallies.get(all);
+  if (tally === undefined) {
+    tally = { crit: 0, warn: 0, lost: 0, maint: 0, ok: 0 };
+    for (const one of all) tally[one.health]++;
+    tallies.set(all, tally);
+  }
+  return tally[health];
+}
+
 /** The checks that give a subject its health. */
 export const causesOf = ({ checks, health }: Rated): Check[] => checks.filter((check) => healthOf(check) === health);
 export const keyOn = (node: string, id: string): string => `${node}\0${id}`;
@@ -95,11 +110,23 @@ export function endpointOf({ address, record: { Port } }: Instance): string {
   return Port ? `${address.includes(":") ? `[${address}]` : address}:${Port}` : address;
 }
 
-export const compareNames = new Intl.Collator("en", { numeric: true }).compare;
-const worstFirst = (a: Rated, b: Rated): number => severity[b.health] - severity[a.health] || compareNames(a.name, b.name);
+/** Is made at its first use, because loading its tables would delay the first drawing. */
+let collator: Intl.Collator | undefined;
 
-export function grouped<Item>(items: readonly Item[], keyOf: (item: Item) => string): Map<string, Item[]> {
-  const groups = new Map<string, Item[]>();
+export function compareNames(a: string, b: string): number {
+  collator ??= new Intl.Collator("en", { numeric: true });
+  return collator.compare(a, b);
+}
+
+type Order = (a: Rated, b: Rated) => number;
+const worstFirst: Order = (a, b) => severity[b.health] - severity[a.health];
+
+/** Adds to `groups`, if it is given. */
+export function grouped<Item>(
+  items: readonly Item[],
+  keyOf: (item: Item) => string,
+  groups = new Map<string, Item[]>(),
+): Map<string, Item[]> {
   for (const item of items) {
     const group = groups.get(keyOf(item));
     if (group === undefined) groups.set(keyOf(item), [item]);
@@ -114,38 +141,55 @@ export function rate(checks: readonly Check[]): Health {
   return all.includes("maint") ? "maint" : worst(all);
 }
 
-/** Pauses, because thousands of instances take longer than a frame. */
-export function* buildCatalog(records: readonly NodeRecord[]): Steps<Catalog> {
+/** Comparing names costs more than all else, so the known places serve until a new name appears. */
+function* placesOf(records: readonly NodeRecord[], known: Catalog["places"] = new Map()): Steps<Catalog["places"]> {
+  if (records.every(({ Services }) => (Services ?? []).every(({ Service }) => known.has(Service)))) return known;
+  const names = new Set(records.flatMap(({ Services }) => (Services ?? []).map(({ Service }) => Service)));
+  yield;
+  return new Map((yield* sorted([...names], compareNames)).map((name, place) => [name, place]));
+}
+
+/** Pauses, because thousands of instances take longer than a frame. `before` only saves work. */
+export function* buildCatalog(records: readonly NodeRecord[], before?: Catalog): Steps<Catalog> {
+  const places = yield* placesOf(records, before?.places);
+  const order: Order = (a, b) => worstFirst(a, b) || places.get(a.name)! - places.get(b.name)!;
+  // Its keys are in alphabetical order, which the sorting by health keeps.
+  const byName = new Map<string, Instance[]>();
+  for (const name of places.keys()) byName.set(name, []);
   const nodes: Node[] = [];
+  const instances: Instance[] = [];
   for (const record of records) {
     yield;
-    nodes.push(buildNode(record));
+    const node = buildNode(record, order);
+    nodes.push(node);
+    for (const instance of node.instances) instances.push(instance);
+    grouped(node.instances, ({ name }) => name, byName);
   }
-  const instances = nodes.flatMap((node) => node.instances);
   const services: Service[] = [];
-  for (const [name, own] of grouped(instances, ({ name }) => name))
-    if (services.push(buildService(name, own)) % rowsBetweenPauses === 0) yield;
+  for (const [name, own] of byName) if (own.length > 0 && services.push(buildService(name, own)) % rowsBetweenPauses === 0) yield;
   // Lost nodes lead the list, and servers lead the nodes of equal health.
   const rank = (node: Node) => 2 * (node.agent === "lost" ? severity.crit + 1 : severity[node.health]) + Number(node.isServer);
   return {
-    nodes: yield* sorted(nodes, (a, b) => rank(b) - rank(a) || worstFirst(a, b)),
+    nodes: yield* sorted(nodes, (a, b) => rank(b) - rank(a) || worstFirst(a, b) || compareNames(a.name, b.name)),
     services: yield* sorted(services, worstFirst),
+    places,
     instances,
   };
 }
 
+/** Uses loops, since `flatMap` is several times slower. */
 function buildService(name: string, instances: Instance[]): Service {
-  return {
-    kind: "service",
-    name,
-    health: worst(instances.map(({ health }) => health)),
-    checks: instances.flatMap(causesOf),
-    tags: [...new Set(instances.flatMap(({ record }) => record.Tags ?? []))],
-    instances: instances.sort(worstFirst),
-  };
+  const checks: Check[] = [];
+  const tags = new Set<string>();
+  for (const instance of instances) {
+    for (const check of causesOf(instance)) checks.push(check);
+    for (const tag of instance.record.Tags ?? []) tags.add(tag);
+  }
+  instances.sort(worstFirst);
+  return { kind: "service", name, health: instances[0]!.health, checks, tags: [...tags], instances };
 }
 
-function buildNode(record: NodeRecord): Node {
+function buildNode(record: NodeRecord, order: Order): Node {
   const checks = record.Checks ?? [];
   const byService = grouped(checks, (check) => check.ServiceID);
   const machineChecks = byService.get("") ?? [];
@@ -175,6 +219,6 @@ function buildNode(record: NodeRecord): Node {
       address: service.Address || record.Address,
     });
   }
-  instances.sort(worstFirst);
+  instances.sort(order);
   return node;
 }

@@ -19,14 +19,10 @@ const texts = new WeakMap<Subject, string>();
 function textOf(subject: Subject): string {
   let text = texts.get(subject);
   if (text === undefined) {
-    const parts = instancesOf(subject).map(({ name, node, address, record }) => [
-      name,
-      record.ID,
-      node.name,
-      address,
-      record.Tags,
-    ]);
-    text = [subject.name, subject.kind === "node" ? subject.record.Address : "", parts].join().toLowerCase();
+    text = `${subject.name},${subject.kind === "node" ? subject.record.Address : ""}`;
+    for (const { name, node, address, record } of instancesOf(subject))
+      text += `,${name},${record.ID},${node.name},${address},${record.Tags?.join() ?? ""}`;
+    text = text.toLowerCase();
     texts.set(subject, text);
   }
   return text;

@@ -1,10 +1,11 @@
 /** A table of any length. It scrolls with the page, and only the rows near the screen exist. */
 import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useMemo, useRef, useState } from "preact/hooks";
 import { type Command, useRowCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { remember, route, setQuery } from "../base/router.ts";
+import { type Body, rowHeight, rowsMax, useDrawnRange, useSlots } from "./drawn-rows.ts";
 import { isTouched, useSteady } from "./steady.ts";
 import { t } from "./words.ts";
 
@@ -31,20 +32,15 @@ interface TableProps<Row> {
   readonly selection?: Signal<ReadonlySet<string>>;
 }
 
-type Body = { readonly current: HTMLTableSectionElement | null };
-
-const rowsMax = 56;
-/** The drawn rows change in steps of this many, and begin at least as many above the screen. */
-const rowsAhead = 6;
-const phone = matchMedia("(max-width: 720px)");
-const rowHeight = (): number => (phone.matches ? 60 : 38);
-
 export function Table<Row>(props: TableProps<Row>) {
   const { keyOf, selection } = props;
   const body = useRef<HTMLTableSectionElement>(null);
   const isHeld = () => Boolean(selection?.value.size || isTouched(body.current));
-  const { rows, moved, sortAnew } = useSteady(props.rows, keyOf, isHeld, String(route.value.query));
-  const first = Math.max(0, Math.min(useFirstRow(body), rows.length - rowsMax));
+  const view = String(route.value.query);
+  const { rows, moved, sortAnew } = useSteady(props.rows, keyOf, isHeld, view);
+  const { first, end } = useDrawnRange(body, rows.length);
+  const drawn = rows.slice(first, end);
+  const slots = useSlots(body, drawn.map(keyOf), view, first);
   const [here, setHere] = useCursor({ ...props, rows }, body);
   const gap = (count: number) => count > 0 && <tr class="gap" style={{ height: `${count * rowHeight()}px` }} />;
   return (
@@ -64,21 +60,21 @@ export function Table<Row>(props: TableProps<Row>) {
         </thead>
         <tbody ref={body} onClickCapture={() => remember({ here, selected: [...(selection?.value ?? [])] })}>
           {gap(first)}
-          {rows.slice(first, first + rowsMax).map((row, at) => {
+          {drawn.map((row, at) => {
             const key = keyOf(row);
             return (
               <tr
-                key={key}
+                key={slots.get(key)}
                 class={key === here ? "here" : ""}
                 aria-rowindex={first + at + 2}
                 aria-selected={selection?.value.has(key)}
                 onFocusIn={() => setHere(key)}
               >
-                {props.cells(row)}
+                <KeptCells row={row} cells={props.cells} />
               </tr>
             );
           })}
-          {gap(rows.length - first - rowsMax)}
+          {gap(rows.length - end)}
         </tbody>
       </table>
     </div>
@@ -101,19 +97,16 @@ function Head({ label, class: look, span, sort, unseen }: Column) {
   );
 }
 
-function useFirstRow(body: Body): number {
-  const [first, setFirst] = useState(0);
-  useLayoutEffect(() => {
-    const stop = new AbortController();
-    const measure = () => {
-      const above = -(body.current?.getBoundingClientRect().top ?? 0) / rowHeight();
-      setFirst((Math.floor(above / rowsAhead) - 1) * rowsAhead);
-    };
-    for (const event of ["scroll", "resize"]) addEventListener(event, measure, { signal: stop.signal });
-    measure();
-    return () => stop.abort();
-  }, [body]);
-  return first;
+type CellsProps<Row> = Pick<TableProps<Row>, "cells"> & { readonly row: Row };
+
+/** Scrolling draws only the new rows, because Preact skips an element that it has seen before. */
+function KeptCells<Row>({ row, cells }: CellsProps<Row>) {
+  return useMemo(() => <Cells row={row} cells={cells} />, [row, cells]);
+}
+
+/** Is a component, so that it follows the signals that `cells` reads. */
+function Cells<Row>({ row, cells }: CellsProps<Row>) {
+  return cells(row);
 }
 
 /** Holds the key of the row that the keyboard is on. The focus follows it. */
