@@ -10,12 +10,14 @@ const floors = [
   ["core/time", "core/invites"],
   ["core/dns"],
   ["core/hcl", "core/raft", "core/swim", "core/catalog", "core/peers", "adapters/shared"],
-  ["core/rpc", "core/definitions", "core/watch", "adapters/node-api/http-connection", "adapters/sim/judges"],
+  ["core/acl", "core/rpc", "core/definitions", "core/watch", "adapters/node-api/http-connection", "adapters/sim/judges"],
   ["adapters/node-api"],
   ["core/config", "core/agent/checks", "adapters/sim"],
-  ["core/serf"],
+  ["core/serf", "core/tls"],
   ["core/api", "adapters/sim/gossip"],
+  ["core/agent/guard", "core/agent/login"],
   ["core/plugin", "core/endpoints", "core/agent/events", "core/agent/members"],
+  ["core/agent/acl"],
   ["core/archive", "core/agent/local", "core/agent/leader", "core/agent/founding", "core/agent/repair", "plugins/dns"],
   ["core/agent/client", "core/agent/newcomer", "plugins/http", "adapters/sim/group"],
   ["core/agent/server", "plugins/watches", "plugins/ui", "plugins/auto-join"],
@@ -80,7 +82,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(api|plugin|catalog|config|definitions|watch|invites|go|codec|dns|ports|types|time|archive/format\\.ts|version\\.ts)",
+          "^core/(acl|api|plugin|catalog|config|definitions|watch|invites|go|codec|dns|ports|types|time|archive/format\\.ts|version\\.ts)",
       },
     ),
     rule(

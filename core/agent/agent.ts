@@ -21,6 +21,7 @@ import { inTime } from "../time/in-time.ts";
 import type { StringMap } from "../types/json.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import { planReload } from "../config/reload.ts";
+import { type AclApi, withoutAcls } from "../api/acl.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { EventsApi, UserEvent } from "../api/events.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
@@ -57,6 +58,7 @@ import type { Role, RoleCluster, RoleOptions } from "../api/role.ts";
 import { Server } from "./server/server.ts";
 import { agentStats } from "./stats.ts";
 import { StatsdSink } from "./statsd.ts";
+import { AgentTokens } from "./tokens.ts";
 
 export interface AgentDependencies {
   readonly runtime: Runtime;
@@ -94,6 +96,8 @@ const storageStopMax: Millis = 10_000;
 export class Agent implements AgentApi {
   readonly nodeId: string;
   readonly version: string;
+  readonly acl: AclApi = withoutAcls;
+  readonly tokens = new AgentTokens(() => this.#config.acl);
   readonly store: StoreApi;
   readonly local: LocalApi;
   readonly cluster: RoleCluster;

@@ -5,6 +5,7 @@
  *   store.ts     queries and commands of the catalog, in any datacenter
  *   local.ts     this agent's own services and checks
  *   cluster.ts   members, joining, leaving, the leader
+ *   acl.ts       the rights of callers, and the agent's own tokens
  *   changes.ts   the stream of changes
  *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts
  *   role.ts      a server or a client, as the agent uses it
@@ -12,6 +13,7 @@
 import type { StringMap } from "../types/json.ts";
 import type { Change } from "../catalog/changes.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
+import type { AclApi, AgentTokensApi } from "./acl.ts";
 import type { SnapshotApi } from "./archive.ts";
 import type { AutopilotApi } from "./autopilot.ts";
 import type { ChangesOptions } from "./changes.ts";
@@ -34,6 +36,8 @@ export interface AgentApi {
    * "server". Empty if it does not listen.
    */
   addresses(surface: string): readonly ListenAddress[];
+  readonly acl: AclApi;
+  readonly tokens: AgentTokensApi;
   readonly store: StoreApi;
   readonly local: LocalApi;
   readonly cluster: ClusterApi;

@@ -21,7 +21,7 @@
  * - Each check with a service and each session names a node that exists.
  *
  * The files of this folder: catalog (applying commands), nodes, services, checks, sessions, kv,
- * txn, coordinates, autopilot, invites (the commands), evaluate* (the queries), filter* (filter
+ * txn, coordinates, autopilot, invites, acl (commands), evaluate* (queries), filter* (filter
  * expressions), watch (waiting for changes), snapshot (the state as bytes), restoring (an
  * operator's snapshot that arrives through the log), changes (the memory of the past). Tests:
  * tests/core/catalog, tests/cases/catalog.
@@ -29,6 +29,7 @@
 import type { Invite } from "../invites/invites.ts";
 import { AgentError, assert, unreachable } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
+import { applyAcl } from "./acl.ts";
 import { setAutopilot } from "./autopilot.ts";
 import type { Retention } from "./changes.ts";
 import type { Command, CommandResult, RestoreCommand } from "./commands.ts";
@@ -218,6 +219,10 @@ export class Catalog {
       case "inviteUse":
       case "inviteRevoke":
         return applyInvite(tables, command) ? took : tookNot;
+      case "aclPut":
+      case "aclDelete":
+      case "aclBootstrap":
+        return applyAcl(tables, index, command) ? took : tookNot;
       case "tombstonesReap":
         tables.kv.reap(command.index);
         tables.touch(topics.tombstones);

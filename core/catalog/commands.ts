@@ -8,6 +8,7 @@
 import type { InviteKeys, Terms, Use } from "../invites/invites.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
+import type { AclCommand } from "./acl-records.ts";
 import type { Leader, Retention } from "./changes.ts";
 import type {
   AutopilotSettings,
@@ -48,6 +49,7 @@ export type Command =
   | { readonly kind: "tombstonesReap"; readonly index: LogIndex }
   | AutopilotCommand
   | InviteCommand
+  | AclCommand
   | RestoreCommand
   | BarrierCommand;
 
@@ -197,7 +199,7 @@ export type TxnResult =
 /** The result of applying a command. `rejected` is an expected outcome, with Consul's own text. */
 export type CommandResult =
   | { readonly kind: "done" }
-  /** For KV operations, invites and autopilot's settings: whether the command took effect. */
+  /** For KV operations, invites, ACLs and autopilot's settings: whether the command took effect. */
   | { readonly kind: "took"; readonly effect: boolean }
   | { readonly kind: "session"; readonly id: string }
   | {

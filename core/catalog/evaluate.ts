@@ -5,7 +5,7 @@
  * (including deletions), a service, or a table. `wakes` names the topics that a waiting reader
  * waits for. Where Consul reports the index of something wider, that goes into `stales`.
  */
-import { AgentError, unreachable } from "../types/errors.ts";
+import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { finish } from "../types/steps.ts";
 import { nodeInfo, wholeDump } from "./dumps.ts";
@@ -14,6 +14,7 @@ import type { Answers, Evaluation, Query, QueryKind, QueryOf, Selecting, Topic }
 import type { KvRecord } from "./records.ts";
 import { Refusal } from "./refusal.ts";
 import { atLeastOne } from "./at-least-one.ts";
+import { evaluateAcl } from "./evaluate-acl.ts";
 import { checksInState, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./evaluate-catalog.ts";
 import { changes, kvHistory } from "./evaluate-changes.ts";
 import { byAddress, checkedInstances, serviceInstances } from "./evaluate-instances.ts";
@@ -94,7 +95,7 @@ function evaluateAny(tables: Tables, query: Query): Evaluation<Answers[QueryKind
     case "byAddress":
       return byAddress(tables, query.address);
     default:
-      return unreachable(query);
+      return evaluateAcl(tables, query);
   }
 }
 

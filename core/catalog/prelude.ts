@@ -4,11 +4,13 @@
  *   the end of a session with 50,000 locks    first the locks, a thousand with each entry
  *   the end of a node with 10,000 services    first the sessions, services and checks on it
  *   a check that turns critical               first the sessions that end with it
+ *   the end of an auth method                 first its binding rules and tokens
  *
  * Every server applies an entry without a pause, so that each has to be short. The command itself
  * finds little left to do. A session that has begun to end takes no new locks and cannot be
  * renewed, so nobody relies on those that it still has.
  */
+import { dependentsOf } from "./acl.ts";
 import type { Command } from "./commands.ts";
 import type { CheckFields, LeaderTime, SessionRecord } from "./records.ts";
 import { locksPerEntryMax, rowsPerEntryMax } from "../types/work-limits.ts";
@@ -39,6 +41,10 @@ export function preludeTo(tables: Tables, command: Command): readonly Command[] 
         return endingsOf(tables, endedBy(tables, node, checks), now);
       }
       return checkId !== "" ? endingsOf(tables, endedBy(tables, node, [{ checkId }]), now) : partsOfNode(tables, node, now);
+    }
+    case "aclDelete": {
+      const dependents = dependentsOf(tables.acl, command, commandsMax);
+      return dependents.length < commandsMax ? none : dependents;
     }
     default:
       return none;

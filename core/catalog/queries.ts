@@ -6,6 +6,7 @@
  */
 import type { LogIndex } from "../types/ids.ts";
 import type { Steps } from "../types/steps.ts";
+import type { AclAnswers, AclQuery } from "./acl-records.ts";
 import type { Change, ChangeSelection, Cursor, Horizon } from "./changes.ts";
 import type { TxnOp, TxnResult } from "./commands.ts";
 import type {
@@ -39,6 +40,7 @@ export interface Selection {
 }
 
 export type Query =
+  | AclQuery
   | { readonly kind: "kvGet"; readonly key: string }
   | { readonly kind: "kvList"; readonly prefix: string }
   /** With `separator` "", the answer lists whole keys. */
@@ -96,7 +98,7 @@ export interface CoordinateEntry {
   readonly coordinate: Coordinate;
 }
 
-export interface Answers {
+export interface Answers extends AclAnswers {
   readonly kvGet: KvRecord | undefined;
   readonly kvList: readonly KvRecord[];
   readonly kvKeys: readonly string[];

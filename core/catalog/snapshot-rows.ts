@@ -8,6 +8,8 @@
  * records that it refers to must come before it, because commands rely on the catalog's invariants.
  */
 import type { LogIndex } from "../types/ids.ts";
+import { conflictOf } from "./acl.ts";
+import type { AclRow } from "./acl-records.ts";
 import type { CheckRecord } from "./records.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
@@ -118,6 +120,15 @@ const autopilot: Shape = {
 
 const indexed: Shape = { createIndex: whole, modifyIndex: whole };
 
+const described: Shape = { id: text, description: text, ...indexed };
+const links = listOf(shaped({ id: text, name: text }));
+const ruleSources: Shape = {
+  policies: links,
+  serviceIdentities: listOf(shaped({ service: text, datacenters: texts })),
+  nodeIdentities: listOf(shaped({ node: text, datacenter: text })),
+  templatedPolicies: listOf(shaped({ template: text, name: text, datacenters: texts })),
+};
+
 /** For each table whose rows are objects, the type of each field. */
 const objects: Readonly<Record<string, Shape>> = {
   nodes: {
@@ -134,6 +145,22 @@ const objects: Readonly<Record<string, Shape>> = {
   sessions: { ...session, ...indexed },
   coordinates: coordinate,
   autopilot: { ...autopilot, ...indexed },
+  policies: { ...described, hash: text, name: text, rules: text, datacenters: texts },
+  roles: { ...described, ...ruleSources, hash: text, name: text },
+  authMethods: { ...described, type: text, displayName: text, tokenTtlMax: number, tokenLocality: text, config: object },
+  bindingRules: { ...described, authMethod: text, selector: text, bindType: text, bindName: text, bindVariable: text },
+  tokens: {
+    ...described,
+    ...ruleSources,
+    hash: text,
+    secret: text,
+    secretHash: text,
+    roles: links,
+    isLocal: flag,
+    authMethod: text,
+    created: time,
+    expires: optional(time),
+  },
 };
 
 const key: readonly Test[] = [text, bytes, wide, whole, optional(text), whole, whole, optional(time)];
@@ -176,6 +203,12 @@ function referenceFault(table: string, row: unknown, tables: Tables): string | u
         ? undefined
         : "a row of kv names a session that is not there";
     }
+    case "policies":
+    case "roles":
+    case "authMethods":
+    case "bindingRules":
+    case "tokens":
+      return conflictOf(tables.acl, { table, record: row } as AclRow);
     default:
       return undefined;
   }

@@ -19,6 +19,7 @@ import { type Bytes, concat } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { versionsPerKeyMax } from "../types/work-limits.ts";
+import { aclTableNames, putAclRecord } from "./acl-tables.ts";
 import type { ChangeLogHead } from "./change-log.ts";
 import type { LoggedChange } from "./change-queue.ts";
 import type { Effect } from "./changes.ts";
@@ -109,6 +110,7 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
     ["coordinates", tables.coordinates.freeze()],
     ["autopilot", tables.autopilot.freeze()],
     ["invites", extras.isForArchive === true ? [] : tables.invites.freeze()],
+    ...aclTableNames.map((name) => [name, tables.acl[name].freeze()] as const),
   ] as const;
   let open = true;
   const release = (): void => {
@@ -332,6 +334,13 @@ export class SnapshotReader {
         return;
       case "invites":
         if (this.#trusted) for (const row of value as Invite[]) tables.invites.put(row);
+        return;
+      case "policies":
+      case "roles":
+      case "authMethods":
+      case "bindingRules":
+      case "tokens":
+        for (const row of value) putAclRecord(tables.acl, table, row);
         return;
       case "lockDelays":
         for (const [key, until] of value as [string, number][]) tables.lockDelays.set(String(key), Number(until));

@@ -8,6 +8,7 @@ import type { Invite } from "../invites/invites.ts";
 import { OrderedMap } from "../structures/ordered-map.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { listedTreesMax, type TreeLimits } from "../types/work-limits.ts";
+import { createAclTables } from "./acl-tables.ts";
 import { ChangeLog } from "./change-log.ts";
 import type { Effect } from "./changes.ts";
 import { Journal } from "./journal.ts";
@@ -60,6 +61,7 @@ export class Tables {
   /** At most one row. */
   readonly autopilot = new Table<AutopilotRecord>(this.journal, () => "", {});
   readonly invites = new Table<Invite>(this.journal, (invite) => invite.id, {});
+  readonly acl = createAclTables(this.journal);
   readonly kv = new KvTable(this.journal);
   readonly lockDelays = new LockDelays(this.journal);
   readonly history = new KvHistory();

@@ -12,6 +12,7 @@
  * Invariants: a watcher fires once after its topics were touched, in the next flush that reaches it
  * · after `unwatch` it never fires, and nothing refers to it any more.
  */
+import type { AclTable } from "./acl-records.ts";
 import type { Topic } from "./queries.ts";
 
 export type Unwatch = () => void;
@@ -30,6 +31,9 @@ export const topics = {
   sessions: "sessions",
   coordinates: "coordinates",
   kv: "kv",
+  acl: (table: AclTable): Topic => `acl:${table}`,
+  /** Its index is the reset index of the ACLs' bootstrap. */
+  aclBootstrap: "acl-bootstrap",
   /** Tombstones were added or reaped. */
   tombstones: "tombstones",
   /** Changes when a service loses its last instance. */

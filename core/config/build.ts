@@ -10,6 +10,7 @@ import { errorList, goQuote } from "../go/text.ts";
 import type { HclObject } from "../hcl/hcl.ts";
 import type { Millis } from "../types/ids.ts";
 import { consulVersion } from "../version.ts";
+import { aclOf } from "./acl.ts";
 import { type Expander, listenAddresses } from "./addresses.ts";
 import { atlasEntries, type AtlasOptions } from "./atlas.ts";
 import type { AgentConfig, DnsConfig, GossipConfig, TelemetryConfig } from "./config.ts";
@@ -229,6 +230,7 @@ function raft(values: Values) {
     raftSnapshotInterval: values.millis("raft_snapshot_interval") || raftSnapshotIntervalDefault,
     raftTrailingLogs: values.number("raft_trailing_logs") || raftTrailingLogsDefault,
     retention: retentionOf(values),
+    acl: aclOf(values),
     autopilot: {
       cleanupDeadServers: values.flag("autopilot.cleanup_dead_servers"),
       lastContactThreshold: values.millis("autopilot.last_contact_threshold"),

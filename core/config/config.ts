@@ -3,6 +3,7 @@
  * checked. Each field is named after its key in the configuration file, in camelCase;
  * core/config/keys.ts lists all keys. Durations are in milliseconds.
  */
+import type { AclConfig } from "./acl.ts";
 import type { PluginEntry } from "./plugins.ts";
 import type { Retention } from "../catalog/changes.ts";
 import type { SocketAccess } from "../ports/http.ts";
@@ -153,6 +154,7 @@ export interface AgentConfig {
   readonly autopilot: AutopilotConfig;
   /** All servers keep as much of the past as the configuration of their leader says. */
   readonly retention: Retention;
+  readonly acl: AclConfig;
 
   readonly gossipLan: GossipConfig;
   readonly gossipWan: GossipConfig;

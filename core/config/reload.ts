@@ -46,7 +46,7 @@ export const reloadableFields: ReadonlyMap<string, string> = new Map([
   ["telemetry.prefixFilter", "telemetry.prefix_filter"],
 ]);
 
-const groups = ["dns", "limits", "http", "ports", "gossipLan", "gossipWan", "telemetry"] as const;
+const groups = ["acl", "dns", "limits", "http", "ports", "gossipLan", "gossipWan", "telemetry"] as const;
 
 export function planReload(running: AgentConfig, next: AgentConfig): ReloadPlan {
   const applied: string[] = [];

@@ -2,8 +2,10 @@
  * The methods that a client calls: one for each kind of query, and one or several calls for each
  * command.
  */
+import type { AclQuery } from "../catalog/acl-records.ts";
 import type { Command, CommandResult } from "../catalog/commands.ts";
 import type { QueryKind } from "../catalog/queries.ts";
+import { AgentError } from "../types/errors.ts";
 import { deregisterCall, nodes, nodeServices, registerCall, serviceInstances, services } from "./catalog.ts";
 import { changes, kvHistory } from "./changes.ts";
 import { coordinate, coordinateCall, coordinates } from "./coordinate.ts";
@@ -19,7 +21,7 @@ import { usage } from "./usage.ts";
 /**
  * The query `byAddress` is missing, because it takes two calls: `nodes` and `instancesByAddress`.
  */
-export const readMethods: { readonly [Kind in Exclude<QueryKind, "byAddress">]: ReadMethod<Kind> } = {
+export const readMethods: { readonly [Kind in Exclude<QueryKind, "byAddress" | AclQuery["kind"]>]: ReadMethod<Kind> } = {
   kvGet,
   kvList,
   kvKeys,
@@ -46,8 +48,10 @@ export const readMethods: { readonly [Kind in Exclude<QueryKind, "byAddress">]: 
   usage,
 };
 
+/** Throws `not-supported` for a query that has no method. */
 export function readMethodOf(kind: Exclude<QueryKind, "byAddress">): ReadMethod {
-  return readMethods[kind] as unknown as ReadMethod;
+  if (!(kind in readMethods)) throw new AgentError("not-supported", { message: `Only a server may ask this: ${kind}` });
+  return readMethods[kind as keyof typeof readMethods] as unknown as ReadMethod;
 }
 
 /**

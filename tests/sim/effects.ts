@@ -15,6 +15,7 @@ import { entryCommand } from "../../core/raft/messages.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
 import { appliedTreesMax } from "../../core/types/work-limits.ts";
+import { putToken, tokenOf } from "../support/acl-records.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
 
 const effectFactor = 8;
@@ -132,6 +133,9 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   inviteCreate: () => [[invite]],
   inviteUse: () => [[invite, { kind: "inviteUse", id: "i", use: { claim: "c", node: "n" }, now: 0 }]],
   inviteRevoke: () => [[invite, { kind: "inviteRevoke", id: "i" }]],
+  aclPut: () => [[putToken("t")]],
+  aclDelete: () => [[putToken("t"), { kind: "aclDelete", table: "tokens", id: "t" }]],
+  aclBootstrap: () => [[{ kind: "aclBootstrap", token: tokenOf("t"), resetIndex: 0 }]],
   restoreBegin: () => [[{ kind: "restoreBegin", id: "r" }]],
   restoreChunk: (snapshot) => [restoring(snapshot).slice(0, -1)],
   restoreEnd: (snapshot) => [restoring(snapshot)],

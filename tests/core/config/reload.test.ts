@@ -46,7 +46,14 @@ describe("a reload", () => {
     );
     const plan = planReload(running, next);
     assert.deepEqual(plan.applied, ["limits.httpMaxConnsPerClient"]);
-    assert.deepEqual(plan.ignored, ["datacenter", "httpAddrs", "limits.kvMaxValueSize", "logJson", "ports.http"]);
+    assert.deepEqual(plan.ignored, [
+      "acl.primaryDatacenter",
+      "datacenter",
+      "httpAddrs",
+      "limits.kvMaxValueSize",
+      "logJson",
+      "ports.http",
+    ]);
     assert.deepEqual(plan.config, { ...running, limits: { ...running.limits, httpMaxConnsPerClient: 5 } });
   });
 

@@ -1,0 +1,52 @@
+/** Permissions, and the decisions about them. */
+
+/** The rules of "agent" and "session" name nodes, and those of "intention" name services. */
+type NamedResource = "agent" | "event" | "intention" | "key" | "node" | "query" | "service" | "session";
+export type Resource = NamedResource | "acl" | "keyring" | "operator";
+
+/** Only keys have "list", and "write-prefix": to write every key that begins with the name. */
+export type Action = "read" | "list" | "write" | "write-prefix";
+
+export interface Permission {
+  readonly resource: Resource;
+  readonly action: Action;
+  /** Case matters. Absent for "acl", "keyring" and "operator". */
+  readonly name?: string;
+}
+
+export interface Rule {
+  readonly resource: Resource;
+  /** "" for a resource without names. */
+  readonly name: string;
+  readonly isPrefix: boolean;
+  readonly level: "deny" | "read" | "list" | "write";
+}
+
+export interface Decision {
+  readonly isAllowed: boolean;
+  /**
+   * Undefined if the default policy decided. The rule does not name its policy, because tokens with
+   * different policies share an `Access`. The caller's grants tell where it came from.
+   */
+  readonly rule: Rule | undefined;
+}
+
+/** Merged rules and a default policy. Immutable: other rights are another `Access`. */
+export interface Access {
+  /** A digest of the rules and the default policy, the same at every agent; "" without ACLs. */
+  readonly id: string;
+  /** The exact rule decides, else the longest prefix, else the default. Fit for each row. */
+  allows(resource: Resource, action: Action, name?: string): boolean;
+  /** True if `allows` holds for every name that begins with `prefix`, so no row needs a check. */
+  allowsAll(resource: Resource, action: Action, prefix?: string): boolean;
+  /** Decides as `allows` does, and names the reason. */
+  decide(permission: Permission): Decision;
+}
+
+/** Allows everything, unlike the default policy "allow", which leaves out "acl". */
+export const unrestricted: Access = {
+  id: "",
+  allows: () => true,
+  allowsAll: () => true,
+  decide: () => ({ isAllowed: true, rule: undefined }),
+};

@@ -1,0 +1,33 @@
+/**
+ * Access control: the rights that a secret gives. This folder only decides, and does no I/O.
+ *
+ *   secret ──hash──► token ──► roles, policies, identities ──► rules ──► Access ──► allowed or not
+ *                    └────── Grants, in the catalog ──────┘              └ shared by equal rights
+ *
+ * The agent that holds a thing guards it: a server its catalog, and each agent its own services,
+ * checks and controls. An agent that passes a request on passes the secret with it.
+ *
+ * Invariants
+ * - Nothing is allowed that could not be checked, unless `down_policy` is "allow".
+ * - Two `Access` with the same `id` decide alike, so their callers may share answers.
+ * - Errors, logs and metrics name a token by its accessor, never by its secret.
+ *
+ *   access.ts   permissions and decisions      denial.ts   the errors      secrets.ts   hashing
+ */
+import type { Grants } from "../catalog/acl-records.ts";
+import { type Access, unrestricted } from "./access.ts";
+
+/** The sender of a request, after its secret was resolved. It holds for that request only. */
+export interface Caller {
+  /** The public ID of the token; "" without ACLs. */
+  readonly accessor: string;
+  readonly access: Access;
+  /** Undefined if the rights come from the configuration instead of a token in the catalog. */
+  readonly grants: Grants | undefined;
+}
+
+/** Every caller while ACLs are off. */
+export const anybody: Caller = { accessor: "", access: unrestricted, grants: undefined };
+
+/** The token of requests that have no other. */
+export const anonymous = { accessor: "00000000-0000-0000-0000-000000000002", secret: "anonymous" } as const;

@@ -1,0 +1,22 @@
+/** The errors of access control. Clients and real agents recognise them by their first words. */
+import { goQuote } from "../go/text.ts";
+import { AgentError } from "../types/errors.ts";
+import type { Permission } from "./access.ts";
+import { anonymous } from "./acl.ts";
+
+/**
+ * Names the token and the missing permission, as today's Consul does. Leave out a name that the
+ * caller neither gave nor may read, such as the node of a session.
+ */
+export function denial(accessor: string, { resource, action, name }: Permission): AgentError {
+  const token = accessor === anonymous.accessor ? "anonymous token" : `token with AccessorID '${accessor}'`;
+  const isTree = action === "write-prefix";
+  const subject = name === undefined ? "" : ` on ${goQuote(name)}${isTree ? " and all keys below it" : ""}`;
+  const message = `Permission denied: ${token} lacks permission '${resource}:${isTree ? "write" : action}'${subject}`;
+  return new AgentError("permission-denied", { message });
+}
+
+/** The secret never belonged to a token, or its token has expired or was deleted. */
+export function unknownToken(): AgentError {
+  return new AgentError("permission-denied", { message: "ACL not found" });
+}

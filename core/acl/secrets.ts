@@ -1,0 +1,8 @@
+/** Finds and compares secrets so that the time taken tells nothing about them. */
+import type { Crypto } from "../ports/crypto.ts";
+import { toHex, utf8 } from "../types/bytes.ts";
+
+/** SHA-256 in hex. Secrets are random UUIDs, so they need neither a salt nor a slow hash. */
+export function hashSecret(crypto: Pick<Crypto, "sha256">, secret: string): string {
+  return toHex(crypto.sha256().update(utf8(secret)).digest());
+}

@@ -1,0 +1,40 @@
+/** The rights of callers, and the tokens with which the agent itself calls. */
+import type { Permission } from "../acl/access.ts";
+import { anybody, type Caller } from "../acl/acl.ts";
+import type { AgentTokenKind } from "../config/acl.ts";
+import type { Cancel } from "../types/cancel.ts";
+
+export interface AclApi {
+  /**
+   * Finds the caller behind a secret. Undefined and "" stand for the agent's default token, or else
+   * the anonymous one. Rejects with `permission-denied` for an unknown or uncheckable token.
+   */
+  resolve(secret: string | undefined, cancel?: Cancel): Promise<Caller>;
+  /** Does the same without waiting, and never throws. After undefined, use `resolve`. */
+  resolveNow(secret: string | undefined): Caller | undefined;
+  /** Throws `permission-denied` unless the caller has the permission, and remembers the denial. */
+  demand(caller: Caller, permission: Permission): void;
+  /**
+   * Calls `onChange` once, in a later turn, when the token ends or has another `access.id`.
+   * Requests that wait or stream must then resolve it again. The result ends the watch.
+   */
+  watch(caller: Caller, onChange: () => void): () => void;
+}
+
+/** An agent whose ACLs are off ignores secrets. */
+export const withoutAcls: AclApi = {
+  resolve: () => Promise.resolve(anybody),
+  resolveNow: () => anybody,
+  demand: () => {},
+  watch: () => () => {},
+};
+
+export interface AgentTokensApi {
+  /**
+   * The secret to use now; "" if there is none. "agent", "dns" and "registration" fall back to
+   * "default".
+   */
+  get(kind: AgentTokenKind): string;
+  /** Overrides the configuration. "" clears the token. */
+  set(kind: AgentTokenKind, secret: string): Promise<void>;
+}

@@ -1,0 +1,128 @@
+/** Evaluates the queries of ACLs. The answers hold secrets and expired tokens. */
+import { unreachable } from "../types/errors.ts";
+import type { AclAnswers, AclQuery, Grants, Link, RoleRecord, TokenRecord } from "./acl-records.ts";
+import { type AclTables, expiryPrefix } from "./acl-tables.ts";
+import { atLeastOne } from "./at-least-one.ts";
+import type { Evaluation, QueryOf, Topic } from "./queries.ts";
+import { foldedKey, type Table } from "./table.ts";
+import type { Tables } from "./tables.ts";
+import { topics } from "./watch.ts";
+
+const ofPolicies = [topics.acl("policies")];
+const ofRoles = [topics.acl("roles"), ...ofPolicies];
+const ofTokens = [topics.acl("tokens"), ...ofRoles];
+const ofMethods = [topics.acl("authMethods")];
+const ofRules = [topics.acl("bindingRules")];
+
+/** An answer also changes with the records that it links to. */
+const topicsOf: Readonly<Record<AclQuery["kind"], readonly Topic[]>> = {
+  aclToken: ofTokens,
+  aclTokens: ofTokens,
+  aclPolicy: ofPolicies,
+  aclPolicies: ofPolicies,
+  aclRole: ofRoles,
+  aclRoles: ofRoles,
+  aclAuthMethod: ofMethods,
+  aclAuthMethods: ofMethods,
+  aclBindingRule: ofRules,
+  aclBindingRules: ofRules,
+  aclGrants: ofTokens,
+  aclExpiring: ofTokens,
+  aclResetIndex: [topics.aclBootstrap],
+};
+
+export function evaluateAcl(tables: Tables, query: AclQuery): Evaluation<AclAnswers[AclQuery["kind"]]> {
+  const wakes = topicsOf[query.kind];
+  return { index: atLeastOne(tables.maxIndex(...wakes)), answer: answerTo(tables, query), wakes, stales: [] };
+}
+
+function answerTo(tables: Tables, query: AclQuery): AclAnswers[AclQuery["kind"]] {
+  const { acl } = tables;
+  switch (query.kind) {
+    case "aclToken": {
+      const token = acl.tokens.get(foldedKey(query.id));
+      return token && linkedToken(acl, token);
+    }
+    case "aclTokens":
+      return tokens(acl, query);
+    case "aclPolicy":
+      return find(acl.policies, query);
+    case "aclPolicies":
+      return acl.policies.rows();
+    case "aclRole": {
+      const role = find(acl.roles, query);
+      return role && linkedRole(acl, role);
+    }
+    case "aclRoles":
+      return acl.roles
+        .rows()
+        .map((role) => linkedRole(acl, role))
+        .filter((role) => selects(query.policy, role.policies));
+    case "aclAuthMethod":
+      return acl.authMethods.get(foldedKey(query.id));
+    case "aclAuthMethods":
+      return acl.authMethods.rows();
+    case "aclBindingRule":
+      return acl.bindingRules.get(foldedKey(query.id));
+    case "aclBindingRules":
+      return query.authMethod ? acl.bindingRules.by("authMethod", foldedKey(query.authMethod)) : acl.bindingRules.rows();
+    case "aclGrants": {
+      const token = find(acl.tokens, query);
+      return token && grantsOf(acl, token);
+    }
+    case "aclExpiring": {
+      const found: TokenRecord[] = [];
+      acl.tokens.scanBy("expiry", expiryPrefix(query.isLocal), (token) => found.push(linkedToken(acl, token)) < query.rowsMax);
+      return found;
+    }
+    case "aclResetIndex":
+      return tables.maxIndex(topics.aclBootstrap);
+    default:
+      return unreachable(query);
+  }
+}
+
+function find<Row, Index extends string>(
+  table: Table<Row, Index>,
+  { by, value }: { readonly by: "id" | NoInfer<Index>; readonly value: string },
+): Row | undefined {
+  return by === "id" ? table.get(foldedKey(value)) : table.by(by, foldedKey(value))[0];
+}
+
+function tokens(acl: AclTables, { policy, role, authMethod, isLocal }: QueryOf<"aclTokens">): readonly TokenRecord[] {
+  return (authMethod ? acl.tokens.by("authMethod", foldedKey(authMethod)) : acl.tokens.rows())
+    .filter((token) => isLocal === undefined || token.isLocal === isLocal)
+    .map((token) => linkedToken(acl, token))
+    .filter((token) => selects(policy, token.policies) && selects(role, token.roles));
+}
+
+function selects(wanted: string | undefined, links: readonly Link[]): boolean {
+  return !wanted || links.some(({ id }) => foldedKey(id) === foldedKey(wanted));
+}
+
+function grantsOf(acl: AclTables, token: TokenRecord): Grants {
+  const roles = targets(acl.roles, token.roles).map((role) => linkedRole(acl, role));
+  const links = [token, ...roles].flatMap((holder) => holder.policies);
+  return { token: linkedToken(acl, token), roles, policies: targets(acl.policies, links) };
+}
+
+function linkedToken(acl: AclTables, token: TokenRecord): TokenRecord {
+  return {
+    ...token,
+    policies: targets(acl.policies, token.policies).map(linkTo),
+    roles: targets(acl.roles, token.roles).map(linkTo),
+  };
+}
+
+function linkedRole(acl: AclTables, role: RoleRecord): RoleRecord {
+  return { ...role, policies: targets(acl.policies, role.policies).map(linkTo) };
+}
+
+/** The records that still exist, each once. */
+function targets<Row>(table: Table<Row, "name">, links: readonly Link[]): readonly Row[] {
+  return [...new Set(links.flatMap(({ id }) => table.get(foldedKey(id)) ?? []))];
+}
+
+function linkTo({ id, name }: Link): Link {
+  return { id, name };
+}
