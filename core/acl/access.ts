@@ -1,8 +1,24 @@
 /** Permissions, and the decisions about them. */
 
+/** The resources whose rules have no names. */
+export const plainResources = ["acl", "keyring", "operator"] as const;
 /** The rules of "agent" and "session" name nodes, and those of "intention" name services. */
-type NamedResource = "agent" | "event" | "intention" | "key" | "node" | "query" | "service" | "session";
-export type Resource = NamedResource | "acl" | "keyring" | "operator";
+export const resources = [
+  "agent",
+  "event",
+  "intention",
+  "key",
+  "node",
+  "query",
+  "service",
+  "session",
+  ...plainResources,
+] as const;
+export type Resource = (typeof resources)[number];
+
+export function hasNames(resource: Resource): boolean {
+  return !(plainResources as readonly Resource[]).includes(resource);
+}
 
 /** Only keys have "list", and "write-prefix": to write every key that begins with the name. */
 export type Action = "read" | "list" | "write" | "write-prefix";

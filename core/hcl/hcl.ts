@@ -151,7 +151,8 @@ function keyOf(token: HclToken): string {
   return token.kind === "STRING" ? stringOf(token) : token.text;
 }
 
-function stringOf(token: HclToken): string {
+/** The value of a STRING or HEREDOC. Throws `bad-request` if an escape is malformed. */
+export function stringOf(token: HclToken): string {
   const value = unquoteHcl(token);
   if (value === undefined) throw refuse(describe(token, `string cannot be unquoted: ${token.text}`));
   return value;

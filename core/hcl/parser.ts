@@ -28,7 +28,7 @@ export interface HclItem {
  * The deepest nesting that is accepted, so that recursion cannot exhaust the stack. Consul's own
  * configuration is at most 8 levels deep.
  */
-const depthMax = 200;
+export const depthMax = 200;
 
 /** Throws `AgentError("bad-request")` with "At LINE:COLUMN: problem". */
 export function parseHclFile(text: string): readonly HclItem[] {

@@ -1,0 +1,73 @@
+/** Collects the rules of a token from its policies, identities, templated policies and roles. */
+import type { Grants, PolicyRecord, RuleSources } from "../catalog/acl-records.ts";
+import { AgentError } from "../types/errors.ts";
+import { hasNames, type Rule, resources } from "./access.ts";
+import { parseRules } from "./rules.ts";
+import { templates } from "./templates.ts";
+
+/** One origin of a token's rules. */
+export interface Source {
+  readonly kind: "policy" | "service-identity" | "node-identity" | "templated-policy";
+  readonly name: string;
+  /** The name of the role through which the token has it; "" if the token has it directly. */
+  readonly role: string;
+  /** It counts only in these; in all if there are none. */
+  readonly datacenters: readonly string[];
+  /** Undefined if the text cannot be parsed. Such a policy can only come from a real Consul. */
+  readonly rules: readonly Rule[] | undefined;
+}
+
+const denyEverything = resources.map((resource): Rule => ({ resource, name: "", isPrefix: hasNames(resource), level: "deny" }));
+
+/**
+ * The unmerged rules that count in a datacenter. A token with a policy that cannot be parsed may do
+ * nothing, because that policy may be the one that denies.
+ */
+export function rulesOf(grants: Grants, datacenter: string): readonly Rule[] {
+  const counting = sourcesOf(grants).filter((source) => countsIn(source, datacenter));
+  const lists = new Set(counting.map(({ rules }) => rules));
+  return lists.has(undefined) ? denyEverything : [...lists].flatMap((rules) => rules ?? []);
+}
+
+export function countsIn({ datacenters }: Source, datacenter: string): boolean {
+  return datacenters.length === 0 || datacenters.includes(datacenter);
+}
+
+/** The sources of the token itself, and then those of its roles, for all datacenters. */
+export function sourcesOf({ token, roles, policies }: Grants): readonly Source[] {
+  const byId = new Map(policies.map((policy) => [policy.id.toLowerCase(), policy]));
+  const from = (holder: RuleSources, role: string): Source[] => [
+    ...holder.policies
+      .flatMap(({ id }) => byId.get(id.toLowerCase()) ?? [])
+      .map(
+        (policy): Source => ({ kind: "policy", name: policy.name, role, datacenters: policy.datacenters, rules: parsed(policy) }),
+      ),
+    ...holder.serviceIdentities.map(({ service: name, datacenters }): Source => {
+      return { kind: "service-identity", name, role, datacenters, rules: filled("builtin/service", name) };
+    }),
+    ...holder.nodeIdentities.map(({ node: name, datacenter }): Source => {
+      return { kind: "node-identity", name, role, datacenters: [datacenter], rules: filled("builtin/node", name) };
+    }),
+    ...holder.templatedPolicies.map(({ template, name, datacenters }): Source => {
+      return { kind: "templated-policy", name: `${template} ${name}`.trim(), role, datacenters, rules: filled(template, name) };
+    }),
+  ];
+  return [...from(token, ""), ...roles.flatMap((role) => from(role, role.name))];
+}
+
+function filled(template: string, name: string): readonly Rule[] {
+  return templates.get(template)?.rules(name) ?? [];
+}
+
+/** Records are immutable, so all tokens of a policy share one parse. */
+const parses = new WeakMap<PolicyRecord, Source["rules"]>();
+
+function parsed(policy: PolicyRecord): Source["rules"] {
+  try {
+    if (!parses.has(policy)) parses.set(policy, parseRules(policy.rules));
+  } catch (error) {
+    if (!(error instanceof AgentError)) throw error;
+    parses.set(policy, undefined);
+  }
+  return parses.get(policy);
+}

@@ -1,0 +1,101 @@
+/**
+ * Reads JSON into the syntax tree of HCL. Unlike `parseJson` it keeps every value of a repeated
+ * key, and accepts a comma before a closing bracket, as Consul does in the rules of a policy.
+ */
+import { parseJson } from "../go/json.ts";
+import { AgentError, messageOf } from "../types/errors.ts";
+import { depthMax, describe, type HclItem, type HclNode } from "./parser.ts";
+import type { HclPosition, HclToken } from "./scanner.ts";
+
+/** The text of each STRING token is JSON. Throws `bad-request` with "At LINE:COLUMN: problem". */
+export function parseJsonTree(text: string): readonly HclItem[] {
+  return new JsonTree(text).document();
+}
+
+class JsonTree {
+  readonly #text: string;
+  readonly #words = /\n|"[^"\\\n]*(?:\\.[^"\\\n]*)*"?|[\w.+-]+|\S/g;
+  /** "" at the end of the text. */
+  #word = "";
+  #at: HclPosition = { line: 1, column: 1 };
+  #lineStart = 0;
+
+  constructor(text: string) {
+    this.#text = text;
+    this.#advance();
+  }
+
+  document(): readonly HclItem[] {
+    this.#expect("{");
+    const items = this.#items(0);
+    if (this.#word !== "") this.#fail("expected the end of the text");
+    return items;
+  }
+
+  /** A list of objects stands for a repeated block. */
+  #items(depth: number): HclItem[] {
+    return this.#until("}", () => {
+      if (!this.#word.startsWith('"')) this.#fail("expected a name in quotes");
+      const keys = [this.#literal()];
+      this.#expect(":");
+      const value = this.#value(depth + 1);
+      const isRepeated = value.kind === "list" && value.nodes.length > 0 && value.nodes.every(({ kind }) => kind === "object");
+      return (isRepeated ? value.nodes : [value]).map((each) => ({ keys, value: each }));
+    }).flat();
+  }
+
+  #value(depth: number): HclNode {
+    if (depth >= depthMax) this.#fail(`nesting is deeper than ${depthMax} levels`);
+    const at = this.#at;
+    if (this.#take("{")) return { kind: "object", items: this.#items(depth), ...at };
+    if (this.#take("[")) return { kind: "list", nodes: this.#until("]", () => this.#value(depth + 1)), ...at };
+    return { kind: "literal", token: this.#literal(), ...at };
+  }
+
+  /** HCL has no null, and reads it as an empty string. */
+  #literal(): HclToken {
+    const text = this.#word === "null" ? '""' : this.#word;
+    try {
+      const type = typeof parseJson(text);
+      const token: HclToken = { kind: type === "string" ? "STRING" : type === "number" ? "NUMBER" : "BOOL", text, ...this.#at };
+      this.#advance();
+      return token;
+    } catch (error) {
+      return this.#fail(messageOf(error));
+    }
+  }
+
+  #until<Part>(end: string, read: () => Part): Part[] {
+    const parts: Part[] = [];
+    while (!this.#take(end)) {
+      parts.push(read());
+      if (this.#word !== end && !this.#take(",")) this.#fail(`expected ',' or '${end}'`);
+    }
+    return parts;
+  }
+
+  #expect(word: string): void {
+    if (!this.#take(word)) this.#fail(`expected '${word}'`);
+  }
+
+  #take(word: string): boolean {
+    if (this.#word !== word) return false;
+    this.#advance();
+    return true;
+  }
+
+  #advance(): void {
+    let { line } = this.#at;
+    let found = this.#words.exec(this.#text);
+    for (; found?.[0] === "\n"; found = this.#words.exec(this.#text)) {
+      line++;
+      this.#lineStart = found.index + 1;
+    }
+    this.#word = found?.[0] ?? "";
+    this.#at = { line, column: (found?.index ?? this.#text.length) - this.#lineStart + 1 };
+  }
+
+  #fail(problem: string): never {
+    throw new AgentError("bad-request", { message: describe(this.#at, problem) });
+  }
+}
