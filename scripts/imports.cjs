@@ -8,7 +8,7 @@ const floors = [
   ["core/types", "core/version[.]ts", "core/globals[.]d[.]ts", "adapters/client"],
   ["core/ports", "core/go", "core/structures", "core/codec", "core/machine[.]ts"],
   ["core/time", "core/invites"],
-  ["core/dns"],
+  ["core/dns", "core/connect"],
   ["core/hcl", "core/raft", "core/swim", "core/catalog", "core/peers", "adapters/shared"],
   ["core/acl", "core/rpc", "core/definitions", "core/watch", "adapters/node-api/http-connection", "adapters/sim/judges"],
   ["adapters/node-api"],
@@ -82,7 +82,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(acl|api|plugin|catalog|config|definitions|watch|invites|go|codec|dns|ports|types|time|archive/format\\.ts|version\\.ts)",
+          "^core/(acl|api|plugin|catalog|config|connect|definitions|watch|invites|go|codec|dns|ports|types|time|archive/format\\.ts|version\\.ts)",
       },
     ),
     rule(
@@ -90,7 +90,11 @@ module.exports = {
       { path: "^(core|adapters|plugins)/(?!agent/founding/)" },
       { path: "^core/agent/founding/(?!founding\\.ts$)" },
     ),
-    rule("one file knows the container", { pathNot: "^adapters/compose/" }, { path: "node_modules/(tsyringe|reflect-metadata)" }),
+    rule(
+      "one file knows the container",
+      { pathNot: "^adapters/(compose/|shared/certificates[.]ts)" },
+      { path: "node_modules/(tsyringe|reflect-metadata)" },
+    ),
     rule("no cycles", {}, { circular: true }),
   ],
   options: { tsPreCompilationDeps: true, doNotFollow: { path: "node_modules" }, tsConfig: { fileName: "tsconfig.json" } },

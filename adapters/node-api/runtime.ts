@@ -6,6 +6,7 @@
  * TLS and child processes.
  */
 import type { Names } from "../../core/dns/names.ts";
+import type { Certificates } from "../../core/ports/certificates.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Datagrams } from "../../core/ports/datagrams.ts";
@@ -19,6 +20,7 @@ import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { LogFollow, LogLevel } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { certificates } from "../shared/certificates.ts";
 import { compression } from "../shared/compression.ts";
 import { createHttpClient } from "../shared/http-client.ts";
 import { createRandom, seedFromBytes } from "../shared/random.ts";
@@ -61,6 +63,7 @@ export interface FullRuntime extends Runtime {
   readonly datagrams: Datagrams;
   readonly streams: Streams;
   readonly tls: Tls;
+  readonly certificates: Certificates;
   readonly processes: ProcessRunner;
   readonly httpServer: HttpServer;
   readonly httpClient: HttpClient;
@@ -124,6 +127,7 @@ export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOption
     logFollow: { follow: (options, take) => logger.addSink(take, options) },
     metrics,
     tls,
+    certificates,
     compression,
     datagrams,
     streams,

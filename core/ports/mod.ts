@@ -3,6 +3,7 @@
  * plugins have to the outside.
  */
 import type { Agenda } from "./agenda.ts";
+import type { Certificates } from "./certificates.ts";
 import type { Compression } from "./compression.ts";
 import type { Clock } from "./clock.ts";
 import type { Crypto } from "./crypto.ts";
@@ -61,6 +62,7 @@ export interface Runtime {
   readonly datagrams?: Datagrams;
   readonly streams?: Streams;
   readonly tls?: Tls;
+  readonly certificates?: Certificates;
   /** Opens the stores in a data directory or, if undefined, in memory. */
   readonly openStorage?: (dataDirectory: string | undefined) => Promise<Storage>;
   readonly processes?: ProcessRunner;

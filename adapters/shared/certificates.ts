@@ -1,0 +1,17 @@
+/** `Certificates` that load their library at the first use, because most processes never need it. */
+import type { Certificates } from "../../core/ports/certificates.ts";
+
+async function load(): Promise<Certificates> {
+  // The library refuses to load without this polyfill, and bundlers reorder static imports.
+  await import("reflect-metadata");
+  return (await import("./x509.ts")).x509;
+}
+
+export const certificates: Certificates = {
+  createKeys: async () => (await load()).createKeys(),
+  createAuthority: async (fields) => (await load()).createAuthority(fields),
+  issue: async (authority, publicKey, fields) => (await load()).issue(authority, publicKey, fields),
+  createRequest: async (keys, fields) => (await load()).createRequest(keys, fields),
+  readRequest: async (pem) => (await load()).readRequest(pem),
+  describe: async (pem) => (await load()).describe(pem),
+};

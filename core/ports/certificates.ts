@@ -1,0 +1,74 @@
+/**
+ * Makes and reads X.509 certificates. Keys, certificates and requests are PEM texts. New keys are
+ * on the curve P-256, as Consul's are. A text that cannot be read rejects with `rejected`.
+ */
+export interface Certificates {
+  createKeys(): Promise<KeyPair>;
+  /** Makes a key, and a self-signed certificate that may sign others. */
+  createAuthority(fields: AuthorityFields): Promise<Credential>;
+  /**
+   * Signs a certificate that may not sign others. The authority's key is ECDSA or RSA. Rejects if
+   * that key does not belong to the authority's certificate.
+   */
+  issue(authority: Credential, publicKey: string, fields: LeafFields): Promise<string>;
+  /** Makes a certificate signing request (PKCS #10). */
+  createRequest(keys: KeyPair, fields: Names & { readonly commonName: string }): Promise<string>;
+  /**
+   * Rejects unless the request is signed by its own key, that key is strong, and its names are of
+   * the three kinds in {@link Names}. The subject and all other wishes are ignored.
+   */
+  readRequest(pem: string): Promise<Names & { readonly publicKey: string }>;
+  /** Reads the first certificate of a text. Does not verify it. */
+  describe(pem: string): Promise<CertificateFacts>;
+}
+
+export interface KeyPair {
+  readonly privateKey: string;
+  readonly publicKey: string;
+}
+
+/** A certificate and its private key. */
+export interface Credential {
+  readonly cert: string;
+  readonly key: string;
+}
+
+/** Subject alternative names. */
+export interface Names {
+  readonly dnsNames: readonly string[];
+  readonly ipAddresses: readonly string[];
+  readonly uris: readonly string[];
+}
+
+/** In milliseconds since 1970. A certificate keeps whole seconds. */
+export interface Validity {
+  readonly notBefore: number;
+  readonly notAfter: number;
+}
+
+interface CommonFields extends Partial<Names>, Validity {
+  readonly commonName: string;
+  /** The parts of the subject before the common name: a short name or an OID, and a value. */
+  readonly subject?: readonly (readonly [string, string])[];
+  /** Hexadecimal. Default: 16 random bytes. */
+  readonly serial?: string;
+}
+
+export interface AuthorityFields extends CommonFields {
+  /** Limits the DNS names in all certificates of the authority. Default: no limit. */
+  readonly permittedDomains?: readonly string[];
+}
+
+export interface LeafFields extends CommonFields {
+  /** The extended key usage. None: any. */
+  readonly usages: readonly ("serverAuth" | "clientAuth")[];
+}
+
+export interface CertificateFacts extends Names, Validity {
+  /** Hexadecimal, as are the next two. */
+  readonly serial: string;
+  /** The subject key identifier, or "". */
+  readonly keyId: string;
+  /** SHA-1 of the certificate, by which Consul names a root. */
+  readonly fingerprint: string;
+}

@@ -1,0 +1,22 @@
+/** Certificates for tests, as `consul tls` makes them. */
+import { createCrypto } from "../../adapters/node-api/crypto.ts";
+import { certificates } from "../../adapters/shared/certificates.ts";
+import { createAgentAuthority, issueForRole, type RoleFields, validFor } from "../../core/connect/manual.ts";
+import type { Credential } from "../../core/ports/certificates.ts";
+
+export interface TestAuthority {
+  /** The authority's certificate, as PEM. */
+  readonly ca: string;
+  /** Defaults: "dc1", "consul" and 365 days. With negative `days` the certificate has expired. */
+  issue(fields: Pick<RoleFields, "role"> & Partial<RoleFields> & { readonly days?: number }): Promise<Credential>;
+}
+
+export async function testAuthority(): Promise<TestAuthority> {
+  const lasting = (days: number) => ({ ...validFor({ now: Date.now(), days }), notBefore: Date.UTC(2020, 0) });
+  const authority = await createAgentAuthority({ certificates, crypto: createCrypto() }, lasting(1825));
+  return {
+    ca: authority.cert,
+    issue: ({ days = 365, ...fields }) =>
+      issueForRole(certificates, authority, { datacenter: "dc1", domain: "consul", ...lasting(days), ...fields }),
+  };
+}
