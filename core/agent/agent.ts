@@ -130,7 +130,7 @@ export class Agent implements AgentApi {
     const { runtime, config, nodeId } = dependencies;
     const { clock, random, metrics, host } = runtime;
     const logger = runtime.logger.child("agent");
-    const given = { clock, logger, metrics, config };
+    const given = { clock, logger, metrics, config, tokens: this.tokens };
     this.#dependencies = dependencies;
     this.#config = config;
     this.#logger = logger;
@@ -437,6 +437,7 @@ export class Agent implements AgentApi {
       // The store exists by the time the first event arrives.
       exec ??= new RemoteExec({
         store: this.store,
+        tokens: this.tokens,
         processes,
         host,
         clock,

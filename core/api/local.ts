@@ -5,16 +5,21 @@ import { goQuote } from "../go/text.ts";
 import { AgentError } from "../types/errors.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 
-/** A service that was registered with this agent, and what only the agent knows of it. */
-export interface LocalService {
-  readonly service: ServiceFields;
+/** Decides with which token a service or a check is sent to the catalog. */
+export interface Registrant {
+  /** A secret. "" stands for the agent's default token, or in a file for its registration token. */
   readonly token: string;
+  readonly isFromFile: boolean;
+}
+
+/** A service that was registered with this agent, and what only the agent knows of it. */
+export interface LocalService extends Registrant {
+  readonly service: ServiceFields;
   readonly inSync: boolean;
 }
 
-export interface LocalCheck {
+export interface LocalCheck extends Registrant {
   readonly check: CheckFields & { readonly serviceName: string; readonly serviceTags: readonly string[] };
-  readonly token: string;
   readonly inSync: boolean;
 }
 
@@ -67,9 +72,9 @@ export interface LocalApi {
   deregisterCheck(id: string): Promise<void>;
   /** Rejects with `rejected` and the text `CheckID "x" does not have associated TTL`. */
   updateTtl(checkId: string, status: "passing" | "warning" | "critical", output: string): Promise<void>;
-  /** Returns false if there is no such service. */
-  setServiceMaintenance(id: string, enable: boolean, reason: string): Promise<boolean>;
-  setNodeMaintenance(enable: boolean, reason: string): Promise<void>;
+  /** Returns false if there is no such service. `token` sends the maintenance to the catalog. */
+  setServiceMaintenance(id: string, enable: boolean, reason: string, token?: string): Promise<boolean>;
+  setNodeMaintenance(enable: boolean, reason: string, token?: string): Promise<void>;
   /** Throws `not-found`. */
   checkRuns(checkId: string): CheckRuns;
   /**

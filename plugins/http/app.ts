@@ -15,6 +15,7 @@ import { RegExpRouter } from "hono/router/reg-exp-router";
 import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import { isBlocked, mayWrite } from "../../core/config/http-access.ts";
+import { callerOf, guardedStream, permissionFor } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./extension.ts";
 import { FetchRequest } from "./fetch-request.ts";
@@ -157,12 +158,16 @@ export class HttpApp {
   }
 
   async #handle(route: Route, incoming: Incoming, request: HttpRequest): Promise<HttpReply> {
-    const { clock } = this.#context;
+    const { agent, clock } = this.#context;
     const begun = clock.monotonic();
     const streams = route.streams?.(incoming.method, incoming.rawQuery, request.header("accept")) === true;
     try {
-      const reply = await route.handle(request);
-      return "arrayBuffer" in reply ? await fromResponse(reply, streams) : reply;
+      const permission = permissionFor(agent, route, incoming.method);
+      if (permission !== undefined) agent.acl.demand(await callerOf(agent, request), permission);
+      const handled = await route.handle(request);
+      const reply = "arrayBuffer" in handled ? await fromResponse(handled, streams) : handled;
+      if (permission === undefined || reply.stream === undefined) return reply;
+      return { ...reply, stream: guardedStream(agent, request, permission, reply.stream) };
     } catch (error) {
       logError(this.#context, request, error);
       return errorReply(error);

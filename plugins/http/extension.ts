@@ -10,6 +10,7 @@
  * });
  * ```
  */
+import type { Permission } from "../../core/acl/access.ts";
 import type { ExtensionPoint } from "../../core/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
@@ -17,7 +18,9 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import type { QueryValues } from "./query-string.ts";
 
+export { callerOf } from "./access.ts";
 export { acceptsGzip } from "./gzip.ts";
+export { readToken } from "./query.ts";
 
 export type Method = "GET" | "PUT" | "POST" | "DELETE" | "PATCH";
 
@@ -57,6 +60,16 @@ export interface HttpReply {
 }
 
 /**
+ * The rights that a route needs while ACLs are on. A permission is demanded before the route runs,
+ * and for as long as it streams. For "agent" and "node", its name defaults to that of this agent.
+ */
+export type Needs =
+  | "open" //     nothing: the token is not looked at
+  | "store" //    the route passes `readToken(request)` to the store, which decides
+  | "inside" //   the route checks `callerOf(agent, request)`, or passes the token to an API that does
+  | Permission;
+
+/**
  * The path "/v1/example" matches only itself. "/v1/example/" matches everything below it, and
  * "/v1/example" is redirected to it. An exact route has priority over a prefix, and a long prefix
  * over a short one.
@@ -68,6 +81,8 @@ export interface Route {
    * empty, `handle` gets all methods.
    */
   readonly methods: readonly Method[];
+  /** By default a page is open, a GET needs agent:read, and other methods need agent:write. */
+  readonly needs?: Needs;
   /**
    * Replies of kind "api", the default, are compressed if the client accepts that, and
    * `block_endpoints` and `allow_write_http_from` apply. Replies of kind "page" only get the
@@ -94,6 +109,8 @@ export const httpRoutes: ExtensionPoint<Route> = {
     if (/[:*{}?#]/.test(route.path)) throw new Error(`An HTTP route's path is plain text without parameters: ${route.path}`);
     if (!Array.isArray(route.methods) || typeof route.handle !== "function")
       throw new Error(`An HTTP route needs a list of methods and a function handle: ${route.path}`);
+    if (typeof route.needs === "string" && !["open", "store", "inside"].includes(route.needs))
+      throw new Error(`An HTTP route's needs is "open", "store", "inside" or { resource, action }: ${route.path}`);
   },
 };
 

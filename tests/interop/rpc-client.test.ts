@@ -288,6 +288,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
     const { store } = servers;
     const state = new LocalState({ wall: () => 0 });
     const sync = new AntiEntropy({
+      tokens: { get: () => "" },
       ...ports,
       state,
       node: () => ({ ...registration, address: host, meta: registration.nodeMeta }),

@@ -11,6 +11,7 @@
  */
 import { parseExactJson } from "../../go/json.ts";
 import type { UserEvent } from "../../api/events.ts";
+import type { AgentTokensApi } from "../../api/acl.ts";
 import type { StoreApi } from "../../api/store.ts";
 import type { Clock, CommandEnd, Host, Logger, ProcessRunner } from "../../ports/mod.ts";
 import { type Bytes, concat, emptyBytes, fromBase64, text, utf8 } from "../../types/bytes.ts";
@@ -20,6 +21,7 @@ import { joinKeyPath } from "../../types/key-path.ts";
 
 export interface RemoteExecOptions {
   readonly store: StoreApi;
+  readonly tokens: Pick<AgentTokensApi, "get">;
   readonly processes: ProcessRunner;
   readonly host: Host;
   readonly clock: Clock;
@@ -98,9 +100,9 @@ export class RemoteExec {
 
   /** A stale read costs the leader nothing. The leader is only asked if that finds nothing. */
   async #read(key: string): Promise<Job | undefined> {
-    const { store, logger } = this.#options;
+    const { store, logger, tokens } = this.#options;
     for (const consistency of ["stale", "default"] as const) {
-      const { answer } = await store.read<"kvGet">({ kind: "kvGet", key }, { consistency });
+      const { answer } = await store.read<"kvGet">({ kind: "kvGet", key }, { consistency, token: tokens.get("agent") });
       if (answer === undefined) continue;
       const job = jobIn(answer.value);
       if (job === undefined) logger.log("error", "failed to decode remote exec spec", { error: "not a job" });
@@ -152,11 +154,11 @@ class Results {
 
   /** Returns false if the asker or the servers are gone. */
   async write(name: string, value: Bytes): Promise<boolean> {
-    const { store, logger } = this.#options;
+    const { store, logger, tokens } = this.#options;
     const key = `${this.#folder}/${name}`;
     try {
       const op = { op: "acquire", key, value, flags: 0, session: this.#session } as const;
-      const result = await store.write({ kind: "kv", op, now: store.now() });
+      const result = await store.write({ kind: "kv", op, now: store.now() }, { token: tokens.get("agent") });
       if (result.kind === "took" && result.effect) return true;
       const error = result.kind === "rejected" ? result.message : "write failed";
       logger.log("error", "failed to write remote exec result", { key, error });

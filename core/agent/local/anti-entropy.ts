@@ -10,17 +10,21 @@
  * 1.8, agent/ae). While registrations are being read again, nothing is sent, because a definition
  * that is missing for a moment would be deregistered. Two things belong to the leader and are left
  * alone: the service `consul` on servers, and the check `serfHealth`.
+ *
+ * Each service and check is sent and removed with its own token. The agent token reads the catalog,
+ * sends the node and removes strays. A denied write is tried again after the next comparison.
  */
+import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
 import type { StoreApi } from "../../api/store.ts";
-import type { Command, DeregisterCommand } from "../../catalog/commands.ts";
+import type { Command } from "../../catalog/commands.ts";
 import type { CheckRecord, NodeRecord, ServiceFields, ServiceRecord } from "../../catalog/records.ts";
 import type { StringMap } from "../../types/json.ts";
-import type { LocalCheck } from "../../api/local.ts";
+import type { LocalCheck, LocalService, Registrant } from "../../api/local.ts";
 import { runNext } from "../../ports/clock.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
 import { between } from "../../ports/random.ts";
-import { AgentError, type ErrorCode, messageOf } from "../../types/errors.ts";
+import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
 import type { LocalState } from "./local.ts";
@@ -33,8 +37,8 @@ const retryInterval: Millis = 15_000;
  */
 const newsStagger: Millis = 3000;
 const nodesWithoutScaling = 128;
-/** These errors refuse one registration. The next one may still succeed. */
-const refusals: ReadonlySet<ErrorCode> = new Set(["rejected", "permission-denied"]);
+/** Servers answer so if a token without node:write removes something that is gone already. */
+const alreadyGone = /Unknown (service|check)/;
 
 interface NodeInfo {
   readonly id: string;
@@ -53,6 +57,7 @@ export interface AntiEntropyOptions {
   readonly node: () => NodeInfo;
   readonly cluster: Pick<ClusterApi, "members">;
   readonly store: Pick<StoreApi, "read" | "write">;
+  readonly tokens: Pick<AgentTokensApi, "get">;
 }
 
 /** The catalog's records of this node. */
@@ -61,6 +66,9 @@ interface Remote {
   readonly services: readonly ServiceRecord[];
   readonly checks: readonly CheckRecord[];
 }
+
+/** The reason why ACLs denied a write. Undefined if they did not. */
+type Denial = string | undefined;
 
 /** Thrown when registrations are replaced during a sync. The sync then begins again. */
 const interrupted = new Error("the registrations are being replaced");
@@ -192,6 +200,8 @@ export class AntiEntropy {
     const remote = await this.#remote();
     if (this.#pauses > 0 || this.#stopped) throw interrupted;
     this.#nodeInSync = remote.node !== undefined && sameNode(remote.node, this.#options.node());
+    // Removals stay owed even if the answer lacks their subject, because ACLs may have hidden it.
+    const { removedServices, removedChecks } = this.#state;
     const remoteServices = new Map(remote.services.map((service) => [service.id, service]));
     for (const [id, { service }] of this.#state.services) {
       const theirs = remoteServices.get(id);
@@ -200,8 +210,7 @@ export class AntiEntropy {
       this.#state.markService(id, theirs !== undefined && sameService(theirs, this.#state.services.get(id)?.service ?? service));
     }
     for (const id of remoteServices.keys())
-      if (id !== "consul" && !this.#state.services.has(id)) this.#state.removedServices.add(id);
-    for (const id of this.#state.removedServices) if (!remoteServices.has(id)) this.#state.removedServices.delete(id);
+      if (id !== "consul" && !this.#state.services.has(id)) removedServices.set(id, removedServices.get(id));
 
     const remoteChecks = new Map(remote.checks.map((check) => [check.checkId, check]));
     for (const [id, entry] of this.#state.checks) {
@@ -211,9 +220,8 @@ export class AntiEntropy {
     for (const [id, check] of remoteChecks) {
       if (id === "serfHealth")
         this.#options.logger.log("debug", "Skipping remote check since it is managed automatically", { check: id });
-      else if (!this.#state.checks.has(id) && check.serviceId !== "consul") this.#state.removedChecks.add(id);
+      else if (!this.#state.checks.has(id) && check.serviceId !== "consul") removedChecks.set(id, removedChecks.get(id));
     }
-    for (const id of this.#state.removedChecks) if (!remoteChecks.has(id)) this.#state.removedChecks.delete(id);
   }
 
   /**
@@ -227,42 +235,58 @@ export class AntiEntropy {
       try {
         await act();
       } catch (error) {
-        if (!(error instanceof AgentError) || !refusals.has(error.code)) throw error;
+        if (!(error instanceof AgentError) || error.code !== "rejected") throw error;
         refusal ??= error;
       }
     };
     // Sends the current state, even if it changed since the round began.
-    for (const id of [...removedServices]) if (removedServices.has(id)) await attempt(() => this.#removeService(id));
-    for (const id of [...removedChecks]) if (removedChecks.has(id)) await attempt(() => this.#removeCheck(id));
+    for (const id of [...removedServices.keys()]) if (removedServices.has(id)) await attempt(() => this.#remove("service", id));
+    for (const id of [...removedChecks.keys()]) if (removedChecks.has(id)) await attempt(() => this.#remove("check", id));
     for (const id of [...owedServices]) {
       const entry = services.get(id);
-      if (entry?.inSync === false) await attempt(() => this.#pushService(id, entry.service));
+      if (entry?.inSync === false) await attempt(() => this.#pushService(id, entry));
     }
     for (const id of [...owedChecks]) {
       const entry = checks.get(id);
       if (entry?.inSync === false && !this.#goesWithService(entry)) await attempt(() => this.#pushCheck(id, entry));
     }
     if (refusal !== undefined) throw refusal;
+    await this.#pushNode();
+  }
+
+  async #pushNode(): Promise<void> {
     if (this.#nodeInSync) return;
-    await this.#register(undefined, []);
-    this.#options.logger.log("info", "Synced node info");
+    const denial = await this.#register(undefined, [], this.#tokenOf(undefined));
+    this.#nodeInSync = true;
+    this.#report(denial, { done: "Synced node info", denied: "Node info update" }, {});
   }
 
-  async #removeService(id: string): Promise<void> {
-    await this.#deregister({ serviceId: id, checkId: undefined });
-    this.#state.removedServices.delete(id);
-    this.#options.logger.log("info", "Deregistered service", { service: id });
-  }
-
-  async #removeCheck(id: string): Promise<void> {
-    await this.#deregister({ serviceId: undefined, checkId: id });
-    this.#state.removedChecks.delete(id);
-    this.#options.logger.log("info", "Deregistered check", { check: id });
-  }
-
-  #deregister(what: Pick<DeregisterCommand, "serviceId" | "checkId">): Promise<void> {
+  async #remove(kind: "service" | "check", id: string): Promise<void> {
     const { node, clock } = this.#options;
-    return this.#write({ kind: "deregister", node: node().node, ...what, now: clock.wall() });
+    const isService = kind === "service";
+    const removed = isService ? this.#state.removedServices : this.#state.removedChecks;
+    const token = this.#tokenOf(removed.get(id));
+    const subject = { serviceId: isService ? id : undefined, checkId: isService ? undefined : id };
+    const denial = await this.#write({ kind: "deregister", node: node().node, ...subject, now: clock.wall() }, token).catch(
+      (error: unknown) => (alreadyGone.test(messageOf(error)) ? undefined : Promise.reject(error)),
+    );
+    removed.delete(id);
+    // The token may have ended with its service. A comparison finds the leftover as a stray.
+    if (denial !== undefined && token !== this.#tokenOf(undefined)) this.#wantsFull = true;
+    const denied = `${isService ? "Service" : "Check"} deregistration`;
+    this.#report(denial, { done: `Deregistered ${kind}`, denied }, { [kind]: id });
+  }
+
+  #tokenOf(registrant: Registrant | undefined): string {
+    const { tokens } = this.#options;
+    if (registrant === undefined) return tokens.get("agent");
+    return registrant.token || tokens.get(registrant.isFromFile ? "registration" : "default");
+  }
+
+  #report(denial: Denial, texts: { readonly done: string; readonly denied: string }, subject: StringMap): void {
+    const { logger } = this.#options;
+    if (denial === undefined) logger.log("info", texts.done, subject);
+    else logger.log("warn", `${texts.denied} blocked by ACLs`, { ...subject, error: denial });
   }
 
   /**
@@ -273,26 +297,30 @@ export class AntiEntropy {
     return this.#state.services.get(check.serviceId)?.inSync === false;
   }
 
-  /** Sends a service and its checks that are out of sync in one command. */
-  async #pushService(id: string, service: ServiceFields): Promise<void> {
-    const checks = this.#state.checksOf(id).filter(({ inSync }) => !inSync);
-    await this.#register(service, checks);
+  /** Sends a service in one command with its checks that are out of sync and have the same token. */
+  async #pushService(id: string, entry: LocalService): Promise<void> {
+    const { service } = entry;
+    const token = this.#tokenOf(entry);
+    const checks = this.#state.checksOf(id).filter((check) => !check.inSync && this.#tokenOf(check) === token);
+    const denial = await this.#register(service, checks, token);
     // The service may have changed meanwhile. Then it is still out of sync.
     if (this.#state.services.get(id)?.service === service) this.#state.markService(id, true);
     for (const sent of checks)
       if (this.#state.checks.get(sent.check.checkId) === sent) this.#state.markCheck(sent.check.checkId, true);
-    this.#options.logger.log("info", "Synced service", { service: id });
+    this.#report(denial, { done: "Synced service", denied: "Service registration" }, { service: id });
   }
 
   async #pushCheck(id: string, entry: LocalCheck): Promise<void> {
-    await this.#register(undefined, [entry]);
+    const denial = await this.#register(undefined, [entry], this.#tokenOf(entry));
     if (this.#state.checks.get(id) === entry) this.#state.markCheck(id, true);
-    this.#options.logger.log("info", "Synced check", { check: id });
+    this.#report(denial, { done: "Synced check", denied: "Check registration" }, { check: id });
   }
 
-  async #register(service: ServiceFields | undefined, checks: readonly LocalCheck[]): Promise<void> {
+  async #register(service: ServiceFields | undefined, checks: readonly LocalCheck[], token: string): Promise<Denial> {
+    // The token of a service need not have the right to write the node.
+    if (token !== this.#tokenOf(undefined)) await this.#pushNode();
     const { taggedAddresses, meta, ...node } = this.#options.node();
-    await this.#write({
+    const command: Command = {
       kind: "register",
       ...node,
       taggedAddresses,
@@ -301,8 +329,10 @@ export class AntiEntropy {
       service,
       checks: checks.map(({ check: { serviceName: _name, serviceTags: _tags, ...fields } }) => fields),
       now: this.#options.clock.wall(),
-    });
-    this.#nodeInSync = true;
+    };
+    const denial = await this.#write(command, token);
+    if (denial === undefined) this.#nodeInSync = true;
+    return denial;
   }
 
   /** Returns the factor for intervals. It is above 1 in a large cluster. */
@@ -313,16 +343,23 @@ export class AntiEntropy {
   async #remote(): Promise<Remote> {
     const { store, node } = this.#options;
     const name = node().node;
-    const services = await store.read<"nodeServices">({ kind: "nodeServices", node: name }, { consistency: "default" });
-    const checks = await store.read<"nodeChecks">({ kind: "nodeChecks", node: name }, { consistency: "default" });
+    const options = { consistency: "default", token: this.#tokenOf(undefined) } as const;
+    const services = await store.read<"nodeServices">({ kind: "nodeServices", node: name }, options);
+    const checks = await store.read<"nodeChecks">({ kind: "nodeChecks", node: name }, options);
     const mine = services.answer?.node.node === name ? services.answer : undefined;
     return { node: mine?.node, services: mine?.services ?? [], checks: checks.answer };
   }
 
-  async #write(command: Command): Promise<void> {
+  async #write(command: Command, token: string): Promise<Denial> {
     if (this.#pauses > 0 || this.#stopped) throw interrupted;
-    const result = await this.#options.store.write(command);
-    if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
+    try {
+      const result = await this.#options.store.write(command, { token });
+      if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
+      return undefined;
+    } catch (error) {
+      if (error instanceof AgentError && error.code === "permission-denied") return error.message;
+      throw error;
+    }
   }
 }
 

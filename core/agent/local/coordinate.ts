@@ -5,12 +5,13 @@
  * updates a second, all agents send less often (Consul 1.8, sync_coordinate_interval_min and
  * sync_coordinate_rate_target).
  */
+import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
 import type { StoreApi } from "../../api/store.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
 import { between } from "../../ports/random.ts";
-import { messageOf } from "../../types/errors.ts";
+import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 
 const intervalMin: Millis = 15_000;
@@ -24,6 +25,7 @@ export interface CoordinateSenderOptions {
   readonly config: Pick<AgentConfig, "nodeName">;
   readonly cluster: Pick<ClusterApi, "members" | "coordinate">;
   readonly store: Pick<StoreApi, "write">;
+  readonly tokens: Pick<AgentTokensApi, "get">;
 }
 
 export class CoordinateSender {
@@ -47,12 +49,14 @@ export class CoordinateSender {
   }
 
   async #send(): Promise<void> {
-    const { config, cluster, store, logger } = this.#options;
+    const { config, cluster, store, logger, tokens } = this.#options;
     const update = { node: config.nodeName, segment: "", coordinate: cluster.coordinate() };
     try {
-      await store.write({ kind: "coordinates", updates: [update] });
+      await store.write({ kind: "coordinates", updates: [update] }, { token: tokens.get("agent") });
     } catch (error) {
-      if (!this.#stopped) logger.log("error", "Coordinate update error", { error: messageOf(error) });
+      if (error instanceof AgentError && error.code === "permission-denied")
+        logger.log("warn", "Coordinate update blocked by ACLs", { error: error.message });
+      else if (!this.#stopped) logger.log("error", "Coordinate update error", { error: messageOf(error) });
     }
     if (!this.#stopped) this.start();
   }

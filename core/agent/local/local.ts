@@ -7,7 +7,7 @@
  * file only holds data. It never waits and has no timers.
  */
 import type { CheckFields, ServiceFields } from "../../catalog/records.ts";
-import type { LocalCheck, LocalService } from "../../api/local.ts";
+import type { LocalCheck, LocalService, Registrant } from "../../api/local.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { EpochMillis } from "../../types/ids.ts";
 
@@ -22,9 +22,9 @@ export class LocalState {
    */
   readonly #owedServices = new Set<string>();
   readonly #owedChecks = new Set<string>();
-  /** Services that were deleted here, and may still be in the catalog. */
-  readonly removedServices = new Set<string>();
-  readonly removedChecks = new Set<string>();
+  /** Services that were deleted here, and may still be in the catalog. Strays have no registrant. */
+  readonly removedServices = new Map<string, Registrant | undefined>();
+  readonly removedChecks = new Map<string, Registrant | undefined>();
   /** Checks of which only the output has changed. Sending it may wait (check_update_interval). */
   readonly deferredOutputs = new Set<string>();
   #version = 0;
@@ -95,8 +95,8 @@ export class LocalState {
     this.#onChange = listener;
   }
 
-  setService(service: ServiceFields, token: string): void {
-    this.#putService({ service, token, inSync: false });
+  setService(service: ServiceFields, token: string, isFromFile = false): void {
+    this.#putService({ service, token, isFromFile, inSync: false });
     this.removedServices.delete(service.id);
     for (const entry of this.checksOf(service.id))
       this.#putCheck({ ...entry, check: { ...entry.check, serviceName: service.service, serviceTags: service.tags } });
@@ -105,17 +105,18 @@ export class LocalState {
 
   /** Returns false if there is no such service. The caller must remove its checks. */
   removeService(id: string): boolean {
+    const entry = this.#services.get(id);
     if (!this.#services.delete(id)) return false;
     this.#owedServices.delete(id);
-    this.removedServices.add(id);
+    this.removedServices.set(id, entry);
     this.#changed();
     return true;
   }
 
-  setCheck(fields: CheckFields, token: string): void {
+  setCheck(fields: CheckFields, token: string, isFromFile = false): void {
     const service = fields.serviceId === "" ? undefined : this.#services.get(fields.serviceId)?.service;
     const check = { ...fields, serviceName: service?.service ?? "", serviceTags: service?.tags ?? [] };
-    this.#putCheck({ check, token, inSync: false });
+    this.#putCheck({ check, token, isFromFile, inSync: false });
     this.removedChecks.delete(fields.checkId);
     this.deferredOutputs.delete(fields.checkId);
     this.#changed();
@@ -129,7 +130,7 @@ export class LocalState {
     this.#fileCheck(id, entry.check.serviceId, undefined);
     this.#owedChecks.delete(id);
     this.deferredOutputs.delete(id);
-    this.removedChecks.add(id);
+    this.removedChecks.set(id, entry);
     this.#changed();
     return true;
   }

@@ -163,17 +163,17 @@ export class Registrations implements LocalApi {
         { service: fields.service },
       );
     }
-    return { definition, fields, checks };
+    return { definition, fields, checks, isFromFile: from === "file" };
   }
 
-  #addService({ definition, fields, checks }: AcceptedService): void {
+  #addService({ definition, fields, checks, isFromFile }: AcceptedService): void {
     const before = new Map<string, LocalCheck>();
     for (const { id } of checks) {
       const known = this.#state.checks.get(id);
       if (known !== undefined) before.set(id, known);
     }
-    this.#state.setService(fields, definition.token);
-    for (const check of checks) this.#addCheck(check, before);
+    this.#state.setService(fields, definition.token, isFromFile);
+    for (const check of checks) this.#addCheck(check, before, isFromFile);
   }
 
   async #deregisterService(id: string): Promise<void> {
@@ -202,7 +202,7 @@ export class Registrations implements LocalApi {
     if (definition.serviceId !== "" && !this.#state.services.has(definition.serviceId)) {
       throw new AgentError("rejected", { message: `ServiceID "${definition.serviceId}" does not exist` });
     }
-    this.#addCheck(definition, new Map());
+    this.#addCheck(definition, new Map(), from === "file");
     return definition;
   }
 
@@ -239,26 +239,26 @@ export class Registrations implements LocalApi {
     return { ...this.checkRuns(checkId), output: this.#options.config().discardCheckOutput ? "" : withBareUrls(output) };
   }
 
-  setServiceMaintenance(id: string, enable: boolean, reason: string): Promise<boolean> {
-    return this.#change(() => this.#setServiceMaintenance(id, enable, reason));
+  setServiceMaintenance(id: string, enable: boolean, reason: string, token = ""): Promise<boolean> {
+    return this.#change(() => this.#setServiceMaintenance(id, enable, reason, token));
   }
 
-  async #setServiceMaintenance(id: string, enable: boolean, reason: string): Promise<boolean> {
+  async #setServiceMaintenance(id: string, enable: boolean, reason: string, token: string): Promise<boolean> {
     const entry = this.#state.services.get(id);
     if (entry === undefined) return false;
     const notes = reason === "" ? serviceMaintenanceReason : reason;
     await this.#setMaintenance(
       enable,
       { ...maintenanceCheck, checkId: serviceMaintenanceId(id), name: "Service Maintenance Mode", notes, serviceId: id },
-      entry.token,
+      token || entry.token,
     );
     return true;
   }
 
-  setNodeMaintenance(enable: boolean, reason: string): Promise<void> {
+  setNodeMaintenance(enable: boolean, reason: string, token = ""): Promise<void> {
     const notes = reason === "" ? nodeMaintenanceReason : reason;
     const check = { ...maintenanceCheck, checkId: nodeMaintenanceId, name: "Node Maintenance Mode", notes, serviceId: "" };
-    return this.#change(() => this.#setMaintenance(enable, check, ""));
+    return this.#change(() => this.#setMaintenance(enable, check, token));
   }
 
   /**
@@ -337,9 +337,9 @@ export class Registrations implements LocalApi {
       obsolete = this.#load(kept, "Failed reloading ");
     } catch (error) {
       this.#clear();
-      for (const { service, token } of services) this.#state.setService(service, token);
-      for (const [id, { check, token }] of checks) {
-        this.#state.setCheck(check, token);
+      for (const { service, token, isFromFile } of services) this.#state.setService(service, token, isFromFile);
+      for (const [id, { check, token, isFromFile }] of checks) {
+        this.#state.setCheck(check, token, isFromFile);
         const definition = definitions.get(id);
         if (definition !== undefined) this.#runner?.add(definition);
       }
@@ -438,7 +438,7 @@ export class Registrations implements LocalApi {
       requireAllowed(definition, "persisted", this.#options.config());
       // After a restart, nobody knows how the service is. So the check begins as critical, whatever
       // its definition says.
-      this.#addCheck({ ...definition, status: "critical" }, new Map());
+      this.#addCheck({ ...definition, status: "critical" }, new Map(), false);
       if (ttlState !== undefined) this.#runner?.updateTtl(definition.id, ttlState.status, ttlState.output);
     } catch (error) {
       this.#options.logger.log("warn", "Failed to restore check", { check: definition.id, error: messageOf(error) });
@@ -450,19 +450,20 @@ export class Registrations implements LocalApi {
     for (const id of checks) await this.#options.persisted?.forgetCheck(id);
   }
 
-  #addCheck(definition: CheckDefinition, before: Snapshot): void {
+  #addCheck(definition: CheckDefinition, before: Snapshot, isFromFile: boolean): void {
     const earlier = before.get(definition.id)?.check;
     this.#runner?.remove(definition.id);
     const fields = checkFields(definition);
     const missing = unsupportedCheck(definition, this.#options.config().nodeName);
     if (missing !== undefined) {
       this.#options.logger.log("warn", "Check cannot run and stays critical", { check: definition.id, reason: missing });
-      this.#state.setCheck({ ...fields, status: "critical", output: missing }, definition.token);
+      this.#state.setCheck({ ...fields, status: "critical", output: missing }, definition.token, isFromFile);
       return;
     }
     this.#state.setCheck(
       earlier === undefined ? fields : { ...fields, status: earlier.status, output: earlier.output },
       definition.token,
+      isFromFile,
     );
     this.#runner?.add(definition);
   }
@@ -488,6 +489,7 @@ interface AcceptedService {
   readonly definition: ServiceDefinition;
   readonly fields: ServiceFields;
   readonly checks: readonly CheckDefinition[];
+  readonly isFromFile: boolean;
 }
 
 /** What the data directory holds. */

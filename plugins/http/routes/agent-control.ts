@@ -4,6 +4,7 @@ import { utf8 } from "../../../core/types/bytes.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { debugConfig } from "./agent-config.ts";
+import { agentRead, agentWrite, callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonArray, jsonMap, jsonString, jsonStringMap, jsonValue } from "../../../core/go/json-write.ts";
@@ -21,22 +22,35 @@ import { notSupported } from "./unbuilt.ts";
 export function agentControlRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
   return [
-    { path: "/v1/agent/self", methods: ["GET"], handle: (request) => self(context, request) },
-    { path: "/v1/agent/members", methods: ["GET"], handle: (request) => members(context, request) },
+    { path: "/v1/agent/self", methods: ["GET"], needs: agentRead, handle: (request) => self(context, request) },
+    { path: "/v1/agent/members", methods: ["GET"], needs: "inside", handle: (request) => members(context, request) },
     ...agentEvidenceRoutes(context),
-    { path: "/v1/agent/host", methods: ["GET"], handle: (request) => host(context, request) },
-    { path: "/v1/agent/metrics", methods: ["GET"], handle: (request) => metrics(context, request) },
+    {
+      path: "/v1/agent/host",
+      methods: ["GET"],
+      needs: { resource: "operator", action: "read" },
+      handle: (request) => host(context, request),
+    },
+    { path: "/v1/agent/metrics", methods: ["GET"], needs: agentRead, handle: (request) => metrics(context, request) },
     {
       path: "/v1/agent/metrics/stream",
       methods: ["GET"],
+      needs: agentRead,
       streams: (method) => method === "GET",
       handle: (request) => streamMetrics(context, request),
     },
-    { path: "/v1/agent/version", methods: ["GET"], handle: (request) => version(context, request) },
-    { path: "/v1/agent/monitor", methods: ["GET"], streams: isMonitored, handle: (request) => monitor(context, request) },
+    { path: "/v1/agent/version", methods: ["GET"], needs: "open", handle: (request) => version(context, request) },
+    {
+      path: "/v1/agent/monitor",
+      methods: ["GET"],
+      needs: agentRead,
+      streams: isMonitored,
+      handle: (request) => monitor(context, request),
+    },
     {
       path: "/v1/agent/reload",
       methods: ["PUT"],
+      needs: agentWrite,
       async handle() {
         await agent.reload();
         return emptyReply();
@@ -45,6 +59,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
     {
       path: "/v1/agent/leave",
       methods: ["PUT"],
+      needs: agentWrite,
       async handle({ query }) {
         // Consul has no "force". core/agent/server/leave.ts explains it.
         await agent.leave({ force: query.has("force") });
@@ -54,6 +69,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
     {
       path: "/v1/agent/join/",
       methods: ["PUT"],
+      needs: agentWrite,
       async handle(request) {
         if (isDiscovery(request.rest))
           throw new Refusal(400, 'The API takes no providers, because they run programs and read files. Use "consul join".');
@@ -64,6 +80,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
     {
       path: "/v1/agent/force-leave/",
       methods: ["PUT"],
+      needs: { resource: "operator", action: "write" },
       async handle(request) {
         await agent.cluster.forceLeave(request.rest, request.query.has("prune"));
         return emptyReply();
@@ -91,7 +108,7 @@ function version({ agent }: ApiContext, request: HttpRequest): HttpReply {
   return jsonReply(json, isPretty(request, agent));
 }
 
-function members(context: ApiContext, request: HttpRequest): HttpReply {
+async function members(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { agent } = context;
   const { query } = request;
   const wan = query.get("wan") !== "";
@@ -104,9 +121,12 @@ function members(context: ApiContext, request: HttpRequest): HttpReply {
     throw new AgentError("rejected", { message: told });
   }
   const keep = memberFilter(query.get("filter"));
-  const found = agent.cluster.members(wan ? "wan" : "lan").filter((member) => keep === undefined || keep(member));
+  const caller = await callerOf(agent, request);
+  const all = agent.cluster.members(wan ? "wan" : "lan");
+  const visible = all.filter(({ name }) => caller.access.allows("node", "read", name));
+  const found = visible.filter((member) => keep === undefined || keep(member));
   // Consul answers with null if the agent is not in the WAN pool.
-  const json = wan && found.length === 0 && keep === undefined ? "null" : jsonArray(found, memberJson);
+  const json = wan && all.length === 0 && keep === undefined ? "null" : jsonArray(found, memberJson);
   return jsonReply(json, isPretty(request, agent));
 }
 

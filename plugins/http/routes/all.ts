@@ -1,4 +1,5 @@
-/** All routes of the API. */
+/** All routes of the API, with the rights that they need. */
+import { needing } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { Route } from "../extension.ts";
 import { agentControlRoutes } from "./agent-control.ts";
@@ -28,27 +29,27 @@ import { usageRoutes } from "./usage.ts";
 export function apiRoutes(context: ApiContext): readonly Route[] {
   return [
     ...agentControlRoutes(context),
-    ...agentHealthRoutes(context),
-    ...agentLocalRoutes(context),
-    ...agentRegisterRoutes(context),
-    ...autopilotRoutes(context),
-    ...catalogRoutes(context),
-    ...changesRoutes(context),
-    ...coordinateRoutes(context),
-    ...eventRoutes(context),
-    ...healthRoutes(context),
-    ...internalUiRoutes(context),
-    ...inviteRoutes(context),
-    ...keyringRoutes(context),
-    ...kvRoutes(context),
-    ...operatorRoutes(context),
-    ...repairRoutes(context),
-    ...sessionRoutes(context),
-    ...sinceRoutes(context),
-    ...snapshotRoutes(context),
-    ...statusRoutes(context),
-    ...txnRoutes(context),
-    ...usageRoutes(context),
-    ...unbuiltRoutes(context),
+    ...needing("inside", agentHealthRoutes(context)),
+    ...needing("inside", agentLocalRoutes(context)),
+    ...needing("inside", agentRegisterRoutes(context)),
+    ...needing("inside", autopilotRoutes(context)),
+    ...needing("store", catalogRoutes(context)),
+    ...needing("store", changesRoutes(context)),
+    ...needing("store", coordinateRoutes(context)),
+    ...needing("inside", eventRoutes(context)),
+    ...needing("store", healthRoutes(context)),
+    ...needing("store", internalUiRoutes(context)),
+    ...needing("inside", inviteRoutes(context)),
+    ...needing("inside", keyringRoutes(context)),
+    ...needing("store", kvRoutes(context)),
+    ...needing("inside", operatorRoutes(context)),
+    ...needing("inside", repairRoutes(context)),
+    ...needing("store", sessionRoutes(context)),
+    ...needing("inside", sinceRoutes(context)),
+    ...needing("inside", snapshotRoutes(context)),
+    ...needing("open", statusRoutes(context)),
+    ...needing("store", txnRoutes(context)),
+    ...needing("store", usageRoutes(context)),
+    ...needing("open", unbuiltRoutes(context)),
   ];
 }

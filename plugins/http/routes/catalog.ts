@@ -40,6 +40,7 @@ export function catalogRoutes(context: ApiContext): readonly Route[] {
     { path: "/v1/catalog/deregister", methods: ["PUT"], handle: (request) => deregister(context, request) },
     {
       path: "/v1/catalog/datacenters",
+      needs: "open",
       methods: ["GET"],
       async handle(request) {
         const known = (await agent.cluster.currentDatacenters?.()) ?? agent.cluster.datacenters();

@@ -19,6 +19,7 @@ export function coordinateRoutes(context: ApiContext): readonly Route[] {
   return [
     {
       path: "/v1/coordinate/datacenters",
+      needs: "open",
       methods: ["GET"],
       handle(request) {
         refuseDisabled();

@@ -28,12 +28,14 @@ export function emptyListRoutes(context: ApiContext, elsewhere: (request: HttpRe
     ...emptyLists.map(
       (path): Route => ({
         path,
+        needs: "store",
         methods: writable.has(path) ? ["GET", "POST"] : ["GET"],
         handle: (request) => (request.method === "GET" ? emptyList(context, request) : elsewhere(request)),
       }),
     ),
     {
       path: "/v1/config/",
+      needs: "store",
       methods: ["GET", "DELETE"],
       handle: (request) => (request.method === "GET" ? configEntries(context, request) : elsewhere(request)),
     },

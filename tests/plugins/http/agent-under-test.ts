@@ -220,9 +220,9 @@ function createLocal(config: AgentConfig, clock: VirtualClock, logger: Logger, a
   } as never);
   state.onChange(() => {
     const at = clock.wall();
-    for (const id of state.removedChecks)
+    for (const id of state.removedChecks.keys())
       apply({ kind: "deregister", node: config.nodeName, serviceId: undefined, checkId: id, now: at });
-    for (const id of state.removedServices)
+    for (const id of state.removedServices.keys())
       apply({ kind: "deregister", node: config.nodeName, serviceId: id, checkId: undefined, now: at });
     state.removedChecks.clear();
     state.removedServices.clear();

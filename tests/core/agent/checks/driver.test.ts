@@ -89,7 +89,7 @@ class Bench {
       ...fields,
     } as LocalCheck["check"];
     if (before?.status === check.status && before.output === check.output) return;
-    this.local.checks.set(fields.checkId, { check, token: "", inSync: true });
+    this.local.checks.set(fields.checkId, { check, token: "", isFromFile: false, inSync: true });
     this.local.version++;
   }
 }

@@ -46,7 +46,16 @@ function createExec(job: object | string | undefined) {
     },
   };
   const logger = { log: (level: string, message: string) => lines.push(`${level} ${message}`) } as unknown as Logger;
-  const exec = new RemoteExec({ store, processes, host, clock, logger, node: "n1", uniqueName: () => "-unique" });
+  const exec = new RemoteExec({
+    tokens: { get: () => "" },
+    store,
+    processes,
+    host,
+    clock,
+    logger,
+    node: "n1",
+    uniqueName: () => "-unique",
+  });
   const print = (output: string): Promise<void> => {
     const [command] = started;
     assert.ok(command !== undefined && command.output !== "inherit");

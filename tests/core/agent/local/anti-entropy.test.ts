@@ -77,6 +77,7 @@ async function running(seed: (state: LocalState, catalog: FakeCatalog) => void =
   const catalog = new FakeCatalog();
   seed(state, catalog);
   const sync = new AntiEntropy({
+    tokens: { get: () => "" },
     state,
     clock,
     random: constantRandom(0.5),

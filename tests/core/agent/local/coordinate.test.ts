@@ -14,6 +14,7 @@ function sender(clusterSize: number, write: (command: Command) => Promise<undefi
   const log: string[] = [];
   const logger: Logger = { log: (level, text) => void log.push(`${level} ${text}`), enabled: () => true, child: () => logger };
   const subject = new CoordinateSender({
+    tokens: { get: () => "" },
     clock,
     random: createRandom(seedOf("coordinates")),
     logger,

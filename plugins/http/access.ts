@@ -1,0 +1,92 @@
+/** Checks the token of a request against what its route needs. */
+import type { Permission } from "../../core/acl/access.ts";
+import type { Caller } from "../../core/acl/acl.ts";
+import type { AgentApi } from "../../core/api/agent.ts";
+import { CancelSource } from "../../core/time/cancel-source.ts";
+import type { HttpRequest, Needs, Route } from "./extension.ts";
+import { readToken } from "./query.ts";
+
+export const agentRead: Permission = { resource: "agent", action: "read" };
+export const agentWrite: Permission = { resource: "agent", action: "write" };
+
+/** Gives `needs` to those of the routes that state none themselves. */
+export function needing(needs: Needs, routes: readonly Route[]): readonly Route[] {
+  return routes.map((route) => ({ needs, ...route }));
+}
+
+/** Rejects with `permission-denied` if the token is unknown or cannot be checked. */
+export function callerOf(agent: AgentApi, request: HttpRequest): Promise<Caller> {
+  return agent.acl.resolve(readToken(request), request.cancel);
+}
+
+/** The permission to demand before the route runs. Undefined if the route sees to that itself. */
+export function permissionFor({ config }: AgentApi, route: Route, method: string): Permission | undefined {
+  if (!config.acl.isEnabled) return undefined;
+  const needs = route.needs ?? (route.kind === "page" ? "open" : method === "GET" ? agentRead : agentWrite);
+  if (typeof needs === "string") return undefined;
+  return needs.resource === "agent" || needs.resource === "node" ? { name: config.nodeName, ...needs } : needs;
+}
+
+/** Runs `wait`, and cancels it when the client disconnects or the caller's rights change. */
+export async function whileRightsLast(
+  agent: AgentApi,
+  { cancel }: HttpRequest,
+  caller: Caller,
+  wait: (cancel: CancelSource) => Promise<void>,
+): Promise<void> {
+  const source = new CancelSource();
+  const abort = (): void => source.abort();
+  const unwatch = agent.acl.watch(caller, abort);
+  cancel.addEventListener("abort", abort);
+  if (cancel.aborted) abort();
+  try {
+    await wait(source);
+  } finally {
+    unwatch();
+    cancel.removeEventListener("abort", abort);
+  }
+}
+
+/** Passes a stream on, and ends it as soon as the request's token lacks the permission. */
+export function guardedStream(
+  agent: AgentApi,
+  request: HttpRequest,
+  permission: Permission,
+  stream: ReadableStream<Uint8Array>,
+): ReadableStream<Uint8Array> {
+  const reader = stream.getReader();
+  let hasEnded = false;
+  let unwatch = (): void => {};
+  const end = (): void => {
+    hasEnded = true;
+    unwatch();
+    request.cancel.removeEventListener("abort", end);
+    reader.cancel().catch(() => {}); // `pull` reports the failure of a stream
+  };
+  const check = async (): Promise<void> => {
+    const caller = await callerOf(agent, request);
+    agent.acl.demand(caller, permission);
+    if (hasEnded) return;
+    unwatch = agent.acl.watch(caller, () => {
+      checked = check().catch(end);
+    });
+  };
+  let checked = check().catch(end);
+  reader.closed.catch(end);
+  request.cancel.addEventListener("abort", end);
+  if (request.cancel.aborted) end();
+  return new ReadableStream<Uint8Array>(
+    {
+      async pull(controller) {
+        const { done, value } = await reader.read();
+        await checked;
+        if (!done && !hasEnded) return controller.enqueue(value);
+        end();
+        controller.close();
+      },
+      cancel: end,
+    },
+    // With 0, the inner stream is read only when the client reads.
+    { highWaterMark: 0 },
+  );
+}
