@@ -42,6 +42,8 @@ import { ChecksDriver } from "./checks/driver.ts";
 import { Client } from "./client/client.ts";
 import { CoordinateSender } from "./local/coordinate.ts";
 import { Events } from "./events/events.ts";
+import { Denials } from "../acl/denials.ts";
+import { agentAcl } from "./guard/acl.ts";
 import { LimitedStore } from "./limited-store.ts";
 import { LocalState } from "./local/local.ts";
 import { createPersisted } from "./local/persisted.ts";
@@ -96,7 +98,7 @@ const storageStopMax: Millis = 10_000;
 export class Agent implements AgentApi {
   readonly nodeId: string;
   readonly version: string;
-  readonly acl: AclApi = withoutAcls;
+  readonly acl: AclApi;
   readonly tokens = new AgentTokens(() => this.#config.acl);
   readonly store: StoreApi;
   readonly local: LocalApi;
@@ -146,6 +148,7 @@ export class Agent implements AgentApi {
     const { cluster, autopilot, snapshots, keyring, invites } = this.#role;
     const store = new LimitedStore(this.#role.store, clock, () => this.#config.limits, metrics);
     this.store = store;
+    this.acl = config.acl.isEnabled ? agentAcl(this.#role.acl, { ...runtime, config, tokens: this.tokens }) : withoutAcls;
     this.cluster = cluster;
     this.events = events;
     this.autopilot = autopilot;
@@ -376,6 +379,8 @@ export class Agent implements AgentApi {
       ...this.#dependencies,
       sockets: sockets && !config.snapshotCopy,
       currentConfig: () => this.#config,
+      tokens: this.tokens,
+      denials: new Denials(this.#dependencies.runtime.clock),
       logger: this.#logger,
       onMember: (member) => this.#onMember(member),
       onUserEvent: (payload, time) => events.receive(payload, time),

@@ -4,6 +4,8 @@
  */
 import type { StringMap } from "../types/json.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
+import type { Denials } from "../acl/denials.ts";
+import type { AclApi, AgentTokensApi } from "./acl.ts";
 import type { AutopilotApi } from "./autopilot.ts";
 import type { ClusterApi, Member } from "./cluster.ts";
 import type { InvitesApi } from "./invites.ts";
@@ -16,6 +18,8 @@ import type { Logger, Runtime, Storage } from "../ports/mod.ts";
 import type { Bytes } from "../types/bytes.ts";
 
 export interface Role {
+  /** Here and in `store`, a caller without a secret is anonymous. The agent adds its own tokens. */
+  readonly acl: AclApi;
   readonly store: StoreApi;
   readonly cluster: RoleCluster;
   /** Undefined if this role has no state of its own to save. */
@@ -71,6 +75,8 @@ export interface RoleOptions {
   /** The current configuration. A reload replaces the object. */
   readonly currentConfig: () => AgentConfig;
   readonly nodeId: string;
+  readonly tokens: AgentTokensApi;
+  readonly denials: Denials;
   /** False for an agent without gossip and without an RPC listener. */
   readonly sockets: boolean;
   readonly logger: Logger;

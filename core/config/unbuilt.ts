@@ -19,16 +19,13 @@ import { configKeys, type KeyRow, renamedKeys } from "./keys.ts";
  * missing feature. Throws one `AgentError("config-invalid")` that names every key whose silence
  * would be unsafe.
  */
-export function reportUnbuilt(given: Settings, config: Pick<AgentConfig, "server" | "datacenter">, warnings: string[]): void {
-  const dangers = [...aclDangers(given), ...tlsDangers(given, config.server)];
+export function reportUnbuilt(given: Settings, config: Pick<AgentConfig, "server">, warnings: string[]): void {
+  const dangers = tlsDangers(given, config.server);
   if (dangers.length > 0) throw new AgentError("config-invalid", { message: errorList(dangers) });
   for (const { keys, missing } of gaps) {
     const asking = keys.filter((key) => asksFor(key, given)).map((key) => nameGiven(key, given));
     if (asking.length > 0) warnings.push(`${asking.join(", ")}: ${missing}`);
   }
-  const primary = given.get("primary_datacenter") ?? "";
-  if (primary !== "" && String(primary).toLowerCase() !== config.datacenter)
-    warnings.push("primary_datacenter: ACLs and Connect are not built yet, so nothing is replicated from there");
 }
 
 interface Gap {
@@ -43,10 +40,6 @@ const tlsKeys = (...names: readonly string[]): readonly string[] =>
 
 /** Every key of the status "unbuilt" is in one of these. */
 export const gaps: readonly Gap[] = [
-  {
-    keys: ["acl.enabled", "acl_datacenter"],
-    missing: 'ACLs are not built yet; every request is allowed, as with the default policy "allow"',
-  },
   {
     keys: ["connect.enabled", "connect.enable_mesh_gateway_wan_federation"],
     missing: "the service mesh (Connect) is not built yet; proxies get no certificates and no configuration",
@@ -117,17 +110,6 @@ export const gaps: readonly Gap[] = [
     missing: "cannot be changed yet; the built-in limits apply",
   },
 ];
-
-/** ACLs that deny by default: without them, everybody could do everything. */
-function aclDangers(given: Settings): readonly string[] {
-  const enabled = given.get("acl.enabled") ?? given.has("acl_datacenter");
-  const key = given.has("acl.default_policy") ? "acl.default_policy" : "acl_default_policy";
-  if (enabled !== true || given.get(key) !== "deny") return [];
-  return [
-    `${key}: ACLs are not built yet, so this agent would allow every request that "deny" is meant to keep out. ` +
-      'To start it all the same, where everybody who reaches it may do everything, set it to "allow"',
-  ];
-}
 
 /**
  * TLS between agents: without it, the agent would talk in plain text, and to anybody. TLS of

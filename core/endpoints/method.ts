@@ -1,4 +1,5 @@
 /** The common parts of all methods: a handler on the server, and a call on the client. */
+import type { AclApi } from "../api/acl.ts";
 import type { ReadOptions, StoreApi } from "../api/store.ts";
 import type { Command, CommandResult } from "../catalog/commands.ts";
 import type { Fields } from "../codec/fields.ts";
@@ -14,6 +15,8 @@ export type NamedHandler = readonly [method: string, handler: RpcHandler];
 
 /** The parts of a server that handlers use. */
 export interface Served {
+  /** Here and in `store`, a call without a token is anonymous, whatever tokens the server has. */
+  readonly acl: AclApi;
   readonly store: StoreApi;
   readonly config: () => AgentConfig;
 }

@@ -18,6 +18,7 @@ import { insist, patience } from "../support/patience.ts";
 import { checkFields, registration } from "../support/registration.ts";
 import { eventually, findPeer, freePort, type Peer, startPeer } from "./peers.ts";
 import { ownPool, realPorts } from "./ports.ts";
+import { withoutAcls } from "../../core/api/acl.ts";
 
 /** A loopback network that belongs to this process. */
 const { network } = await ownGround();
@@ -61,6 +62,7 @@ async function setUp(net: string): Promise<Setup> {
   const served = catalogStore(ports.clock);
   let serverAddress = "";
   const endpoints = rpcEndpoints({
+    acl: withoutAcls,
     ...ports,
     store: served.store,
     cluster: {

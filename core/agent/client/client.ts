@@ -5,6 +5,8 @@
  *   plugins, anti-entropy ──StoreApi──► ClientStore ──RPC──► a server
  *   ClientCluster: LAN gossip ──alive servers──► ClientServers
  */
+import { unknownToken } from "../../acl/denial.ts";
+import { type AclApi, withoutAcls } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
 import type { InvitesApi } from "../../api/invites.ts";
@@ -17,12 +19,14 @@ import type { CallOutcome } from "../../serf/calls.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
+import { roleAcl } from "../guard/acl.ts";
 import { Members } from "../members/members.ts";
 import { ClientCluster } from "./cluster.ts";
 import { fromBindAddress } from "./source-address.ts";
 import { ClientServers } from "./servers.ts";
 
 export class Client implements Role {
+  readonly acl: AclApi;
   readonly store: StoreApi;
   readonly cluster: ClientCluster;
   readonly snapshots: SnapshotApi;
@@ -62,6 +66,8 @@ export class Client implements Role {
     this.#logger = logger;
     this.#members = members;
     this.#servers = servers;
+    const resolver = { resolve: () => Promise.reject(unknownToken()), resolveNow: () => undefined, watch: () => () => {} };
+    this.acl = config.acl.isEnabled ? roleAcl(resolver, options.denials) : withoutAcls;
     this.store = store;
     this.autopilot = {
       configuration: (where) => store.autopilotConfiguration(where),

@@ -10,6 +10,7 @@
  */
 import { listeningClock } from "../../ports/clock.ts";
 import { fromBindAddress } from "../client/source-address.ts";
+import { type AclApi, withoutAcls } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { Member } from "../../api/cluster.ts";
 import type { Repair, Repaired } from "../../api/repair.ts";
@@ -27,6 +28,8 @@ import { messageOf } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { Founding } from "../founding/founding.ts";
+import { roleAcl } from "../guard/acl.ts";
+import { CatalogResolver } from "../guard/catalog-resolver.ts";
 import { Autopilot } from "../leader/autopilot.ts";
 import { HealthWatch } from "../leader/health.ts";
 import { LeaderDuties } from "../leader/leader.ts";
@@ -52,6 +55,7 @@ import { metaOf, ServerStore } from "./store.ts";
 import { StoreMetrics } from "./store-metrics.ts";
 
 export class Server implements Role {
+  readonly acl: AclApi;
   readonly store: ServerStore;
   readonly cluster: Cluster;
   readonly autopilot: AutopilotOperations;
@@ -75,6 +79,7 @@ export class Server implements Role {
     this.#logger = given.logger;
     this.#parts = parts;
     this.#tellGauges = serverGauges({ ...given, ...own });
+    this.acl = parts.acl;
     this.store = parts.store;
     this.cluster = parts.cluster;
     this.autopilot = parts.autopilotOperations;
@@ -292,6 +297,8 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   });
   const sessions = new Sessions({ ...given, clock: listeningClock(clock), catalog, group });
   const store = new ServerStore({ ...given, catalog, group, shared, sessions, requests, datacenters, metrics: storeMetrics });
+  const resolver = config.acl.isEnabled ? new CatalogResolver({ ...given, catalog, store }) : undefined;
+  const acl = resolver === undefined ? withoutAcls : roleAcl(resolver, given.denials);
 
   const caring = { ...given, logger: logger.child("autopilot"), catalog, group, members, peers, requests, calls };
   const autopilot = new Autopilot(caring);
@@ -299,7 +306,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const duties = new LeaderDuties({ ...given, catalog, group, members, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
-  const core = { members, datacenters, peers, catalog, group, calls, founding };
+  const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl };
   return { ...core, shared, sessions, store, autopilot, health, duties };
 }
 
@@ -317,6 +324,7 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
   const endpoints = rpcEndpoints({
     ...given,
     config: currentConfig,
+    acl: parts.acl,
     store: parts.store,
     cluster,
     autopilot: autopilotOperations,

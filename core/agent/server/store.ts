@@ -221,8 +221,16 @@ export class ServerStore implements StoreApi {
    * Resolves when this server's catalog is fresh enough for `consistency`. Rejects with
    * `no-leader`.
    */
-  fresh(consistency: Consistency): Promise<void> {
-    return this.#freshness.reach(consistency);
+  fresh(consistency: Consistency, cancel?: Cancel): Promise<void> {
+    return this.#freshness.reach(consistency, { cancel, at: "soon" });
+  }
+
+  isFresh(consistency: Consistency): boolean {
+    return this.#freshness.mayAnswerNow(consistency);
+  }
+
+  hasLeader(): boolean {
+    return this.#options.group.leader() !== undefined;
   }
 
   /** Answers a request of a follower. Rejects with `no-leader` if this server does not lead. */

@@ -20,6 +20,7 @@ import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 import { fillCatalog } from "../catalog/long-catalog.ts";
 import { platformCrypto } from "../swim/support.ts";
 import { catalogStore, clientOf, cluster, recordingLogger, servedCatalog, startServer, testConfig } from "./rpc-pair.ts";
+import { withoutAcls } from "../../../core/api/acl.ts";
 
 const meta = { index: 7, knownLeader: true, lastContact: 0 };
 
@@ -38,6 +39,7 @@ async function sharedReadOf(
   const config = await testConfig();
   const logger = recordingLogger([]);
   const { handlers } = rpcEndpoints({
+    acl: withoutAcls,
     store,
     cluster: cluster(),
     config: () => config,

@@ -22,6 +22,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { platformCrypto } from "../swim/support.ts";
+import { withoutAcls } from "../../../core/api/acl.ts";
 
 const random = { uint32: () => 0x80000000, fork: () => random };
 
@@ -98,6 +99,7 @@ export async function servedCatalog(crypto: Crypto = platformCrypto): Promise<Se
   const config = await testConfig();
   const served = catalogStore(world.clock);
   const { handlers } = rpcEndpoints({
+    acl: withoutAcls,
     store: served.store,
     cluster: cluster(),
     config: () => config,

@@ -1,0 +1,90 @@
+/**
+ * Tells waiting requests that the rights of their token have changed. All requests of one token
+ * share one check and one timer.
+ */
+import type { Caller } from "../../acl/acl.ts";
+import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
+import { inTurns } from "../../time/turns.ts";
+import type { Steps } from "../../types/steps.ts";
+
+export interface CallerWatchesOptions {
+  readonly clock: Clock;
+  /** True if the caller's token is still valid, and has the same `access.id`. */
+  readonly holds: (caller: Caller) => boolean;
+}
+
+interface Watched {
+  readonly caller: Caller;
+  readonly listeners: Set<() => void>;
+  expiry: Timer | undefined;
+}
+
+export class CallerWatches {
+  readonly #options: CallerWatchesOptions;
+  /** By accessor and rights. */
+  readonly #watched = new Map<string, Watched>();
+  #isDue = false;
+  #isChecking = false;
+
+  constructor(options: CallerWatchesOptions) {
+    this.#options = options;
+  }
+
+  /** See `AclApi.watch`. */
+  watch(caller: Caller, onChange: () => void): () => void {
+    const key = caller.accessor + caller.access.id;
+    const watched = this.#watched.get(key) ?? { caller, listeners: new Set(), expiry: undefined };
+    if (watched.listeners.size === 0) {
+      this.#watched.set(key, watched);
+      this.#awaitExpiry(watched);
+      if (!this.#options.holds(caller)) this.check();
+    }
+    const unwatch = (): void => {
+      if (!watched.listeners.delete(listener) || watched.listeners.size > 0) return;
+      watched.expiry?.cancel();
+      this.#watched.delete(key);
+    };
+    const listener = (): void => {
+      unwatch();
+      onChange();
+    };
+    watched.listeners.add(listener);
+    return unwatch;
+  }
+
+  /** Checks all watched tokens soon, in turns. */
+  check(): void {
+    const { clock } = this.#options;
+    this.#isDue = true;
+    if (this.#isChecking || this.#watched.size === 0) return;
+    this.#isChecking = true;
+    runSoon(clock, () => void inTurns(clock, this.#checkAll()));
+  }
+
+  *#checkAll(): Steps<void> {
+    try {
+      while (this.#isDue) {
+        this.#isDue = false;
+        for (const { caller, listeners } of [...this.#watched.values()]) {
+          yield;
+          while (listeners.size > 0 && !this.#options.holds(caller)) {
+            listeners.values().next().value?.();
+            yield;
+          }
+        }
+      }
+    } finally {
+      this.#isChecking = false;
+    }
+  }
+
+  /** Looks at the wall clock again after each wait, because it may have been set back. */
+  #awaitExpiry(watched: Watched): void {
+    const { clock } = this.#options;
+    const expires = watched.caller.grants?.token.expires;
+    if (expires === undefined) return;
+    const left = expires - clock.wall();
+    if (left > 0) watched.expiry = clock.after(left, () => this.#awaitExpiry(watched));
+    else this.check();
+  }
+}

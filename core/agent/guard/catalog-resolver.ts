@@ -1,0 +1,124 @@
+/** Resolves secrets from a server's own catalog. A change of a token or a policy holds at once. */
+import { anonymous, type Caller } from "../../acl/acl.ts";
+import { unknownToken } from "../../acl/denial.ts";
+import { hashSecret } from "../../acl/secrets.ts";
+import type { Consistency } from "../../api/store.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
+import { type Follower, topics } from "../../catalog/watch.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Cancel } from "../../types/cancel.ts";
+import { AgentError, messageOf } from "../../types/errors.ts";
+import { CallerWatches } from "./caller-watches.ts";
+import { Callers, type CallersOptions, hasExpired } from "./callers.ts";
+import type { Resolver } from "./resolver.ts";
+import { SecretMap } from "./secret-map.ts";
+
+/** Stands for a secret that the reader may not see. It is nobody's secret. */
+export const hiddenSecret = "<hidden>";
+
+const knownMax = 16_384;
+const grantTopics = [topics.acl("tokens"), topics.acl("roles"), topics.acl("policies")];
+
+/** Says whether a server's catalog is fresh enough for a consistency, and waits until it is. */
+export interface FreshCatalog {
+  isFresh(consistency: Consistency): boolean;
+  /** Rejects with `no-leader` or `cancelled`. */
+  fresh(consistency: Consistency, cancel?: Cancel): Promise<void>;
+  hasLeader(): boolean;
+}
+
+export interface CatalogResolverOptions extends CallersOptions {
+  readonly clock: Clock;
+  readonly catalog: Pick<Catalog, "evaluate" | "watches">;
+  readonly store: FreshCatalog;
+}
+
+export class CatalogResolver implements Resolver {
+  readonly #options: CatalogResolverOptions;
+  readonly #callers: Callers;
+  /** Holds only valid secrets, so guesses push nothing out. */
+  readonly #known: SecretMap<Caller>;
+  readonly #watches: CallerWatches;
+  /** Notices a change in the middle of a batch, before any watcher is woken. */
+  #follower: Follower;
+
+  constructor(options: CatalogResolverOptions) {
+    const { clock, crypto, catalog } = options;
+    this.#options = options;
+    this.#callers = new Callers(options);
+    this.#known = new SecretMap(crypto, knownMax);
+    this.#watches = new CallerWatches({ clock, holds: (caller) => this.#holds(caller) });
+    this.#follower = catalog.watches.follow(grantTopics);
+    catalog.watches.watch(grantTopics, () => this.#watches.check());
+  }
+
+  resolveNow(secret: string, consistency: Consistency = "default"): Caller | undefined {
+    return this.#options.store.isFresh(consistency) ? this.#find(secret) : undefined;
+  }
+
+  async resolve(secret: string, cancel?: Cancel, consistency?: Consistency): Promise<Caller> {
+    const { store } = this.#options;
+    if (consistency === undefined) return this.#resolveForAgent(secret, cancel);
+    await store.fresh(consistency, cancel);
+    // The token may be newer than a stale catalog.
+    if (consistency === "stale" && store.hasLeader() && this.#find(secret) === undefined) await store.fresh("default", cancel);
+    return this.#require(secret);
+  }
+
+  watch(caller: Caller, onChange: () => void): () => void {
+    return this.#watches.watch(caller, onChange);
+  }
+
+  /**
+   * Operators need the agent's own endpoints most while there is no leader. The catalog then counts
+   * as a cache, if it has caught up since the start: before that, it may hold revoked tokens.
+   */
+  async #resolveForAgent(secret: string, cancel: Cancel | undefined): Promise<Caller> {
+    const { store, config } = this.#options;
+    const { downPolicy } = config.acl;
+    const isCache = downPolicy !== "deny" && store.isFresh("stale");
+    try {
+      if (!isCache || store.hasLeader()) await store.fresh("default", cancel);
+    } catch (cause) {
+      if (cancel?.aborted === true) throw cause;
+      if (isCache) return this.#require(secret);
+      if (downPolicy === "allow") return this.#callers.withoutRules("allow");
+      const message = `Permission denied: cannot check the token (${messageOf(cause)}). Only acl.tokens.agent_recovery works without a leader`;
+      throw new AgentError("permission-denied", { message, cause });
+    }
+    return this.#require(secret);
+  }
+
+  #holds({ accessor, access, grants }: Caller): boolean {
+    const current = this.#find(grants?.token.secret ?? anonymous.secret);
+    return current?.accessor === accessor && current.access.id === access.id;
+  }
+
+  #require(secret: string): Caller {
+    const caller = this.#find(secret);
+    if (caller === undefined) throw unknownToken();
+    return caller;
+  }
+
+  #find(secret: string): Caller | undefined {
+    if (this.#follower.changed) {
+      this.#follower.close();
+      this.#follower = this.#options.catalog.watches.follow(grantTopics);
+      this.#known.clear();
+    }
+    const caller = this.#known.get(secret) ?? this.#load(secret);
+    return hasExpired(caller?.grants?.token, this.#options.clock) ? undefined : caller;
+  }
+
+  #load(secret: string): Caller | undefined {
+    const { catalog, crypto, config } = this.#options;
+    if (secret === hiddenSecret) return undefined;
+    const { answer: grants } = catalog.evaluate({ kind: "aclGrants", by: "secretHash", value: hashSecret(crypto, secret) });
+    // The anonymous token is missing until the first leader has made it.
+    if (grants === undefined && secret !== anonymous.secret) return undefined;
+    const caller = grants === undefined ? this.#callers.withoutRules(config.acl.defaultPolicy) : this.#callers.of(grants);
+    // The given text may be a slice that keeps a whole request in memory.
+    this.#known.set(grants?.token.secret ?? anonymous.secret, caller);
+    return caller;
+  }
+}

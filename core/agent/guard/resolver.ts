@@ -1,0 +1,21 @@
+/** Finds the caller behind a secret. */
+import { anonymous, type Caller } from "../../acl/acl.ts";
+import type { AclApi } from "../../api/acl.ts";
+import type { Consistency } from "../../api/store.ts";
+import type { Cancel } from "../../types/cancel.ts";
+
+/**
+ * Knows neither the agent's default token nor its recovery token. A request of the store gives its
+ * `consistency`, which then holds for the token, too.
+ */
+export interface Resolver {
+  /** Rejects with `permission-denied`; with a consistency also as a read does. */
+  resolve(secret: string, cancel?: Cancel, consistency?: Consistency): Promise<Caller>;
+  /** Never throws. After undefined, use `resolve`. */
+  resolveNow(secret: string, consistency?: Consistency): Caller | undefined;
+  readonly watch: AclApi["watch"];
+}
+
+export function secretOrAnonymous(secret: string | undefined): string {
+  return secret === undefined || secret === "" ? anonymous.secret : secret;
+}

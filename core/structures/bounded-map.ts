@@ -1,0 +1,23 @@
+/** A map that forgets the entry that was set longest ago, once it is full. */
+export class BoundedMap<Key, Value> {
+  readonly #entries = new Map<Key, Value>();
+  readonly #sizeMax: number;
+
+  constructor(sizeMax: number) {
+    this.#sizeMax = sizeMax;
+  }
+
+  get(key: Key): Value | undefined {
+    return this.#entries.get(key);
+  }
+
+  set(key: Key, value: Value): void {
+    this.#entries.delete(key);
+    this.#entries.set(key, value);
+    if (this.#entries.size > this.#sizeMax) this.#entries.delete(this.#entries.keys().next().value as Key);
+  }
+
+  clear(): void {
+    this.#entries.clear();
+  }
+}
