@@ -57,11 +57,15 @@ module.exports = {
   forbidden: [
     ...oneWay,
     rule("every file has a floor", { path: "^(core|adapters|plugins)/", pathNot: within(floors.flat()) }, {}),
-    rule("core knows only core", { path: "^core/(?!codec/cbor\\.ts|structures/ordered-map\\.ts)" }, { pathNot: "^core/" }),
     rule(
-      "two doors for two libraries",
-      { path: "^core/(codec/cbor|structures/ordered-map)\\.ts" },
-      { pathNot: "^core/|node_modules/(cbor-x|sorted-btree)/" },
+      "core knows only core",
+      { path: "^core/(?!codec/cbor\\.ts|structures/ordered-map\\.ts|agent/login/signatures\\.ts)" },
+      { pathNot: "^core/" },
+    ),
+    rule(
+      "three doors for three libraries",
+      { path: "^core/(codec/cbor|structures/ordered-map|agent/login/signatures)\\.ts" },
+      { pathNot: "^core/|node_modules/(cbor-x|sorted-btree|jose)/" },
     ),
     rule("the catalog sees no port", { path: "^core/catalog/" }, { path: "^core/(ports|time)/" }),
     rule(

@@ -24,7 +24,7 @@ type Test = (value: never) => boolean;
  * Consul's servers put this before the error. Its agents, when they filter their own services and
  * checks, put nothing before the error about a bad selector.
  */
-const serverPrefix = "Failed to create boolean expression evaluator: ";
+export const serverPrefix = "Failed to create boolean expression evaluator: ";
 
 /** A longer filter has many comparisons. */
 const shortFilterMax = 256;

@@ -1,0 +1,125 @@
+/** Binding rules: a selector chooses bearers by their facts, and a name says what they get. */
+import { isIdentityName, templateFault } from "../../acl/templates.ts";
+import type { AclFields, Link, RuleSources } from "../../catalog/acl-records.ts";
+import { compileFilter, serverPrefix } from "../../catalog/filter.ts";
+import type { Field, FieldTable } from "../../catalog/filter-fields.ts";
+import { goQuote } from "../../go/text.ts";
+import { filterBudget } from "../../types/budget.ts";
+import { AgentError, messageOf } from "../../types/errors.ts";
+import { filtered, type Steps } from "../../types/steps.ts";
+import { type Facts, refuse } from "./validator.ts";
+
+export type BindingRule = Omit<AclFields<"bindingRules">, "id" | "description">;
+export type Bindings = RuleSources & { readonly roles: readonly Link[] };
+
+/** A rule after its variables were replaced. */
+interface Target {
+  readonly type: string;
+  readonly name: string;
+  readonly variable: string;
+}
+
+const validTargets = new Map<string, (target: Target) => boolean>([
+  ["service", ({ name }) => isIdentityName(name)],
+  ["node", ({ name }) => isIdentityName(name)],
+  ["role", ({ name }) => /^[\w-]{1,256}$/.test(name)],
+  ["policy", ({ name }) => /^(builtin\/)?[\w-]{1,128}$/.test(name)],
+  ["templated-policy", ({ name, variable }) => templateFault({ template: name, name: variable }) === undefined],
+]);
+
+/** Throws `rejected`, in Consul's words. `blank` has the facts that the rule's method yields. */
+export function checkRule(rule: BindingRule, blank: Facts): void {
+  const invalid = (problem: string): never => refuse(`Invalid Binding Rule: ${problem}`);
+  try {
+    compileFilter(rule.selector, "value" in blank ? anyClaims : fieldsOf(blank), filterBudget(false));
+  } catch (error) {
+    refuse(`invalid Binding Rule: Selector is invalid: ${messageOf(error).replace(serverPrefix, "")}`);
+  }
+  if (rule.bindType === "") invalid("no BindType is set");
+  if (rule.bindName === "") invalid("no BindName is set");
+  const isValid = validTargets.get(rule.bindType) ?? invalid(`unknown BindType ${goQuote(rule.bindType)}`);
+  const isTemplated = rule.bindType === "templated-policy";
+  if (!isTemplated && rule.bindVariable !== "") invalid("BindVars is only allowed with the BindType templated-policy");
+  const samples = new Map([...variablesOf(blank).keys()].map((variable) => [variable, "sample"]));
+  const target = targetOf(rule, samples, (problem) => invalid(`invalid BindName: ${problem}`));
+  if (isValid(target)) return;
+  invalid(
+    isTemplated
+      ? `invalid BindName or BindVars: ${templateFault({ template: target.name, name: target.variable })}`
+      : "invalid BindName",
+  );
+}
+
+/** Adds up the rules that match. Throws `rejected` if one of them yields an invalid name. */
+export function* bindAll(rules: readonly BindingRule[], facts: Facts, datacenter: string): Steps<Bindings> {
+  const fields = fieldsOf(facts);
+  const variables = variablesOf(facts);
+  const targets = new Map<string, Target>();
+  for (const rule of yield* filtered(rules, ({ selector }) => selects(selector, fields))) {
+    const subject = `${goQuote(rule.bindType)} bind name for bind target`;
+    const target = targetOf(rule, variables, (problem) => refuse(`cannot compute ${subject}: ${problem}`));
+    if (validTargets.get(target.type)?.(target) !== true)
+      refuse(`computed ${subject} is invalid: ${goQuote(target.variable || target.name)}`);
+    targets.set(JSON.stringify(target), target);
+  }
+  const of = (type: string): Target[] => [...targets.values()].filter((target) => target.type === type);
+  return {
+    serviceIdentities: of("service").map(({ name }) => ({ service: name, datacenters: [] })),
+    nodeIdentities: of("node").map(({ name }) => ({ node: name, datacenter })),
+    roles: of("role").map(({ name }) => ({ id: "", name })),
+    policies: of("policy").map(({ name }) => ({ id: "", name })),
+    templatedPolicies: of("templated-policy").map(({ name, variable }) => ({ template: name, name: variable, datacenters: [] })),
+  };
+}
+
+/** A selector with a fact that the method does not yield selects nobody, even if it negates. */
+function selects(selector: string, fields: FieldTable<undefined>): boolean {
+  try {
+    return compileFilter(selector, fields, filterBudget(false))?.(undefined) ?? true;
+  } catch (error) {
+    if (error instanceof AgentError) return false;
+    throw error;
+  }
+}
+
+function fieldOf(fact: string | readonly string[]): Field<undefined> {
+  return typeof fact === "string" ? { kind: "text", get: () => fact } : { kind: "texts", get: () => fact };
+}
+
+function fieldsOf(facts: Facts): FieldTable<undefined> {
+  const table = <Value>(from: Readonly<Record<string, Value>>, field: (value: Value) => Field<undefined>) =>
+    Object.fromEntries(Object.entries(from).map(([name, value]) => [name, field(value)]));
+  return table(facts, (group) => ({ kind: "record", get: () => group, fields: table(group, fieldOf) }));
+}
+
+/** Consul accepts a rule about a claim that its method does not map yet. */
+const anyClaims: FieldTable<undefined> = {
+  value: { kind: "map", get: () => undefined, element: fieldOf("") },
+  list: { kind: "map", get: () => undefined, element: fieldOf([]) },
+};
+
+/** Values are in lower case, as the names of identities must be. */
+function variablesOf(facts: Facts): ReadonlyMap<string, string> {
+  const variables = new Map<string, string>();
+  for (const [group, named] of Object.entries(facts)) {
+    for (const [name, fact] of Object.entries(named)) {
+      // Unicode's own mapping would turn the Kelvin sign into "k", and so one name into another.
+      if (typeof fact === "string")
+        variables.set(
+          `${group}.${name}`,
+          fact.replace(/[A-Z]+/g, (upper) => upper.toLowerCase()),
+        );
+    }
+  }
+  return variables;
+}
+
+/** Replaces each variable once, so a value cannot bring in another variable. */
+function targetOf(rule: BindingRule, variables: ReadonlyMap<string, string>, fail: (problem: string) => never): Target {
+  const fill = (pattern: string): string =>
+    pattern.replace(/\$\{(?:\s*([\w.-]+)\s*\})?/g, (_, variable: string | undefined, at: number) => {
+      if (variable === undefined) return fail("parse error: syntax error");
+      return variables.get(variable) ?? fail(`1:${at + 3}: unknown variable accessed: ${variable}`);
+    });
+  return { type: rule.bindType, name: fill(rule.bindName), variable: fill(rule.bindVariable) };
+}

@@ -1,0 +1,75 @@
+/**
+ * Logins: a credential of another system is exchanged for rights. core/agent/acl stores the token.
+ *
+ *   bearer ──jwt.ts or kubernetes.ts──► facts ──binding.ts──► identities, roles, policies
+ *
+ *   settings.ts   the Config of an auth method      claims.ts       the content of a JWT
+ *   key-set.ts    keys that an issuer publishes     signatures.ts   the door to the library jose
+ *   fetch.ts      requests to the other system      validator.ts    what each type provides
+ *
+ * Invariants
+ * - The auth method alone chooses keys and addresses. A bearer's own hints are ignored.
+ * - No setting names a file, and no error shows a bearer or the body of an answer.
+ */
+import type { AclFields } from "../../catalog/acl-records.ts";
+import { inTurns } from "../../time/turns.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { JsonObject } from "../../types/json.ts";
+import { type Bindings, type BindingRule, bindAll, checkRule } from "./binding.ts";
+import { jwtValidator } from "./jwt.ts";
+import { kubernetesValidator } from "./kubernetes.ts";
+import { type LoginPorts, prefixed, refuse, type Validator } from "./validator.ts";
+
+type Method = Pick<AclFields<"authMethods">, "id" | "type" | "config">;
+
+/** Anybody may try to log in, and each try may wait for another system. */
+const pendingPerMethodMax = 256;
+const bearerCharactersMax = 64 * 1024;
+
+/** All methods throw `rejected`, in Consul's words. */
+export class Logins {
+  readonly #ports: LoginPorts;
+  /** By the immutable Config, so that fetched keys last until their method changes. */
+  readonly #opened = new WeakMap<JsonObject, { readonly validator: Validator; pending: number }>();
+
+  constructor(ports: LoginPorts) {
+    this.#ports = ports;
+  }
+
+  /** Checks the type and the Config. Fetches the keys if the Config names their address. */
+  checkMethod(method: Method): Promise<void> {
+    return prefixed("Invalid Auth Method", () => this.#validatorOf(method).check());
+  }
+
+  checkRule(rule: BindingRule, method: Method): void {
+    checkRule(rule, this.#open(method).validator.blank);
+  }
+
+  /** Verifies the bearer, and adds up all rules that match it. Links have only their name. */
+  async bind(method: Method, rules: readonly BindingRule[], bearer: string, datacenter: string): Promise<Bindings> {
+    if (bearer.length > bearerCharactersMax) refuse(`The bearer token is longer than ${bearerCharactersMax} characters`);
+    const opened = this.#open(method);
+    if (opened.pending >= pendingPerMethodMax) {
+      throw new AgentError("rate-limited", { message: "Too many logins wait for this auth method. Try again shortly" });
+    }
+    opened.pending++;
+    try {
+      const own = rules.filter(({ authMethod }) => authMethod.toLowerCase() === method.id.toLowerCase());
+      return await inTurns(this.#ports.clock, bindAll(own, await opened.validator.verify(bearer), datacenter));
+    } finally {
+      opened.pending--;
+    }
+  }
+
+  #open(method: Method) {
+    const opened = this.#opened.get(method.config) ?? { validator: this.#validatorOf(method), pending: 0 };
+    this.#opened.set(method.config, opened);
+    return opened;
+  }
+
+  #validatorOf({ type, config }: Method): Validator {
+    if (type === "jwt") return jwtValidator(this.#ports, config);
+    if (type === "kubernetes") return kubernetesValidator(this.#ports, config);
+    return refuse("Type should be one of: [jwt kubernetes]");
+  }
+}
