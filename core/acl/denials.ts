@@ -1,6 +1,6 @@
 /** Remembers the permissions that this agent lately denied, for `consul acl suggest`. */
 import type { Clock } from "../ports/clock.ts";
-import { RecentMap } from "../structures/recent-map.ts";
+import { BoundedMap } from "../structures/bounded-map.ts";
 import type { Millis } from "../types/ids.ts";
 import { hasNames, type Permission } from "./access.ts";
 
@@ -13,7 +13,7 @@ const denialAgeMax: Millis = 60 * 60_000;
 export class Denials {
   readonly #clock: Pick<Clock, "monotonic">;
   /** Permissions are kept as JSON, because a name may be a slice that pins a whole request. */
-  readonly #byAccessor = new RecentMap<RecentMap<{ readonly json: string; readonly at: Millis }>>(tokensMax);
+  readonly #byAccessor = new BoundedMap<string, BoundedMap<string, { readonly json: string; readonly at: Millis }>>(tokensMax);
 
   constructor(clock: Pick<Clock, "monotonic">) {
     this.#clock = clock;
@@ -22,7 +22,7 @@ export class Denials {
   /** The token's holder can read this back, so pass only a name that the denial itself shows. */
   note(accessor: string, { resource, action, name }: Permission): void {
     if (name === undefined ? hasNames(resource) : name.length > nameCharactersMax) return;
-    const denied = this.#byAccessor.get(accessor) ?? new RecentMap(denialsPerTokenMax);
+    const denied = this.#byAccessor.get(accessor) ?? new BoundedMap(denialsPerTokenMax);
     const json = JSON.stringify({ resource, action, name });
     denied.set(json, { json, at: this.#clock.monotonic() });
     this.#byAccessor.set(accessor, denied);

@@ -17,6 +17,15 @@ export class BoundedMap<Key, Value> {
     if (this.#entries.size > this.#sizeMax) this.#entries.delete(this.#entries.keys().next().value as Key);
   }
 
+  delete(key: Key): void {
+    this.#entries.delete(key);
+  }
+
+  /** The oldest first. */
+  values(): Iterable<Value> {
+    return this.#entries.values();
+  }
+
   clear(): void {
     this.#entries.clear();
   }
