@@ -15,7 +15,7 @@ import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { ClusterApi } from "../../core/api/cluster.ts";
-import type { StoreApi } from "../../core/api/store.ts";
+import type { StoreApi, WriteOptions } from "../../core/api/store.ts";
 import { isDeletion } from "../../core/catalog/kv-history.ts";
 import type { CheckSince, KvRecord } from "../../core/catalog/records.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
@@ -60,6 +60,9 @@ export interface CreateAgentOptions {
   readonly log?: (line: string) => void;
 }
 
+/** By default the agent's own datacenter, and its default token. */
+type Where = Pick<WriteOptions, "datacenter" | "token">;
+
 /** A running agent. */
 export interface AgentHandle {
   readonly config: AgentConfig;
@@ -95,11 +98,11 @@ export interface AgentHandle {
   /** `for await (const change of agent.changes({ prefix: "config/" }))`: each once, in order. */
   readonly changes: AgentApi["changes"];
   /** The versions of a key that are kept, newest first. Their number is their `modifyIndex`. */
-  history(key: string): Promise<readonly (KvRecord & { readonly isDeletion: boolean })[]>;
+  history(key: string, where?: Where): Promise<readonly (KvRecord & { readonly isDeletion: boolean })[]>;
   /** The agent of any node: its checks, maintenance, and removing its services. */
-  on(node: string, where?: { readonly datacenter?: string }): NodeHandle;
+  on(node: string, where?: Where): NodeHandle;
   /** Says since when each check in the catalog has had its status. */
-  since(of?: { readonly node?: string; readonly service?: string; readonly datacenter?: string }): Promise<readonly CheckSince[]>;
+  since(of?: { readonly node?: string; readonly service?: string } & Where): Promise<readonly CheckSince[]>;
   /** The whole agent, as plugins see it. */
   readonly api: AgentApi;
   /**
@@ -180,7 +183,7 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
     store: agent.store,
     cluster: agent.cluster,
     changes: (selection) => agent.changes(selection),
-    history: (key) => historyOf(agent.store, key),
+    history: (key, where) => historyOf(agent.store, key, where),
     api: agent,
     local: {
       registerService: (definition) =>
@@ -228,8 +231,8 @@ async function pluginsOf(
   return parts.loadPlugins(config.plugins, { ...runtime, logger }, others);
 }
 
-async function historyOf(store: StoreApi, key: string): ReturnType<AgentHandle["history"]> {
-  const { answer } = await store.read<"kvHistory">({ kind: "kvHistory", key }, { consistency: "default" });
+async function historyOf(store: StoreApi, key: string, where?: Where): ReturnType<AgentHandle["history"]> {
+  const { answer } = await store.read<"kvHistory">({ kind: "kvHistory", key }, { ...where, consistency: "default" });
   return answer.map((version) => ({ ...version, isDeletion: isDeletion(version) }));
 }
 

@@ -22,6 +22,8 @@ import type { StringMap } from "../types/json.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import { planReload } from "../config/reload.ts";
 import { type AclApi, withoutAcls } from "../api/acl.ts";
+import { permissionsTo } from "../acl/operations.ts";
+import { admit } from "../api/admit.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { EventsApi, UserEvent } from "../api/events.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
@@ -48,6 +50,7 @@ import { LimitedStore } from "./limited-store.ts";
 import { LocalState } from "./local/local.ts";
 import { createPersisted } from "./local/persisted.ts";
 import { Registrations } from "./local/registrations.ts";
+import { guardedOperations } from "./guard/operations.ts";
 import { RemoteExec } from "./events/remote-exec.ts";
 import { Repairs } from "./repair/repair.ts";
 import type { AddressSource, Discovered } from "../api/discovery.ts";
@@ -99,7 +102,7 @@ export class Agent implements AgentApi {
   readonly nodeId: string;
   readonly version: string;
   readonly acl: AclApi;
-  readonly tokens = new AgentTokens(() => this.#config.acl);
+  readonly tokens: AgentTokens;
   readonly store: StoreApi;
   readonly local: LocalApi;
   readonly cluster: RoleCluster;
@@ -132,6 +135,7 @@ export class Agent implements AgentApi {
     const { runtime, config, nodeId } = dependencies;
     const { clock, random, metrics, host } = runtime;
     const logger = runtime.logger.child("agent");
+    this.tokens = this.#createTokens(dependencies.storage, logger);
     const given = { clock, logger, metrics, config, tokens: this.tokens };
     this.#dependencies = dependencies;
     this.#config = config;
@@ -145,7 +149,8 @@ export class Agent implements AgentApi {
 
     const events = this.#createEvents();
     this.#role = this.#createRole(events);
-    const { cluster, autopilot, snapshots, keyring, invites } = this.#role;
+    const { cluster } = this.#role;
+    const { autopilot, snapshots, keyring, invites } = guardedOperations(this, this.#role);
     const store = new LimitedStore(this.#role.store, clock, () => this.#config.limits, metrics);
     this.store = store;
     this.acl = config.acl.isEnabled ? agentAcl(this.#role.acl, { ...runtime, config, tokens: this.tokens }) : withoutAcls;
@@ -158,7 +163,7 @@ export class Agent implements AgentApi {
 
     this.#registrations = this.#createRegistrations();
     this.local = this.#registrations;
-    this.repair = new Repairs({ local: this.local, config: () => this.#config, logger, role: this.#role, store });
+    this.repair = new Repairs({ ...given, local: this.local, config: () => this.#config, role: this.#role });
     this.#antiEntropy = new AntiEntropy({
       ...given,
       state: this.#localState,
@@ -196,6 +201,7 @@ export class Agent implements AgentApi {
   async start(): Promise<void> {
     for (const warning of this.#config.warnings) this.#logger.log("warn", warning);
     try {
+      await this.tokens.load();
       for (const collector of this.#collectors) await collector.start();
       // Comes before anybody can ask. Others would believe an agent that denies the services it
       // has.
@@ -262,7 +268,10 @@ export class Agent implements AgentApi {
       this.#config = plan.config;
     }
     try {
-      await this.#antiEntropy.pausedFor(() => this.#registrations.reloadAll());
+      await this.#antiEntropy.pausedFor(async () => {
+        await this.#registrations.reloadAll();
+        this.tokens.onReloaded(before.acl);
+      });
     } catch (error) {
       this.#config = before;
       throw error;
@@ -361,6 +370,10 @@ export class Agent implements AgentApi {
     ];
   }
 
+  #createTokens({ files }: Storage, logger: Logger): AgentTokens {
+    return new AgentTokens({ config: () => this.#config.acl, files, logger, onSet: () => this.#antiEntropy.syncFull() });
+  }
+
   #createEvents(): Events {
     return new Events({
       config: () => this.#config,
@@ -368,7 +381,8 @@ export class Agent implements AgentApi {
       crypto: this.#dependencies.runtime.crypto,
       clock: this.#dependencies.runtime.clock,
       logger: this.#logger,
-      send: (name, payload, where) => this.#role.fireEvent(name, payload, where),
+      send: async (name, payload, where) =>
+        this.#role.fireEvent(name, payload, await admit(this, where, permissionsTo.fire(name))),
       remoteExec: this.#remoteExec(),
     });
   }
@@ -385,7 +399,7 @@ export class Agent implements AgentApi {
       onMember: (member) => this.#onMember(member),
       onUserEvent: (payload, time) => events.receive(payload, time),
       onCall: (request, callerAddress) => this.repair.onCall(request, callerAddress),
-      onRepair: (repair) => this.repair.onForwarded(repair),
+      onRepair: (repair, token) => this.repair.onForwarded(repair, token),
       onLeaderChanged: (leader) => this.hooks.notify("leaderChanged", { leader }),
       onCatalogDoubtful: () => this.#antiEntropy.syncFull(),
       onEnd: (code) => onEnd?.(code),

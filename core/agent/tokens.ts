@@ -1,23 +1,109 @@
-/** The agent's own tokens: those of the configuration, and those that were set since. */
+/**
+ * The agent's own tokens: those of the configuration, and those that were set since. With
+ * `enable_token_persistence` the latter are kept in a file of Consul's format, and always win.
+ */
+import { unknownToken } from "../acl/denial.ts";
 import type { AgentTokensApi } from "../api/acl.ts";
 import type { AclConfig, AgentTokenKind } from "../config/acl.ts";
+import type { FileStore, Logger } from "../ports/mod.ts";
+import { type Bytes, text, utf8 } from "../types/bytes.ts";
+import { AgentError } from "../types/errors.ts";
+import { isRecovery } from "./guard/acl.ts";
+
+export interface AgentTokensOptions {
+  readonly config: () => AclConfig;
+  readonly files: Pick<FileStore, "get" | "put">;
+  readonly logger: Logger;
+  /** Called after `set`. */
+  readonly onSet: () => void;
+}
+
+type Secrets = ReadonlyMap<AgentTokenKind, string>;
 
 const fallingBack: ReadonlySet<AgentTokenKind> = new Set(["agent", "dns", "registration"]);
+const fileName = "acl-tokens.json";
+const fields: Readonly<Record<AgentTokenKind, string>> = {
+  replication: "replication",
+  recovery: "agent_master",
+  default: "default",
+  agent: "agent",
+  registration: "config_file_service_registration",
+  dns: "dns",
+};
+const kinds = Object.keys(fields) as readonly AgentTokenKind[];
 
 export class AgentTokens implements AgentTokensApi {
-  readonly #config: () => AclConfig;
-  readonly #overrides = new Map<AgentTokenKind, string>();
+  readonly #options: AgentTokensOptions;
+  #overrides: Secrets = new Map();
+  /** Settles when the last `set` has ended. */
+  #last: Promise<unknown> = Promise.resolve();
 
-  constructor(config: () => AclConfig) {
-    this.#config = config;
+  constructor(options: AgentTokensOptions) {
+    this.#options = options;
+  }
+
+  /** Reads the file. Rejects with `config-invalid` if it is damaged. */
+  async load(): Promise<void> {
+    const { config, files, logger } = this.#options;
+    const content = config().persistsTokens ? await files.get(fileName) : undefined;
+    if (content === undefined) return;
+    this.#overrides = decodeFile(content);
+    for (const kind of this.#overrides.keys()) {
+      if (config().tokens[kind] === "") continue;
+      const warning = "token present in both the configuration and persisted token store, using the persisted token";
+      logger.log("warn", `"${fields[kind]}" ${warning}`);
+    }
+  }
+
+  /** A token that a reload has changed replaces one that was set, unless that one is persisted. */
+  onReloaded(before: AclConfig): void {
+    const { tokens, persistsTokens } = this.#options.config();
+    this.#overrides = new Map(
+      [...this.#overrides].filter(([kind, secret]) => tokens[kind] === before.tokens[kind] || (persistsTokens && secret !== "")),
+    );
   }
 
   get(kind: AgentTokenKind): string {
-    const secret = this.#overrides.get(kind) ?? this.#config().tokens[kind];
+    const secret = this.#overrides.get(kind) ?? this.#options.config().tokens[kind];
     return secret === "" && fallingBack.has(kind) ? this.get("default") : secret;
   }
 
-  async set(kind: AgentTokenKind, secret: string): Promise<void> {
-    this.#overrides.set(kind, secret);
+  toSend(given: string | undefined): string {
+    const secret = given || this.get("default");
+    if (this.#options.config().isEnabled && isRecovery(this, secret)) throw unknownToken();
+    return secret;
+  }
+
+  set(kind: AgentTokenKind, secret: string): Promise<void> {
+    const { config, files, onSet } = this.#options;
+    const turn = this.#last.then(async () => {
+      const overrides = new Map(this.#overrides).set(kind, secret);
+      if (config().persistsTokens) await files.put(fileName, encodeFile(overrides));
+      this.#overrides = overrides;
+      onSet();
+    });
+    this.#last = turn.catch(() => undefined); // the caller gets the error
+    return turn;
+  }
+}
+
+function encodeFile(secrets: Secrets): Bytes {
+  return utf8(JSON.stringify(Object.fromEntries(kinds.map((kind) => [fields[kind], secrets.get(kind) || undefined]))));
+}
+
+function decodeFile(content: Bytes): Secrets {
+  try {
+    const found = JSON.parse(text(content)) as Record<string, unknown>;
+    found["agent_master"] ||= found["agent_recovery"]; // its name since Consul 1.11
+    const secrets = new Map<AgentTokenKind, string>();
+    for (const kind of kinds) {
+      const secret = found[fields[kind]];
+      if (typeof secret === "string" && secret !== "") secrets.set(kind, secret);
+    }
+    return secrets;
+  } catch {
+    // The parser's own error would quote the secrets.
+    const message = `Cannot read ${fileName} in the data directory: it is no JSON object. Remove it, and set the agent's tokens again`;
+    throw new AgentError("config-invalid", { message });
   }
 }

@@ -35,6 +35,11 @@ export interface AgentTokensApi {
    * "default".
    */
   get(kind: AgentTokenKind): string;
+  /**
+   * The secret that a request takes to the servers: the given one, or else the default token. Throws
+   * `permission-denied` for the recovery token, which never leaves the agent.
+   */
+  toSend(given: string | undefined): string;
   /** Overrides the configuration. "" clears the token. */
   set(kind: AgentTokenKind, secret: string): Promise<void>;
 }

@@ -22,6 +22,8 @@ export interface SnapshotApi {
 export interface SaveOptions {
   readonly stale: boolean;
   readonly datacenter?: string;
+  /** Needs acl:write. */
+  readonly token?: string;
   /**
    * Aborted when the caller no longer needs the file. Then `save` stops waiting for a server that
    * could make it.
@@ -31,6 +33,8 @@ export interface SaveOptions {
 
 export interface RestoreOptions {
   readonly datacenter?: string;
+  /** Needs acl:write. */
+  readonly token?: string;
   /** As in {@link SaveOptions}. The data already sent may be restored anyway. */
   readonly cancel?: Cancel;
   /**

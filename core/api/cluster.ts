@@ -3,7 +3,7 @@ import type { Coordinate } from "../catalog/records.ts";
 import type { Evidence } from "../serf/evidence.ts";
 import type { Member } from "../serf/member.ts";
 import type { LogIndex } from "../types/ids.ts";
-import type { ReadOptions } from "./store.ts";
+import type { ReadOptions, WriteOptions } from "./store.ts";
 
 export { type Accusation, type AccusationGrounds, type Evidence, noEvidence } from "../serf/evidence.ts";
 export type { Member } from "../serf/member.ts";
@@ -46,18 +46,18 @@ export interface ClusterApi {
    * The current Raft configuration. With "stale", any server answers from what it knows, even
    * without a leader. Absent if this agent cannot reach a Raft group.
    */
-  raftServers?(options: Pick<ReadOptions, "consistency" | "datacenter">): Promise<readonly RaftPeer[]>;
+  raftServers?(options: ReadOptions): Promise<readonly RaftPeer[]>;
   /**
    * Removes a server from the Raft configuration, through the leader. Rejects with `rejected` and
    * Consul's text.
    */
-  removeRaftServer?(id: string, datacenter?: string): Promise<void>;
+  removeRaftServer?(id: string, where?: WriteOptions): Promise<void>;
   /**
    * Lets another server lead: the one with this ID or, without an ID, the one that has most of the
    * log. Resolves when another server leads. Rejects with `rejected`, or with `timeout` if none
    * took over.
    */
-  transferLeadership?(id: string | undefined, datacenter?: string): Promise<void>;
+  transferLeadership?(id: string | undefined, where?: WriteOptions): Promise<void>;
   /** All known datacenters, nearest first. This agent's own datacenter has no distance. */
   datacenters(): readonly string[];
   /** Asks a server for the current list. Absent if `datacenters` is always current. */

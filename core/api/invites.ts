@@ -1,6 +1,9 @@
 /** The join codes of this datacenter (docs/join-codes.md). */
 import type { Terms } from "../invites/invites.ts";
 import type { ListedInvite } from "../invites/listing.ts";
+import type { WriteOptions } from "./store.ts";
+
+export type Sender = Pick<WriteOptions, "token">;
 
 /** Every method rejects with `no-leader` while the servers have none. */
 export interface InvitesApi {
@@ -9,8 +12,11 @@ export interface InvitesApi {
    * shown again. By default it admits one agent within an hour. Rejects with `bad-request` for
    * terms that are out of range.
    */
-  create(terms?: Partial<Terms>): Promise<{ readonly id: string; readonly code: string; readonly isEncrypted: boolean }>;
-  list(): Promise<readonly ListedInvite[]>;
+  create(
+    terms?: Partial<Terms>,
+    sender?: Sender,
+  ): Promise<{ readonly id: string; readonly code: string; readonly isEncrypted: boolean }>;
+  list(sender?: Sender): Promise<readonly ListedInvite[]>;
   /** Agents that have joined stay. Rejects with `not-found`. */
-  revoke(id: string): Promise<void>;
+  revoke(id: string, sender?: Sender): Promise<void>;
 }

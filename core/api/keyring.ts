@@ -23,6 +23,8 @@ export interface KeyringRequest {
    * datacenter.
    */
   readonly forwarded?: boolean;
+  /** Needs keyring:read to list, else keyring:write, in every datacenter. */
+  readonly token?: string;
 }
 
 /** The answers of the members of one pool. */

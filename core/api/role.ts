@@ -36,6 +36,8 @@ export interface Role {
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void>;
   /** Asks one member of the LAN pool, whose `onCall` answers. */
   callMember(member: string, request: Bytes): Promise<CallOutcome>;
+  /** True if such calls are encrypted. */
+  encryptsGossip(): boolean;
   /** Passes a repair on to a server of another datacenter, whose `onRepair` takes it. */
   forwardRepair(repair: Repair, where: WriteOptions & { readonly datacenter: string }): Promise<Repaired>;
   start(): Promise<void>;
@@ -85,7 +87,7 @@ export interface RoleOptions {
   /** Called for a user event from the LAN pool. `time` is its Lamport time. */
   readonly onUserEvent: (payload: Bytes, time: number) => void;
   readonly onCall: (request: Bytes, callerAddress: string) => Promise<Bytes>;
-  readonly onRepair: (repair: Repair) => Promise<Repaired>;
+  readonly onRepair: (repair: Repair, token: string) => Promise<Repaired>;
   /** Called when the leader changes. The leader is "ip:port", or undefined if there is none. */
   readonly onLeaderChanged: (leader: string | undefined) => void;
   /**

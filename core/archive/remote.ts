@@ -23,17 +23,17 @@ export class RemoteArchives implements SnapshotApi {
     this.#options = options;
   }
 
-  async save({ stale, datacenter, cancel }: SaveOptions): Promise<SavedSnapshot> {
+  async save({ stale, datacenter, cancel, token = "" }: SaveOptions): Promise<SavedSnapshot> {
     const { datacenter: own } = this.#options;
-    return fetchSnapshot(await this.#connect(cancel), { datacenter: datacenter ?? own, stale, token: "" });
+    return fetchSnapshot(await this.#connect(cancel), { datacenter: datacenter ?? own, stale, token });
   }
 
   /** Does not support `partial`, because Consul's protocol has no field for it. */
-  async restore(file: Bytes, { datacenter, cancel, partial = false }: RestoreOptions = {}): Promise<void> {
+  async restore(file: Bytes, { datacenter, cancel, token = "", partial = false }: RestoreOptions = {}): Promise<void> {
     if (partial)
       throw new AgentError("not-supported", { message: "A snapshot is restored in part at a server of its datacenter only" });
     const { datacenter: own } = this.#options;
-    await pushSnapshot(await this.#connect(cancel), { datacenter: datacenter ?? own, stale: false, token: "" }, file);
+    await pushSnapshot(await this.#connect(cancel), { datacenter: datacenter ?? own, stale: false, token }, file);
   }
 
   /**

@@ -35,6 +35,8 @@ export interface SnapshotServerOptions {
   readonly clock: Clock;
   /** Returns the snapshots of a datacenter. Throws `no-datacenter`. */
   readonly snapshots: (datacenter: string) => SnapshotApi;
+  /** Rejects unless the request may be served. Called before any byte of a file is kept. */
+  readonly admit: (request: Omit<SnapshotRequest, "stale"> & { readonly isRestore: boolean }) => Promise<void>;
   /** The largest file that is accepted for a restore. */
   readonly fileBytesMax: number;
 }
@@ -76,16 +78,19 @@ async function serve(
   if (head === undefined) return;
   try {
     const request = new Fields(head);
-    const snapshots = options.snapshots(request.text("Datacenter"));
+    const datacenter = request.text("Datacenter");
+    const token = request.text("Token");
+    await options.admit({ datacenter, token, isRestore: request.unsigned("Op") === operation.restore });
+    const snapshots = options.snapshots(datacenter);
     switch (request.unsigned("Op")) {
       case operation.save:
-        await sendSaved(stream, await snapshots.save({ stale: request.flag("AllowStale") }), (piece) =>
+        await sendSaved(stream, await snapshots.save({ stale: request.flag("AllowStale"), token }), (piece) =>
           within(stallMax, send(stream, piece)),
         );
         break;
       case operation.restore:
         await inTurn(async () => {
-          await snapshots.restore(await wholeOf(() => within(stallMax, reader.rest()), options.fileBytesMax));
+          await snapshots.restore(await wholeOf(() => within(stallMax, reader.rest()), options.fileBytesMax), { token });
         });
         await send(stream, response("", nothing));
         break;
@@ -166,7 +171,8 @@ async function readResponse(reader: ValueReader): Promise<ReadMeta> {
   if (value === undefined) throw new AgentError("connection-closed", { message: "failed to decode response: EOF" });
   const fields = new Fields(value);
   const error = fields.text("Error");
-  if (error !== "") throw new AgentError("rejected", { message: error });
+  if (error !== "")
+    throw new AgentError(/Permission denied|ACL not found/.test(error) ? "permission-denied" : "rejected", { message: error });
   return decodeQueryMeta(fields);
 }
 

@@ -16,6 +16,7 @@ export interface ReloadPlan {
  * `warnings` of the new sources.
  */
 export const reloadableFields: ReadonlyMap<string, string> = new Map([
+  ["acl.tokens", "acl.tokens.default"],
   ["checks", "checks"],
   ["services", "services"],
   ["disableRemoteRepair", "disable_remote_repair"],

@@ -81,3 +81,8 @@ export interface CheckDefinition {
   /** In bytes. 0 means the agent's `check_output_max_size`. */
   readonly outputMaxSize: number;
 }
+
+/** A check without an ID of its own gets `service:ID`, or `service:ID:N` if there are several. */
+export function checkIdsOf({ id, name, checks }: ServiceDefinition): readonly string[] {
+  return checks.map((check, at) => check.id || `service:${id || name}${checks.length > 1 ? `:${at + 1}` : ""}`);
+}

@@ -15,6 +15,7 @@
  *   method.ts       methods that write, and what all methods have in common
  *   query-options.ts · selection.ts · wire-records.ts · wire-values.ts   structs that methods share
  *   changes.ts      the stream of changes and the history of keys, which Consul lacks
+ *   needs.ts        the rights that each method needs
  *   forwarding.ts   passes calls on to other datacenters
  *   unbuilt.ts      methods of features that are not built
  *
@@ -36,6 +37,8 @@ import { type InternalServer, internalHandlers } from "./internal.ts";
 import { inviteHandlers, type Redeemer } from "./invites.ts";
 import { keyringHandlers } from "./keyring.ts";
 import { kvHandlers } from "./kvs.ts";
+import type { NamedHandler } from "./method.ts";
+import { checked } from "./needs.ts";
 import { operatorHandlers } from "./operator.ts";
 import { readHandlers } from "./read-method.ts";
 import { repairHandler } from "./repair.ts";
@@ -68,9 +71,7 @@ export interface RpcEndpoints {
 export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
   const { store, cluster, autopilot, keyring, clock, logger } = options;
   const coordinates = new CoordinateBatch({ clock, logger, write: (command) => store.write(command) });
-  const handlers = new Map<string, RpcHandler>([
-    // These come first, so that a method that is built replaces its refusal.
-    ...unbuiltHandlers(options),
+  const built: readonly NamedHandler[] = [
     ...catalogHandlers(options, cluster),
     ...healthHandlers(options),
     ...kvHandlers(options),
@@ -85,6 +86,11 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...(keyring === undefined ? [] : keyringHandlers(keyring)),
     ...(options.invites === undefined ? [] : inviteHandlers(options.invites)),
     ...(options.onRepair === undefined ? [] : [repairHandler(options.onRepair)]),
+  ];
+  const handlers = new Map<string, RpcHandler>([
+    // These come first, so that a method that is built replaces its refusal.
+    ...unbuiltHandlers(options),
+    ...built.map(([method, handler]): NamedHandler => [method, checked(options.acl, method, handler)]),
   ]);
   return { handlers, stop: () => coordinates.stop() };
 }

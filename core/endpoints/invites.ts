@@ -2,7 +2,7 @@
  * Invite.*, methods of our own (core/invites): a newcomer redeems its join code, and a client agent
  * manages codes through a server.
  */
-import type { InvitesApi } from "../api/invites.ts";
+import type { InvitesApi, Sender } from "../api/invites.ts";
 import { Fields } from "../codec/fields.ts";
 import type { RedeemAnswer, RedeemRequest } from "../invites/exchange.ts";
 import { defaultTerms, termsFault } from "../invites/invites.ts";
@@ -34,20 +34,30 @@ export function inviteHandlers(invites: InvitesApi & Redeemer): readonly NamedHa
 }
 
 /** The join codes of the servers that `ask` reaches. */
-export function remoteInvites(ask: <Reply>(call: Call<Reply>) => Promise<Reply>): InvitesApi {
+export function remoteInvites(ask: <Reply>(call: Call<Reply>, sender?: Sender) => Promise<Reply>): InvitesApi {
   return {
-    async create({ ttl = defaultTerms.ttl, usesMax = defaultTerms.usesMax } = {}) {
+    async create({ ttl = defaultTerms.ttl, usesMax = defaultTerms.usesMax } = {}, sender = {}) {
       // The server checks too, but its error would arrive without a code.
       const fault = termsFault({ ttl, usesMax });
       if (fault !== undefined) throw new AgentError("bad-request", { message: fault });
-      const made = await ask(writeCall(methods.create, { TTLMillis: ttl, Uses: usesMax }, (reply) => new Fields(reply)));
+      const made = await ask(
+        writeCall(methods.create, { TTLMillis: ttl, Uses: usesMax }, (reply) => new Fields(reply)),
+        sender,
+      );
       return { id: made.text("ID"), code: made.text("Code"), isEncrypted: made.flag("Encrypted") };
     },
-    async list() {
-      const invites = await ask(readCall(methods.list, {}, (reply) => new Fields(reply).list("Invites")));
+    async list(sender) {
+      const invites = await ask(
+        readCall(methods.list, {}, (reply) => new Fields(reply).list("Invites")),
+        sender,
+      );
       return invites.map((invite) => decodeListed(new Fields(invite)));
     },
-    revoke: (id) => ask(writeCall(methods.revoke, { ID: id }, () => undefined)),
+    revoke: (id, sender) =>
+      ask(
+        writeCall(methods.revoke, { ID: id }, () => undefined),
+        sender,
+      ),
   };
 }
 

@@ -12,7 +12,7 @@ const countMax = 2 ** 31 - 1;
 
 export function encodeKeyringRequest(request: KeyringRequest, datacenter: string): Encodable {
   return {
-    ...encodeQueryOptions({ consistency: "default", token: "", minIndex: 0, wait: 0 }),
+    ...encodeQueryOptions({ consistency: "default", token: request.token ?? "", minIndex: 0, wait: 0 }),
     Datacenter: datacenter,
     Forwarded: request.forwarded ?? false,
     Key: request.key,
@@ -24,6 +24,7 @@ export function encodeKeyringRequest(request: KeyringRequest, datacenter: string
 
 /** Throws `Malformed`. */
 export function decodeKeyringRequest(fields: Fields): KeyringRequest {
+  const token = fields.text("Token");
   const named = fields.text("Operation");
   const operation = operations.find((known) => known === named);
   if (operation === undefined) throw new Malformed("Operation is not one of list, install, use and remove");
@@ -33,6 +34,7 @@ export function decodeKeyringRequest(fields: Fields): KeyringRequest {
     relayFactor: fields.unsigned("RelayFactor", relayFactorMax),
     localOnly: fields.flag("LocalOnly"),
     forwarded: fields.flag("Forwarded"),
+    ...(token && { token }),
   };
 }
 

@@ -3,7 +3,7 @@
  * group, is in autopilot.ts.
  */
 import type { ClusterApi, RaftPeer } from "../api/cluster.ts";
-import type { Consistency } from "../api/store.ts";
+import type { ReadOptions } from "../api/store.ts";
 import { Fields } from "../codec/fields.ts";
 import { goQuote } from "../go/text.ts";
 import type { NodeId } from "../types/ids.ts";
@@ -17,8 +17,8 @@ export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
       "Operator.RaftGetConfiguration",
       async (args) => {
         requestDatacenter(args);
-        const { consistency } = decodeQueryOptions(args);
-        return { Index: 0, Servers: (await peersOf(cluster, consistency)).map(encodePeer) };
+        const { consistency, token } = decodeQueryOptions(args);
+        return { Index: 0, Servers: (await peersOf(cluster, { consistency, token })).map(encodePeer) };
       },
     ],
     [
@@ -26,7 +26,7 @@ export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
       async (args) => {
         requestDatacenter(args);
         const id = args.text("ID");
-        return remove(cluster, (peer) => peer.id === id, `id ${goQuote(id)}`);
+        return remove(cluster, args.text("Token"), (peer) => peer.id === id, `id ${goQuote(id)}`);
       },
     ],
     [
@@ -34,7 +34,7 @@ export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
       async (args) => {
         requestDatacenter(args);
         const address = args.text("Address");
-        return remove(cluster, (peer) => peer.address === address, `address ${goQuote(address)}`);
+        return remove(cluster, args.text("Token"), (peer) => peer.address === address, `address ${goQuote(address)}`);
       },
     ],
     [
@@ -42,7 +42,7 @@ export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
       async (args) => {
         requestDatacenter(args);
         if (cluster.transferLeadership === undefined) throw refused("this server has no group to lead");
-        await cluster.transferLeadership(args.text("ID") || undefined);
+        await cluster.transferLeadership(args.text("ID") || undefined, { token: args.text("Token") });
         return { Success: true };
       },
     ],
@@ -64,15 +64,15 @@ export function removeServerCall(id: NodeId): Call<void> {
   return writeCall("Operator.RaftRemovePeerByID", { Address: "", ID: id }, () => undefined);
 }
 
-async function peersOf(cluster: ClusterApi, consistency: Consistency): Promise<readonly RaftPeer[]> {
-  return (await cluster.raftServers?.({ consistency })) ?? [];
+async function peersOf(cluster: ClusterApi, options: ReadOptions): Promise<readonly RaftPeer[]> {
+  return (await cluster.raftServers?.(options)) ?? [];
 }
 
-async function remove(cluster: ClusterApi, wanted: (peer: RaftPeer) => boolean, named: string): Promise<Struct> {
-  const peer = (await peersOf(cluster, "default")).find(wanted);
+async function remove(cluster: ClusterApi, token: string, wanted: (peer: RaftPeer) => boolean, named: string): Promise<Struct> {
+  const peer = (await peersOf(cluster, { consistency: "default", token })).find(wanted);
   if (peer === undefined || cluster.removeRaftServer === undefined)
     throw refused(`${named} was not found in the Raft configuration`);
-  await cluster.removeRaftServer(peer.id);
+  await cluster.removeRaftServer(peer.id, { token });
   return {};
 }
 

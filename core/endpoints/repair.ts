@@ -21,8 +21,8 @@ const keptCodes: readonly ErrorCode[] = [
   "timeout",
 ];
 
-export function repairHandler(carryOut: (repair: Repair) => Promise<Repaired>): NamedHandler {
-  return [method, (args) => replyTo(() => carryOut(decodeRepair(args)))];
+export function repairHandler(carryOut: (repair: Repair, token: string) => Promise<Repaired>): NamedHandler {
+  return [method, (args) => replyTo(() => carryOut(decodeRepair(args), args.text("Token")))];
 }
 
 export function repairCall(repair: Repair): Call<Repaired> {

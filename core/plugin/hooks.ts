@@ -1,5 +1,5 @@
 /**
- * Events that plugins can follow, change or answer. The kind of a hook determines how the results
+ * Events that plugins can follow or change. The kind of a hook determines how the results
  * of several plugins are combined.
  */
 import type { ServiceDefinition } from "../definitions/definitions.ts";
@@ -28,23 +28,16 @@ export interface HookTypes {
     /** The configuration that a reload has read, before any of it is applied. */
     reloadConfig: AgentConfig;
   };
-  /** The first answer that is not undefined wins. */
-  first: {
-    authorize: { readonly token: string; readonly resource: string; readonly action: "read" | "write" };
-  };
 }
 
 type Notify = HookTypes["notify"];
 type Filter = HookTypes["filter"];
-type First = HookTypes["first"];
 
 export interface Hooks {
   onNotify<Name extends keyof Notify>(name: Name, listener: (event: Notify[Name]) => void): void;
   onFilter<Name extends keyof Filter>(name: Name, change: (value: Filter[Name]) => Filter[Name]): void;
-  onFirst<Name extends keyof First>(name: Name, answer: (question: First[Name]) => boolean | undefined): void;
   notify<Name extends keyof Notify>(name: Name, event: Notify[Name]): void;
   filter<Name extends keyof Filter>(name: Name, value: Filter[Name]): Filter[Name];
-  first<Name extends keyof First>(name: Name, question: First[Name]): boolean | undefined;
 }
 
 export function createHooks(onListenerError: (hook: string, error: unknown) => void): Hooks {
@@ -57,7 +50,6 @@ export function createHooks(onListenerError: (hook: string, error: unknown) => v
   return {
     onNotify: (name, listener) => add(`notify:${name}`, listener),
     onFilter: (name, change) => add(`filter:${name}`, change),
-    onFirst: (name, answer) => add(`first:${name}`, answer),
     notify(name, event) {
       for (const listener of listeners.get(`notify:${name}`) ?? []) {
         try {
@@ -71,13 +63,6 @@ export function createHooks(onListenerError: (hook: string, error: unknown) => v
       let current = value;
       for (const change of listeners.get(`filter:${name}`) ?? []) current = change(current as never) as typeof value;
       return current;
-    },
-    first(name, question) {
-      for (const answer of listeners.get(`first:${name}`) ?? []) {
-        const given = answer(question as never) as boolean | undefined;
-        if (given !== undefined) return given;
-      }
-      return undefined;
     },
   };
 }

@@ -1,7 +1,8 @@
 /** Checks the token of a request against what its route needs. */
 import type { Permission } from "../../core/acl/access.ts";
-import type { Caller } from "../../core/acl/acl.ts";
+import { anonymous, type Caller } from "../../core/acl/acl.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
+import { checkPermission } from "../../core/api/local-access.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import type { HttpRequest, Needs, Route } from "./extension.ts";
 import { readToken } from "./query.ts";
@@ -17,6 +18,16 @@ export function needing(needs: Needs, routes: readonly Route[]): readonly Route[
 /** Rejects with `permission-denied` if the token is unknown or cannot be checked. */
 export function callerOf(agent: AgentApi, request: HttpRequest): Promise<Caller> {
   return agent.acl.resolve(readToken(request), request.cancel);
+}
+
+/** The header that tells a caller with a token that rows were left out. */
+export function narrowedHeaders(caller: Caller, isNarrowed: boolean): readonly string[] {
+  return isNarrowed && caller.accessor !== anonymous.accessor ? ["X-Consul-Results-Filtered-By-ACLs", "true"] : [];
+}
+
+/** `id` must name one of the agent's own checks. */
+export function seesCheck(agent: AgentApi, { access }: Caller, id: string): boolean {
+  return access.decide(checkPermission(agent, "read", id)).isAllowed;
 }
 
 /** The permission to demand before the route runs. Undefined if the route sees to that itself. */

@@ -20,7 +20,7 @@ import type { ApiContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./extension.ts";
 import { FetchRequest } from "./fetch-request.ts";
 import { acceptsGzip, gzip, gzipRendered } from "./gzip.ts";
-import { logError, logFinished } from "./log.ts";
+import { logError, logFinished, redact } from "./log.ts";
 import { RouteMetrics } from "./request-metrics.ts";
 import { parseQueryString, type QueryValues } from "./query-string.ts";
 import { blockedReply, emptyReply, errorReply, textReply, type SharedReply } from "./reply.ts";
@@ -88,6 +88,17 @@ export class HttpApp {
    * query, as the client sent it.
    */
   find(method: string, target: string, request: Pick<HttpRequest, "header">): Found {
+    const found = this.#find(method, target, request);
+    if (found.kind === "route" || !this.#context.agent.config.acl.isEnabled) return found;
+    const { headers } = found.reply;
+    const location = headers.includes("Location") ? (headers[headers.indexOf("Location") + 1] as string) : "";
+    if (redact(location) === location) return found;
+    // A redirect would echo the secret, or lose it. A read of the API gets its answer at once.
+    if (method === "GET" && location.startsWith("/v1/")) return this.#find(method, location, request);
+    return { kind: "reply", reply: textReply(400, `A URL with a token is not redirected. Use ${redact(location)}`) };
+  }
+
+  #find(method: string, target: string, request: Pick<HttpRequest, "header">): Found {
     const parsed = parseTarget(target, this.#context.agent.config.http.unprintableCharFilter);
     switch (parsed.kind) {
       case "malformed":

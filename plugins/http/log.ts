@@ -12,10 +12,13 @@ interface Logged {
 }
 
 /** Removes tokens from a target, so that they never reach the log. */
-function redact(target: string): string {
-  return target
+export function redact(target: string): string {
+  // Escapes could spell the same names.
+  const plain = target.replace(/%(?:2f|6[1-9a-f]|7[0-9a])/gi, decodeURIComponent);
+  const redacted = plain
     .replace(/([?&;]token=)[^&;#]*/g, "$1<hidden>")
     .replace(/^(\/v1\/acl\/(?:create|update|destroy|info|clone|list)\/)[^?]+/, "$1<hidden>");
+  return redacted === plain ? target : redacted;
 }
 
 const fieldsOf = (request: Logged) => ({

@@ -26,6 +26,7 @@ import type { ApiContext } from "./context.ts";
 import { DirectApi } from "./direct.ts";
 import { httpRoutes, innerApi, type Route } from "./extension.ts";
 import { HotReads } from "./hot-reads.ts";
+import { redact } from "./log.ts";
 import { apiRoutes } from "./routes/all.ts";
 
 /**
@@ -80,7 +81,7 @@ class HttpSurface implements Lifecycle {
     if (this.#handlers === undefined) throw new AgentError("closed", { message: "The agent's HTTP API is not running" });
     const answer = await this.#handlers.direct.handle(request);
     if (answer !== undefined) return answer;
-    throw new AgentError("not-supported", { message: `${request.target} streams its answer` });
+    throw new AgentError("not-supported", { message: `${redact(request.target)} streams its answer` });
   }
 
   async #listen(server: HttpServer, at: ListenAddress, { app, direct }: Handlers): Promise<void> {

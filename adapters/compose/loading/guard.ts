@@ -82,7 +82,6 @@ export function setUpAtOnce(plugin: AnyPlugin, context: PluginContext<unknown>):
 function guardedHooks(plugin: string, hooks: Hooks, register: (act: () => void) => void, report: Report): Hooks {
   return {
     ...hooks,
-    onFirst: (hook, answer) => register(() => hooks.onFirst(hook, answer)),
     onNotify: (hook, listener) =>
       register(() =>
         hooks.onNotify(hook, async (event) => {

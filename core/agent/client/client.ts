@@ -87,6 +87,10 @@ export class Client implements Role {
     return this.#members.call(member, request);
   }
 
+  encryptsGossip(): boolean {
+    return this.#members.gossipKey() !== "" && this.#options.config.encryptVerifyOutgoing;
+  }
+
   async forwardRepair(repair: Repair, where: WriteOptions): Promise<Repaired> {
     return this.#servers.store.repair(repair, where);
   }

@@ -10,7 +10,7 @@
  */
 import type { DatacenterMap, Evidence, Member, RaftPeer } from "../../api/cluster.ts";
 import type { RoleCluster } from "../../api/role.ts";
-import type { ReadOptions } from "../../api/store.ts";
+import type { ReadOptions, WriteOptions } from "../../api/store.ts";
 import type { Coordinate } from "../../catalog/records.ts";
 import type { AgentConfig, ListenAddress } from "../../config/config.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
@@ -146,16 +146,16 @@ export class ClientCluster implements RoleCluster {
     return this.#serverCount;
   }
 
-  raftServers(options: Pick<ReadOptions, "consistency" | "datacenter">): Promise<readonly RaftPeer[]> {
+  raftServers(options: ReadOptions): Promise<readonly RaftPeer[]> {
     return this.#options.servers.store.raftServers(options);
   }
 
-  removeRaftServer(id: NodeId, datacenter?: string): Promise<void> {
-    return this.#options.servers.store.removeRaftServer(id, datacenter);
+  removeRaftServer(id: NodeId, where?: WriteOptions): Promise<void> {
+    return this.#options.servers.store.removeRaftServer(id, where);
   }
 
-  transferLeadership(id: NodeId | undefined, datacenter?: string): Promise<void> {
-    return this.#options.servers.store.transferLeadership(id, datacenter);
+  transferLeadership(id: NodeId | undefined, where?: WriteOptions): Promise<void> {
+    return this.#options.servers.store.transferLeadership(id, where);
   }
 
   datacenterMaps(): Promise<readonly DatacenterMap[]> {

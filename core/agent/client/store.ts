@@ -147,7 +147,7 @@ export class ClientStore implements StoreApi {
   }
 
   invites(): InvitesApi {
-    return remoteInvites((call) => this.#call(call));
+    return remoteInvites((call, sender) => this.#call(call, sender));
   }
 
   /** Asks a server to take a repair to its owner. */
@@ -156,7 +156,7 @@ export class ClientStore implements StoreApi {
   }
 
   /** Asks a server for the current Raft configuration. */
-  raftServers(options: Pick<ReadOptions, "consistency" | "datacenter">): Promise<readonly RaftPeer[]> {
+  raftServers(options: ReadOptions): Promise<readonly RaftPeer[]> {
     return this.#call(raftServersCall, options);
   }
 
@@ -173,13 +173,13 @@ export class ClientStore implements StoreApi {
   }
 
   /** Asks for another server to lead. */
-  transferLeadership(id: NodeId | undefined, datacenter?: string): Promise<void> {
-    return this.#call(transferLeaderCall(id), at(datacenter));
+  transferLeadership(id: NodeId | undefined, where?: WriteOptions): Promise<void> {
+    return this.#call(transferLeaderCall(id), where);
   }
 
   /** Asks for a server to be removed from the Raft configuration. */
-  removeRaftServer(id: NodeId, datacenter?: string): Promise<void> {
-    return this.#call(removeServerCall(id), at(datacenter));
+  removeRaftServer(id: NodeId, where?: WriteOptions): Promise<void> {
+    return this.#call(removeServerCall(id), where);
   }
 
   /**

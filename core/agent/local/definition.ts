@@ -6,7 +6,7 @@ import { checkType } from "../../definitions/check-kind.ts";
 import { defaultPort } from "../../catalog/ports.ts";
 import type { CheckFields, ServiceAddress, ServiceFields } from "../../catalog/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
+import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../definitions/definitions.ts";
 import { formatDuration } from "../../go/duration.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { JsonObject } from "../../types/json.ts";
@@ -46,15 +46,12 @@ export function checkFields(definition: CheckDefinition): CheckFields {
   };
 }
 
-/**
- * Returns the checks in a service's definition, with the IDs and names that Consul derives. The ID
- * is `service:ID`, or `service:ID:N` if there are several.
- */
+/** Returns the checks in a service's definition, with the IDs and names that Consul derives. */
 export function checksOf(definition: ServiceDefinition, fields: ServiceFields): readonly CheckDefinition[] {
-  const several = definition.checks.length > 1;
+  const ids = checkIdsOf(definition);
   return definition.checks.map((check, at) => ({
     ...check,
-    id: check.id !== "" ? check.id : several ? `service:${fields.id}:${at + 1}` : `service:${fields.id}`,
+    id: ids[at] as string,
     name: check.name !== "" ? check.name : `Service '${fields.service}' check`,
     serviceId: fields.id,
     token: check.token === "" ? definition.token : check.token,

@@ -1,5 +1,7 @@
 /** The end of a repair's way: the agent that owns the service or the check. */
-import { type LocalApi, unknownId } from "../../api/local.ts";
+import type { AclApi } from "../../api/acl.ts";
+import type { LocalApi } from "../../api/local.ts";
+import { checkPermission, nodePermission, servicePermission } from "../../api/local-access.ts";
 import { ownRequest, type Repair, type Repaired } from "../../api/repair.ts";
 import { foldedKey } from "../../catalog/table.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -10,6 +12,8 @@ import { AgentError, unreachable } from "../../types/errors.ts";
 import { keepFront } from "../checks/output.ts";
 
 export interface Owner {
+  /** The role knows no default token, so other agents cannot act with that of this one. */
+  readonly role: { readonly acl: AclApi };
   readonly local: LocalApi;
   readonly config: () => AgentConfig;
   readonly logger: Logger;
@@ -19,12 +23,12 @@ export interface Owner {
 const outputBytesMax = 16 * 1024;
 
 /** Carries out a repair that another agent has passed on, unless the configuration forbids it. */
-export async function repairForOthers(owner: Owner, repair: Repair): Promise<Repaired> {
+export async function repairForOthers(owner: Owner, repair: Repair, token: string): Promise<Repaired> {
   const { method, path } = ownRequest(repair);
   const refusal = refusalOf(owner.config(), repair);
   if (refusal !== undefined)
     throw new AgentError("permission-denied", { message: `The agent ${goQuote(owner.config().nodeName)} refuses: ${refusal}.` });
-  const { at, runs } = await repairHere(owner, repair);
+  const { at, runs } = await repairHere(owner, repair, token);
   if (method !== "GET")
     owner.logger.log("info", "Carried out a request of another agent", { url: path, via: repair.via?.join(",") });
   if (runs === undefined) return { at };
@@ -42,19 +46,29 @@ function refusalOf(config: AgentConfig, repair: Repair): string | undefined {
   return stranger === undefined ? undefined : `its allow_write_http_from does not include ${stranger}`;
 }
 
-export async function repairHere({ local, config }: Owner, { kind, id, enable = false, reason = "" }: Repair): Promise<Repaired> {
+/** Demands of the token what the same request demands at the HTTP API of this agent. */
+export async function repairHere({ role: { acl }, local, config }: Owner, repair: Repair, token: string): Promise<Repaired> {
+  const { kind, id, enable = false, reason = "" } = repair;
+  const caller = await acl.resolve(token);
+  const holder = { local, config: config() };
   switch (kind) {
     case "check/runs":
+      acl.demand(caller, checkPermission(holder, "read", id));
       return { at: "agent", runs: local.checkRuns(id) };
     case "check/run":
+      acl.demand(caller, checkPermission(holder, "write", id));
       return { at: "agent", runs: await local.runCheck(id) };
     case "maintenance":
-      await local.setNodeMaintenance(enable, reason);
+      acl.demand(caller, nodePermission(holder, "write"));
+      await local.setNodeMaintenance(enable, reason, token);
       return { at: "agent" };
     case "service/maintenance":
     case "service/deregister":
-      if (!local.services.has(id)) throw id === "consul" && config().server ? serversOwn() : unknownId("service", id);
-      await (kind === "service/deregister" ? local.deregisterService(id) : local.setServiceMaintenance(id, enable, reason));
+      if (!local.services.has(id) && id === "consul" && config().server) throw serversOwn();
+      acl.demand(caller, servicePermission(holder, "write", id));
+      await (kind === "service/deregister"
+        ? local.deregisterService(id)
+        : local.setServiceMaintenance(id, enable, reason, token));
       return { at: "agent" };
     default:
       return unreachable(kind);

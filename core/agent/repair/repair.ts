@@ -9,10 +9,11 @@
  *
  *   owner.ts   whether this agent obeys, and what it then does
  */
+import type { AgentTokensApi } from "../../api/acl.ts";
 import type { Member } from "../../api/cluster.ts";
 import type { Repair, RepairApi, Repaired } from "../../api/repair.ts";
 import type { Role } from "../../api/role.ts";
-import type { StoreApi, WriteOptions } from "../../api/store.ts";
+import type { WriteOptions } from "../../api/store.ts";
 import { foldedKey } from "../../catalog/table.ts";
 import { Fields } from "../../codec/fields.ts";
 import { decode, encode } from "../../codec/msgpack.ts";
@@ -24,8 +25,8 @@ import { AgentError, type ErrorCode } from "../../types/errors.ts";
 import { type Owner, repairForOthers, repairHere } from "./owner.ts";
 
 export interface RepairsOptions extends Owner {
-  readonly role: Pick<Role, "cluster" | "callMember" | "forwardRepair">;
-  readonly store: StoreApi;
+  readonly role: Pick<Role, "acl" | "store" | "cluster" | "callMember" | "encryptsGossip" | "forwardRepair">;
+  readonly tokens: AgentTokensApi;
 }
 
 /** Each text goes on after "The agent NAME". */
@@ -43,8 +44,9 @@ export class Repairs implements RepairApi {
     this.#options = options;
   }
 
-  async carryOut(repair: Repair, options: WriteOptions = {}): Promise<Repaired> {
-    const { role, config } = this.#options;
+  async carryOut(repair: Repair, where: WriteOptions = {}): Promise<Repaired> {
+    const { role, config, tokens } = this.#options;
+    const options = { ...where, token: tokens.toSend(where.token) };
     const datacenter = options.datacenter || config().datacenter;
     if (datacenter === config().datacenter) return this.#inDatacenter(repair, options, repairHere);
     try {
@@ -58,31 +60,37 @@ export class Repairs implements RepairApi {
   }
 
   /** Takes a repair that has arrived at this server's RPC port. */
-  onForwarded(repair: Repair): Promise<Repaired> {
-    return this.#inDatacenter(repair, {}, repairForOthers);
+  onForwarded(repair: Repair, token: string): Promise<Repaired> {
+    return this.#inDatacenter(repair, { token }, repairForOthers);
   }
 
   /** Answers another member of the LAN pool. Never rejects. */
   async onCall(request: Bytes, callerAddress: string): Promise<Bytes> {
-    const repair = (): Repair => through(decodeRepair(new Fields(decode(request))), callerAddress);
-    const answer = encode(await replyTo(() => repairForOthers(this.#options, repair())));
+    const carryOut = (args: Fields) =>
+      repairForOthers(this.#options, through(decodeRepair(args), callerAddress), args.text("Token"));
+    const answer = encode(await replyTo(() => carryOut(new Fields(decode(request)))));
     return answer.length <= callBytesMax ? answer : encode(errorReply(tooLarge("answer")));
   }
 
   async #inDatacenter(repair: Repair, options: WriteOptions, atSelf: typeof repairHere): Promise<Repaired> {
     const { role, config } = this.#options;
+    const { token = "" } = options;
     // The catalog ignores the case of names, and gossip does not.
     const named = role.cluster.members("lan").filter(({ name }) => foldedKey(name) === foldedKey(repair.node));
     const owner = named.find(({ status }) => status === "alive");
     const mayUseCatalog = repair.kind === "service/deregister" && repair.sparesCatalog !== true;
     if (owner === undefined) {
       if (mayUseCatalog) return this.#removeFromCatalog(repair, options);
-      throw noAgent(repair.node, named[0]);
+      const { access } = await role.acl.resolve(token);
+      throw noAgent(
+        repair.node,
+        named.find(({ name }) => access.allows("node", "read", name)),
+      );
     }
     try {
       return await (owner.name === config().nodeName
-        ? atSelf(this.#options, repair)
-        : this.#call({ ...repair, node: owner.name }));
+        ? atSelf(this.#options, repair, token)
+        : this.#call({ ...repair, node: owner.name }, token));
     } catch (error) {
       if (mayUseCatalog && error instanceof AgentError && error.code === "not-found")
         return this.#removeFromCatalog(repair, options);
@@ -90,18 +98,21 @@ export class Repairs implements RepairApi {
     }
   }
 
-  async #call(repair: Repair): Promise<Repaired> {
+  async #call(repair: Repair, token: string): Promise<Repaired> {
+    const { role, config } = this.#options;
+    const isEncrypted = role.encryptsGossip();
+    if (token !== "" && !isEncrypted && config().acl.isEnabled) throw inTheClear(repair.node);
     const { args, result } = repairCall(repair);
-    const request = encode(args);
+    const request = encode({ ...args, Token: isEncrypted ? token : "" });
     if (request.length > callBytesMax) throw tooLarge("request");
-    const outcome = await this.#options.role.callMember(repair.node, request);
+    const outcome = await role.callMember(repair.node, request);
     if (outcome.kind === "answered") return result(decode(outcome.answer));
     const [code, text] = failures[outcome.kind];
     throw new AgentError(code, { message: `The agent ${goQuote(repair.node)} ${text}` });
   }
 
   async #removeFromCatalog({ node, id }: Repair, options: WriteOptions): Promise<Repaired> {
-    const { store } = this.#options;
+    const { store } = this.#options.role;
     const { answer } = await store.read<"nodeInfo">({ kind: "nodeInfo", node }, { ...options, consistency: "default" });
     if (answer?.services.some((service) => service.id === id) !== true)
       throw new AgentError("not-found", { message: `The node ${goQuote(node)} has no service with the ID ${goQuote(id)}.` });
@@ -119,6 +130,11 @@ function noAgent(node: string, member: Member | undefined): AgentError {
   if (member === undefined)
     return new AgentError("not-found", { message: `No agent is named ${goQuote(node)}. \`consul members\` lists all agents.` });
   const message = `The agent ${goQuote(node)} cannot be asked: its status is "${member.status}". Start it again, or remove the node.`;
+  return new AgentError("rejected", { message });
+}
+
+function inTheClear(node: string): AgentError {
+  const message = `The agent ${goQuote(node)} was not asked, because gossip would carry the token unencrypted. Set \`encrypt\`, or use that agent's own HTTP API.`;
   return new AgentError("rejected", { message });
 }
 

@@ -65,7 +65,7 @@ export class AutopilotOperations implements AutopilotApi {
     if (group.isLeader()) return health.current;
     // Waits for a leader, like every other request.
     await store.fresh("default");
-    return group.isLeader() ? health.current : calls.atLeader(groupHealthCall);
+    return group.isLeader() ? health.current : calls.atLeader(groupHealthCall, options.token);
   }
 
   #elsewhere(datacenter: string | undefined): ClientStore | undefined {

@@ -4,7 +4,7 @@
  */
 import type { DatacenterMap, Evidence, Member, RaftPeer } from "../../api/cluster.ts";
 import type { RoleCluster } from "../../api/role.ts";
-import type { ReadOptions } from "../../api/store.ts";
+import type { ReadOptions, WriteOptions } from "../../api/store.ts";
 import type { Coordinate } from "../../catalog/records.ts";
 import type { ListenAddress } from "../../config/config.ts";
 import { groupHealthCall } from "../../endpoints/autopilot.ts";
@@ -83,12 +83,12 @@ export class Cluster implements RoleCluster {
     return this.#options.group.servers().map((server) => server.address);
   }
 
-  async raftServers(options: Pick<ReadOptions, "consistency" | "datacenter">): Promise<readonly RaftPeer[]> {
+  async raftServers(options: ReadOptions): Promise<readonly RaftPeer[]> {
     const { group, datacenters, members, store } = this.#options;
     if (options.datacenter !== undefined) return datacenters.store(options.datacenter).raftServers(options);
     await store.fresh(options.consistency);
     // Without a leader, only a stale answer is possible, and nobody knows the ends of the logs.
-    const logEnds = options.consistency === "stale" ? undefined : await this.#logEnds();
+    const logEnds = options.consistency === "stale" ? undefined : await this.#logEnds(options.token);
     const leader = group.leader();
     const names = new Map(members.servers().map((server) => [server.id, server.name]));
     return group.servers().map(({ id, address, voter }) => {
@@ -99,25 +99,25 @@ export class Cluster implements RoleCluster {
   }
 
   /** The last index of each server that has answered the leader. Undefined if the leader is lost. */
-  async #logEnds(): Promise<ReadonlyMap<NodeId, LogIndex> | undefined> {
+  async #logEnds(token: string | undefined): Promise<ReadonlyMap<NodeId, LogIndex> | undefined> {
     const { group, health, calls } = this.#options;
-    const found = group.isLeader() ? health.current : await calls.atLeader(groupHealthCall).catch(() => undefined);
+    const found = group.isLeader() ? health.current : await calls.atLeader(groupHealthCall, token).catch(() => undefined);
     return found && new Map((found.servers ?? []).map(({ id, lastIndex }) => [id, lastIndex]));
   }
 
-  async removeRaftServer(id: NodeId, datacenter?: string): Promise<void> {
+  async removeRaftServer(id: NodeId, where: WriteOptions = {}): Promise<void> {
     const { nodeId, group, datacenters, autopilot, calls } = this.#options;
-    if (datacenter !== undefined) return datacenters.store(datacenter).removeRaftServer(id, datacenter);
+    if (where.datacenter !== undefined) return datacenters.store(where.datacenter).removeRaftServer(id, where);
     // A leader that removes itself would not see the end of the removal, and there would be no
     // leader until the others notice. So another server leads first.
     if (id === nodeId) await group.handOver();
-    await (group.isLeader() ? autopilot.remove(id) : calls.atLeader(removeServerCall(id)));
+    await (group.isLeader() ? autopilot.remove(id) : calls.atLeader(removeServerCall(id), where.token));
   }
 
-  async transferLeadership(id: NodeId | undefined, datacenter?: string): Promise<void> {
+  async transferLeadership(id: NodeId | undefined, where: WriteOptions = {}): Promise<void> {
     const { group, datacenters, calls } = this.#options;
-    if (datacenter !== undefined) return datacenters.store(datacenter).transferLeadership(id, datacenter);
-    await (group.isLeader() ? group.transferLeadership(id) : calls.atLeader(transferLeaderCall(id)));
+    if (where.datacenter !== undefined) return datacenters.store(where.datacenter).transferLeadership(id, where);
+    await (group.isLeader() ? group.transferLeadership(id) : calls.atLeader(transferLeaderCall(id), where.token));
   }
 
   datacenters(): readonly string[] {

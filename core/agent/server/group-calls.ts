@@ -51,22 +51,24 @@ export class GroupCalls {
    * Makes a call to the leader. Rejects with `no-leader` if none is known, and with the leader's
    * refusal.
    */
-  async atLeader<Reply>(call: Call<Reply>): Promise<Reply> {
+  async atLeader<Reply>(call: Call<Reply>, token?: string): Promise<Reply> {
     const leader = this.#options.group.leader();
     if (leader === undefined) throw noLeader();
-    return this.#call(leader, call, leaderTimeout);
+    return this.#call(leader, call, leaderTimeout, token);
   }
 
   async stop(): Promise<void> {
     await this.#client?.close();
   }
 
-  async #call<Reply>(to: NodeId, call: Call<Reply>, timeout: Millis): Promise<Reply> {
+  async #call<Reply>(to: NodeId, call: Call<Reply>, timeout: Millis, token = ""): Promise<Reply> {
     const { peers, config } = this.#options;
     const address = peers.addressOf(to);
     if (this.#client === undefined || address === undefined)
       throw new AgentError("connection-refused", { message: `the server ${to} is not known` });
-    return call.result(await this.#client.call(address, call.method, argsOf(call, config), { timeout }));
+    return call.result(
+      await this.#client.call(address, call.method, argsOf(call, { datacenter: config.datacenter, token }), { timeout }),
+    );
   }
 }
 

@@ -5,6 +5,9 @@
  *              ──► another server of the group                    core/peers
  *              ──► an archive to save or restore                  core/archive/stream.ts
  */
+import { permissionsTo } from "../../acl/operations.ts";
+import type { AclApi } from "../../api/acl.ts";
+import { demandAll } from "../../api/admit.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
 import { snapshotServer } from "../../archive/stream.ts";
@@ -25,6 +28,7 @@ export interface ListenerOptions {
   readonly logger: Logger;
   readonly endpoints: RpcEndpoints;
   readonly datacenters: Datacenters;
+  readonly acl: AclApi;
   readonly peers: Peers;
   /** Undefined if archives are not supported. */
   readonly snapshots: SnapshotApi | undefined;
@@ -41,7 +45,15 @@ export function createListener(options: ListenerOptions): RpcServer {
       message: `The runtime "${runtime.name}" has no sockets: start the agent without them (sockets: false)`,
     });
   const { datacenter } = config;
-  const snapshots = snapshotServer({ clock, fileBytesMax: archiveBytesMax, snapshots: (of) => snapshotsOf(of, options) });
+  const snapshots = snapshotServer({
+    clock,
+    fileBytesMax: archiveBytesMax,
+    snapshots: (of) => snapshotsOf(of, options),
+    async admit({ datacenter: of, token, isRestore }) {
+      // A file for another datacenter passes through this server's memory, too.
+      if (isRestore || of === "" || of === datacenter) await demandAll(options.acl, token, permissionsTo.archive);
+    },
+  });
   return createRpcServer({
     streams,
     clock,

@@ -131,6 +131,10 @@ export class Server implements Role {
     return this.#parts.members.call(member, request);
   }
 
+  encryptsGossip(): boolean {
+    return this.#parts.members.gossipKey() !== "" && this.#options.config.encryptVerifyOutgoing;
+  }
+
   async forwardRepair(repair: Repair, where: WriteOptions & { readonly datacenter: string }): Promise<Repaired> {
     return this.#parts.datacenters.store(where.datacenter).repair(repair, where);
   }
@@ -313,7 +317,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
 /** Builds what others use: plugins, operators, and callers on the server port. */
 function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof partsOf>) {
   const { config, currentConfig, sockets, runtime, onCatalogDoubtful } = given;
-  const { members, datacenters, peers, group } = parts;
+  const { members, datacenters, group } = parts;
   const cluster = new Cluster({ ...given, ...parts });
   const autopilotOperations = new AutopilotOperations({ ...given, ...parts });
   const keyring = new KeyringOperations({ config, members, datacenters });
@@ -333,7 +337,7 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
     raftStats: () => raftStatsOf(group),
     fireEvent: (name, payload) => members.fireEvent(name, payload),
   });
-  const listener = sockets ? createListener({ ...given, endpoints, datacenters, peers, snapshots }) : undefined;
+  const listener = sockets ? createListener({ ...given, ...parts, endpoints, snapshots }) : undefined;
   return { cluster, autopilotOperations, keyring, invites, archives, snapshots, endpoints, listener };
 }
 

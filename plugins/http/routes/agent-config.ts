@@ -73,8 +73,8 @@ function identity(agent: AgentApi): JsonObject {
     StartJoinAddrsWAN: config.startJoinWan.map(withoutSecrets),
     DataDir: config.dataDir ?? "",
     Datacenter: config.datacenter,
-    PrimaryDatacenter: config.datacenter,
-    ACLDatacenter: config.datacenter,
+    PrimaryDatacenter: config.acl.primaryDatacenter,
+    ...accessControl(config),
     DevMode: config.devMode,
     NodeID: agent.nodeId,
     NodeMeta: config.nodeMeta,
@@ -85,6 +85,21 @@ function identity(agent: AgentApi): JsonObject {
     TaggedAddresses: config.taggedAddresses,
     Version: agent.version,
     VersionPrerelease: "",
+  };
+}
+
+function accessControl({ acl }: AgentConfig): JsonObject {
+  return {
+    ACLDatacenter: acl.primaryDatacenter,
+    ACLDefaultPolicy: acl.defaultPolicy,
+    ACLDownPolicy: acl.downPolicy,
+    ACLEnableKeyListPolicy: acl.demandsKeyList,
+    ACLEnableTokenPersistence: acl.persistsTokens,
+    ACLPolicyTTL: duration(acl.policyTtl),
+    ACLRoleTTL: duration(acl.isEnabled ? acl.roleTtl : 0),
+    ACLTokenReplication: acl.replicatesTokens,
+    ACLTokenTTL: duration(acl.tokenTtl),
+    ACLsEnabled: acl.isEnabled,
   };
 }
 
@@ -251,19 +266,10 @@ function pool(name: "LAN" | "WAN", settings: GossipConfig): JsonObject {
 const switchedOff: JsonObject = {
   ACLAgentMasterToken: "hidden",
   ACLAgentToken: "hidden",
-  ACLDefaultPolicy: "allow",
   ACLDisabledTTL: "2m0s",
-  ACLDownPolicy: "extend-cache",
-  ACLEnableKeyListPolicy: false,
-  ACLEnableTokenPersistence: false,
   ACLMasterToken: "hidden",
-  ACLPolicyTTL: "30s",
   ACLReplicationToken: "hidden",
-  ACLRoleTTL: "0s",
   ACLToken: "hidden",
-  ACLTokenReplication: false,
-  ACLTokenTTL: "30s",
-  ACLsEnabled: false,
   AEInterval: "1m0s",
   AutoConfig: { DNSSANs: [], Enabled: false, IPSANs: [], IntroToken: "hidden", IntroTokenFile: "", ServerAddresses: [] },
   AutoEncryptAllowTLS: false,

@@ -4,7 +4,7 @@ import { utf8 } from "../../../core/types/bytes.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { debugConfig } from "./agent-config.ts";
-import { agentRead, agentWrite, callerOf } from "../access.ts";
+import { agentRead, agentWrite, callerOf, narrowedHeaders } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonArray, jsonMap, jsonString, jsonStringMap, jsonValue } from "../../../core/go/json-write.ts";
@@ -14,6 +14,7 @@ import { isPretty } from "../query.ts";
 import { emptyReply, jsonReply, Refusal } from "../reply.ts";
 import { coordinateJson, memberJson } from "../shapes.ts";
 import { agentEvidenceRoutes } from "./agent-evidence.ts";
+import { agentTokenRoute } from "./agent-token.ts";
 import { memberFilter } from "./filters.ts";
 import { streamMetrics } from "./metrics-stream.ts";
 import { isMonitored, monitor } from "./agent-monitor.ts";
@@ -25,6 +26,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
     { path: "/v1/agent/self", methods: ["GET"], needs: agentRead, handle: (request) => self(context, request) },
     { path: "/v1/agent/members", methods: ["GET"], needs: "inside", handle: (request) => members(context, request) },
     ...agentEvidenceRoutes(context),
+    agentTokenRoute(context),
     {
       path: "/v1/agent/host",
       methods: ["GET"],
@@ -127,7 +129,7 @@ async function members(context: ApiContext, request: HttpRequest): Promise<HttpR
   const found = visible.filter((member) => keep === undefined || keep(member));
   // Consul answers with null if the agent is not in the WAN pool.
   const json = wan && all.length === 0 && keep === undefined ? "null" : jsonArray(found, memberJson);
-  return jsonReply(json, isPretty(request, agent));
+  return jsonReply(json, isPretty(request, agent), 200, narrowedHeaders(caller, visible.length < all.length));
 }
 
 async function host(context: ApiContext, request: HttpRequest): Promise<HttpReply> {

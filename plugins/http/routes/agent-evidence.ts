@@ -2,8 +2,10 @@
  * /v1/agent/evidence: why a member was declared failed. Shows which members accused it, on what
  * grounds, which members confirmed that, and the result. Consul does not have this endpoint.
  */
+import type { Access } from "../../../core/acl/access.ts";
 import type { Accusation, AccusationGrounds, Evidence } from "../../../core/api/cluster.ts";
 import type { Discovered } from "../../../core/api/discovery.ts";
+import { agentRead, callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
@@ -11,18 +13,37 @@ import { isPretty } from "../query.ts";
 import { jsonReply, Refusal } from "../reply.ts";
 
 export function agentEvidenceRoutes(context: ApiContext): readonly Route[] {
-  return [{ path: "/v1/agent/evidence", methods: ["GET"], handle: (request) => evidence(context, request) }];
+  return [{ path: "/v1/agent/evidence", methods: ["GET"], needs: agentRead, handle: (request) => evidence(context, request) }];
 }
 
 /** `?node=NAME` selects one member. `?wan=1` selects the pool of the servers of all datacenters. */
-function evidence({ agent }: ApiContext, request: HttpRequest): HttpReply {
+async function evidence({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { query } = request;
   if (agent.cluster.evidence === undefined) throw new Refusal(501, "This agent is in no gossip pool");
   const node = query.get("node");
   const pool = query.get("wan") === "" ? "lan" : "wan";
   const discovered = agent.discovered().filter((one) => one.pool === pool);
-  const found = agent.cluster.evidence(pool, node === "" ? undefined : node);
+  const { access } = await callerOf(agent, request);
+  const found = narrowed(agent.cluster.evidence(pool, node === "" ? undefined : node), access);
   return jsonReply(evidenceJson(found, discovered), isPretty(request, agent));
+}
+
+/** Keeps the accusations of members that the caller may read, and hides the names of all others. */
+function narrowed(found: Evidence, access: Access): Evidence {
+  const shown = (name: string): string => (access.allows("node", "read", name) ? name : "<hidden>");
+  const accusations = found.accusations
+    .filter(({ node }) => access.allows("node", "read", node))
+    .map(({ by, grounds, confirmations, settledBy, ...rest }) => ({
+      ...rest,
+      by: shown(by),
+      grounds:
+        grounds.kind === "probe"
+          ? { ...grounds, helpers: grounds.helpers.map((one) => ({ ...one, via: shown(one.via) })) }
+          : grounds,
+      confirmations: confirmations.map((one) => ({ ...one, by: shown(one.by) })),
+      settledBy: settledBy && shown(settledBy),
+    }));
+  return { ...found, accusations };
 }
 
 function evidenceJson({ health, accusations, stalls }: Evidence, discovered: readonly Discovered[]): string {

@@ -4,6 +4,7 @@
  */
 import type { LocalCheck, LocalService } from "../../../core/api/local.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
+import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
@@ -23,24 +24,27 @@ type Status = "passing" | "warning" | "critical" | "maintenance";
 const order: readonly Status[] = ["passing", "warning", "critical", "maintenance"];
 const codes: Readonly<Record<Status, number>> = { passing: 200, warning: 429, critical: 503, maintenance: 503 };
 
-function byId(context: ApiContext, request: HttpRequest): HttpReply {
+async function byId(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const id = request.rest;
   if (id === "") throw new Refusal(500, "Bad request: Missing serviceID");
   refuseNamespace(request);
+  const caller = await callerOf(context.agent, request);
   const entry = context.agent.local.services.get(id);
   if (entry === undefined) {
     const reason = `ServiceId ${id} not found`;
     const json = wantsText(request) ? jsonString(reason) : '{"AggregatedStatus":"critical","Service":null,"Checks":null}';
     return jsonReply(json, isPretty(request, context.agent), 404, ["X-Consul-Reason", headerText(reason)]);
   }
+  context.agent.acl.demand(caller, { resource: "service", action: "read", name: entry.service.service });
   const { status, json } = health(context, entry);
   return answer(context, request, codes[status], status, json);
 }
 
-function byName(context: ApiContext, request: HttpRequest): HttpReply {
+async function byName(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const name = request.rest;
   if (name === "") throw new Refusal(500, "Bad request: Missing service Name");
   refuseNamespace(request);
+  context.agent.acl.demand(await callerOf(context.agent, request), { resource: "service", action: "read", name });
   const instances = [...context.agent.local.services.values()]
     .filter(({ service }) => service.service === name)
     .map((entry) => health(context, entry));

@@ -1,9 +1,12 @@
 /**
  * /v1/agent/services, /v1/agent/service/ and /v1/agent/checks: what was registered with this agent.
  */
+import type { Caller } from "../../../core/acl/acl.ts";
+import { servicePermission } from "../../../core/api/local-access.ts";
 import type { CheckRecord, ServiceFields } from "../../../core/catalog/records.ts";
 import { inTurns } from "../../../core/time/turns.ts";
 import { toHex, utf8 } from "../../../core/types/bytes.ts";
+import { callerOf, narrowedHeaders, seesCheck, whileRightsLast } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonString, jsonStrings, sortByBytes } from "../../../core/go/json-write.ts";
@@ -29,7 +32,8 @@ function services(context: ApiContext, request: HttpRequest): Promise<HttpReply>
   refuseNamespace(request);
   const keep = serviceFilter(request.query.get("filter"));
   return listReply(context, request, {
-    entries: sorted(agent.local.services),
+    entries: agent.local.services,
+    isVisible: ({ access }, entry) => access.allows("service", "read", entry.service.service),
     keep: ({ service: fields }) => keep?.(fields) ?? true,
     write: ([id, entry]) => `${jsonString(id)}:${agentServiceJson(entry.service, "")}`,
   });
@@ -44,9 +48,11 @@ async function service(context: ApiContext, changes: LocalChanges, request: Http
   const wait = hash === "" ? 0 : Math.min(parseWait(request.query.get("wait")) || config.defaultQueryTime, config.maxQueryTime);
   const deadline = changes.now() + wait;
   for (;;) {
+    const caller = await callerOf(agent, request);
     const version = agent.local.version;
     const entry = agent.local.services.get(id);
     if (entry === undefined) throw new Refusal(404, `unknown service ID: ${id}`);
+    agent.acl.demand(caller, servicePermission(agent, "read", id));
     const current = contentHash(context, entry.service);
     if (current !== hash || changes.now() >= deadline || request.cancel.aborted) {
       return jsonReply(agentServiceJson(entry.service, current), isPretty(request, agent), 200, [
@@ -54,7 +60,7 @@ async function service(context: ApiContext, changes: LocalChanges, request: Http
         current,
       ]);
     }
-    await changes.wait(version, deadline, request.cancel);
+    await whileRightsLast(agent, request, caller, (cancel) => changes.wait(version, deadline, cancel));
   }
 }
 
@@ -78,7 +84,8 @@ function checks(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const keep = checkFilter(request.query.get("filter"));
   const node = agent.config.nodeName;
   return listReply(context, request, {
-    entries: sorted(agent.local.checks),
+    entries: agent.local.checks,
+    isVisible: (caller, { check }) => seesCheck(agent, caller, check.checkId),
     keep: ({ check }) => keep?.({ ...check, node, createIndex: 0, modifyIndex: 0 } satisfies CheckRecord) ?? true,
     write: ([id, { check }]) => {
       const head = checkHead(check, node, check.serviceName, jsonStrings(check.serviceTags));
@@ -88,7 +95,8 @@ function checks(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
 }
 
 interface Listing<Entry> {
-  readonly entries: readonly (readonly [id: string, entry: Entry])[];
+  readonly entries: ReadonlyMap<string, Entry>;
+  readonly isVisible: (caller: Caller, entry: Entry) => boolean;
   readonly keep: (entry: Entry) => boolean;
   readonly write: (entry: readonly [id: string, entry: Entry]) => string;
 }
@@ -97,13 +105,16 @@ interface Listing<Entry> {
 async function listReply<Entry>(
   { agent, clock }: ApiContext,
   request: HttpRequest,
-  { entries, keep, write }: Listing<Entry>,
+  { entries, isVisible, keep, write }: Listing<Entry>,
 ): Promise<HttpReply> {
+  const caller = await callerOf(agent, request);
+  const visible = sorted(entries).filter(([, entry]) => isVisible(caller, entry));
+  const headers = [...jsonHeaders, ...narrowedHeaders(caller, visible.length < entries.size)];
   const shown = (function* () {
-    for (const entry of entries) yield keep(entry[1]) ? entry : undefined;
+    for (const entry of visible) yield keep(entry[1]) ? entry : undefined;
   })();
   const steps = listBody(shown, { write, brackets: "{}" }, isPretty(request, agent));
-  return { status: 200, headers: jsonHeaders, body: await inTurns(clock, steps) };
+  return { status: 200, headers, body: await inTurns(clock, steps) };
 }
 
 function sorted<Entry>(entries: ReadonlyMap<string, Entry>): [string, Entry][] {

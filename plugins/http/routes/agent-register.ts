@@ -1,21 +1,30 @@
 /** /v1/agent/: registering services and checks with this agent, TTL updates and maintenance. */
-import { unknownId } from "../../../core/api/local.ts";
+import type { Permission } from "../../../core/acl/access.ts";
+import {
+  checkPermission,
+  nodePermission,
+  permissionsToRegisterCheck,
+  permissionsToRegisterService,
+  servicePermission,
+} from "../../../core/api/local-access.ts";
 import { parseCheckRegistration, parseServiceRegistration } from "../../../core/definitions/parse.ts";
 import { validateCheckDefinition, validateServiceDefinition } from "../../../core/definitions/validate.ts";
 import { tenancy } from "../../../core/definitions/later-fields.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { type LiteralJson, readJson } from "../../../core/go/json.ts";
 import { decodeOrRefuse, jsonBodyBytesMax, readBody, rejected, text } from "../bodies.ts";
+import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 import { string, struct } from "../../../core/go/json-decode.ts";
-import { refuseNamespace } from "../query.ts";
+import { readToken, refuseNamespace } from "../query.ts";
 import { emptyReply, Refusal } from "../reply.ts";
 import { requiredName } from "./selection.ts";
 
 export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
-  const { local } = context.agent;
+  const { agent } = context;
+  const { local } = agent;
   const put = (path: string, act: (request: HttpRequest) => Promise<void>): Route => ({
     path: `/v1/agent/${path}`,
     methods: ["PUT"],
@@ -29,22 +38,26 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
     put("service/deregister/", async (request) => {
       refuseNamespace(request);
       if (request.rest === "") throw rejected("ServiceID missing");
-      if (!local.services.has(request.rest)) throw unknownId("service", request.rest);
+      await demand(context, request, () => [servicePermission(agent, "write", request.rest)]);
       await local.deregisterService(request.rest);
     }),
     put("service/maintenance/", (request) => serviceMaintenance(context, request)),
-    put("maintenance", (request) => local.setNodeMaintenance(readEnable(request), request.query.get("reason"))),
+    put("maintenance", async (request) => {
+      const enable = readEnable(request);
+      await demand(context, request, () => [nodePermission(agent, "write")]);
+      await local.setNodeMaintenance(enable, request.query.get("reason"), readToken(request));
+    }),
     put("check/register", (request) => registerCheck(context, request)),
     put("check/deregister/", async (request) => {
       refuseNamespace(request);
       if (request.rest === "") throw rejected("CheckID missing");
-      requireCheck(context, request.rest);
+      await demandCheck(context, request);
       await local.deregisterCheck(request.rest);
     }),
     ...(["pass", "warn", "fail"] as const).map((verb) =>
       put(`check/${verb}/`, async (request) => {
         refuseNamespace(request);
-        requireCheck(context, request.rest);
+        await demandCheck(context, request);
         await local.updateTtl(request.rest, statusOf[verb], request.query.get("note"));
       }),
     ),
@@ -52,8 +65,14 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
   ];
 }
 
-function requireCheck({ agent }: ApiContext, id: string): void {
-  if (!agent.local.checks.has(id)) throw unknownId("check", id);
+/** Calls `needed` after the token is resolved, because the registrations may change until then. */
+async function demand({ agent }: ApiContext, request: HttpRequest, needed: () => readonly Permission[]): Promise<void> {
+  const caller = await callerOf(agent, request);
+  for (const permission of needed()) agent.acl.demand(caller, permission);
+}
+
+function demandCheck(context: ApiContext, request: HttpRequest): Promise<void> {
+  return demand(context, request, () => [checkPermission(context.agent, "write", request.rest)]);
 }
 
 const statusOf = { pass: "passing", warn: "warning", fail: "critical" } as const;
@@ -68,7 +87,10 @@ async function registerService(context: ApiContext, request: HttpRequest): Promi
   const replaceExistingChecks =
     query.has("replace-existing-checks") &&
     (query.get("replace-existing-checks") === "" || query.get("replace-existing-checks") === "true");
-  await context.agent.local.registerService(definition, "remote", { replaceExistingChecks });
+  await demand(context, request, () => permissionsToRegisterService(context.agent, definition));
+  await context.agent.local.registerService({ ...definition, token: readToken(request) ?? "" }, "remote", {
+    replaceExistingChecks,
+  });
 }
 
 async function registerCheck(context: ApiContext, request: HttpRequest): Promise<void> {
@@ -76,7 +98,8 @@ async function registerCheck(context: ApiContext, request: HttpRequest): Promise
   const definition = parseCheckRegistration(await readJsonBody(request));
   const problem = validateCheckDefinition(definition);
   if (problem !== undefined) throw new Refusal(400, problem);
-  await context.agent.local.registerCheck(definition, "remote");
+  await demand(context, request, () => permissionsToRegisterCheck(context.agent, definition));
+  await context.agent.local.registerCheck({ ...definition, token: readToken(request) ?? "" }, "remote");
 }
 
 async function readJsonBody(request: HttpRequest): Promise<LiteralJson> {
@@ -88,8 +111,13 @@ async function serviceMaintenance(context: ApiContext, request: HttpRequest): Pr
   const id = requiredName(request, "Missing service ID");
   const enable = readEnable(request);
   refuseNamespace(request);
-  const known = await context.agent.local.setServiceMaintenance(id, enable, request.query.get("reason"));
-  if (!known) throw new Refusal(404, `No service registered with ID ${goQuote(id)}`);
+  const { agent } = context;
+  const unknown = () => new Refusal(404, `No service registered with ID ${goQuote(id)}`);
+  await demand(context, request, () => {
+    if (!agent.local.services.has(id)) throw unknown();
+    return [servicePermission(agent, "write", id)];
+  });
+  if (!(await agent.local.setServiceMaintenance(id, enable, request.query.get("reason"), readToken(request)))) throw unknown();
 }
 
 export function readEnable(request: HttpRequest): boolean {
@@ -108,6 +136,6 @@ async function updateCheck(context: ApiContext, request: HttpRequest): Promise<v
   if (status !== "passing" && status !== "warning" && status !== "critical")
     throw new Refusal(400, `Invalid check status: '${status}'`);
   refuseNamespace(request);
-  requireCheck(context, request.rest);
+  await demandCheck(context, request);
   await context.agent.local.updateTtl(request.rest, status, text(body["Output"]));
 }

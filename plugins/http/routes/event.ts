@@ -1,7 +1,9 @@
 /** /v1/event/: fires user events, and lists the latest ones that concern this agent. */
 import type { UserEvent } from "../../../core/api/events.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
+import { callerOf, narrowedHeaders, whileRightsLast } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64 } from "../../../core/go/numbers.ts";
@@ -46,17 +48,22 @@ async function list(context: ApiContext, request: HttpRequest): Promise<HttpRepl
   const wait = parseWait(request.query.get("wait"));
   const seen = readIndex(request);
   const name = request.query.get("name");
-  const find = (): readonly UserEvent[] => agent.events.list().filter((event) => name === "" || event.name === name);
-  let events = find();
+  let caller = await callerOf(agent, request);
+  const named = (): readonly UserEvent[] => agent.events.list().filter((event) => name === "" || event.name === name);
+  const find = (): readonly UserEvent[] => named().filter((event) => caller.access.allows("event", "read", event.name));
   // Indexes are not ordered here. There is a new event if the index differs.
-  if (seen !== 0n && indexOf(events) === seen) {
-    await untilNews(context, request, wait === 0 ? waitMax : Math.min(wait, waitMax), () => {
-      events = find();
-      return indexOf(events) !== seen;
-    });
+  const isNews = (): boolean => indexOf(find()) !== seen;
+  if (seen !== 0n && !isNews()) {
+    await whileRightsLast(agent, request, caller, (cancel) =>
+      untilNews(context, cancel, Math.min(wait || waitMax, waitMax), isNews),
+    );
+    caller = await callerOf(agent, request);
   }
+  const events = find();
+  // With a name, the header would tell whether that very event was fired.
+  const isNarrowed = name === "" && events.length < named().length;
   const index = indexOf(events);
-  const headers = ["X-Consul-Index", String(index === 0n ? 1n : index)];
+  const headers = ["X-Consul-Index", String(index === 0n ? 1n : index), ...narrowedHeaders(caller, isNarrowed)];
   return jsonReply(jsonArray(events, eventJson), isPretty(request, agent), 200, headers);
 }
 
@@ -78,10 +85,10 @@ function indexOf(events: readonly UserEvent[]): bigint {
 }
 
 /**
- * Resolves when `isNews` returns true, when the time is over, or when the client disconnects. Calls
+ * Resolves when `isNews` returns true, when the time is over, or when it is cancelled. Calls
  * `isNews` after each event.
  */
-function untilNews({ agent, clock }: ApiContext, { cancel }: HttpRequest, wait: Millis, isNews: () => boolean): Promise<void> {
+function untilNews({ agent, clock }: ApiContext, cancel: Cancel, wait: Millis, isNews: () => boolean): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
       timer.cancel();

@@ -4,7 +4,7 @@ import { parseDuration } from "../../../core/go/duration.ts";
 import { defaultTerms, type Terms } from "../../../core/invites/invites.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpRequest, Route } from "../extension.ts";
-import { isPretty } from "../query.ts";
+import { isPretty, writeOptions } from "../query.ts";
 import { emptyReply, jsonReply, Refusal } from "../reply.ts";
 
 export function inviteRoutes({ agent }: ApiContext): readonly Route[] {
@@ -13,7 +13,7 @@ export function inviteRoutes({ agent }: ApiContext): readonly Route[] {
     throw new Refusal(400, "Only the agents of a datacenter manage its join codes. Ask one of them");
   };
   const create = async (request: HttpRequest) => {
-    const { id, code, isEncrypted } = await invitesFor(request).create(readTerms(request));
+    const { id, code, isEncrypted } = await invitesFor(request).create(readTerms(request), writeOptions(request, agent));
     return { ID: id, Code: code, Encrypted: isEncrypted };
   };
   return [
@@ -21,7 +21,8 @@ export function inviteRoutes({ agent }: ApiContext): readonly Route[] {
       path: "/v1/operator/invites",
       methods: ["GET", "PUT"],
       async handle(request) {
-        const answer = request.method === "PUT" ? await create(request) : await invitesFor(request).list();
+        const answer =
+          request.method === "PUT" ? await create(request) : await invitesFor(request).list(writeOptions(request, agent));
         return jsonReply(JSON.stringify(answer), isPretty(request, agent));
       },
     },
@@ -29,7 +30,7 @@ export function inviteRoutes({ agent }: ApiContext): readonly Route[] {
       path: "/v1/operator/invites/",
       methods: ["DELETE"],
       async handle(request) {
-        await invitesFor(request).revoke(request.rest);
+        await invitesFor(request).revoke(request.rest, writeOptions(request, agent));
         return emptyReply();
       },
     },

@@ -8,7 +8,7 @@ import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseBool, atoi } from "../../../core/go/numbers.ts";
 import { bool, type DecodedFields, string, struct, uint8 } from "../../../core/go/json-decode.ts";
 import { jsonArray, jsonMap, jsonString, jsonStringMap } from "../../../core/go/json-write.ts";
-import { isPretty } from "../query.ts";
+import { isPretty, readToken } from "../query.ts";
 import { emptyReply, jsonReply, Refusal } from "../reply.ts";
 
 export function keyringRoutes(context: ApiContext): readonly Route[] {
@@ -39,7 +39,8 @@ async function readRequest(request: HttpRequest): Promise<KeyringRequest> {
   const given = operation === "list" ? {} : await bodyOf(request);
   const relayFactor = readRelayFactor(request) ?? (given["RelayFactor"] as number | undefined) ?? 0;
   const localOnly = readLocalOnly(request) && operation === "list";
-  return { operation, key: (given["Key"] as string | undefined) ?? "", relayFactor, localOnly };
+  const token = readToken(request);
+  return { operation, key: (given["Key"] as string | undefined) ?? "", relayFactor, localOnly, ...(token && { token }) };
 }
 
 function operationOf(method: string): KeyringRequest["operation"] {

@@ -1,4 +1,6 @@
 /** /v1/operator/raft/: lists the servers of the Raft group, removes one, and lets another lead. */
+import { permissionsTo } from "../../../core/acl/operations.ts";
+import { admit } from "../../../core/api/admit.ts";
 import type { Member, RaftPeer } from "../../../core/api/cluster.ts";
 import type { ReadOptions } from "../../../core/api/store.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
@@ -22,7 +24,7 @@ export function operatorRoutes(context: ApiContext): readonly Route[] {
 /** Lists the servers. One that gossip does not know is called "(unknown)". */
 async function raftConfiguration(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { agent } = context;
-  const { options } = readParameters(request, agent);
+  const options = await admit(agent, readParameters(request, agent).options, permissionsTo.inspect);
   const versions = new Map(agent.cluster.members("lan").map(({ tags }) => [tags["id"], tags["raft_vsn"]]));
   const servers = jsonArray(
     await peersOf(context, options),
@@ -45,25 +47,24 @@ async function removePeer({ agent }: ApiContext, request: HttpRequest): Promise<
       "Bad request: Must specify either ?id with the server's ID or ?address with IP:port of peer to remove",
     );
   if (byId && byAddress) throw new Refusal(400, "Bad request: Must specify only one of ?id or ?address");
-  const { datacenter } = readParameters(request, agent).options;
-  const where = datacenter === undefined ? {} : { datacenter };
-  const peer = (await peersOf({ agent }, { consistency: "default", ...where })).find((server) =>
+  const where = await admit(agent, readParameters(request, agent).options, permissionsTo.operate);
+  const peer = (await peersOf({ agent }, { ...where, consistency: "default" })).find((server) =>
     byId ? server.id === query.get("id") : server.address === query.get("address"),
   );
   if (peer === undefined || agent.cluster.removeRaftServer === undefined) {
     const asked = byId ? `id ${goQuote(query.get("id"))}` : `address ${goQuote(query.get("address"))}`;
     // Consul adds this prefix once for each server that passes the refusal on.
-    const prefix = passedOn.repeat((agent.config.server ? 0 : 1) + (datacenter === undefined ? 0 : 1));
+    const prefix = passedOn.repeat((agent.config.server ? 0 : 1) + (where.datacenter === undefined ? 0 : 1));
     throw new AgentError("rejected", { message: `${prefix}${asked} was not found in the Raft configuration` });
   }
-  await agent.cluster.removeRaftServer(peer.id, datacenter);
+  await agent.cluster.removeRaftServer(peer.id, where);
   return emptyReply();
 }
 
 async function transferLeader({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const { datacenter } = readParameters(request, agent).options;
+  const where = await admit(agent, readParameters(request, agent).options, permissionsTo.operate);
   if (agent.cluster.transferLeadership === undefined) throw notSupported(request.path);
-  await agent.cluster.transferLeadership(request.query.get("id") || undefined, datacenter);
+  await agent.cluster.transferLeadership(request.query.get("id") || undefined, where);
   return jsonReply('{"Success":true}', isPretty(request, agent));
 }
 
@@ -71,10 +72,7 @@ async function transferLeader({ agent }: ApiContext, request: HttpRequest): Prom
  * Takes the servers from the Raft configuration, or from the members if this agent cannot read
  * that.
  */
-async function peersOf(
-  { agent }: Pick<ApiContext, "agent">,
-  options: Pick<ReadOptions, "consistency" | "datacenter">,
-): Promise<readonly RaftPeer[]> {
+async function peersOf({ agent }: Pick<ApiContext, "agent">, options: ReadOptions): Promise<readonly RaftPeer[]> {
   const { cluster } = agent;
   if (cluster.raftServers !== undefined) return cluster.raftServers(options);
   if (options.datacenter !== undefined) throw noPathToDatacenter();

@@ -1,10 +1,13 @@
 /** Since when checks have had their status, how their runs went, and running one now. */
+import type { Caller } from "../../../core/acl/acl.ts";
+import { checkPermission } from "../../../core/api/local-access.ts";
 import type { CheckRuns } from "../../../core/api/local.ts";
 import type { CheckSince } from "../../../core/catalog/records.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
 import { jsonArray, jsonInOrder, jsonString } from "../../../core/go/json-write.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { EpochMillis, Millis } from "../../../core/types/ids.ts";
+import { callerOf, seesCheck } from "../access.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Method, Route } from "../extension.ts";
 import { isPretty, readDatacenter, readParameters, refuseNamespace } from "../query.ts";
@@ -14,23 +17,32 @@ import { requiredName } from "./selection.ts";
 
 export function sinceRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
-  const own = (method: Method, path: string, json: (request: HttpRequest) => string | Promise<string>): Route => ({
+  const own = (
+    method: Method,
+    path: string,
+    json: (request: HttpRequest, caller: Caller) => string | Promise<string>,
+  ): Route => ({
     path: `/v1/agent/check/${path}`,
     methods: [method],
     async handle(request) {
       refuseNamespace(request);
       if (readDatacenter(request, agent) !== undefined)
         throw new Refusal(400, "These are the checks of this agent. For another datacenter, use /v1/agent/on/NODE/check/.");
-      return jsonReply(await json(request), isPretty(request, agent));
+      return jsonReply(await json(request, await callerOf(agent, request)), isPretty(request, agent));
     },
   });
-  const idIn = (request: HttpRequest): string => requiredName(request, "Missing check ID");
+  const idIn = (request: HttpRequest, caller: Caller, action: "read" | "write"): string => {
+    const id = requiredName(request, "Missing check ID");
+    agent.acl.demand(caller, checkPermission(agent, action, id));
+    return id;
+  };
+  const seenBy = (caller: Caller): string[] => [...agent.local.checks.keys()].filter((id) => seesCheck(agent, caller, id));
   const entry = (id: string): string => `${jsonString(id)}:${runsJson(agent.local.checkRuns(id))}`;
   return [
-    { path: "/v1/health/since", methods: ["GET"], handle: (request) => since(context, request) },
-    own("GET", "runs", () => `{${[...agent.local.checks.keys()].sort(compareAsUtf8).map(entry).join(",")}}`),
-    own("GET", "runs/", (request) => runsJson(agent.local.checkRuns(idIn(request)))),
-    own("PUT", "run/", async (request) => runsJson(await agent.local.runCheck(idIn(request)))),
+    { path: "/v1/health/since", methods: ["GET"], needs: "store", handle: (request) => since(context, request) },
+    own("GET", "runs", (_request, caller) => `{${seenBy(caller).sort(compareAsUtf8).map(entry).join(",")}}`),
+    own("GET", "runs/", (request, caller) => runsJson(agent.local.checkRuns(idIn(request, caller, "read")))),
+    own("PUT", "run/", async (request, caller) => runsJson(await agent.local.runCheck(idIn(request, caller, "write")))),
   ];
 }
 

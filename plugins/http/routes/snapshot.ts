@@ -5,6 +5,9 @@
  * directions. So an archive takes at most `archiveBytesMax` of memory, and only one is received at
  * a time.
  */
+import { permissionsTo } from "../../../core/acl/operations.ts";
+import { demandAll } from "../../../core/api/admit.ts";
+import type { WriteOptions } from "../../../core/api/store.ts";
 import { archiveBytesMax } from "../../../core/archive/format.ts";
 import type { SnapshotApi } from "../../../core/api/archive.ts";
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
@@ -12,7 +15,7 @@ import { type Cancel, clientGone } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { readDatacenter } from "../query.ts";
+import { writeOptions } from "../query.ts";
 import { emptyReply } from "../reply.ts";
 import { metaHeaders } from "../shared.ts";
 import { notSupported } from "./unbuilt.ts";
@@ -25,10 +28,11 @@ export function snapshotRoutes(context: ApiContext): readonly Route[] {
       methods: ["GET", "PUT"],
       async handle(request) {
         const { agent } = context;
-        const datacenter = readDatacenter(request, agent);
-        const where = datacenter === undefined ? {} : { datacenter };
+        const where = writeOptions(request, agent);
         if (agent.snapshots === undefined) throw notSupported("/v1/snapshot in a runtime without compression");
         if (request.method === "GET") return save(agent.snapshots, request, where);
+        // A stranger must neither fill the memory nor keep others from restoring.
+        await demandAll(agent.acl, where.token, permissionsTo.archive);
         if (receiving) throw new AgentError("rate-limited", { message: "Cannot restore a snapshot: another is being restored" });
         receiving = true;
         try {
@@ -41,12 +45,8 @@ export function snapshotRoutes(context: ApiContext): readonly Route[] {
   ];
 }
 
-interface Where {
-  readonly datacenter?: string;
-}
-
-async function save(snapshots: SnapshotApi, request: HttpRequest, where: Where): Promise<HttpReply> {
-  const saved = await snapshots.save({ stale: request.query.has("stale"), cancel: request.cancel, ...where });
+async function save(snapshots: SnapshotApi, request: HttpRequest, where: WriteOptions): Promise<HttpReply> {
+  const saved = await snapshots.save({ stale: request.query.has("stale"), ...where });
   try {
     const body = await whole(saved.content, request.cancel);
     return { status: 200, headers: ["Content-Type", "application/x-gzip", ...metaHeaders(saved.meta)], body };
@@ -55,11 +55,10 @@ async function save(snapshots: SnapshotApi, request: HttpRequest, where: Where):
   }
 }
 
-async function restore(snapshots: SnapshotApi, request: HttpRequest, where: Where): Promise<HttpReply> {
+async function restore(snapshots: SnapshotApi, request: HttpRequest, where: WriteOptions): Promise<HttpReply> {
   await snapshots.restore(await request.body(archiveBytesMax), {
     ...where,
     partial: request.query.has("partial"),
-    cancel: request.cancel,
   });
   return emptyReply();
 }

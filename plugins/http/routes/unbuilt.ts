@@ -44,7 +44,6 @@ const aclRoutes: readonly (readonly [string, ...Method[]])[] = [
   ["/v1/acl/token", "PUT"],
   ["/v1/acl/token/self", "GET"],
   ["/v1/acl/token/", "GET", "PUT", "DELETE"],
-  ["/v1/agent/token/", "PUT"],
   ["/v1/internal/acl/authorize", "POST"],
 ];
 

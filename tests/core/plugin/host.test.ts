@@ -118,16 +118,10 @@ describe("hooks", () => {
     assert.deepEqual([heard, broken], [["a"], ["leaderChanged"]]);
   });
 
-  it("filter passes the value through in order, and first takes the first answer", () => {
+  it("filter passes the value through in order", () => {
     const hooks = createHooks(() => {});
     hooks.onFilter("registerService", (service) => ({ ...service, name: `${service.name}-a` }));
     hooks.onFilter("registerService", (service) => ({ ...service, name: `${service.name}-b` }));
     assert.equal(hooks.filter("registerService", { name: "web" } as never).name, "web-a-b");
-    const question = { token: "", resource: "x", action: "read" as const };
-    assert.equal(hooks.first("authorize", question), undefined);
-    hooks.onFirst("authorize", () => undefined);
-    hooks.onFirst("authorize", () => false);
-    hooks.onFirst("authorize", () => true);
-    assert.equal(hooks.first("authorize", question), false);
   });
 });

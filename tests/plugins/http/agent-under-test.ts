@@ -3,7 +3,6 @@
  * Function calls replace Raft and gossip. Its state is that of the Consul agent from which
  * tests/cases/http was recorded.
  */
-import { AgentTokens } from "../../../core/agent/tokens.ts";
 import { withoutAcls } from "../../../core/api/acl.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { compression } from "../../../adapters/shared/compression.ts";
@@ -102,7 +101,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     local,
     cluster: createCluster(),
     acl: withoutAcls,
-    tokens: new AgentTokens(() => config.acl),
+    tokens: { get: () => "", toSend: (given) => given ?? "", set: async () => {} },
     addresses: () => [],
     repair: { carryOut: () => Promise.reject(new Error("repairs need a pool: see repair.test.ts")) },
     invites: remoteInvites(() => Promise.reject(new Error("join codes need a server: see join-codes.test.ts"))),

@@ -1,0 +1,31 @@
+/** The operations of a role as plugins and embedding programs get them: each one checks its token. */
+import { permissionsTo } from "../../acl/operations.ts";
+import { type Admitter, admit } from "../../api/admit.ts";
+import type { Role } from "../../api/role.ts";
+
+type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring" | "invites">;
+
+export function guardedOperations(agent: Admitter, { autopilot, snapshots, keyring, invites }: Operations): Operations {
+  const { inspect, operate, invite, archive, useKeyring } = permissionsTo;
+  return {
+    autopilot: {
+      configuration: async (where) => autopilot.configuration(await admit(agent, where, inspect)),
+      configure: async (settings, where) => autopilot.configure(settings, await admit(agent, where, operate)),
+      health: async (where = {}) => autopilot.health(await admit(agent, where, inspect)),
+    },
+    snapshots: snapshots && {
+      save: async (where) => snapshots.save(await admit(agent, where, archive)),
+      restore: async (file, where = {}) => snapshots.restore(file, await admit(agent, where, archive)),
+    },
+    // These act in this datacenter, so `admit` gets the token alone, whatever else the caller gave.
+    keyring: keyring && {
+      run: async ({ token = "", ...request }) =>
+        keyring.run({ ...request, ...(await admit(agent, { token }, useKeyring(request.operation))) }),
+    },
+    invites: {
+      create: async (terms, { token = "" } = {}) => invites.create(terms, await admit(agent, { token }, invite)),
+      list: async ({ token = "" } = {}) => invites.list(await admit(agent, { token }, inspect)),
+      revoke: async (id, { token = "" } = {}) => invites.revoke(id, await admit(agent, { token }, operate)),
+    },
+  };
+}

@@ -1,0 +1,30 @@
+/** Admits a request for something that only servers do, and that is no matter of the store. */
+import type { Permission } from "../acl/access.ts";
+import type { AgentApi } from "./agent.ts";
+import type { WriteOptions } from "./store.ts";
+
+export type Admitter = Pick<AgentApi, "acl" | "tokens" | "config">;
+
+/**
+ * Returns `where` with the token to pass on. A server of the target datacenter demands the
+ * permissions; other agents leave that to the server that they ask. Rejects with `permission-denied`.
+ */
+export async function admit<Where extends WriteOptions>(
+  { acl, tokens, config }: Admitter,
+  where: Where,
+  permissions: readonly Permission[],
+): Promise<Where> {
+  const token = tokens.toSend(where.token);
+  if (config.server && (where.datacenter || config.datacenter) === config.datacenter) await demandAll(acl, token, permissions);
+  return token === "" ? where : { ...where, token };
+}
+
+/** Rejects with `permission-denied` unless the secret has all the permissions. */
+export async function demandAll(
+  acl: AgentApi["acl"],
+  secret: string | undefined,
+  permissions: readonly Permission[],
+): Promise<void> {
+  const caller = await acl.resolve(secret);
+  for (const permission of permissions) acl.demand(caller, permission);
+}

@@ -1,0 +1,56 @@
+/**
+ * The permissions for an agent's own services and checks. `LocalApi` trusts its callers, so the
+ * HTTP API and repairs demand these first.
+ */
+import type { Permission } from "../acl/access.ts";
+import { permissionsForService } from "../acl/services.ts";
+import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../definitions/definitions.ts";
+import type { AgentApi } from "./agent.ts";
+import { unknownId } from "./local.ts";
+
+type Holder = Pick<AgentApi, "local" | "config">;
+type Action = "read" | "write";
+
+/** Throws `not-found`. */
+export function servicePermission({ local }: Holder, action: Action, id: string): Permission {
+  const entry = local.services.get(id);
+  if (entry === undefined) throw unknownId("service", id);
+  return { resource: "service", action, name: entry.service.service };
+}
+
+export function nodePermission({ config }: Holder, action: Action): Permission {
+  return { resource: "node", action, name: config.nodeName };
+}
+
+/** Throws `not-found`. */
+export function checkPermission(holder: Holder, action: Action, id: string): Permission {
+  const check = holder.local.checks.get(id)?.check;
+  if (check === undefined) throw unknownId("check", id);
+  return check.serviceId === "" ? nodePermission(holder, action) : { resource: "service", action, name: check.serviceName };
+}
+
+/** Includes the service and the checks that the definition would replace by naming their IDs. */
+export function permissionsToRegisterService(holder: Holder, definition: ServiceDefinition): readonly Permission[] {
+  const id = definition.id || definition.name;
+  return [
+    ...permissionsForService({ ...definition, service: definition.name }),
+    ...(holder.local.services.has(id) ? [servicePermission(holder, "write", id)] : []),
+    ...checkIdsOf(definition).flatMap((checkId) => toTakeCheckId(holder, checkId)),
+  ];
+}
+
+/** A service that is unknown yet may be on its way, so a check of it needs the node's permission. */
+export function permissionsToRegisterCheck(holder: Holder, { id, name, serviceId }: CheckDefinition): readonly Permission[] {
+  return [toWriteOwner(holder, serviceId), ...toTakeCheckId(holder, id || name)];
+}
+
+function toWriteOwner(holder: Holder, serviceId: string): Permission {
+  return holder.local.services.has(serviceId) ? servicePermission(holder, "write", serviceId) : nodePermission(holder, "write");
+}
+
+/** A stranger's check under the ID of a maintenance would keep that maintenance from beginning. */
+function toTakeCheckId(holder: Holder, id: string): readonly Permission[] {
+  if (holder.local.checks.has(id)) return [checkPermission(holder, "write", id)];
+  const maintenance = /^_(?:node_maintenance|service_maintenance:(.*))$/s.exec(id);
+  return maintenance === null ? [] : [toWriteOwner(holder, maintenance[1] ?? "")];
+}

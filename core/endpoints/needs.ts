@@ -1,0 +1,66 @@
+/** The rights that each method of the server port needs while ACLs are on. */
+import type { Permission } from "../acl/access.ts";
+import { permissionsTo } from "../acl/operations.ts";
+import type { AclApi } from "../api/acl.ts";
+import { demandAll } from "../api/admit.ts";
+import type { Fields } from "../codec/fields.ts";
+import type { RpcHandler } from "../rpc/server.ts";
+
+type Needs =
+  | "open" //     nothing: the token is not looked at
+  | "store" //    the handler passes the token to the store, which decides
+  | "inside" //   the handler checks the token, or passes it to an API that does
+  | ((args: Fields) => readonly Permission[]);
+
+const inspect = () => permissionsTo.inspect;
+const operate = () => permissionsTo.operate;
+
+/** By method, or else by service. */
+const table: Readonly<Record<string, Needs>> = {
+  ACL: "inside",
+  AutoEncrypt: "inside",
+  Catalog: "store",
+  "Catalog.ListDatacenters": "open",
+  ConnectCA: "inside",
+  Coordinate: "store",
+  "Coordinate.ListDatacenters": "open",
+  Health: "store",
+  "Internal.Changes": "store",
+  "Internal.EventFire": (args) => permissionsTo.fire(args.text("Name")),
+  "Internal.KeyringOperation": (args) => permissionsTo.useKeyring(args.text("Operation")),
+  "Internal.NodeDump": "store",
+  "Internal.NodeInfo": "store",
+  "Internal.ServiceDump": "store",
+  "Invite.Create": () => permissionsTo.invite,
+  "Invite.List": inspect,
+  "Invite.Redeem": "open",
+  "Invite.Revoke": operate,
+  KVS: "store",
+  "Operator.AutopilotGetConfiguration": inspect,
+  "Operator.AutopilotSetConfiguration": operate,
+  "Operator.RaftGetConfiguration": inspect,
+  "Operator.RaftRemovePeerByAddress": operate,
+  "Operator.RaftRemovePeerByID": operate,
+  "Operator.ServerHealth": inspect,
+  "Operator.TransferLeader": operate,
+  "Operator.Usage": "store",
+  "Repair.CarryOut": "inside",
+  Session: "store",
+  Status: "open",
+  Txn: "store",
+};
+
+/** Undefined if nobody has said who may call the method. */
+export function needsOf(method: string): Needs | undefined {
+  return table[method] ?? table[method.slice(0, method.indexOf("."))];
+}
+
+/** Puts the check in front of a handler. A method that the table lacks is for managers only. */
+export function checked(acl: AclApi, method: string, handler: RpcHandler): RpcHandler {
+  const needs: Needs = needsOf(method) ?? (() => [{ resource: "acl", action: "write" }]);
+  if (typeof needs === "string") return handler;
+  return async (args, call) => {
+    await demandAll(acl, args.text("Token"), needs(args));
+    return handler(args, call);
+  };
+}
