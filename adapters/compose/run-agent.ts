@@ -277,7 +277,11 @@ function banner(config: AgentConfig, nodeId: string): string {
       `[${clients}] (HTTP: ${port(config.httpAddrs, config.ports.http)}, HTTPS: ${port(config.httpsAddrs, config.ports.https)}, gRPC: ${config.ports.grpc}, DNS: ${port(config.dnsAddrs, config.ports.dns)})`,
     ],
     ["Cluster Addr", `${config.advertiseAddr} (LAN: ${config.ports.serfLan}, WAN: ${config.ports.serfWan})`],
-    ["Encrypt", `Gossip: ${config.encrypt !== ""}, TLS-Outgoing: false, TLS-Incoming: false, Auto-Encrypt-TLS: false`],
+    [
+      "Encrypt",
+      `Gossip: ${config.encrypt !== ""}, TLS-Outgoing: ${config.tls.verifyOutgoing}, TLS-Incoming: ${config.tls.rpc.verifyIncoming}, ` +
+        `Auto-Encrypt-TLS: ${config.autoEncrypt.tls || config.autoEncrypt.allowTls}`,
+    ],
   ];
   if (config.atlasInfrastructure !== "")
     lines.push(["Atlas", `(Infrastructure: '${config.atlasInfrastructure}' Join: ${config.atlasJoin})`]);

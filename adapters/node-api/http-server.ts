@@ -2,19 +2,20 @@ import type { Server, Socket } from "node:net";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { HttpServeOptions, HttpServer } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
+import type { TlsOptions } from "../../core/ports/streams.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { SharedTurns } from "../../core/time/turns.ts";
-import { unreachable } from "../../core/types/errors.ts";
+import { messageOf, unreachable } from "../../core/types/errors.ts";
 import type { Admission } from "./admission.ts";
 import { builtin } from "./builtin.ts";
-import { Clients } from "./http-connection/clients.ts";
+import { type Client, Clients } from "./http-connection/clients.ts";
 import { type ConnectionOwner, HttpConnection } from "./http-connection/http-connection.ts";
 import { answerByFetch } from "./http-connection/fetch.ts";
 import { removeLeftSocket } from "./left-socket.ts";
 import { type Listener, type OpenListener, openListener } from "./listener.ts";
 import { keepAliveDelay } from "./streams.ts";
-import { secureContextOptions } from "./tls.ts";
+import { httpsHandshake } from "./https-handshake.ts";
 import {
   headTimeout,
   idleTimeout,
@@ -25,10 +26,6 @@ import {
 } from "./http-connection/limits.ts";
 
 const net = builtin<typeof import("node:net")>("node:net");
-const tls = builtin<typeof import("node:tls")>("node:tls");
-
-/** The same as Consul's `limits.https_handshake_timeout`. */
-const tlsHandshakeTimeout: Millis = 5_000;
 
 /**
  * HTTP/1.x over node:net, for all runtimes. There is no other way in, so every request meets the
@@ -60,7 +57,7 @@ export function createHttpServer(
         logger.child("agent").log("warn", "Replacing socket", { path: options.at.path });
       const listener = await open(
         "path" in options.at ? { ...options.at, access: options.socketAccess } : options.at,
-        (accept) => createServer(options, accept),
+        createServer,
         (socket) => connections.accept(socket),
       );
       return { local: listener.local, close: (deadline) => connections.close(listener, deadline) };
@@ -68,27 +65,8 @@ export function createHttpServer(
   };
 }
 
-function createServer(options: HttpServeOptions, accept: (socket: Socket) => void): Server {
-  const common = { allowHalfOpen: true, noDelay: true };
-  if (options.tls === undefined) return net().createServer(common, accept);
-  const server = tls().createServer(
-    {
-      ...common,
-      // A client that closes its side during the handshake has given up, and would delay `close`.
-      allowHalfOpen: false,
-      ...secureContextOptions(options.tls),
-      requestCert: options.tls.verifyPeer,
-      rejectUnauthorized: options.tls.verifyPeer,
-      handshakeTimeout: tlsHandshakeTimeout,
-      ALPNProtocols: ["http/1.1"],
-    },
-    (socket) => {
-      socket.allowHalfOpen = true;
-      accept(socket);
-    },
-  );
-  server.on("tlsClientError", (_error, socket) => socket.destroy());
-  return server;
+function createServer(accept: (socket: Socket) => void): Server {
+  return net().createServer({ allowHalfOpen: true, noDelay: true }, accept);
 }
 
 /** A client at a Unix socket has no address. It gets the host "" and the port 0. */
@@ -107,6 +85,7 @@ class Connections implements ConnectionOwner {
   readonly #logger: Logger;
   readonly #clients: Clients;
   readonly #open = new Set<HttpConnection>();
+  readonly #shakingHands = new Set<Socket>();
   /**
    * The time of the last sweep. The limits are seconds long, so the clock need not be read for each
    * request.
@@ -141,10 +120,30 @@ class Connections implements ConnectionOwner {
     socket.on("error", ignored);
     socket.setKeepAlive(true, keepAliveDelay);
     const client = this.#clients.admit(addressOf(socket), this.#options.limits.connectionsPerClientMax());
-    if (client === undefined) {
-      socket.end(tooManyConnections, () => socket.destroy());
-      return;
+    const { tls } = this.#options;
+    if (client === undefined) socket.end(tls === undefined ? tooManyConnections : "", () => socket.destroy());
+    else if (tls === undefined) this.#serve(socket, client);
+    else void this.#secure(socket, client, tls());
+  }
+
+  /** The client's limit counts this connection already, so handshakes cannot pile up. */
+  async #secure(socket: Socket, client: Client, options: TlsOptions): Promise<void> {
+    const from = socket.remoteAddress ?? "";
+    this.#shakingHands.add(socket);
+    const secure = await httpsHandshake(this.#clock, socket, options).catch((error: unknown) =>
+      this.#logger.log("debug", "TLS handshake error", { from, error: messageOf(error) }),
+    );
+    if (this.#shakingHands.delete(socket) && secure && !secure.destroyed) {
+      secure.on("error", ignored).once("close", () => socket.destroy());
+      this.#serve(secure, client);
+      secure.resume();
+    } else {
+      socket.destroy();
+      client.left();
     }
+  }
+
+  #serve(socket: Socket, client: Client): void {
     if (this.#sweeping === undefined) {
       this.#now = this.#clock.monotonic();
       this.#sweepSoon();
@@ -164,6 +163,8 @@ class Connections implements ConnectionOwner {
 
   async close(listener: Listener, deadline: Millis): Promise<void> {
     const closed = listener.close();
+    for (const socket of this.#shakingHands) socket.destroy();
+    this.#shakingHands.clear();
     for (const connection of this.#open) connection.closeSoon();
     const timer = this.#clock.after(deadline, () => {
       for (const connection of this.#open) connection.destroy();

@@ -11,6 +11,7 @@
 import { readdir, readFile, readlink, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { SecureContext } from "node:tls";
+import { splitCertificates } from "../../core/codec/pem.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { builtin } from "./builtin.ts";
@@ -27,7 +28,6 @@ const bundles: readonly string[] = [
   "/etc/ssl/cert.pem",
 ];
 const directories: readonly string[] = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
-const certificateText = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 /** How many files of one directory are read. Distributions have some 300. */
 const filesMax = 4096;
@@ -38,7 +38,7 @@ const checkInterval: Millis = 60_000;
  * Deno trusts its own list as well, whatever else is given. It reads the given certificates anew
  * for each connection, so it gets only those that its list lacks.
  */
-const addsToItsOwn = "Deno" in globalThis;
+export const addsToItsOwn = "Deno" in globalThis;
 
 export interface Authorities {
   readonly certificates: string[];
@@ -99,7 +99,7 @@ async function trusted({ bundles, directories, extra }: Sources): Promise<string
   const found = new Map<string, string>();
   const add = async (path: string): Promise<boolean> => {
     const content = await readFile(path, "latin1").catch(() => undefined);
-    for (const [certificate] of content?.matchAll(certificateText) ?? []) found.set(withoutBlanks(certificate), certificate);
+    for (const certificate of splitCertificates(content ?? "")) found.set(withoutBlanks(certificate), certificate);
     return content !== undefined;
   };
   for (const path of bundles) if (await add(path)) break;

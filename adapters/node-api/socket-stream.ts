@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
-import type { SecureStream } from "../../core/ports/streams.ts";
+import type { PeerCertificate, SecureStream } from "../../core/ports/streams.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
 import { goText } from "./go-errors.ts";
@@ -24,7 +24,7 @@ const readAheadBytesMax = 65_536;
 export class SocketStream implements SecureStream {
   readonly local: Address;
   readonly remote: Address;
-  readonly peerName?: string;
+  readonly peer?: PeerCertificate;
   readonly #socket: Socket;
   readonly #chunks: Bytes[] = [];
   #readAheadBytes = 0;
@@ -38,11 +38,11 @@ export class SocketStream implements SecureStream {
    * `socket` must be connected and paused. `from` replaces its addresses if it is only a layer
    * above the real connection.
    */
-  constructor(socket: Socket, from?: { readonly local: Address; readonly remote: Address; readonly peerName?: string }) {
+  constructor(socket: Socket, from?: { readonly local: Address; readonly remote: Address; readonly peer?: PeerCertificate }) {
     this.#socket = socket;
     this.local = from?.local ?? { host: socket.localAddress ?? "", port: socket.localPort ?? 0 };
     this.remote = from?.remote ?? { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 };
-    if (from?.peerName !== undefined) this.peerName = from.peerName;
+    if (from?.peer !== undefined) this.peer = from.peer;
     socket.on("data", this.#onData);
     socket.on("end", this.#onEnd);
     socket.on("error", this.#onError);
@@ -65,6 +65,15 @@ export class SocketStream implements SecureStream {
     return new Promise((resolve, reject) => {
       this.#reader = { resolve, reject };
     });
+  }
+
+  /** Like `read`, but leaves the bytes in the stream. */
+  async peek(): Promise<Bytes | undefined> {
+    const chunk = await this.read();
+    if (chunk === undefined) return undefined;
+    this.#chunks.unshift(chunk);
+    this.#readAheadBytes += chunk.length;
+    return chunk;
   }
 
   write(chunk: Bytes): boolean {

@@ -1,13 +1,14 @@
 import type { Duplex } from "node:stream";
-import type { TLSSocket } from "node:tls";
+import type { SecureContextOptions, TLSSocket } from "node:tls";
 import type { Clock } from "../../core/ports/clock.ts";
-import type { ByteStream, SecureStream, Tls, TlsOptions } from "../../core/ports/streams.ts";
+import type { ByteStream, Tls, TlsOptions } from "../../core/ports/streams.ts";
 import { inTime } from "../../core/time/in-time.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { builtin } from "./builtin.ts";
 import { goText } from "./go-errors.ts";
-import { type Authorities, MachineTrust } from "./machine-trust.ts";
+import { addsToItsOwn, type Authorities, MachineTrust } from "./machine-trust.ts";
+import { inspection, peerOf } from "./peer-certificate.ts";
 import { SocketStream } from "./socket-stream.ts";
 
 const nodeStream = builtin<typeof import("node:stream")>("node:stream");
@@ -15,7 +16,11 @@ const tls = builtin<typeof import("node:tls")>("node:tls");
 const net = builtin<typeof import("node:net")>("node:net");
 
 /** The same as Consul's `limits.https_handshake_timeout` and `rpc_handshake_timeout`. */
-const handshakeTimeout: Millis = 5_000;
+const handshakeTimeoutDefault: Millis = 5_000;
+
+export function handshakeTimeoutOf(options: TlsOptions): Millis {
+  return options.timeout || handshakeTimeoutDefault;
+}
 
 /**
  * Whether TLS can take over the socket of a stream. Deno continues to read from such a socket, and
@@ -28,20 +33,23 @@ const handsSocketsOver = !("Deno" in globalThis);
 export function createTls(clock: Clock): Tls {
   const trust = new MachineTrust(clock, process.env);
   return {
+    ...inspection,
     async wrap(stream, side, options) {
       const trustsMachine = side === "client" && options.verifyPeer && (options.caPem ?? []).length === 0;
-      return wrap(clock, stream, side, options, trustsMachine ? await trust.authorities() : undefined);
+      const socket = await handshake(clock, stream, side, options, trustsMachine ? await trust.authorities() : undefined);
+      return new SocketStream(socket, { local: stream.local, remote: stream.remote, peer: peerOf(socket) });
     },
   };
 }
 
-async function wrap(
+/** Resolves with a paused socket. Closes the stream if it rejects. */
+export async function handshake(
   clock: Clock,
   stream: ByteStream,
   side: "client" | "server",
   options: TlsOptions,
-  trusted: Authorities | undefined,
-): Promise<SecureStream> {
+  trusted?: Authorities,
+): Promise<TLSSocket> {
   const ground = stream instanceof SocketStream && handsSocketsOver ? stream.takeSocket() : duplexOver(stream);
   // A peer that closes its side during the handshake has given up. After the handshake it may do
   // so.
@@ -49,19 +57,19 @@ async function wrap(
   try {
     const socket = await inTime(
       clock,
-      handshakeTimeout,
+      handshakeTimeoutOf(options),
       side === "client" ? clientHandshake(ground, options, trusted) : serverHandshake(ground, options),
       "i/o timeout",
     );
+    const fault = faultOf(socket, options);
+    if (fault !== undefined) {
+      socket.destroy();
+      throw new Error(fault);
+    }
     ground.allowHalfOpen = true;
     socket.allowHalfOpen = true;
     socket.pause();
-    const peerName = commonName(socket);
-    return new SocketStream(socket, {
-      local: stream.local,
-      remote: stream.remote,
-      ...(peerName === undefined ? {} : { peerName }),
-    });
+    return socket;
   } catch (error) {
     ground.destroy();
     const code = error instanceof AgentError ? error.code : "connection-closed";
@@ -71,27 +79,38 @@ async function wrap(
   }
 }
 
-/** Options of `tls.createSecureContext` for either side. */
-export function secureContextOptions(options: Partial<TlsOptions>): {
-  ca?: string[];
-  cert?: string;
-  key?: string;
-  minVersion: "TLSv1.2";
-} {
+/** Checks after a handshake what Deno does not check in it. */
+function faultOf(socket: TLSSocket, { verifyPeer, caPem = [], cipherSuites = [] }: TlsOptions): string | undefined {
+  if (addsToItsOwn && verifyPeer && caPem.length > 0 && !peerOf(socket).isFrom(caPem))
+    return "x509: certificate signed by unknown authority";
+  if (cipherSuites.length === 0 || socket.getProtocol() === "TLSv1.3") return undefined;
+  const { name } = socket.getCipher();
+  return cipherSuites.map(openSslName).includes(name) ? undefined : `the cipher suite ${name} is not among tls_cipher_suites`;
+}
+
+/** TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA is ECDHE-RSA-AES128-SHA. */
+function openSslName(suite: string): string {
+  return suite.replace(/^TLS_|WITH_|CBC_|(?<=AES)_|(?<=POLY1305)_SHA256/g, "").replaceAll("_", "-");
+}
+
+/** For either side. */
+function secureContextOptions(options: TlsOptions): SecureContextOptions {
   return {
     ...(options.caPem === undefined || options.caPem.length === 0 ? {} : { ca: [...options.caPem] }),
     ...(options.certificatePem === undefined ? {} : { cert: options.certificatePem }),
     ...(options.keyPem === undefined ? {} : { key: options.keyPem }),
-    minVersion: "TLSv1.2",
+    ...(options.cipherSuites?.length ? { ciphers: options.cipherSuites.map(openSslName).join(":") } : {}),
+    minVersion: options.versionMin ?? "TLSv1.2",
   };
 }
 
 function clientHandshake(ground: Duplex, options: TlsOptions, trusted: Authorities | undefined): Promise<TLSSocket> {
-  const { serverName, verifyPeer, certificatePem, protocols } = options;
+  const { serverName, verifyPeer, certificatePem, protocols, versionMin, cipherSuites } = options;
+  const needsOwnContext = (certificatePem ?? versionMin ?? cipherSuites) !== undefined;
   return new Promise((resolve, reject) => {
     const socket = tls().connect({
       ...secureContextOptions(trusted === undefined ? options : { ...options, caPem: trusted.certificates }),
-      ...(trusted === undefined || certificatePem !== undefined ? {} : { secureContext: trusted.context }),
+      ...(trusted === undefined || needsOwnContext ? {} : { secureContext: trusted.context }),
       socket: ground,
       rejectUnauthorized: verifyPeer,
       ...(protocols === undefined ? {} : { ALPNProtocols: [...protocols] }),
@@ -114,23 +133,19 @@ function clientHandshake(ground: Duplex, options: TlsOptions, trusted: Authoriti
  */
 function serverHandshake(ground: Duplex, options: TlsOptions): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
+    if (options.certificatePem === undefined) return reject(new Error("no certificates configured"));
     const server = tls().createServer({
       ...secureContextOptions(options),
-      requestCert: options.verifyPeer,
+      requestCert: options.verifyPeer || options.asksPeer === true,
       rejectUnauthorized: options.verifyPeer,
-      handshakeTimeout,
+      handshakeTimeout: handshakeTimeoutOf(options),
+      ...(options.protocols === undefined ? {} : { ALPNProtocols: [...options.protocols] }),
     });
     server.once("secureConnection", resolve);
     server.on("tlsClientError", reject);
     ground.once("close", () => reject(new Error("EOF")));
     server.emit("connection", ground);
   });
-}
-
-function commonName(socket: TLSSocket): string | undefined {
-  const certificate = socket.getPeerCertificate();
-  const name = certificate?.subject?.CN;
-  return Array.isArray(name) ? name[0] : name;
 }
 
 /**

@@ -36,6 +36,7 @@ import type { Member } from "../api/cluster.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
 import { type Clock, type Logger, type LogLevel, type MetricTap, type Runtime, type Storage, uuid } from "../ports/mod.ts";
+import { AgentTls } from "../tls/tls.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { AgentMetrics, metricsSettings } from "./metrics.ts";
@@ -105,6 +106,7 @@ export class Agent implements AgentApi {
   readonly tokens: AgentTokens;
   readonly store: StoreApi;
   readonly local: LocalApi;
+  readonly tls: AgentTls;
   readonly cluster: RoleCluster;
   readonly events: EventsApi;
   readonly repair: Repairs;
@@ -144,6 +146,7 @@ export class Agent implements AgentApi {
     this.#collectors = this.#createCollectors();
     this.#configureMetrics();
     this.nodeId = nodeId;
+    this.tls = new AgentTls(runtime, config, logger);
     this.version = config.reportedVersion;
     this.hooks = createHooks((hook, error) => logger.log("error", "a listener failed", { hook, error: messageOf(error) }));
 
@@ -181,7 +184,7 @@ export class Agent implements AgentApi {
       onExhausted: () => dependencies.onEnd?.(1),
       onJoined: () => dependencies.onJoined?.(),
     });
-    this.#metrics = new AgentMetrics({ ...given, host, look: () => this.#role.tellMetrics() });
+    this.#metrics = new AgentMetrics({ ...given, host, look: () => this.#tellMetrics() });
     this.#plugins = new PluginHost({ ...dependencies, logger, agent: this, hooks: this.hooks, sections: config.sections });
   }
 
@@ -203,6 +206,7 @@ export class Agent implements AgentApi {
     try {
       await this.tokens.load();
       for (const collector of this.#collectors) await collector.start();
+      await this.tls.start();
       // Comes before anybody can ask. Others would believe an agent that denies the services it
       // has.
       this.#plugins.setUp();
@@ -261,12 +265,17 @@ export class Agent implements AgentApi {
   async #reload(): Promise<void> {
     const { readConfig, setLogLevel } = this.#dependencies;
     const before = this.#config;
+    let next = before;
     if (readConfig !== undefined) {
       const plan = planReload(before, this.hooks.filter("reloadConfig", await readConfig()));
       for (const warning of plan.config.warnings) if (!before.warnings.includes(warning)) this.#logger.log("warn", warning);
       for (const key of plan.ignored) this.#logger.log("warn", "this setting takes effect only after a restart", { key });
-      this.#config = plan.config;
+      next = plan.config;
     }
+    const certificates = await this.tls.load(next.tls).catch((error: unknown) => {
+      throw new AgentError("config-invalid", { message: `Failed reloading tls configuration: ${messageOf(error)}` });
+    });
+    this.#config = next;
     try {
       await this.#antiEntropy.pausedFor(async () => {
         await this.#registrations.reloadAll();
@@ -276,6 +285,7 @@ export class Agent implements AgentApi {
       this.#config = before;
       throw error;
     }
+    this.tls.use(certificates);
     setLogLevel?.(this.#config.logLevel);
     this.#configureMetrics();
     this.hooks.notify("configReloaded", this.#config);
@@ -315,7 +325,7 @@ export class Agent implements AgentApi {
     return agentStats({
       version: this.version,
       localState: this.#localState,
-      role: { ...this.#role.stats(), ...discoveryStats(this.discovered()) },
+      role: { ...this.#role.stats(), ...discoveryStats(this.discovered()), ...this.tls.expiry.stats() },
       runtime: { os: this.#dependencies.runtime.host?.platform ?? "", version: this.#dependencies.runtime.name },
     });
   }
@@ -334,6 +344,7 @@ export class Agent implements AgentApi {
     this.#logger.log("info", "Requesting shutdown");
     this.hooks.notify("agentStopping", {});
     this.#unfollowFiles?.();
+    this.tls.stop();
     this.#joins.stop();
     this.#metrics.stop();
     this.#antiEntropy.stop();
@@ -392,6 +403,7 @@ export class Agent implements AgentApi {
     const options: RoleOptions = {
       ...this.#dependencies,
       sockets: sockets && !config.snapshotCopy,
+      tls: this.tls,
       currentConfig: () => this.#config,
       tokens: this.tokens,
       denials: new Denials(this.#dependencies.runtime.clock),
@@ -427,6 +439,7 @@ export class Agent implements AgentApi {
       clock: listeningClock(clock),
       random: random.fork("checks"),
       logger,
+      agentTls: () => this.tls.forChecks(),
       outputMaxSize: () => this.#config.checkOutputMaxSize,
       localState: this.#localState,
       onResult: (checkId, status, output) => registrations.onCheckResult(checkId, status, output),
@@ -434,6 +447,11 @@ export class Agent implements AgentApi {
     });
     registrations.attach(driver);
     return registrations;
+  }
+
+  #tellMetrics(): void {
+    this.#role.tellMetrics();
+    this.tls.expiry.tell();
   }
 
   #configureMetrics(): void {

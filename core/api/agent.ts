@@ -13,6 +13,7 @@
 import type { StringMap } from "../types/json.ts";
 import type { Change } from "../catalog/changes.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
+import type { AgentTls } from "../tls/tls.ts";
 import type { AclApi, AgentTokensApi } from "./acl.ts";
 import type { SnapshotApi } from "./archive.ts";
 import type { AutopilotApi } from "./autopilot.ts";
@@ -32,12 +33,13 @@ export interface AgentApi {
   readonly nodeId: string;
   readonly version: string;
   /**
-   * Returns the addresses on which a surface listens: "http", "dns", "serf_lan", "serf_wan",
-   * "server". Empty if it does not listen.
+   * Returns the addresses on which a surface listens: "http", "https", "dns", "dns_tls",
+   * "serf_lan", "serf_wan", "server". Empty if it does not listen.
    */
   addresses(surface: string): readonly ListenAddress[];
   readonly acl: AclApi;
   readonly tokens: AgentTokensApi;
+  readonly tls: Pick<AgentTls, "serving">;
   readonly store: StoreApi;
   readonly local: LocalApi;
   readonly cluster: ClusterApi;

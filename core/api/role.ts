@@ -15,6 +15,7 @@ import type { Repair, Repaired } from "./repair.ts";
 import type { StoreApi, WriteOptions } from "./store.ts";
 import type { CallOutcome } from "../serf/calls.ts";
 import type { Logger, Runtime, Storage } from "../ports/mod.ts";
+import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
 
 export interface Role {
@@ -72,6 +73,7 @@ export interface RoleCluster extends ClusterApi {
 export interface RoleOptions {
   readonly runtime: Runtime;
   readonly storage: Storage;
+  readonly tls: AgentTls;
   /** The configuration with which the agent started. */
   readonly config: AgentConfig;
   /** The current configuration. A reload replaces the object. */

@@ -11,6 +11,7 @@ import type { HclObject } from "../hcl/hcl.ts";
 import type { Millis } from "../types/ids.ts";
 import { consulVersion } from "../version.ts";
 import { aclOf } from "./acl.ts";
+import { tlsOf } from "./tls.ts";
 import { type Expander, listenAddresses } from "./addresses.ts";
 import { atlasEntries, type AtlasOptions } from "./atlas.ts";
 import type { AgentConfig, DnsConfig, GossipConfig, TelemetryConfig } from "./config.ts";
@@ -98,15 +99,17 @@ function listeners(values: Values, ports: AgentConfig["ports"], warnings: string
   const clients = values.addresses("client_addr");
   if (clients.length === 0)
     warnings.push("client_addr is empty, client services (DNS, HTTP, HTTPS, GRPC) will not be listening for connections");
-  const listen = (surface: "http" | "dns"): AgentConfig["httpAddrs"] => {
+  const listen = (surface: "http" | "https" | "dns" | "dns_tls", port: number): AgentConfig["httpAddrs"] => {
     const own = values.addresses(`addresses.${surface}`);
-    return listenAddresses(own.length > 0 ? own : clients, ports[surface]);
+    return listenAddresses(own.length > 0 ? own : clients, port);
   };
   return {
     clientAddrs: clients.flatMap((address) => ("host" in address ? [address.host] : [])),
-    httpAddrs: listen("http"),
-    httpsAddrs: [],
-    dnsAddrs: listen("dns"),
+    httpAddrs: listen("http", ports.http),
+    httpsAddrs: listen("https", ports.https),
+    dnsAddrs: listen("dns", ports.dns),
+    dnsTlsAddrs: listen("dns_tls", ports.dnsTls),
+    ...tlsOf(values, warnings),
     unixSockets: {
       user: values.text("unix_sockets.user"),
       group: values.text("unix_sockets.group"),
@@ -187,6 +190,7 @@ function http(values: Values) {
       kvMaxValueSize: values.number("limits.kv_max_value_size"),
       txnMaxReqLen: values.number("limits.txn_max_req_len"),
       rpcMaxConnsPerClient: values.number("limits.rpc_max_conns_per_client"),
+      httpsHandshakeTimeout: values.millis("limits.https_handshake_timeout"),
       rpcHandshakeTimeout: values.millis("limits.rpc_handshake_timeout"),
       rpcRate: rpcRate < 0 ? Number.POSITIVE_INFINITY : rpcRate,
       rpcMaxBurst: values.number("limits.rpc_max_burst"),

@@ -4,6 +4,7 @@
  * core/config/keys.ts lists all keys. Durations are in milliseconds.
  */
 import type { AclConfig } from "./acl.ts";
+import type { AutoEncryptConfig, TlsConfig } from "./tls.ts";
 import type { PluginEntry } from "./plugins.ts";
 import type { Retention } from "../catalog/changes.ts";
 import type { SocketAccess } from "../ports/http.ts";
@@ -45,11 +46,13 @@ export interface AgentConfig {
   readonly httpAddrs: readonly ListenAddress[];
   readonly httpsAddrs: readonly ListenAddress[];
   readonly dnsAddrs: readonly ListenAddress[];
+  readonly dnsTlsAddrs: readonly ListenAddress[];
   /** -1 disables an interface. 0 picks any free port, which embedding and tests use. */
   readonly ports: {
     readonly http: number;
     readonly https: number;
     readonly dns: number;
+    readonly dnsTls: number;
     readonly server: number;
     readonly serfLan: number;
     readonly serfWan: number;
@@ -80,6 +83,7 @@ export interface AgentConfig {
     readonly txnMaxReqLen: number;
     readonly rpcMaxConnsPerClient: number;
     readonly rpcHandshakeTimeout: Millis;
+    readonly httpsHandshakeTimeout: Millis;
     /**
      * How many requests per second this agent may send to the catalog, after a burst of
      * `rpcMaxBurst`. Infinity means no limit.
@@ -155,6 +159,8 @@ export interface AgentConfig {
   /** All servers keep as much of the past as the configuration of their leader says. */
   readonly retention: Retention;
   readonly acl: AclConfig;
+  readonly tls: TlsConfig;
+  readonly autoEncrypt: AutoEncryptConfig;
 
   readonly gossipLan: GossipConfig;
   readonly gossipWan: GossipConfig;

@@ -22,8 +22,9 @@ export function portsOf(values: Values, freePorts: boolean): AgentConfig["ports"
   };
   const ports = {
     dns: port("dns"),
+    dnsTls: port("dns_tls"),
     http: port("http"),
-    https: unbuilt("https"),
+    https: port("https"),
     server: port("server"),
     serfLan: port("serf_lan"),
     serfWan: port("serf_wan"),

@@ -42,6 +42,7 @@ export const reloadableFields: ReadonlyMap<string, string> = new Map([
   ["nodeMeta", "node_meta"],
   ["recursors", "recursors"],
   ["retention", "changes.max_count"],
+  ["tls", "cert_file"],
   ["uiDashboards", "ui_config.dashboard_url_templates"],
   ["watches", "watches"],
   ["telemetry.prefixFilter", "telemetry.prefix_filter"],

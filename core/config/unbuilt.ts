@@ -4,7 +4,7 @@
  *   the feature only adds something      the agent starts, with a warning that names the key and says what is missing
  *   its silence would be unsafe          the agent does not start, and says how to start it without the feature
  *
- * A key counts only when its value asks for the feature: `acl.enabled = false`, `ca_file = ""` and
+ * A key counts only when its value asks for the feature: `acl.enabled = false`, `ports.grpc = -1` and
  * the like ask for nothing.
  */
 import { AgentError } from "../types/errors.ts";
@@ -20,7 +20,7 @@ import { configKeys, type KeyRow, renamedKeys } from "./keys.ts";
  * would be unsafe.
  */
 export function reportUnbuilt(given: Settings, config: Pick<AgentConfig, "server">, warnings: string[]): void {
-  const dangers = tlsDangers(given, config.server);
+  const dangers = autoConfigDangers(given);
   if (dangers.length > 0) throw new AgentError("config-invalid", { message: errorList(dangers) });
   for (const { keys, missing } of gaps) {
     const asking = keys.filter((key) => asksFor(key, given)).map((key) => nameGiven(key, given));
@@ -34,10 +34,6 @@ interface Gap {
   readonly missing: string;
 }
 
-const tlsSurfaces = ["defaults", "internal_rpc", "https", "grpc"] as const;
-const tlsKeys = (...names: readonly string[]): readonly string[] =>
-  tlsSurfaces.flatMap((surface) => names.map((name) => `tls.${surface}.${name}`));
-
 /** Every key of the status "unbuilt" is in one of these. */
 export const gaps: readonly Gap[] = [
   {
@@ -48,21 +44,7 @@ export const gaps: readonly Gap[] = [
     keys: ["ports.grpc", "ports.grpc_tls"],
     missing: "the gRPC interface, which only the proxies of the service mesh use, is not built yet; nothing listens on the port",
   },
-  { keys: ["ports.https"], missing: "HTTPS is not built yet; nothing listens on the port. A proxy in front can add TLS" },
-  {
-    keys: [
-      ...["ca_file", "ca_path", "cert_file", "key_file"],
-      ...["verify_incoming", "verify_incoming_https", "verify_incoming_rpc", "verify_outgoing", "verify_server_hostname"],
-      ...tlsKeys("ca_file", "ca_path", "cert_file", "key_file", "verify_incoming", "verify_outgoing", "verify_server_hostname"),
-      ...["auto_encrypt.tls", "auto_encrypt.allow_tls"],
-    ],
-    missing: "TLS is not built yet; this agent neither offers nor uses it",
-  },
   { keys: ["auto_config.enabled"], missing: "getting keys and certificates from the servers is not built yet" },
-  {
-    keys: ["enable_agent_tls_for_checks"],
-    missing: "TLS certificates of the agent are not built yet; health checks present none",
-  },
   { keys: ["ui_config.metrics_proxy.base_url"], missing: "charts of traffic, a feature of the service mesh, are not built yet" },
   {
     keys: ["config_entries.bootstrap", "enable_central_service_config"],
@@ -111,39 +93,13 @@ export const gaps: readonly Gap[] = [
   },
 ];
 
-/**
- * TLS between agents: without it, the agent would talk in plain text, and to anybody. TLS of
- * interfaces that are not served (HTTPS, gRPC) endangers nobody.
- */
-function tlsDangers(given: Settings, server: boolean): readonly string[] {
-  const verifying = [
-    // Only servers accept requests of other agents.
-    server ? effectiveTlsKey(given, "verify_incoming", ["verify_incoming", "verify_incoming_rpc"]) : undefined,
-    effectiveTlsKey(given, "verify_outgoing", ["verify_outgoing"]),
-    effectiveTlsKey(given, "verify_server_hostname", ["verify_server_hostname"]),
-    given.get("auto_encrypt.tls") === true ? "auto_encrypt.tls" : undefined,
-  ].filter((key) => key !== undefined);
-  const dangers: string[] = [];
-  if (verifying.length > 0) {
-    dangers.push(
-      `${verifying.join(", ")}: TLS is not built yet, so this agent would talk to other agents unencrypted and unverified. ` +
-        `To start it all the same, in a network that you trust, set ${verifying.length === 1 ? "it" : "them"} to false`,
-    );
-  }
-  if (given.get("auto_config.enabled") === true) {
-    dangers.push(
-      "auto_config.enabled: getting keys and certificates from the servers is not built yet, so this agent would start without them. " +
-        "Set it to false, and write the settings (encrypt, retry_join) into this agent's own files",
-    );
-  }
-  return dangers;
-}
-
-/** The key that switches on a check of the traffic between agents, if one does. */
-function effectiveTlsKey(given: Settings, name: string, older: readonly string[]): string | undefined {
-  const later = [`tls.internal_rpc.${name}`, `tls.defaults.${name}`].find((key) => given.has(key));
-  if (later !== undefined) return given.get(later) === true ? later : undefined;
-  return older.find((key) => given.get(key) === true);
+/** Without its keys and certificates, the agent would talk in plain text, and to anybody. */
+function autoConfigDangers(given: Settings): readonly string[] {
+  if (given.get("auto_config.enabled") !== true) return [];
+  return [
+    "auto_config.enabled: getting keys and certificates from the servers is not built yet, so this agent would start without them. " +
+      "Set it to false, and write the settings (encrypt, retry_join) into this agent's own files",
+  ];
 }
 
 /** The name under which the user gave the key. */
@@ -161,7 +117,6 @@ function asksFor(key: string, given: Settings): boolean {
 
 /** Keys for which more values than the default ask for nothing. */
 const neutral: ReadonlyMap<string, (value: number) => boolean> = new Map([
-  ["ports.https", (port) => port <= 0],
   ["ports.grpc", (port) => port <= 0],
   ["ports.grpc_tls", (port) => port <= 0],
   ["raft_protocol", (version) => version === 0 || version === 3],

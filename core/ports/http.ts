@@ -36,7 +36,8 @@ export interface HttpServeOptions {
   readonly at: Address | { readonly path: string };
   /** Used if `at` is a Unix socket. */
   readonly socketAccess?: SocketAccess;
-  readonly tls?: TlsOptions;
+  /** Called for each handshake, so certificates can change while the listener runs. */
+  readonly tls?: () => TlsOptions;
   readonly fetch: (request: WebRequest, from: Address) => WebResponse | Promise<WebResponse>;
   /**
    * Handles frequent requests without creating a Request. It is called first; if it returns

@@ -18,6 +18,11 @@ export interface Streams {
   readonly resolve?: (name: string) => Promise<readonly string[]>;
   /** The port with this name on this machine: 80 for "http". Left out where there are no names. */
   readonly portOf?: (service: string, network: "tcp" | "udp") => Promise<number | undefined>;
+  /**
+   * Changes when new connections are secured in another way than before. The owner of a lasting
+   * connection then replaces it, as soon as that loses nothing.
+   */
+  readonly edition?: () => number;
   /** Port 0 picks a free port. Rejects with `address-in-use`. */
   listen(at: Address, accept: (stream: ByteStream) => void): Promise<StreamListener>;
 }
@@ -61,15 +66,33 @@ export interface TlsOptions {
   readonly certificatePem?: string;
   readonly keyPem?: string;
   readonly serverName?: string;
-  /** The protocols that a client offers to speak (ALPN), most wanted first. */
+  /** The protocols that this side offers to speak (ALPN), most wanted first. */
   readonly protocols?: readonly string[];
   /** Refuses a peer without a certificate signed by `caPem`. */
   readonly verifyPeer: boolean;
+  /** A server asks for a certificate even without `verifyPeer`, and takes any or none. */
+  readonly asksPeer?: boolean;
+  /** Default: 1.2. */
+  readonly versionMin?: TlsVersion;
+  /** The only suites for TLS 1.2, by IANA's names. Missing or empty: the runtime's choice. */
+  readonly cipherSuites?: readonly string[];
+  /** For the handshake. Default, and for 0: 5 s. */
+  readonly timeout?: Millis;
+}
+
+export type TlsVersion = "TLSv1.2" | "TLSv1.3";
+
+/** Narrows what the handshake has verified. Both answers are false if no certificate was shown. */
+export interface PeerCertificate {
+  /** Whether one of its alternative names covers this DNS name. */
+  isFor(name: string): boolean;
+  /** Whether its signatures lead to one of these authorities (PEM). Dates are not looked at. */
+  isFrom(authorities: readonly string[]): boolean;
 }
 
 export interface SecureStream extends ByteStream {
-  /** The common name in the peer's certificate, if it presented one. */
-  readonly peerName?: string;
+  /** Every stream that `wrap` returns has it. */
+  readonly peer?: PeerCertificate;
 }
 
 /**
@@ -78,4 +101,8 @@ export interface SecureStream extends ByteStream {
  */
 export interface Tls {
   wrap(stream: ByteStream, side: "client" | "server", options: TlsOptions): Promise<SecureStream>;
+  /** The wall time at which a certificate expires. Throws if it cannot be read. */
+  expiryOf(certificatePem: string): Millis;
+  /** Whether the key is that of the first certificate. Throws if either cannot be read. */
+  isPair(pair: { readonly certificatePem: string; readonly keyPem: string }): boolean;
 }

@@ -6,7 +6,8 @@ import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
-import type { Streams } from "../ports/streams.ts";
+import type { ByteStream, Streams } from "../ports/streams.ts";
+import { inTime } from "../time/in-time.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, type ErrorCode, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
@@ -158,7 +159,8 @@ export class RpcClient {
 
   #session(to: Address): Promise<Session> {
     if (this.#closed) return Promise.reject(new AgentError("closed", { message: "rpc client is closed" }));
-    const key = formatAddress(to);
+    // A session of an earlier edition gets no more calls, so its idle timeout ends it.
+    const key = `${formatAddress(to)} ${this.#options.streams.edition?.() ?? 0}`;
     const known = this.#sessions.get(key);
     if (known !== undefined) return known;
     if (this.#sessions.size >= sessionsMax)
@@ -183,6 +185,28 @@ export class RpcClient {
       const code: ErrorCode = error instanceof AgentError ? error.code : "connection-refused";
       throw new AgentError(code, { message: `rpc error getting client: failed to get conn: ${messageOf(error)}`, cause: error });
     }
+  }
+}
+
+/**
+ * Makes one call on a connection that has no multiplexer and needs no further first byte. Closes
+ * the connection afterwards. Rejects as {@link RpcClient.call} does.
+ */
+export async function callOnce(
+  stream: ByteStream,
+  { clock, timeout }: { readonly clock: Clock; readonly timeout: Millis },
+  method: string,
+  args: Encodable,
+): Promise<Value> {
+  const ended = new AgentError("connection-closed", { message: "rpc error making call: EOF" });
+  try {
+    stream.write(encodeRequest({ sequence: 1, method, args }));
+    const response = await inTime(clock, timeout, readResponse(new ValueReader(stream), readWhole), "i/o deadline reached");
+    if (response === undefined) throw ended;
+    if (response.error !== "") throw failure(response.error);
+    return response.body;
+  } finally {
+    stream.abort(ended);
   }
 }
 

@@ -4,6 +4,7 @@
  *   connection ──first byte──► plain calls, one at a time
  *                          ├─► yamux ──many streams──► calls, one at a time on each stream
  *                          ├─► TLS ──first byte──► …                      (if configured)
+ *                          ├─► TLS for strangers ──► plain calls of a few methods
  *                          └─► a protocol that the agent adds (`upgrades`): Raft between our servers, snapshots
  */
 import { type ByteAllowance, ByteBudget, HeldBytes } from "../codec/byte-budget.ts";
@@ -12,7 +13,7 @@ import { type Encodable, Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
-import type { ByteStream, StreamListener, Streams, Tls, TlsOptions } from "../ports/streams.ts";
+import type { ByteStream, SecureStream, StreamListener, Streams } from "../ports/streams.ts";
 import { type Counter, type Logger, type Metrics, noMetrics } from "../ports/telemetry.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
@@ -23,6 +24,7 @@ import { CancelSource } from "../time/cancel-source.ts";
 import { SharedTurns } from "../time/turns.ts";
 import { encodeResponse, type RpcRequest, readRequest } from "./codec.ts";
 import { firstByte, readFirstByte } from "./first-byte.ts";
+import type { Entrant, Gate } from "./gate.ts";
 import { YamuxSession } from "./yamux.ts";
 
 /**
@@ -50,7 +52,9 @@ export interface RpcServerOptions {
   readonly handlers: ReadonlyMap<string, RpcHandler>;
   readonly limits: RpcServerLimits;
   /** If undefined, connections that ask for TLS are refused. */
-  readonly tls?: { readonly wrap: Tls["wrap"]; readonly options: TlsOptions };
+  readonly gate?: Gate;
+  /** The methods that may be called without a certificate, after `firstByte.tlsInsecure`. */
+  readonly strangerMethods?: readonly string[];
   /**
    * Handlers that take over a connection by its first byte, such as `firstByte.ownRaft` and
    * `firstByte.snapshot`. Their stream begins after that byte.
@@ -64,7 +68,7 @@ interface RpcServerLimits {
    * once. This is a function because a reload may change it.
    */
   readonly connectionsPerClientMax: () => number;
-  /** The time limit for receiving the first byte, and again for the TLS handshake. */
+  /** The time limit for receiving a first byte. */
   readonly handshakeTimeout: Millis;
   /** Default 16,384. */
   readonly connectionsMax?: number;
@@ -93,16 +97,18 @@ const streamsMax = 131_072;
 const streamsPerClientMax = 16_384;
 /** One connection may use at most half of this, and less when many connections share it. */
 const requestBytesInFlightMaxDefault = 256 * 1024 * 1024;
-/**
- * Protocol layers in one connection. A TLS connection contains another first byte, but not TLS
- * again.
- */
-const layersMax = 2;
+/** Anybody may be a stranger, so all of them share a small budget, and each has little time. */
+const strangerBytesInFlightMax = 8 * 1024 * 1024;
+const strangerTimeMax: Millis = 30_000;
+
+type Handlers = RpcServerOptions["handlers"];
 
 class Server implements RpcServer {
   readonly #options: RpcServerOptions;
   #listener: StreamListener | undefined;
-  readonly #connections = new Set<ByteStream>();
+  /** A connection has its entrant once the gate has let it in. */
+  readonly #connections = new Map<ByteStream, Entrant | undefined>();
+  readonly #strangerBudget = new ByteBudget(strangerBytesInFlightMax);
   readonly #places: Places;
   /** Streams of all yamux sessions. Each may hold a call that waits. */
   readonly #streams = new Places(streamsMax, streamsPerClientMax);
@@ -131,13 +137,14 @@ class Server implements RpcServer {
   }
 
   async start(): Promise<{ readonly port: number }> {
+    this.#options.gate?.onChange(() => void this.#askGateAgain());
     this.#listener = await this.#options.streams.listen(this.#options.at, (stream) => void this.#accept(stream));
     return { port: this.#listener.local.port };
   }
 
   async stop(): Promise<void> {
     this.#stopped = true;
-    for (const connection of this.#connections)
+    for (const connection of this.#connections.keys())
       connection.abort(new AgentError("closed", { message: "the server is shutting down" }));
     await this.#listener?.close();
   }
@@ -151,9 +158,9 @@ class Server implements RpcServer {
       return;
     }
     this.#accepted.add(1);
-    this.#connections.add(stream);
+    this.#connections.set(stream, undefined);
     try {
-      await this.#dispatch(stream, 1);
+      await this.#dispatch(stream);
     } catch (error) {
       if (!this.#stopped && !isClosed(error)) logger.log("error", `rpc: ${messageOf(error)}`, { conn: from(stream) });
       stream.abort(error instanceof Error ? error : new AgentError("connection-closed", { message: messageOf(error) }));
@@ -163,10 +170,18 @@ class Server implements RpcServer {
     }
   }
 
-  /** Resolves when the connection has ended. */
-  async #dispatch(stream: ByteStream, layer: number): Promise<void> {
-    const { clock, limits, logger, tls, upgrades } = this.#options;
-    const { type, rest } = await readFirstByte(stream, { clock, timeout: limits.handshakeTimeout });
+  /** Resolves when the connection has ended. `secure` is the TLS on it, which must not hold TLS again. */
+  async #dispatch(stream: ByteStream, secure?: SecureStream): Promise<void> {
+    const { clock, limits, logger, gate, upgrades } = this.#options;
+    const { type, rest } = await readFirstByte(secure ?? stream, { clock, timeout: limits.handshakeTimeout });
+    if (type === firstByte.tls || type === firstByte.tlsInsecure) {
+      if (secure !== undefined) return this.#refuse(stream, "TLS connection attempting to establish inner TLS connection");
+      return this.#serveTls(stream, rest, type === firstByte.tls ? "rpc" : "stranger");
+    }
+    const entrant = { protocol: type, peer: secure?.peer };
+    const refusal = gate?.refusal(entrant);
+    if (refusal !== undefined) return this.#refuse(stream, refusal);
+    this.#connections.set(stream, entrant);
     const upgrade = upgrades?.get(type);
     if (type === firstByte.ownRaft) this.#handedOver.add(1);
     if (upgrade !== undefined) return upgrade(rest);
@@ -177,9 +192,6 @@ class Server implements RpcServer {
         return;
       case firstByte.multiplexV2:
         return this.#serveSession(rest);
-      case firstByte.tls:
-        if (tls === undefined || layer === layersMax) break;
-        return this.#dispatch(await this.#handshake(rest, tls), layer + 1);
       default:
         break;
     }
@@ -188,14 +200,37 @@ class Server implements RpcServer {
     stream.abort(new AgentError("rejected", { message: reason ?? "unrecognized RPC byte" }));
   }
 
-  async #handshake(stream: ByteStream, tls: { readonly wrap: Tls["wrap"]; readonly options: TlsOptions }): Promise<ByteStream> {
-    const { clock, limits } = this.#options;
-    const timer = clock.after(limits.handshakeTimeout, () => stream.abort(new AgentError("timeout", { message: "i/o timeout" })));
+  async #serveTls(stream: ByteStream, rest: ByteStream, surface: "rpc" | "stranger"): Promise<void> {
+    const handshake = this.#options.gate?.secure(rest, surface);
+    if (handshake === undefined) return this.#refuse(stream, "TLS connection attempted, server not configured for TLS");
+    const secure = await handshake.catch((error: unknown) => this.#refuse(stream, messageOf(error)));
+    if (secure) await (surface === "rpc" ? this.#dispatch(stream, secure) : this.#serveStranger(secure));
+  }
+
+  async #serveStranger(stream: ByteStream): Promise<void> {
+    const { clock, handlers, strangerMethods = [] } = this.#options;
+    const open = new Map([...handlers].filter(([method]) => strangerMethods.includes(method)));
+    const timer = clock.after(strangerTimeMax, () => stream.abort(new AgentError("timeout", { message: "i/o timeout" })));
     try {
-      return await tls.wrap(stream, "server", tls.options);
+      await this.#serveCalls(stream, new CancelSource(), this.#strangerBudget.share(), open);
+      await finish(stream);
     } finally {
       timer.cancel();
     }
+  }
+
+  /** Connections last for months. One that would be refused now must not outlive the old rules. */
+  async #askGateAgain(): Promise<void> {
+    for (const [stream, entrant] of this.#connections) {
+      const refusal = entrant && this.#options.gate?.refusal(entrant);
+      if (refusal !== undefined) this.#refuse(stream, refusal);
+      if (this.#turns.over) await this.#turns.next();
+    }
+  }
+
+  #refuse(stream: ByteStream, reason: string): void {
+    if (!this.#stopped) this.#options.logger.log("warn", reason, { conn: from(stream) });
+    stream.abort(new AgentError("connection-closed", { message: reason }));
   }
 
   #serveSession(ground: ByteStream): Promise<void> {
@@ -234,11 +269,16 @@ class Server implements RpcServer {
    * Answers calls until the other side ends the stream, or until it calls an unknown method. Go's
    * server closes the stream in that case too.
    */
-  async #serveCalls(stream: ByteStream, cancel: Cancel, allowance: ByteAllowance): Promise<void> {
+  async #serveCalls(
+    stream: ByteStream,
+    cancel: Cancel,
+    allowance: ByteAllowance,
+    handlers = this.#options.handlers,
+  ): Promise<void> {
     const held = new HeldBytes(allowance);
     try {
       const reader = new ValueReader(stream);
-      while (await this.#serveCall(reader, held, stream, cancel)) {
+      while (await this.#serveCall(reader, held, stream, cancel, handlers)) {
         held.settle();
         if (reader.hasMore && this.#turns.over) await this.#turns.next();
       }
@@ -248,7 +288,13 @@ class Server implements RpcServer {
   }
 
   /** Answers one call. Returns false if the stream ends after it. */
-  async #serveCall(reader: ValueReader, held: HeldBytes, stream: ByteStream, cancel: Cancel): Promise<boolean> {
+  async #serveCall(
+    reader: ValueReader,
+    held: HeldBytes,
+    stream: ByteStream,
+    cancel: Cancel,
+    handlers: Handlers,
+  ): Promise<boolean> {
     const request = await readRequest(reader, (length) => held.charge(length));
     if (request === undefined) return false;
     this.#requests.add(1);
@@ -256,10 +302,10 @@ class Server implements RpcServer {
       await send(stream, this.#refusal(request, request.fault, stream));
       return false;
     }
-    const handler = this.#options.handlers.get(request.method);
+    const handler = handlers.get(request.method);
     const response =
       handler === undefined
-        ? encodeResponse(request, this.#missing(request.method), {})
+        ? encodeResponse(request, this.#missing(request.method, handlers), {})
         : await this.#answer(handler, request, stream, cancel);
     if (response === undefined) return false;
     await send(stream, response);
@@ -298,11 +344,11 @@ class Server implements RpcServer {
   }
 
   /** The error text of Go's net/rpc for an unknown method. */
-  #missing(method: string): string {
+  #missing(method: string, handlers: Handlers): string {
     const dot = method.lastIndexOf(".");
     if (dot < 0) return `rpc: service/method request ill-formed: ${method}`;
     const service = method.slice(0, dot + 1);
-    for (const known of this.#options.handlers.keys()) if (known.startsWith(service)) return `rpc: can't find method ${method}`;
+    for (const known of handlers.keys()) if (known.startsWith(service)) return `rpc: can't find method ${method}`;
     return `rpc: can't find service ${method}`;
   }
 }
@@ -310,10 +356,8 @@ class Server implements RpcServer {
 const refusals: ReadonlyMap<number, string> = new Map([
   [firstByte.raft, "refused a Raft connection: servers of this kind and Consul's own cannot share a Raft group"],
   [firstByte.multiplex, "refused a connection: this multiplexing is no longer supported"],
-  [firstByte.tls, "TLS connection attempted, server not configured for TLS"],
   [firstByte.snapshot, "refused a snapshot connection: snapshots over this port are not supported"],
   [firstByte.gossip, "refused a connection: gossip over the RPC port is not supported"],
-  [firstByte.tlsInsecure, "TLS connection attempted, server not configured for TLS"],
   [firstByte.ownRaft, "refused a Raft connection: this server takes part in no Raft group"],
 ]);
 

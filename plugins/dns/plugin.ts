@@ -1,6 +1,6 @@
 /**
  * DNS: answers questions about the services, nodes and addresses of the catalog, over UDP and TCP
- * on the same port.
+ * on the same port, and over TLS on another.
  *
  *   UDP packet ─┐                                   ┌─► catalog: this agent's own, or a server's
  *               ├─► decode ─► target ─► look-up ────┤
@@ -18,7 +18,7 @@
  */
 import type { ListenAddress } from "../../core/config/config.ts";
 import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
-import type { Address, Datagrams, DatagramSocket, Packet, StreamListener, Streams } from "../../core/ports/mod.ts";
+import type { Address, ByteStream, Datagrams, DatagramSocket, Packet, StreamListener, Streams } from "../../core/ports/mod.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
 import { Lookup } from "./lookup.ts";
 import { Recursors } from "./recursors.ts";
@@ -43,7 +43,7 @@ export const dnsPlugin: Plugin = {
     const { agent, logger, runtime } = context;
     const { clock, crypto, datagrams, metrics, streams } = runtime;
     assert(datagrams !== undefined && streams !== undefined, "the host checks what a plugin needs");
-    const listening: Listening[] = [];
+    const listening: (DatagramSocket | StreamListener)[] = [];
 
     return {
       async start() {
@@ -72,20 +72,43 @@ export const dnsPlugin: Plugin = {
           else if (reply !== undefined) socket()?.send(from, reply);
         };
         for (const at of agent.config.dnsAddrs) {
-          const listener = await listen(at, { datagrams, streams, receive, accept: (stream) => connections.accept(stream) });
-          listening.push(listener);
+          const listener = await listen(withPort(at), {
+            datagrams,
+            streams,
+            receive,
+            accept: (stream) => connections.accept(stream),
+          });
+          listening.push(listener.datagrams, listener.streams);
           const { local } = listener.datagrams;
           context.announce("dns", local, ["udp", "tcp"]);
         }
+        for (const at of agent.config.dnsTlsAddrs) listening.push(await listenWithTls(withPort(at), context, connections));
       },
       async stop() {
-        for (const listener of listening.splice(0)) {
-          await Promise.all([listener.datagrams.close(), listener.streams.close()]);
-        }
+        await Promise.all(listening.splice(0).map((listener) => listener.close()));
       },
     };
   },
 };
+
+function withPort(at: ListenAddress): Address {
+  if ("path" in at) throw new AgentError("config-invalid", { message: `DNS address cannot be a unix socket: ${at.path}` });
+  return at;
+}
+
+async function listenWithTls(
+  at: Address,
+  context: PluginContext<undefined>,
+  connections: TcpConnections,
+): Promise<StreamListener> {
+  const { name, streams, tls } = context.runtime;
+  if (streams === undefined || tls === undefined)
+    throw new AgentError("config-invalid", { message: `The runtime "${name}" has no TLS: set ports.dns_tls to -1` });
+  const secure = (stream: ByteStream) => tls.wrap(stream, "server", { ...context.agent.tls.serving("dns"), protocols: ["dot"] });
+  const listener = await streams.listen(at, (stream) => connections.accept(stream, secure));
+  context.announce("dns_tls", listener.local);
+  return listener;
+}
 
 interface ListenParts {
   readonly datagrams: Datagrams;
@@ -98,8 +121,7 @@ interface ListenParts {
  * Listens on one port with UDP and TCP. With port 0 the system chooses the port. Rejects with
  * `address-in-use`.
  */
-async function listen(at: ListenAddress, parts: ListenParts): Promise<Listening> {
-  if ("path" in at) throw new AgentError("config-invalid", { message: `DNS address cannot be a unix socket: ${at.path}` });
+async function listen(at: Address, parts: ListenParts): Promise<Listening> {
   for (let attempt = 1; ; attempt++) {
     const datagrams = await bind(at, parts);
     try {

@@ -1,5 +1,5 @@
 /**
- * DNS over TCP.
+ * DNS over TCP, and over TLS (RFC 7858).
  *
  * A connection handles one question at a time. Further questions stay in the socket until the
  * answer is written, so a client cannot queue an unlimited number of them.
@@ -27,6 +27,9 @@ export interface TcpService {
   readonly answer: (packet: Bytes, client: string) => Bytes | undefined | Promise<Bytes | undefined>;
 }
 
+/** Runs the handshake of TLS, in bounded time. */
+type Secure = (stream: ByteStream) => Promise<ByteStream>;
+
 export class TcpConnections {
   readonly #service: TcpService;
   readonly #turns: SharedTurns;
@@ -37,7 +40,7 @@ export class TcpConnections {
     this.#turns = new SharedTurns(service.clock);
   }
 
-  accept(stream: ByteStream): void {
+  accept(stream: ByteStream, secure?: Secure): void {
     const client = stream.remote.host;
     if (!this.#places.take(client)) {
       this.#service.metrics.counter("dns.connections_refused").add(1);
@@ -46,14 +49,16 @@ export class TcpConnections {
     }
     // This ends when the stream ends, when the connection is idle for too long, or when the
     // listener closes it.
-    void this.#serve(stream).finally(() => this.#places.leave(client));
+    void this.#serve(stream, secure).finally(() => this.#places.leave(client));
   }
 
-  async #serve(stream: ByteStream): Promise<void> {
+  async #serve(accepted: ByteStream, secure: Secure | undefined): Promise<void> {
     const { clock, logger, answer } = this.#service;
-    const reader: FrameReader = { stream, held: new Uint8Array(0) };
+    let stream = accepted;
     const idle = (): void => stream.abort(new AgentError("timeout", { message: "The DNS connection was idle" }));
     try {
+      if (secure !== undefined) stream = await secure(accepted);
+      const reader: FrameReader = { stream, held: new Uint8Array(0) };
       for (;;) {
         const timer = clock.after(idleMax, idle);
         const packet = await readFrame(reader).finally(() => timer.cancel());

@@ -16,7 +16,7 @@
  * (`hotTargetsMax`). The core limits waiting requests and renderings.
  */
 import { CancelSource } from "../../core/time/cancel-source.ts";
-import { type AgentConfig, connectionsMax, type ListenAddress } from "../../core/config/config.ts";
+import { connectionsMax, type ListenAddress } from "../../core/config/config.ts";
 import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse, HttpListener, HttpServer } from "../../core/ports/http.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -68,8 +68,8 @@ class HttpSurface implements Lifecycle {
     const handlers = createHandlers(api, this.#context.extensions(httpRoutes));
     this.#handlers = handlers;
     hooks.onNotify("configReloaded", () => api.hot.clear());
-    refuseHttps(agent.config);
-    for (const at of agent.config.httpAddrs) await this.#listen(runtime.httpServer as HttpServer, at, handlers);
+    for (const at of agent.config.httpAddrs) await this.#listen(runtime.httpServer as HttpServer, "http", at, handlers);
+    for (const at of agent.config.httpsAddrs) await this.#listen(runtime.httpServer as HttpServer, "https", at, handlers);
   }
 
   async stop(deadline: Millis): Promise<void> {
@@ -84,17 +84,19 @@ class HttpSurface implements Lifecycle {
     throw new AgentError("not-supported", { message: `${redact(request.target)} streams its answer` });
   }
 
-  async #listen(server: HttpServer, at: ListenAddress, { app, direct }: Handlers): Promise<void> {
+  async #listen(server: HttpServer, surface: "http" | "https", at: ListenAddress, { app, direct }: Handlers): Promise<void> {
     const { agent } = this.#context;
+    const tls = () => ({ ...agent.tls.serving("https"), timeout: agent.config.limits.httpsHandshakeTimeout });
     const listener = await server.serve({
       at,
+      ...(surface === "https" && { tls }),
       socketAccess: agent.config.unixSockets,
       fetch: (request, from) => app.fetch(request as Request, from),
       direct: (request) => direct.handle(request),
       limits: { headerBytesMax, connectionsPerClientMax: () => connectionsMax(agent.config.limits.httpMaxConnsPerClient) },
     });
     this.#listeners.push(listener);
-    this.#context.announce("http", listener.local);
+    this.#context.announce(surface, listener.local);
   }
 }
 
@@ -108,11 +110,4 @@ export function createHandlers(context: ApiContext, extensions: readonly Route[]
   const taken = new Set(extensions.map((route) => route.path));
   const app = new HttpApp(context, [...extensions, ...apiRoutes(context).filter((route) => !taken.has(route.path))]);
   return { app, direct: new DirectApi(context, app) };
-}
-
-function refuseHttps(config: AgentConfig): void {
-  if (config.httpsAddrs.length === 0) return;
-  throw new AgentError("not-supported", {
-    message: "Cannot serve HTTPS: it is not supported yet. Leave ports.https unset and put a TLS proxy in front",
-  });
 }

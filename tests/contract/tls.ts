@@ -55,8 +55,8 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
   describe(`tls of ${subject.name}`, () => {
     claim(subject, "after an upgrade in place both sides know the other's name, and bytes pass both ways", async () => {
       const { near, far, close } = await secured(tlsOptions("client", { serverName: "server.dc1.consul" }), tlsOptions("server"));
-      assert.equal(near.peerName, "server.dc1.consul");
-      assert.equal(far.peerName, "client.dc1.consul");
+      assert.ok(near.peer?.isFor("server.dc1.consul"));
+      assert.deepEqual([far.peer?.isFor("client.dc1.consul"), far.peer?.isFor("server.dc1.consul")], [true, false]);
       assert.equal(far.remote.port, near.local.port);
       near.write(pattern(200_000));
       await near.closeWrite();
@@ -103,7 +103,7 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
 
     claim(subject, "a server that does not verify serves a client without a certificate", async () => {
       const { near, far, close } = await secured(tlsOptions("nobody"), tlsOptions("server", { verifyPeer: false }));
-      assert.equal(far.peerName, undefined);
+      assert.equal(far.peer?.isFrom(tlsOptions("nobody").caPem ?? []), false);
       far.write(utf8("welcome"));
       assert.equal(text((await near.read()) ?? new Uint8Array(0)), "welcome");
       await close();

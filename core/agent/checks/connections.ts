@@ -159,7 +159,8 @@ async function connected<Result>(
     if (ending.aborted) throw ending.reason;
     ending.addEventListener("abort", () => stream?.abort(ending.reason as Error));
     if (secure && tls !== undefined) {
-      const options = { serverName: tlsServerName || to.host, verifyPeer: !tlsSkipVerify };
+      const own = ports.agentTls?.();
+      const options = { ...own, serverName: tlsServerName || own?.serverName || to.host, verifyPeer: !tlsSkipVerify };
       stream = await tls.wrap(stream, "client", protocol === undefined ? options : { ...options, protocols: [protocol] });
     }
     return await use(stream);

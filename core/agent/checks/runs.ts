@@ -2,7 +2,7 @@
 import type { CheckStatus } from "../../catalog/records.ts";
 import type { CheckDefinition } from "../../definitions/definitions.ts";
 import type { Address } from "../../ports/net.ts";
-import type { Clock, Datagrams, Host, HttpClient, ProcessRunner, Streams, Tls } from "../../ports/mod.ts";
+import type { Clock, Datagrams, Host, HttpClient, ProcessRunner, Streams, Tls, TlsOptions } from "../../ports/mod.ts";
 import { text, utf8 } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, messageOf, unreachable } from "../../types/errors.ts";
@@ -15,6 +15,8 @@ export interface RunPorts {
   readonly httpClient?: HttpClient;
   readonly streams?: Streams;
   readonly tls?: Tls;
+  /** The agent's own certificate and authorities, if checks use them. A check's keys win. */
+  readonly agentTls?: () => Partial<TlsOptions>;
   readonly datagrams?: Datagrams;
   readonly processes?: ProcessRunner;
   readonly host?: Pick<Host, "env">;
@@ -43,6 +45,7 @@ export async function runHttp(ports: RunPorts, definition: CheckDefinition, limi
       ...(definition.body === "" ? {} : { body: utf8(definition.body) }),
       timeout: limits.timeout,
       tls: {
+        ...ports.agentTls?.(),
         ...(definition.tlsSkipVerify ? { skipVerify: true } : {}),
         ...(definition.tlsServerName === "" ? {} : { serverName: definition.tlsServerName }),
       },

@@ -53,7 +53,7 @@ export class Client implements Role {
     const logger = options.logger.child("client");
     const members = new Members({ ...options, logger, agentLogger: options.logger });
     const servers = new ClientServers({
-      streams: fromBindAddress(streams, config.bindAddr),
+      streams: options.tls.secured(fromBindAddress(streams, config.bindAddr), { datacenter: config.datacenter }),
       clock,
       random: random.fork("client"),
       logger,

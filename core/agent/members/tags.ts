@@ -28,6 +28,7 @@ export function serverTags(config: AgentConfig, nodeId: string, pool: "lan" | "w
     acls: "0",
     ft_fs: "1",
     ...(pool === "lan" ? { wan_join_port: String(ports.serfWan) } : {}),
+    ...(config.tls.rpc.caFile || config.tls.rpc.caPath ? { use_tls: "1" } : {}),
     ...(config.bootstrap ? { bootstrap: "1" } : {}),
     ...(config.bootstrapExpect > 1 ? { expect: String(config.bootstrapExpect) } : {}),
   };

@@ -36,7 +36,7 @@ import { serverOf } from "../members/servers.ts";
 
 export interface DatacentersOptions {
   /** Undefined if other datacenters cannot be reached. */
-  readonly streams: Streams | undefined;
+  readonly streamsTo: (datacenter: string) => Streams | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -237,7 +237,8 @@ export class Datacenters {
   }
 
   #create(datacenter: string): ClientServers | undefined {
-    const { streams, clock, random, logger, currentConfig } = this.#options;
+    const { streamsTo, clock, random, logger, currentConfig } = this.#options;
+    const streams = streamsTo(datacenter);
     if (streams === undefined) return undefined;
     if (this.#others.size >= datacentersMax) {
       logger.log("error", "too many datacenters: this one cannot be asked", { datacenter, datacenters_max: datacentersMax });

@@ -18,10 +18,15 @@ import type { Peers } from "../../peers/peers.ts";
 import type { ByteStream, Logger, Runtime } from "../../ports/mod.ts";
 import { firstByte } from "../../rpc/first-byte.ts";
 import { createRpcServer, type RpcServer } from "../../rpc/server.ts";
+import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Datacenters } from "./datacenters.ts";
 
+/** A caller of these methods has no certificate yet, and proves its right in another way. */
+const strangerMethods = ["AutoEncrypt.Sign"];
+
 export interface ListenerOptions {
+  readonly tls: AgentTls;
   readonly runtime: Runtime;
   readonly config: AgentConfig;
   readonly currentConfig: () => AgentConfig;
@@ -54,6 +59,11 @@ export function createListener(options: ListenerOptions): RpcServer {
       if (isRestore || of === "" || of === datacenter) await demandAll(options.acl, token, permissionsTo.archive);
     },
   });
+  if (config.acl.isEnabled && !(config.tls.rpc.verifyIncoming && config.tls.verifyServerHostname))
+    logger.log(
+      "warn",
+      "ACLs can be bypassed: a caller of the server port can pose as a server. Set verify_incoming and verify_server_hostname",
+    );
   return createRpcServer({
     streams,
     clock,
@@ -64,6 +74,8 @@ export function createListener(options: ListenerOptions): RpcServer {
       datacenter,
       forward: (to, method, args, cancel) => datacenters.forward(to, method, args, cancel),
     }),
+    gate: options.tls.gate(),
+    strangerMethods,
     upgrades: new Map<number, (stream: ByteStream) => Promise<void>>([
       [firstByte.ownRaft, (stream) => peers.accept(stream)],
       [firstByte.snapshot, snapshots],

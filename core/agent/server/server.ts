@@ -263,8 +263,10 @@ function givenBy(options: RoleOptions) {
   const { runtime, sockets, config } = options;
   const { clock, crypto, metrics, agenda } = runtime;
   const logger = options.logger.child("server");
-  const streams = sockets && runtime.streams !== undefined ? fromBindAddress(runtime.streams, config.bindAddr) : undefined;
-  return { ...options, clock, crypto, metrics, agenda, streams, logger, agentLogger: options.logger };
+  const plain = sockets && runtime.streams !== undefined ? fromBindAddress(runtime.streams, config.bindAddr) : undefined;
+  const streamsTo = (datacenter: string) => plain && options.tls.secured(plain, { datacenter });
+  const streams = streamsTo(config.datacenter);
+  return { ...options, clock, crypto, metrics, agenda, streams, streamsTo, logger, agentLogger: options.logger };
 }
 
 /** Builds the server's parts. Each one gets parts that stand above it. */

@@ -114,10 +114,10 @@ function bindAddressOf({ context, flags }: HostCall): string {
 async function tlsOf({ context: { host }, flags }: HostCall): Promise<Pick<HttpServeOptions, "tls">> {
   if (flags["cert-file"] === "") return {};
   const [certificatePem, keyPem] = [text(await host.readFile(flags["cert-file"])), text(await host.readFile(flags["key-file"]))];
-  return { tls: { certificatePem, keyPem, verifyPeer: false } };
+  return { tls: () => ({ certificatePem, keyPem, verifyPeer: false }) };
 }
 
-/** Deno listens with unusable TLS files, and fails only when a client comes. */
+/** A listener uses its TLS files only when a client comes. */
 function tryHandshake({ context }: HostCall, listening: string): Promise<unknown> {
   const url = `${listening.replace(/\/\/(?:0\.0\.0\.0|\[::\]):/, "//127.0.0.1:")}/v1/health`;
   const tls = { skipVerify: true };

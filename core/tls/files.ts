@@ -1,0 +1,108 @@
+/** Reads and checks the files that the configuration names. The errors begin with Consul's texts. */
+import { splitCertificates } from "../codec/pem.ts";
+import type { SurfaceTls, TlsConfig } from "../config/tls.ts";
+import { refuse } from "../config/values.ts";
+import type { Host, Runtime, Tls } from "../ports/mod.ts";
+import { text } from "../types/bytes.ts";
+import { messageOf } from "../types/errors.ts";
+import type { Millis } from "../types/ids.ts";
+
+export interface Certificate {
+  readonly pem: string;
+  /** Wall time. */
+  readonly expiresAt: Millis;
+}
+
+/** A chain, the agent's own certificate first. It expires with the first of its links. */
+export interface Identity extends Certificate {
+  readonly keyPem: string;
+}
+
+export interface SurfaceFiles {
+  readonly authorities: readonly Certificate[];
+  readonly identity: Identity | undefined;
+}
+
+/** A configuration with the content of its files. */
+export interface Loaded {
+  readonly config: TlsConfig;
+  readonly rpc: SurfaceFiles;
+  readonly https: SurfaceFiles;
+}
+
+export const noFiles: SurfaceFiles = { authorities: [], identity: undefined };
+
+const fileBytesMax = 1024 * 1024;
+/** Files and directories below `ca_path`. The bound also ends a circle of links. */
+const entriesMax = 4096;
+
+/** Rejects with `config-invalid`, also if a file is lacking that a `verify_*` key needs. */
+export async function loadFiles(runtime: Runtime, config: TlsConfig, isAutoEncrypted: boolean): Promise<Loaded> {
+  const loaded = { config, rpc: await loadSurface(runtime, config.rpc), https: await loadSurface(runtime, config.https) };
+  if (config.verifyOutgoing && loaded.rpc.authorities.length === 0)
+    throw refuse("VerifyOutgoing set, and no CA certificate provided! Set ca_file or ca_path");
+  for (const surface of ["rpc", "https"] as const) {
+    if (!config[surface].verifyIncoming) continue;
+    if (loaded[surface].authorities.length === 0)
+      throw refuse("VerifyIncoming set but no CA certificates were provided. Set ca_file or ca_path");
+    if (loaded[surface].identity === undefined && !isAutoEncrypted)
+      throw refuse("VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt be enabled");
+  }
+  return loaded;
+}
+
+export function pathsOf({ caFile, caPath, certFile, keyFile }: SurfaceTls): readonly string[] {
+  return [caFile || caPath, certFile, keyFile].filter((path) => path !== "");
+}
+
+/** Throws if the chain cannot be read, or if the key is not that of its first certificate. */
+export function identityOf(tls: Tls, pair: { readonly certificatePem: string; readonly keyPem: string }): Identity {
+  const chain = certificatesIn(tls, pair.certificatePem);
+  if (!tls.isPair(pair)) throw refuse("tls: private key does not match public key");
+  return { pem: pair.certificatePem, keyPem: pair.keyPem, expiresAt: Math.min(...chain.map((link) => link.expiresAt)) };
+}
+
+async function loadSurface({ name, host, tls }: Runtime, config: SurfaceTls): Promise<SurfaceFiles> {
+  if (pathsOf(config).length === 0) return noFiles;
+  if (host === undefined || tls === undefined)
+    throw refuse(`The runtime "${name}" has no TLS of its own: remove the certificates from the configuration`);
+  const { caFile, caPath, certFile, keyFile } = config;
+  const authorities: Certificate[] = [];
+  const caFiles = caFile ? [caFile] : caPath ? await doing("Error loading from CAPath", () => filesBelow(host, caPath)) : [];
+  for (const path of caFiles)
+    authorities.push(...(await doing(`Error loading from ${path}`, async () => certificatesIn(tls, await read(host, path)))));
+  if (certFile === "" || keyFile === "") return { authorities, identity: undefined };
+  const identity = await doing("Failed to load cert/key pair", async () =>
+    identityOf(tls, { certificatePem: await read(host, certFile), keyPem: await read(host, keyFile) }),
+  );
+  return { authorities, identity };
+}
+
+/** The error does not quote the text, as Consul's does, because it may be a key in the wrong place. */
+function certificatesIn(tls: Tls, content: string): readonly Certificate[] {
+  const found = splitCertificates(content);
+  if (found.length === 0) throw refuse("Couldn't parse PEM: the file holds no certificate");
+  return found.map((pem) => ({ pem: `${pem}\n`, expiresAt: tls.expiryOf(pem) }));
+}
+
+async function filesBelow(host: Host, directory: string): Promise<readonly string[]> {
+  const [entries, files]: [string[], string[]] = [[directory], []];
+  for (const path of entries) {
+    if (entries.length > entriesMax) throw refuse(`${directory} has more than ${entriesMax} entries`);
+    if ((await host.stat(path))?.kind !== "directory") files.push(path);
+    else for (const name of await host.readDirectory(path)) entries.push(`${path}/${name}`);
+  }
+  if (files.length === 0) throw refuse("no CAs found");
+  return files;
+}
+
+async function read(host: Host, path: string): Promise<string> {
+  const file = await host.stat(path);
+  if (file !== undefined && (file.kind !== "file" || file.size > fileBytesMax))
+    throw refuse(`${path} is not a plain file of at most ${fileBytesMax} bytes`);
+  return text(await host.readFile(path));
+}
+
+function doing<Value>(failure: string, work: () => Promise<Value>): Promise<Value> {
+  return work().catch((error: unknown) => Promise.reject(refuse(`${failure}: ${messageOf(error)}`)));
+}

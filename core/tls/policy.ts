@@ -1,0 +1,80 @@
+/** Decides which certificate is shown to whom, and which are accepted. A policy never changes. */
+import type { SurfaceTls } from "../config/tls.ts";
+import type { PeerCertificate, TlsOptions } from "../ports/streams.ts";
+import type { Certificate, Identity, Loaded } from "./files.ts";
+
+/** The servers' answer to a client with auto_encrypt. */
+export interface Adopted {
+  readonly identity: Identity;
+  readonly roots: readonly string[];
+  readonly verifyServerHostname: boolean;
+}
+
+export interface PolicySources {
+  readonly loaded: Loaded;
+  readonly adopted: Adopted | undefined;
+  /** Authorities that vouch for callers, but never for servers. */
+  readonly callerRoots: readonly string[];
+}
+
+export interface Policy {
+  /** For connections to servers. Its authorities alone vouch for servers. */
+  readonly dialing: TlsOptions & { readonly caPem: readonly string[] };
+  readonly verifyServerHostname: boolean;
+  readonly serving: Readonly<Record<TlsSurface, TlsOptions>>;
+}
+
+/** A "stranger" calls the server port before it has a certificate. */
+export type TlsSurface = "rpc" | "stranger" | "https" | "dns";
+
+export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Policy {
+  const { config } = loaded;
+  const rpc = showing(config.rpc, loaded.rpc.identity ?? adopted?.identity);
+  const https = showing(config.https, loaded.https.identity ?? adopted?.identity);
+  const serverRoots = [...pemsOf(loaded.rpc.authorities), ...(adopted?.roots ?? [])];
+  return {
+    dialing: { ...rpc, caPem: serverRoots, verifyPeer: config.verifyOutgoing },
+    verifyServerHostname: config.verifyServerHostname || adopted?.verifyServerHostname === true,
+    serving: {
+      // Asking before `verify_incoming` is set lets a good caller keep its connection afterwards.
+      rpc: {
+        ...rpc,
+        caPem: [...serverRoots, ...callerRoots],
+        verifyPeer: config.rpc.verifyIncoming,
+        asksPeer: serverRoots.length > 0,
+      },
+      stranger: rpc,
+      https: { ...https, caPem: [...pemsOf(loaded.https.authorities), ...callerRoots], verifyPeer: config.https.verifyIncoming },
+      dns: https,
+    },
+  };
+}
+
+/**
+ * Returns the reason why the server port turns a caller away, or undefined. `serverName` is given if
+ * the caller wants to speak as a server of the group, which may write anything (CVE-2021-37219).
+ */
+export function refusalOf(policy: Policy, peer: PeerCertificate | undefined, serverName?: string): string | undefined {
+  const { verifyPeer, caPem = [] } = policy.serving.rpc;
+  if (!verifyPeer) return undefined;
+  if (peer === undefined) return "Non-TLS connection attempted with VerifyIncoming set";
+  if (serverName === undefined)
+    return peer.isFrom(caPem) ? undefined : "refused a caller without a certificate of a known authority";
+  if (!peer.isFrom(policy.dialing.caPem)) return "refused a Raft connection: its certificate is not from ca_file or ca_path";
+  if (policy.verifyServerHostname && !peer.isFor(serverName))
+    return `refused a Raft connection: its certificate is not valid for ${serverName}`;
+  return undefined;
+}
+
+function showing({ versionMin, cipherSuites }: SurfaceTls, identity: Identity | undefined): TlsOptions {
+  return {
+    versionMin,
+    cipherSuites,
+    verifyPeer: false,
+    ...(identity && { certificatePem: identity.pem, keyPem: identity.keyPem }),
+  };
+}
+
+function pemsOf(certificates: readonly Certificate[]): readonly string[] {
+  return certificates.map(({ pem }) => pem);
+}

@@ -1,0 +1,193 @@
+/**
+ * The agent's TLS. Other parts get streams or options from here, and know no certificates.
+ *
+ *   files.ts: at the start, on reload, when they change ─┬─► policy.ts ─┬─► secured    to servers
+ *   auto_encrypt: `adopt`, `trustAlso` ──────────────────┤              ├─► gate       the server port
+ *                                                        └─► expiry.ts  ├─► serving    HTTPS, DNS
+ *                                                                       └─► forChecks
+ *
+ * Invariants: each handshake uses the newest policy. Files with an error replace nothing. A
+ * connection that should use TLS never falls back to plain text.
+ */
+import type { AgentConfig } from "../config/config.ts";
+import type { TlsConfig } from "../config/tls.ts";
+import type { ByteStream, Logger, Runtime, SecureStream, Streams, Tls, TlsOptions } from "../ports/mod.ts";
+import { firstByte } from "../rpc/first-byte.ts";
+import type { Gate } from "../rpc/gate.ts";
+import { AgentError, assert, messageOf } from "../types/errors.ts";
+import { sameData } from "../types/same.ts";
+import { Expiry } from "./expiry.ts";
+import { identityOf, type Loaded, loadFiles, noFiles, pathsOf } from "./files.ts";
+import { type Policy, policyOf, type PolicySources, refusalOf, type TlsSurface } from "./policy.ts";
+
+/** The servers that connections lead to. */
+interface Purpose {
+  readonly datacenter: string;
+  /** This agent has no certificate yet. The connection serves `callOnce`, without a first byte. */
+  readonly isStranger?: boolean;
+}
+
+/** All texts are PEM. */
+interface Issued {
+  readonly cert: string;
+  readonly key: string;
+  /** The authorities of the servers' own files. They may vouch for servers. */
+  readonly roots: readonly string[];
+  readonly verifyServerHostname: boolean;
+}
+
+export class AgentTls {
+  readonly expiry: Expiry;
+  readonly #runtime: Runtime;
+  readonly #config: AgentConfig;
+  readonly #logger: Logger;
+  #sources: PolicySources;
+  #policy: Policy;
+  #edition = 0;
+  #onChange: (() => void) | undefined;
+  #unfollow: (() => void) | undefined;
+  #isStopped = false;
+
+  constructor(runtime: Runtime, config: AgentConfig, logger: Logger) {
+    this.#runtime = runtime;
+    this.#config = config;
+    this.#logger = logger.child("tls");
+    this.expiry = new Expiry({ clock: runtime.clock, metrics: runtime.metrics, logger: this.#logger });
+    this.#sources = { loaded: { config: config.tls, rpc: noFiles, https: noFiles }, adopted: undefined, callerRoots: [] };
+    this.#policy = policyOf(this.#sources);
+  }
+
+  /** Must precede the first connection. Rejects with `config-invalid`. */
+  async start(): Promise<void> {
+    const { tls, autoEncrypt, httpsAddrs, dnsTlsAddrs } = this.#config;
+    const loaded = await this.load(tls);
+    this.use(loaded);
+    if (httpsAddrs.length + dnsTlsAddrs.length > 0 && loaded.https.identity === undefined && !autoEncrypt.tls)
+      this.#logger.log("warn", "ports.https and ports.dns_tls refuse every client until cert_file and key_file are set");
+  }
+
+  /** Reads the files for {@link use}, and changes nothing. Rejects with `config-invalid`. */
+  load(config: TlsConfig): Promise<Loaded> {
+    return loadFiles(this.#runtime, config, this.#config.autoEncrypt.tls);
+  }
+
+  /** Takes the files over, and reads them again whenever they change. */
+  use(loaded: Loaded): void {
+    this.#change({ loaded });
+    this.#unfollow?.();
+    const paths = new Set([...pathsOf(loaded.config.rpc), ...pathsOf(loaded.config.https)]);
+    if (paths.size > 0 && !this.#isStopped)
+      this.#unfollow = this.#runtime.fileWatch?.follow([...paths], () => void this.#readAgain());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#unfollow?.();
+  }
+
+  /** Shows a certificate of auto_encrypt wherever no file names one. Throws if it is unusable. */
+  adopt({ cert, key, roots, verifyServerHostname }: Issued): void {
+    const identity = identityOf(this.#port, { certificatePem: cert, keyPem: key });
+    this.#change({ adopted: { identity, roots, verifyServerHostname } });
+  }
+
+  /** Accepts callers of these authorities too, though never as servers. Replaces the last list. */
+  trustAlso(callerRoots: readonly string[]): void {
+    this.#change({ callerRoots });
+  }
+
+  /** The authorities that vouch for servers, as PEM. */
+  get authorities(): readonly string[] {
+    return this.#policy.dialing.caPem;
+  }
+
+  /** The options for a surface's next handshake. */
+  serving(surface: TlsSurface): TlsOptions {
+    return this.#policy.serving[surface];
+  }
+
+  /** Empty unless `enable_agent_tls_for_checks` is set. */
+  forChecks(): Partial<TlsOptions> {
+    const { isForChecks, serverName } = this.#sources.loaded.config;
+    return isForChecks ? { ...this.#policy.dialing, verifyPeer: true, serverName: serverName || this.#config.nodeName } : {};
+  }
+
+  /** Returns streams whose connections to server ports use TLS whenever the policy says so. */
+  secured(streams: Streams, purpose: Purpose): Streams {
+    return {
+      ...streams,
+      edition: () => this.#edition,
+      connect: async (to, options) => {
+        const stream = await streams.connect(to, options);
+        return this.#policy.dialing.verifyPeer || purpose.isStranger ? this.#dial(stream, purpose) : stream;
+      },
+    };
+  }
+
+  /** For the agent's one server port. */
+  gate(): Gate {
+    const serverName = this.#serverName(this.#config.datacenter);
+    return {
+      secure: (stream, surface) => {
+        const options = { ...this.serving(surface), timeout: this.#config.limits.rpcHandshakeTimeout };
+        return options.certificatePem === undefined ? undefined : this.#port.wrap(stream, "server", options);
+      },
+      refusal: ({ protocol, peer }) => refusalOf(this.#policy, peer, protocol === firstByte.ownRaft ? serverName : undefined),
+      onChange: (changed) => {
+        this.#onChange = changed;
+      },
+    };
+  }
+
+  async #dial(stream: ByteStream, { datacenter, isStranger }: Purpose): Promise<SecureStream> {
+    const { dialing, verifyServerHostname } = this.#policy;
+    assert(dialing.caPem.length > 0, "the machine's authorities never vouch for a server");
+    const serverName = this.#serverName(datacenter);
+    stream.write(Uint8Array.of(isStranger ? firstByte.tlsInsecure : firstByte.tls));
+    const secure = await this.#port.wrap(stream, "client", {
+      ...dialing,
+      verifyPeer: true,
+      ...(verifyServerHostname && { serverName }),
+    });
+    // Some runtimes are content with the name in the subject. The server port is not.
+    if (!verifyServerHostname || secure.peer?.isFor(serverName)) return secure;
+    const error = new AgentError("connection-closed", { message: `x509: certificate has no alternative name ${serverName}` });
+    secure.abort(error);
+    throw error;
+  }
+
+  #serverName(datacenter: string): string {
+    return `server.${datacenter}.${this.#config.domain.replace(/\.$/, "")}`;
+  }
+
+  get #port(): Tls {
+    assert(this.#runtime.tls !== undefined, "an agent that needs TLS does not start without it");
+    return this.#runtime.tls;
+  }
+
+  async #readAgain(): Promise<void> {
+    const before = this.#sources.loaded;
+    try {
+      const loaded = await this.load(before.config);
+      // A reload may have overtaken this reading.
+      if (this.#sources.loaded !== before || sameData(loaded, before)) return;
+      this.#change({ loaded });
+      this.#logger.log("info", "Certificate files have changed, and are in use now");
+    } catch (error) {
+      this.#logger.log("error", "Cannot use the changed certificate files; the old ones stay in use", {
+        error: messageOf(error),
+      });
+    }
+  }
+
+  #change(change: Partial<PolicySources>): void {
+    const sources = { ...this.#sources, ...change };
+    if (sameData(sources, this.#sources)) return;
+    const [before, after] = [this.#policy, policyOf(sources)];
+    this.#sources = sources;
+    this.#policy = after;
+    if (!sameData(before.dialing, after.dialing) || before.verifyServerHostname !== after.verifyServerHostname) this.#edition++;
+    this.expiry.follow(sources.loaded, sources.adopted?.identity);
+    this.#onChange?.();
+  }
+}
