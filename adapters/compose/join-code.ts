@@ -31,7 +31,7 @@ export function withJoinCode(sources: ConfigSources, { runtime, fallback, tell }
       throw refuse("The join code leads to a cluster that exists, but -dev and -bootstrap begin a new one. Leave them out");
     const { clock, crypto, host, streams, httpClient, openStorage } = runtime;
     assert(!!host && !!streams && !!httpClient && !!openStorage, "an agent with a join code runs on a machine");
-    const machine = { clock, crypto, host, streams, httpClient, openStorage };
+    const machine = { clock, crypto, host, streams, httpClient, openStorage, ...(runtime.tls && { tls: runtime.tls }) };
     const { defaultsFromCode } = await import("../../core/agent/newcomer/newcomer.ts");
     return defaultsFromCode(parsed, { runtime: machine, given, inMemory: sources.inMemory ?? false, tell });
   };

@@ -9,7 +9,7 @@ import { SharedTurns } from "../../core/time/turns.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
 import type { Admission } from "./admission.ts";
 import { builtin } from "./builtin.ts";
-import { type Client, Clients } from "./http-connection/clients.ts";
+import { type AdmittedClient, Clients } from "./http-connection/clients.ts";
 import { type ConnectionOwner, HttpConnection } from "./http-connection/http-connection.ts";
 import { answerByFetch } from "./http-connection/fetch.ts";
 import { removeLeftSocket } from "./left-socket.ts";
@@ -127,7 +127,7 @@ class Connections implements ConnectionOwner {
   }
 
   /** The client's limit counts this connection already, so handshakes cannot pile up. */
-  async #secure(socket: Socket, client: Client, options: TlsOptions): Promise<void> {
+  async #secure(socket: Socket, client: AdmittedClient, options: TlsOptions): Promise<void> {
     const from = socket.remoteAddress ?? "";
     this.#shakingHands.add(socket);
     const secure = await httpsHandshake(this.#clock, socket, options).catch((error: unknown) =>
@@ -143,7 +143,7 @@ class Connections implements ConnectionOwner {
     }
   }
 
-  #serve(socket: Socket, client: Client): void {
+  #serve(socket: Socket, client: AdmittedClient): void {
     if (this.#sweeping === undefined) {
       this.#now = this.#clock.monotonic();
       this.#sweepSoon();

@@ -15,7 +15,7 @@ import { askSocksProxy } from "./socks.ts";
 /** The parts of the platform that the client needs. */
 export interface HttpClientGround {
   readonly clock: Clock;
-  readonly tls: Tls;
+  readonly tls: Pick<Tls, "wrap">;
   readonly proxies: ProxyChoice;
   /**
    * Like `Streams.connect`, and also to a Unix socket. The caller cancels after `patience`, which

@@ -141,7 +141,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
   // A join code brings a data directory.
   const { validateOnly = false, inMemory = validateOnly && Boolean(given.get("join_code")) } = sources;
   await validateConfig(config, { settings: merged, host, warnings, validateOnly, inMemory });
-  reportUnbuilt(given, config, warnings);
+  reportUnbuilt(given, warnings);
   // Consul treats `bootstrap_expect = 1` as `bootstrap = true`.
   return config.bootstrapExpect === 1 ? { ...config, bootstrap: true, bootstrapExpect: 0, warnings } : { ...config, warnings };
 }

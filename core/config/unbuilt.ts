@@ -8,7 +8,6 @@
  * the like ask for nothing.
  */
 import { AgentError } from "../types/errors.ts";
-import type { AgentConfig } from "./config.ts";
 import type { Setting, Settings } from "./decode.ts";
 import { parseDuration } from "../go/duration.ts";
 import { errorList, goQuote } from "../go/text.ts";
@@ -19,7 +18,7 @@ import { configKeys, type KeyRow, renamedKeys } from "./keys.ts";
  * missing feature. Throws one `AgentError("config-invalid")` that names every key whose silence
  * would be unsafe.
  */
-export function reportUnbuilt(given: Settings, config: Pick<AgentConfig, "server">, warnings: string[]): void {
+export function reportUnbuilt(given: Settings, warnings: string[]): void {
   const dangers = autoConfigDangers(given);
   if (dangers.length > 0) throw new AgentError("config-invalid", { message: errorList(dangers) });
   for (const { keys, missing } of gaps) {

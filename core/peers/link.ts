@@ -71,6 +71,8 @@ export class Link {
   #heardAt: Millis = 0;
   #openedAt: Millis = Number.NEGATIVE_INFINITY;
   #complained = false;
+  /** The edition of the streams when the link last dialed. */
+  #edition: number | undefined;
 
   constructor(options: LinkOptions) {
     this.#options = options;
@@ -103,6 +105,7 @@ export class Link {
 
   /** Sends a message, which may be lost. */
   send(message: Bytes): void {
+    this.#endIfOutdated();
     const frame = encodeFrame(frameType.message, message);
     if (this.#outbox !== undefined) this.#outbox.push(frame, true);
     else if (this.#state === "dialing") {
@@ -146,6 +149,7 @@ export class Link {
   async #dial(): Promise<void> {
     const { clock, streams, onGone } = this.#options;
     this.#state = "dialing";
+    this.#edition = streams.edition?.();
     const timer = clock.after(dialTimeout, () => this.#stream?.abort(new AgentError("timeout", { message: "i/o timeout" })));
     try {
       const stream = await streams.connect(this.#at, { timeout: dialTimeout });
@@ -199,6 +203,7 @@ export class Link {
 
   #watch(stream: ByteStream, outbox: Outbox): void {
     this.#timer = this.#options.clock.after(pingInterval, () => {
+      this.#endIfOutdated();
       const silence = this.#options.clock.monotonic() - this.#heardAt;
       if (silence >= 3 * pingInterval) stream.abort(new AgentError("timeout", { message: "i/o timeout" }));
       else {
@@ -225,7 +230,18 @@ export class Link {
       asked.timer.cancel();
       if (frame.type === frameType.answer) asked.resolve(numbered.rest.slice());
       else asked.reject(decodeFailure(numbered.rest));
+      this.#endIfOutdated();
     }
+  }
+
+  /**
+   * Ends a connection that would be secured in another way now, so the link dials again. It waits
+   * until no request is under way, because the outcome of that request would be unknown.
+   */
+  #endIfOutdated(): void {
+    if (this.#edition === this.#options.streams.edition?.() || this.#state !== "open" || this.#asked.size > 0) return;
+    this.#outbox = undefined;
+    this.#stream?.abort(new AgentError("cancelled", { message: "the settings of TLS have changed" }));
   }
 
   #onError(error: unknown): void {

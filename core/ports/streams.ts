@@ -1,6 +1,6 @@
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
-import type { Millis } from "../types/ids.ts";
+import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { Address } from "./net.ts";
 
 export interface Streams {
@@ -102,7 +102,7 @@ export interface SecureStream extends ByteStream {
 export interface Tls {
   wrap(stream: ByteStream, side: "client" | "server", options: TlsOptions): Promise<SecureStream>;
   /** The wall time at which a certificate expires. Throws if it cannot be read. */
-  expiryOf(certificatePem: string): Millis;
+  expiryOf(certificatePem: string): EpochMillis;
   /** Whether the key is that of the first certificate. Throws if either cannot be read. */
   isPair(pair: { readonly certificatePem: string; readonly keyPem: string }): boolean;
 }

@@ -1,7 +1,8 @@
 /** Tells how long the agent's certificates still live: as metrics, in the log and in `consul info`. */
 import type { Clock, Logger, Metrics } from "../ports/mod.ts";
-import type { Millis } from "../types/ids.ts";
+import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
+import { localTime, utc } from "../types/time-zone.ts";
 import type { Certificate, Loaded } from "./files.ts";
 
 const hour: Millis = 3_600_000;
@@ -13,7 +14,7 @@ const adoptedNotice: Millis = 6 * hour;
 interface Lifetime {
   readonly name: "cert" | "https_cert" | "ca" | "https_ca";
   readonly source: string;
-  readonly expiresAt: Millis;
+  readonly expiresAt: EpochMillis;
   /** The log warns from this long before the end. */
   readonly notice: Millis;
 }
@@ -27,7 +28,7 @@ interface ExpiryPorts {
 export class Expiry {
   readonly #ports: ExpiryPorts;
   #lifetimes: readonly Lifetime[] = [];
-  readonly #quietUntil = new WeakMap<Lifetime, Millis>();
+  readonly #quietUntil = new WeakMap<Lifetime, EpochMillis>();
 
   constructor(ports: ExpiryPorts) {
     this.#ports = ports;
@@ -75,8 +76,8 @@ export class Expiry {
 }
 
 /** "2027-12-25T06:47:10Z (in 364 days)" */
-function describe(expiresAt: Millis, now: Millis): string {
+function describe(expiresAt: EpochMillis, now: EpochMillis): string {
   const left = expiresAt - now;
   const span = left >= 2 * day ? `${Math.floor(left / day)} days` : `${Math.floor(left / hour)} h`;
-  return `${new Date(expiresAt).toISOString().slice(0, 19)}Z (${left > 0 ? `in ${span}` : "expired"})`;
+  return `${localTime(expiresAt, utc).slice(0, 19)}Z (${left > 0 ? `in ${span}` : "expired"})`;
 }

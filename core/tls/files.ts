@@ -5,12 +5,11 @@ import { refuse } from "../config/values.ts";
 import type { Host, Runtime, Tls } from "../ports/mod.ts";
 import { text } from "../types/bytes.ts";
 import { messageOf } from "../types/errors.ts";
-import type { Millis } from "../types/ids.ts";
+import type { EpochMillis } from "../types/ids.ts";
 
 export interface Certificate {
   readonly pem: string;
-  /** Wall time. */
-  readonly expiresAt: Millis;
+  readonly expiresAt: EpochMillis;
 }
 
 /** A chain, the agent's own certificate first. It expires with the first of its links. */

@@ -644,7 +644,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
             () => {},
           );
         },
-        { tls: tlsOptions("server") },
+        { tls: () => tlsOptions("server") },
       ),
     );
   });

@@ -14,7 +14,7 @@ export interface RunPorts {
   readonly clock: Clock;
   readonly httpClient?: HttpClient;
   readonly streams?: Streams;
-  readonly tls?: Tls;
+  readonly tls?: Pick<Tls, "wrap">;
   /** The agent's own certificate and authorities, if checks use them. A check's keys win. */
   readonly agentTls?: () => Partial<TlsOptions>;
   readonly datagrams?: Datagrams;

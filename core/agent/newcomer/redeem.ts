@@ -5,14 +5,16 @@ import { describeIssuer, isOnLoopback } from "../../invites/code.ts";
 import { type Grant, type Newcomer, openAnswer, type RedeemRequest, redeemPath, sealRequest } from "../../invites/exchange.ts";
 import type { Denial } from "../../invites/invites.ts";
 import type { Address, Runtime } from "../../ports/mod.ts";
-import { RpcClient } from "../../rpc/client.ts";
+import { callOnce, RpcClient } from "../../rpc/client.ts";
+import { firstByte } from "../../rpc/first-byte.ts";
 import { text, utf8 } from "../../types/bytes.ts";
-import { messageOf } from "../../types/errors.ts";
+import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { isObject, type Json, type JsonObject } from "../../types/json.ts";
 import { oneLine } from "../../types/one-line.ts";
 
-export type NewcomerRuntime = Required<Pick<Runtime, "clock" | "crypto" | "host" | "streams" | "httpClient" | "openStorage">>;
+export type NewcomerRuntime = Required<Pick<Runtime, "clock" | "crypto" | "host" | "streams" | "httpClient" | "openStorage">> &
+  Pick<Runtime, "tls">;
 
 /** The pause after each attempt that got no answer. Together they outlast an election. */
 const pauses: readonly Millis[] = [100, 1000, 2000, 4000, 8000];
@@ -63,7 +65,18 @@ async function ask(newcomer: Newcomer, runtime: NewcomerRuntime): Promise<Grant 
 async function askServer(address: Address, request: RedeemRequest, runtime: NewcomerRuntime): Promise<JsonObject> {
   const client = new RpcClient(runtime);
   const { method, args, result } = redeemCall(request);
-  return result(await client.call(address, method, args, { timeout }).finally(() => client.close()));
+  try {
+    return result(await client.call(address, method, args, { timeout }).finally(() => client.close()));
+  } catch (error) {
+    const { clock, streams, tls } = runtime;
+    if (tls === undefined || !(error instanceof AgentError) || error.code !== "connection-closed") throw error;
+    // A server with `verify_incoming` hangs up on plain text. Its certificate needs no check,
+    // because the code seals both the request and the answer.
+    const stream = await streams.connect(address, { timeout });
+    stream.write(Uint8Array.of(firstByte.tlsInsecure));
+    const secure = await tls.wrap(stream, "client", { verifyPeer: false }).catch(() => Promise.reject(error));
+    return result(await callOnce(secure, { clock, timeout }, method, args));
+  }
 }
 
 async function askRendezvous(url: string, request: RedeemRequest, { httpClient }: NewcomerRuntime): Promise<JsonObject> {

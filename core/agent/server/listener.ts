@@ -23,7 +23,7 @@ import { AgentError } from "../../types/errors.ts";
 import type { Datacenters } from "./datacenters.ts";
 
 /** A caller of these methods has no certificate yet, and proves its right in another way. */
-const strangerMethods = ["AutoEncrypt.Sign"];
+const strangerMethods = ["AutoEncrypt.Sign", "Invite.Redeem"];
 
 export interface ListenerOptions {
   readonly tls: AgentTls;

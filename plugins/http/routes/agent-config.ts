@@ -14,7 +14,15 @@ import type { Millis } from "../../../core/types/ids.ts";
 /** The keys can be in any order, because they are sorted when they are written. */
 export function debugConfig(agent: AgentApi): JsonObject {
   const config = withPortsInUse(agent);
-  return { ...identity(agent), ...network(config), ...surfaces(config), ...behaviour(config), ...gossip(config), ...switchedOff };
+  return {
+    ...identity(agent),
+    ...network(config),
+    ...surfaces(config),
+    ...behaviour(config),
+    ...gossip(config),
+    ...encryption(config),
+    ...switchedOff,
+  };
 }
 
 /** Replaces port 0, which asks for any free port, by the port that the agent got. */
@@ -30,15 +38,40 @@ function withPortsInUse(agent: AgentApi): AgentConfig {
   return {
     ...config,
     httpAddrs: listeners("http", config.httpAddrs),
+    httpsAddrs: listeners("https", config.httpsAddrs),
     dnsAddrs: listeners("dns", config.dnsAddrs),
     ports: {
       ...ports,
       http: used("http", ports.http),
+      https: used("https", ports.https),
       dns: used("dns", ports.dns),
       server: used("server", ports.server),
       serfLan: used("serf_lan", ports.serfLan),
       serfWan: used("serf_wan", ports.serfWan),
     },
+  };
+}
+
+/** Consul 1.8 has one set of files. These are the server port's. */
+function encryption({ tls, autoEncrypt, limits }: AgentConfig): JsonObject {
+  return {
+    AutoEncryptAllowTLS: autoEncrypt.allowTls,
+    AutoEncryptDNSSAN: autoEncrypt.dnsSan,
+    AutoEncryptIPSAN: autoEncrypt.ipSan,
+    AutoEncryptTLS: autoEncrypt.tls,
+    CAFile: tls.rpc.caFile,
+    CAPath: tls.rpc.caPath,
+    CertFile: tls.rpc.certFile,
+    EnableAgentTLSForChecks: tls.isForChecks,
+    HTTPSHandshakeTimeout: duration(limits.httpsHandshakeTimeout),
+    ServerName: tls.serverName,
+    TLSCipherSuites: tls.rpc.cipherSuites,
+    TLSMinVersion: tls.rpc.versionMin === "TLSv1.3" ? "tls13" : "tls12",
+    VerifyIncoming: tls.rpc.verifyIncoming && tls.https.verifyIncoming,
+    VerifyIncomingHTTPS: tls.https.verifyIncoming,
+    VerifyIncomingRPC: tls.rpc.verifyIncoming,
+    VerifyOutgoing: tls.verifyOutgoing,
+    VerifyServerHostname: tls.verifyServerHostname,
   };
 }
 
@@ -272,14 +305,7 @@ const switchedOff: JsonObject = {
   ACLToken: "hidden",
   AEInterval: "1m0s",
   AutoConfig: { DNSSANs: [], Enabled: false, IPSANs: [], IntroToken: "hidden", IntroTokenFile: "", ServerAddresses: [] },
-  AutoEncryptAllowTLS: false,
-  AutoEncryptDNSSAN: [],
-  AutoEncryptIPSAN: [],
-  AutoEncryptTLS: false,
   Cache: { EntryFetchMaxBurst: 2, EntryFetchRate: Number.MAX_VALUE },
-  CAFile: "",
-  CAPath: "",
-  CertFile: "",
   CheckDeregisterIntervalMin: "1m0s",
   CheckReapInterval: "30s",
   ConfigEntryBootstrap: [],
@@ -295,7 +321,6 @@ const switchedOff: JsonObject = {
   DNSCacheMaxAge: "0s",
   DNSUseCache: false,
   DisableAnonymousSignature: true,
-  EnableAgentTLSForChecks: false,
   EnableCentralServiceConfig: false,
   EncryptKey: "hidden",
   EnterpriseRuntimeConfig: {},
@@ -303,7 +328,6 @@ const switchedOff: JsonObject = {
   ExposeMinPort: 21500,
   GRPCAddrs: [],
   GRPCPort: -1,
-  HTTPSHandshakeTimeout: "5s",
   KeyFile: "hidden",
   NonVotingServer: false,
   PrimaryGateways: [],
@@ -317,19 +341,11 @@ const switchedOff: JsonObject = {
   Segments: [],
   SerfAllowedCIDRsLAN: [],
   SerfAllowedCIDRsWAN: [],
-  ServerName: "",
   SyncCoordinateIntervalMin: "15s",
   SyncCoordinateRateTarget: 64,
-  TLSCipherSuites: [],
-  TLSMinVersion: "tls12",
   TLSPreferServerCipherSuites: false,
   UnixSocketGroup: "",
   UnixSocketMode: "",
   UnixSocketUser: "",
-  VerifyIncoming: false,
-  VerifyIncomingHTTPS: false,
-  VerifyIncomingRPC: false,
-  VerifyOutgoing: false,
-  VerifyServerHostname: false,
   Watches: [],
 };

@@ -130,6 +130,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     discovered: () => [],
     reload: async () => {},
     leave: async () => {},
+    tls: { serving: () => ({ verifyPeer: false }) },
     stats: () => ({ consul: { server: "true" } }),
   } satisfies AgentApi & { config: AgentConfig };
   const hot = new HotReads();

@@ -50,7 +50,7 @@ class Federation {
       coordinateOf: (name) => this.coordinates.get(name),
     };
     this.datacenters = new Datacenters({
-      streams: served.world.streams("10.0.1.1"),
+      streamsTo: () => served.world.streams("10.0.1.1"),
       clock: served.world.clock,
       random: constantRandom(),
       logger: recordingLogger(this.lines),

@@ -43,7 +43,7 @@ export interface Setting {
 export async function serving<Result>(api: Api, act: (port: number) => Promise<Result>, tls?: TlsOptions): Promise<Result> {
   const listener = await runtime.httpServer.serve({
     at: { host: "127.0.0.1", port: 0 },
-    ...(tls && { tls }),
+    ...(tls && { tls: () => tls }),
     limits: { headerBytesMax: 65_536, connectionsPerClientMax: () => 1000 },
     async fetch(received) {
       const request = received as Request;
