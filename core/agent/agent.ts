@@ -24,6 +24,8 @@ import { planReload } from "../config/reload.ts";
 import { type AclApi, withoutAcls } from "../api/acl.ts";
 import { permissionsTo } from "../acl/operations.ts";
 import { admit } from "../api/admit.ts";
+import type { AclAdminApi } from "../api/acl-admin.ts";
+import { agentAdmin } from "./acl/agent-admin.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { EventsApi, UserEvent } from "../api/events.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
@@ -103,6 +105,7 @@ export class Agent implements AgentApi {
   readonly nodeId: string;
   readonly version: string;
   readonly acl: AclApi;
+  readonly aclAdmin: AclAdminApi;
   readonly tokens: AgentTokens;
   readonly store: StoreApi;
   readonly local: LocalApi;
@@ -157,6 +160,7 @@ export class Agent implements AgentApi {
     const store = new LimitedStore(this.#role.store, clock, () => this.#config.limits, metrics);
     this.store = store;
     this.acl = config.acl.isEnabled ? agentAcl(this.#role.acl, { ...runtime, config, tokens: this.tokens }) : withoutAcls;
+    this.aclAdmin = agentAdmin(this.#role.aclAdmin, this.tokens);
     this.cluster = cluster;
     this.events = events;
     this.autopilot = autopilot;

@@ -6,6 +6,7 @@
  *   local.ts     this agent's own services and checks
  *   cluster.ts   members, joining, leaving, the leader
  *   acl.ts       the rights of callers, and the agent's own tokens
+ *   acl-admin.ts changes of tokens, policies, roles and auth methods
  *   changes.ts   the stream of changes
  *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts
  *   role.ts      a server or a client, as the agent uses it
@@ -15,6 +16,7 @@ import type { Change } from "../catalog/changes.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { AclApi, AgentTokensApi } from "./acl.ts";
+import type { AclAdminApi } from "./acl-admin.ts";
 import type { SnapshotApi } from "./archive.ts";
 import type { AutopilotApi } from "./autopilot.ts";
 import type { ChangesOptions } from "./changes.ts";
@@ -38,6 +40,7 @@ export interface AgentApi {
    */
   addresses(surface: string): readonly ListenAddress[];
   readonly acl: AclApi;
+  readonly aclAdmin: AclAdminApi;
   readonly tokens: AgentTokensApi;
   readonly tls: Pick<AgentTls, "serving">;
   readonly store: StoreApi;

@@ -6,6 +6,7 @@ import type { StringMap } from "../types/json.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import type { Denials } from "../acl/denials.ts";
 import type { AclApi, AgentTokensApi } from "./acl.ts";
+import type { AclAdminApi } from "./acl-admin.ts";
 import type { AutopilotApi } from "./autopilot.ts";
 import type { ClusterApi, Member } from "./cluster.ts";
 import type { InvitesApi } from "./invites.ts";
@@ -21,6 +22,7 @@ import type { Bytes } from "../types/bytes.ts";
 export interface Role {
   /** Here and in `store`, a caller without a secret is anonymous. The agent adds its own tokens. */
   readonly acl: AclApi;
+  readonly aclAdmin: AclAdminApi;
   readonly store: StoreApi;
   readonly cluster: RoleCluster;
   /** Undefined if this role has no state of its own to save. */

@@ -109,8 +109,11 @@ export type AclCommand =
    * ModifyIndex, or 0 for a missing one. So a late update cannot bring a revoked token back.
    */
   | ({ readonly kind: "aclPut"; readonly index?: LogIndex } & AclRow)
-  /** An auth method takes its binding rules and its tokens with it. */
-  | { readonly kind: "aclDelete"; readonly table: AclTable; readonly id: string }
+  /**
+   * An auth method takes its binding rules and its tokens with it. A secondary datacenter spares
+   * global tokens, which a method of the same name made in the primary one.
+   */
+  | { readonly kind: "aclDelete"; readonly table: AclTable; readonly id: string; readonly sparesGlobal?: boolean }
   /** `resetIndex` is 0 the first time, and later the index of the last bootstrap. */
   | { readonly kind: "aclBootstrap"; readonly token: AclFields<"tokens">; readonly resetIndex: LogIndex };
 
@@ -153,3 +156,17 @@ export interface AclAnswers {
   /** The index of the last bootstrap; 0 before the first. */
   readonly aclResetIndex: LogIndex;
 }
+
+/** The query for one record. */
+export function aclRecordQuery(table: AclTable, id: string) {
+  const queries = {
+    tokens: { kind: "aclToken", id },
+    policies: { kind: "aclPolicy", by: "id", value: id },
+    roles: { kind: "aclRole", by: "id", value: id },
+    authMethods: { kind: "aclAuthMethod", id },
+    bindingRules: { kind: "aclBindingRule", id },
+  } as const;
+  return queries[table];
+}
+export type AclRecordKind = ReturnType<typeof aclRecordQuery>["kind"];
+export type AclListKind = "aclTokens" | "aclPolicies" | "aclRoles" | "aclAuthMethods" | "aclBindingRules";

@@ -42,17 +42,18 @@ export function applyAcl(tables: Tables, index: LogIndex, command: AclCommand): 
 export function dependentsOf(acl: AclTables, deletion: Deletion, rowsMax = Number.POSITIVE_INFINITY): readonly Deletion[] {
   if (deletion.table !== "authMethods") return [];
   const found: Deletion[] = [];
+  const isSpared = (row: object): boolean => deletion.sparesGlobal === true && "isLocal" in row && !row.isLocal;
   // The rules go first, so that no login adds tokens meanwhile.
   for (const table of ["bindingRules", "tokens"] as const)
     acl[table].scanBy(
       "authMethod",
       `${foldedKey(deletion.id)}\0`,
-      ({ id }) => found.push({ kind: "aclDelete", table, id }) < rowsMax,
+      (row) => isSpared(row) || found.push({ kind: "aclDelete", table, id: row.id }) < rowsMax,
     );
   return found.slice(0, rowsMax);
 }
 
-function bootstrapFault(given: LogIndex, last: LogIndex): string {
+export function bootstrapFault(given: LogIndex, last: LogIndex): string {
   return given === 0
     ? `ACL bootstrap no longer allowed (reset index: ${last})`
     : `Invalid bootstrap reset index (specified ${given}, reset index: ${last})`;

@@ -31,6 +31,17 @@ export interface AclConfig {
   readonly tokens: Readonly<Record<AgentTokenKind, string>>;
 }
 
+type Placed = { readonly acl: AclConfig; readonly datacenter: string };
+
+export function isPrimary({ acl, datacenter }: Placed): boolean {
+  return acl.primaryDatacenter === datacenter;
+}
+
+/** Whether the servers of this datacenter have tokens in their catalog. */
+export function keepsTokens(config: Placed): boolean {
+  return isPrimary(config) || config.acl.replicatesTokens;
+}
+
 const roleTtlDefault: Millis = 30_000;
 
 /** validate.ts refuses other words for the two policies. */

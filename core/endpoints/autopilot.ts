@@ -4,13 +4,12 @@
  */
 import type { AutopilotRecord, AutopilotSettings } from "../catalog/records.ts";
 import { Fields } from "../codec/fields.ts";
-import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
+import type { Encodable, Value } from "../codec/msgpack.ts";
 import type { AutopilotApi, GroupHealth, ServerHealth } from "../api/autopilot.ts";
-import type { Bytes } from "../types/bytes.ts";
-import type { EpochMillis, LogIndex } from "../types/ids.ts";
+import type { LogIndex } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall, writeCall } from "./method.ts";
 import { decodeQueryOptions, requestDatacenter } from "./query-options.ts";
-import { indexField, millisField, nanoseconds, structs } from "./wire-values.ts";
+import { indexField, millisField, nanoseconds, structs, encodeTime, timeField } from "./wire-values.ts";
 
 export function autopilotHandlers(autopilot: AutopilotApi): readonly NamedHandler[] {
   return [
@@ -138,36 +137,6 @@ function decodeServerHealth(fields: Fields): ServerHealth {
     lastIndex: indexField(fields, "LastIndex"),
     healthy: fields.flag("Healthy"),
     voter: fields.flag("Voter"),
-    stableSince: decodeTime(fields.bytes("StableSince")),
+    stableSince: timeField(fields, "StableSince"),
   };
-}
-
-/** Seconds from the year 1, which is Go's zero time, to 1970. */
-const secondsBefore1970 = 62_135_596_800n;
-const timeBytes = 15;
-
-/**
- * Encodes a time as Go's time.Time does: a version, seconds since the year 1, nanoseconds, and the
- * offset from UTC in minutes, where −1 stands for UTC itself.
- */
-function encodeTime(time: EpochMillis | undefined): Bytes {
-  const bytes = new Uint8Array(timeBytes);
-  const view = new DataView(bytes.buffer);
-  view.setUint8(0, 1);
-  view.setInt16(13, -1);
-  if (time === undefined) return bytes;
-  const whole = Math.floor(time / 1000);
-  view.setBigInt64(1, BigInt(whole) + secondsBefore1970);
-  view.setInt32(9, Math.round((time - whole * 1000) * 1e6));
-  return bytes;
-}
-
-/** Returns undefined for Go's zero time. */
-function decodeTime(bytes: Bytes | undefined): EpochMillis | undefined {
-  if (bytes === undefined || bytes.length === 0) return undefined;
-  if (bytes.length !== timeBytes || bytes[0] !== 1) throw new Malformed("StableSince is no time");
-  const view = new DataView(bytes.buffer, bytes.byteOffset, timeBytes);
-  const seconds = view.getBigInt64(1);
-  if (seconds === 0n) return undefined;
-  return Number(seconds - secondsBefore1970) * 1000 + view.getInt32(9) / 1e6;
 }

@@ -3,7 +3,7 @@
  *
  *   call ──► RpcServer ──fields──► handler ──Query, Command──► StoreApi ──answer──► reply
  *
- * Each file is one of Consul's services: kvs.ts, catalog.ts, health.ts, session.ts, coordinate.ts,
+ * Each file is one of Consul's services: acl.ts, kvs.ts, catalog.ts, health.ts, session.ts, coordinate.ts,
  * txn.ts, internal.ts, operator.ts and status.ts. It holds both directions of the wire. A server
  * decodes requests and encodes replies, and a client does the reverse. The two stand side by side,
  * so that nobody adds a field to only one of them. Two large features have their own files:
@@ -21,12 +21,15 @@
  *
  * Handlers throw errors with Consul's text, and the RPC server writes that text into the reply.
  */
+import type { AclAdminApi } from "../api/acl-admin.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
 import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { RoleOptions } from "../api/role.ts";
 import type { Clock, Logger } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
+import { aclHandlers } from "./acl.ts";
+import type { GrantsSource } from "./acl-resolve.ts";
 import { autopilotHandlers } from "./autopilot.ts";
 import { catalogHandlers } from "./catalog.ts";
 import { changes, kvHistory } from "./changes.ts";
@@ -49,6 +52,7 @@ import { unbuiltHandlers } from "./unbuilt.ts";
 import { usage } from "./usage.ts";
 
 export interface RpcEndpointsOptions extends SessionServer, StatusServer, InternalServer, Omit<CoordinateServer, "coordinates"> {
+  readonly aclAdmin: AclAdminApi & GrantsSource;
   /** Absent if the methods of autopilot are not served. */
   readonly autopilot?: AutopilotApi;
   /** If absent, Internal.KeyringOperation is refused. */
@@ -72,6 +76,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
   const { store, cluster, autopilot, keyring, clock, logger } = options;
   const coordinates = new CoordinateBatch({ clock, logger, write: (command) => store.write(command) });
   const built: readonly NamedHandler[] = [
+    ...aclHandlers(options, options.aclAdmin),
     ...catalogHandlers(options, cluster),
     ...healthHandlers(options),
     ...kvHandlers(options),

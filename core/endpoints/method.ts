@@ -70,3 +70,7 @@ export async function write({ store }: Served, command: Command, args: Fields, c
 export function refused(message: string): AgentError {
   return new AgentError("rejected", { message });
 }
+
+export function refusing(message: string): RpcHandler {
+  return () => Promise.reject(refused(message));
+}

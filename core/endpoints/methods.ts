@@ -1,11 +1,7 @@
-/**
- * The methods that a client calls: one for each kind of query, and one or several calls for each
- * command.
- */
-import type { AclQuery } from "../catalog/acl-records.ts";
 import type { Command, CommandResult } from "../catalog/commands.ts";
 import type { QueryKind } from "../catalog/queries.ts";
 import { AgentError } from "../types/errors.ts";
+import { aclReadMethods } from "./acl-reads.ts";
 import { deregisterCall, nodes, nodeServices, registerCall, serviceInstances, services } from "./catalog.ts";
 import { changes, kvHistory } from "./changes.ts";
 import { coordinate, coordinateCall, coordinates } from "./coordinate.ts";
@@ -21,7 +17,10 @@ import { usage } from "./usage.ts";
 /**
  * The query `byAddress` is missing, because it takes two calls: `nodes` and `instancesByAddress`.
  */
-export const readMethods: { readonly [Kind in Exclude<QueryKind, "byAddress" | AclQuery["kind"]>]: ReadMethod<Kind> } = {
+export const readMethods: {
+  readonly [Kind in Exclude<QueryKind, "byAddress" | "aclGrants" | "aclExpiring" | "aclResetIndex">]: ReadMethod<Kind>;
+} = {
+  ...aclReadMethods,
   kvGet,
   kvList,
   kvKeys,

@@ -3,13 +3,9 @@
  * switched off, or refuse with the name of the method.
  */
 import type { RpcHandler } from "../rpc/server.ts";
-import { type NamedHandler, refused, type Served } from "./method.ts";
+import { type NamedHandler, refusing, type Served } from "./method.ts";
 import { decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "./query-options.ts";
 import type { Struct } from "./wire-values.ts";
-
-function refusing(message: string): RpcHandler {
-  return () => Promise.reject(refused(message));
-}
 
 /** Consul 1.8.7 gives these answers if ACLs and Connect are switched off. */
 const aclDisabled = refusing("ACL support disabled");
@@ -17,44 +13,7 @@ const connectDisabled = refusing("Connect must be enabled in order to use this e
 /** There can be no prepared queries here. */
 const queryNotFound = refusing("Query not found");
 
-const aclMethods = [
-  "Apply",
-  "AuthMethodDelete",
-  "AuthMethodList",
-  "AuthMethodRead",
-  "AuthMethodSet",
-  "Authorize",
-  "BindingRuleDelete",
-  "BindingRuleList",
-  "BindingRuleRead",
-  "BindingRuleSet",
-  "Bootstrap",
-  "BootstrapTokens",
-  "Get",
-  "GetPolicy",
-  "List",
-  "Login",
-  "Logout",
-  "PolicyBatchRead",
-  "PolicyDelete",
-  "PolicyList",
-  "PolicyRead",
-  "PolicyResolve",
-  "PolicySet",
-  "ReplicationStatus",
-  "RoleBatchRead",
-  "RoleDelete",
-  "RoleList",
-  "RoleRead",
-  "RoleResolve",
-  "RoleSet",
-  "TokenBatchRead",
-  "TokenClone",
-  "TokenDelete",
-  "TokenList",
-  "TokenRead",
-  "TokenSet",
-];
+const aclMethods = ["Authorize"];
 const connectMethods = ["ConfigurationGet", "ConfigurationSet", "Roots", "Sign", "SignIntermediate"];
 const unbuilt = [
   "ConfigEntry.Apply",

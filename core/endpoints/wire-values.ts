@@ -3,7 +3,7 @@ import { Fields, textMapOf } from "../codec/fields.ts";
 import { type Encodable, Float, Malformed, type Value } from "../codec/msgpack.ts";
 import type { Json, JsonObject, StringMap } from "../types/json.ts";
 import { type Bytes, strictText } from "../types/bytes.ts";
-import type { Millis } from "../types/ids.ts";
+import type { EpochMillis, Millis } from "../types/ids.ts";
 
 /** A struct of Consul's, ready to be encoded. The keys are the names of its fields. */
 export type Struct = { readonly [field: string]: Encodable };
@@ -103,4 +103,35 @@ export function textList(reply: Value): readonly string[] {
 /** Decodes a reply that is only a list of structs. */
 export function structList(reply: Value): readonly Fields[] {
   return structs(new Fields(new Map([["reply", reply]])), "reply");
+}
+
+/** Seconds from the year 1, which is Go's zero time, to 1970. */
+const secondsBefore1970 = 62_135_596_800n;
+const timeBytes = 15;
+
+/**
+ * Encodes a time as Go's time.Time does: a version, seconds since the year 1, nanoseconds, and the
+ * offset from UTC in minutes, where −1 stands for UTC itself.
+ */
+export function encodeTime(time: EpochMillis | undefined): Bytes {
+  const bytes = new Uint8Array(timeBytes);
+  const view = new DataView(bytes.buffer);
+  view.setUint8(0, 1);
+  view.setInt16(13, -1);
+  if (time === undefined) return bytes;
+  const whole = Math.floor(time / 1000);
+  view.setBigInt64(1, BigInt(whole) + secondsBefore1970);
+  view.setInt32(9, Math.round((time - whole * 1000) * 1e6));
+  return bytes;
+}
+
+/** Returns undefined for Go's zero time. */
+export function timeField(fields: Fields, name: string): EpochMillis | undefined {
+  const bytes = fields.bytes(name);
+  if (bytes === undefined || bytes.length === 0) return undefined;
+  if (bytes.length !== timeBytes || bytes[0] !== 1) throw new Malformed(`${name} is no time`);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, timeBytes);
+  const seconds = view.getBigInt64(1);
+  if (seconds === 0n) return undefined;
+  return Number(seconds - secondsBefore1970) * 1000 + view.getInt32(9) / 1e6;
 }

@@ -2,6 +2,7 @@
  * A real Consul client agent whose only server is ours. Its gossip, its anti-entropy and all
  * commands use our RPC methods.
  */
+import { noAclAdmin } from "../support/acl.ts";
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -63,6 +64,7 @@ async function setUp(net: string): Promise<Setup> {
   let serverAddress = "";
   const endpoints = rpcEndpoints({
     acl: withoutAcls,
+    aclAdmin: noAclAdmin,
     ...ports,
     store: served.store,
     cluster: {

@@ -7,6 +7,7 @@
  */
 import { unknownToken } from "../../acl/denial.ts";
 import { type AclApi, withoutAcls } from "../../api/acl.ts";
+import type { AclAdminApi } from "../../api/acl-admin.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
 import type { InvitesApi } from "../../api/invites.ts";
@@ -14,6 +15,7 @@ import type { Repair, Repaired } from "../../api/repair.ts";
 import type { Role, RoleOptions } from "../../api/role.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import { RemoteArchives } from "../../archive/remote.ts";
+import { aclCall } from "../../endpoints/acl.ts";
 import type { Logger } from "../../ports/mod.ts";
 import type { CallOutcome } from "../../serf/calls.ts";
 import type { Bytes } from "../../types/bytes.ts";
@@ -28,6 +30,7 @@ import { ClientServers } from "./servers.ts";
 export class Client implements Role {
   readonly acl: AclApi;
   readonly store: StoreApi;
+  readonly aclAdmin: AclAdminApi;
   readonly cluster: ClientCluster;
   readonly snapshots: SnapshotApi;
   /**
@@ -69,6 +72,7 @@ export class Client implements Role {
     const resolver = { resolve: () => Promise.reject(unknownToken()), resolveNow: () => undefined, watch: () => () => {} };
     this.acl = config.acl.isEnabled ? roleAcl(resolver, options.denials) : withoutAcls;
     this.store = store;
+    this.aclAdmin = { perform: (request, where) => store.call(aclCall(request, where?.token), where) };
     this.autopilot = {
       configuration: (where) => store.autopilotConfiguration(where),
       configure: (settings, where) => store.configureAutopilot(settings, where),
@@ -129,7 +133,11 @@ export class Client implements Role {
 
   stats(): Readonly<Record<string, StringMap>> {
     return {
-      consul: { acl: "disabled", known_servers: String(this.cluster.serverCount), server: "false" },
+      consul: {
+        acl: this.#options.config.acl.isEnabled ? "enabled" : "disabled",
+        known_servers: String(this.cluster.serverCount),
+        server: "false",
+      },
       ...this.#members.stats(),
     };
   }

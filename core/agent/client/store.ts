@@ -108,7 +108,7 @@ export class ClientStore implements StoreApi {
     let result: CommandResult = { kind: "done" };
     for (const call of calls) {
       try {
-        result = await this.#call(call, options);
+        result = await this.call(call, options);
       } catch (error) {
         if (error instanceof AgentError && error.code === "rejected") return { kind: "rejected", message: error.message };
         throw error;
@@ -118,68 +118,68 @@ export class ClientStore implements StoreApi {
   }
 
   renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
-    return this.#call(renewSessionCall(id), options);
+    return this.call(renewSessionCall(id), options);
   }
 
   /** Asks a server for the leader's "ip:port". The answer is "" if it knows none. */
   leader(datacenter?: string): Promise<string> {
-    return this.#call(leaderCall, at(datacenter));
+    return this.call(leaderCall, at(datacenter));
   }
 
   /** Asks a server for the addresses of all servers. */
   peers(datacenter?: string): Promise<readonly string[]> {
-    return this.#call(peersCall, at(datacenter));
+    return this.call(peersCall, at(datacenter));
   }
 
   /** Asks a server for all datacenters, nearest first. */
   datacenters(): Promise<readonly string[]> {
-    return this.#call(datacentersCall);
+    return this.call(datacentersCall);
   }
 
   /** Asks a server for the servers of each datacenter and their coordinates. */
   datacenterMaps(): Promise<readonly DatacenterMap[]> {
-    return this.#call(datacenterMapsCall);
+    return this.call(datacenterMapsCall);
   }
 
   /** Asks a server to gossip a user event. */
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
-    return this.#call(fireEventCall(name, payload), { ...where, consistency: "stale" });
+    return this.call(fireEventCall(name, payload), { ...where, consistency: "stale" });
   }
 
   invites(): InvitesApi {
-    return remoteInvites((call, sender) => this.#call(call, sender));
+    return remoteInvites((call, sender) => this.call(call, sender));
   }
 
   /** Asks a server to take a repair to its owner. */
   repair(repair: Repair, where: WriteOptions): Promise<Repaired> {
-    return this.#call(repairCall(repair), where);
+    return this.call(repairCall(repair), where);
   }
 
   /** Asks a server for the current Raft configuration. */
   raftServers(options: ReadOptions): Promise<readonly RaftPeer[]> {
-    return this.#call(raftServersCall, options);
+    return this.call(raftServersCall, options);
   }
 
   autopilotConfiguration(options: ReadOptions): Promise<AutopilotRecord> {
-    return this.#call(autopilotCall, options);
+    return this.call(autopilotCall, options);
   }
 
   configureAutopilot(settings: AutopilotSettings, options: WriteOptions & { readonly index?: LogIndex }): Promise<boolean> {
-    return this.#call(configureAutopilotCall(settings, options.index), options);
+    return this.call(configureAutopilotCall(settings, options.index), options);
   }
 
   groupHealth(options: WriteOptions): Promise<GroupHealth> {
-    return this.#call(groupHealthCall, options);
+    return this.call(groupHealthCall, options);
   }
 
   /** Asks for another server to lead. */
   transferLeadership(id: NodeId | undefined, where?: WriteOptions): Promise<void> {
-    return this.#call(transferLeaderCall(id), where);
+    return this.call(transferLeaderCall(id), where);
   }
 
   /** Asks for a server to be removed from the Raft configuration. */
   removeRaftServer(id: NodeId, where?: WriteOptions): Promise<void> {
-    return this.#call(removeServerCall(id), where);
+    return this.call(removeServerCall(id), where);
   }
 
   /**
@@ -247,7 +247,8 @@ export class ClientStore implements StoreApi {
     return { kind: "done" };
   }
 
-  #call<Reply>(call: Call<Reply>, options: Partial<ReadOptions> = {}): Promise<Reply> {
+  /** Makes one call to a server. */
+  call<Reply>(call: Call<Reply>, options: Partial<ReadOptions> = {}): Promise<Reply> {
     const { calls, clock } = this.#options;
     const args = argsOf(call, { ...options, ...this.#target(options) });
     const { method, repeatable: isRead, result } = call;

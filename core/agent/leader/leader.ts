@@ -8,6 +8,7 @@
  *
  *   reconcile.ts    gossip's members appear in the catalog, failed ones turn critical, gone ones leave
  *   sessions.ts     a session ends when its time is over
+ *   acl.ts          the built-in records of ACLs exist, and expired tokens go
  *   tombstones.ts   deleted keys are forgotten after 15 minutes
  *   autopilot.ts    which servers are added to the group, get a vote, or are taken out; health.ts: how they are
  *   led-group.ts    the group as these see it
@@ -34,6 +35,7 @@ import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
+import type { AclDuties } from "./acl.ts";
 import type { Autopilot } from "./autopilot.ts";
 import type { HealthWatch } from "./health.ts";
 import type { LedGroup } from "./led-group.ts";
@@ -59,6 +61,7 @@ export interface LeaderDutiesOptions {
   readonly catalog: Catalog;
   readonly group: Pick<LedGroup, "write" | "lastTerm">;
   readonly members: Pick<Members, "members" | "announceLeader">;
+  readonly aclDuties?: Pick<AclDuties, "initialise" | "start" | "stop">;
   readonly sessions: Sessions;
   readonly autopilot: Pick<Autopilot, "start" | "look" | "stop">;
   readonly health: Pick<HealthWatch, "start" | "stop">;
@@ -165,15 +168,17 @@ export class LeaderDuties {
     const { catalog, sessions, config } = this.#options;
     if (config.snapshotCopy) return;
     sessions.start();
+    this.#options.aclDuties?.start();
     this.#tombstones.note(catalog.lastIndex);
     this.#reconciliation.start();
   }
 
   /**
-   * Writes the settings of autopilot. The catalog of a new group or an earlier version has none.
+   * Writes the built-in records of ACLs and the settings of autopilot, if the catalog lacks them.
    */
   async #initialise(): Promise<void> {
-    const { catalog, group, currentConfig } = this.#options;
+    const { catalog, group, currentConfig, aclDuties } = this.#options;
+    await aclDuties?.initialise();
     if (catalog.autopilot !== undefined) return;
     await group.write({ kind: "autopilot", settings: currentConfig().autopilot, index: 0 });
   }
@@ -199,6 +204,7 @@ export class LeaderDuties {
     this.#reconciliation.stop();
     this.#tombstones.clear();
     sessions.stop();
+    this.#options.aclDuties?.stop();
     autopilot.stop();
     health.stop();
   }

@@ -25,7 +25,7 @@ export function serverTags(config: AgentConfig, nodeId: string, pool: "lan" | "w
     raft_vsn: "3",
     build: `${config.reportedVersion}:`,
     port: String(ports.server),
-    acls: "0",
+    acls: config.acl.isEnabled ? "1" : "0",
     ft_fs: "1",
     ...(pool === "lan" ? { wan_join_port: String(ports.serfWan) } : {}),
     ...(config.tls.rpc.caFile || config.tls.rpc.caPath ? { use_tls: "1" } : {}),
@@ -45,7 +45,7 @@ export function clientTags(config: AgentConfig, nodeId: string): StringMap {
     vsn_min: "2",
     vsn_max: "3",
     build: `${config.reportedVersion}:`,
-    acls: "0",
+    acls: config.acl.isEnabled ? "1" : "0",
   };
 }
 

@@ -27,9 +27,11 @@ import type { Bytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
+import { AclAdmin } from "../acl/acl.ts";
 import { Founding } from "../founding/founding.ts";
 import { roleAcl } from "../guard/acl.ts";
 import { CatalogResolver } from "../guard/catalog-resolver.ts";
+import { AclDuties } from "../leader/acl.ts";
 import { Autopilot } from "../leader/autopilot.ts";
 import { HealthWatch } from "../leader/health.ts";
 import { LeaderDuties } from "../leader/leader.ts";
@@ -57,6 +59,7 @@ import { StoreMetrics } from "./store-metrics.ts";
 export class Server implements Role {
   readonly acl: AclApi;
   readonly store: ServerStore;
+  readonly aclAdmin: AclAdmin;
   readonly cluster: Cluster;
   readonly autopilot: AutopilotOperations;
   readonly keyring: KeyringOperations;
@@ -81,6 +84,7 @@ export class Server implements Role {
     this.#tellGauges = serverGauges({ ...given, ...own });
     this.acl = parts.acl;
     this.store = parts.store;
+    this.aclAdmin = parts.aclAdmin;
     this.cluster = parts.cluster;
     this.autopilot = parts.autopilotOperations;
     this.keyring = parts.keyring;
@@ -309,7 +313,8 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const caring = { ...given, logger: logger.child("autopilot"), catalog, group, members, peers, requests, calls };
   const autopilot = new Autopilot(caring);
   const health = new HealthWatch(caring);
-  const duties = new LeaderDuties({ ...given, catalog, group, members, sessions, autopilot, health });
+  const aclDuties = new AclDuties({ ...given, catalog, group });
+  const duties = new LeaderDuties({ ...given, aclDuties, catalog, group, members, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
   const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl };
@@ -324,6 +329,7 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
   const autopilotOperations = new AutopilotOperations({ ...given, ...parts });
   const keyring = new KeyringOperations({ config, members, datacenters });
   const invites = new Invites({ ...given, ...parts });
+  const aclAdmin = new AclAdmin({ ...given, ...parts });
   const archives = new Archives({ ...given, ...parts, raft: group, onRestored: onCatalogDoubtful });
   const { compression } = runtime;
   const snapshots = compression && new RoutedArchives({ config, here: new ArchiveFiles(archives, compression), datacenters });
@@ -336,11 +342,12 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
     autopilot: autopilotOperations,
     keyring,
     invites,
+    aclAdmin,
     raftStats: () => raftStatsOf(group),
     fireEvent: (name, payload) => members.fireEvent(name, payload),
   });
   const listener = sockets ? createListener({ ...given, ...parts, endpoints, snapshots }) : undefined;
-  return { cluster, autopilotOperations, keyring, invites, archives, snapshots, endpoints, listener };
+  return { cluster, autopilotOperations, keyring, invites, archives, snapshots, endpoints, listener, aclAdmin };
 }
 
 /** Reads "ip:port", as {@link formatAddress} writes it. */

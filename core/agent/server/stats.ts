@@ -21,7 +21,7 @@ export function serverStats(options: ServerStatsOptions): Readonly<Record<string
   const status = group.status();
   return {
     consul: {
-      acl: "disabled",
+      acl: config.acl.isEnabled ? "enabled" : "disabled",
       bootstrap: String(config.bootstrap),
       known_datacenters: String(cluster.datacenters().length),
       leader: String(duties.leading),

@@ -2,6 +2,7 @@
 import { needing } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { Route } from "../extension.ts";
+import { aclRoutes } from "./acl.ts";
 import { agentControlRoutes } from "./agent-control.ts";
 import { agentHealthRoutes } from "./agent-health.ts";
 import { agentLocalRoutes } from "./agent-local.ts";
@@ -28,6 +29,7 @@ import { usageRoutes } from "./usage.ts";
 
 export function apiRoutes(context: ApiContext): readonly Route[] {
   return [
+    ...aclRoutes(context),
     ...agentControlRoutes(context),
     ...needing("inside", agentHealthRoutes(context)),
     ...needing("inside", agentLocalRoutes(context)),

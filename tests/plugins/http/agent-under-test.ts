@@ -3,6 +3,7 @@
  * Function calls replace Raft and gossip. Its state is that of the Consul agent from which
  * tests/cases/http was recorded.
  */
+import { noAclAdmin } from "../../support/acl.ts";
 import { withoutAcls } from "../../../core/api/acl.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { compression } from "../../../adapters/shared/compression.ts";
@@ -101,6 +102,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     local,
     cluster: createCluster(),
     acl: withoutAcls,
+    aclAdmin: noAclAdmin,
     tokens: { get: () => "", toSend: (given) => given ?? "", set: async () => {} },
     addresses: () => [],
     repair: { carryOut: () => Promise.reject(new Error("repairs need a pool: see repair.test.ts")) },

@@ -1,0 +1,198 @@
+/**
+ * A server's administration of ACLs (core/api/acl-admin.ts).
+ *
+ *   request ──► the datacenter that owns the record ──► fresh catalog ──► "acl:write" ──► checks ──► log
+ *
+ * Any server checks and proposes. The command names the index of the record that was checked, so it
+ * has no effect if another write came between; the server then begins again.
+ *
+ *   drafts.ts   checks of all records     tokens.ts   those of tokens     sources.ts   links, identities
+ *   records.ts  look-ups and built-ins    login-token.ts                  bootstrap.ts
+ *   agent-admin.ts   adds the tokens of the agent, on servers and on clients
+ */
+import { anonymous, type Caller } from "../../acl/acl.ts";
+import { unknownToken } from "../../acl/denial.ts";
+import type { AclApi } from "../../api/acl.ts";
+import type { AclAdminApi, AclReplication, AclRequest, AclRequestOf, AclResults } from "../../api/acl-admin.ts";
+import type { Consistency, ReadOptions, StoreApi } from "../../api/store.ts";
+import type { AclCommand, AclFields, AclRecords, AclTable, Grants, TokenRecord } from "../../catalog/acl-records.ts";
+import { idFault } from "../../catalog/uuid.ts";
+import { isPrimary, keepsTokens } from "../../config/acl.ts";
+import { aclCall } from "../../endpoints/acl.ts";
+import { type Call, refused } from "../../endpoints/method.ts";
+import type { Runtime } from "../../ports/mod.ts";
+import { AgentError, messageOf, unreachable } from "../../types/errors.ts";
+import type { Logins } from "../login/login.ts";
+import { bootstrap, type BootstrapGround } from "./bootstrap.ts";
+import { checkedDraft, type DraftGround } from "./drafts.ts";
+import { loginToken } from "./login-token.ts";
+import { find, findBySecret, globalManagement } from "./records.ts";
+import { clonedToken } from "./tokens.ts";
+
+export interface AclAdminOptions extends Omit<DraftGround, "logins">, BootstrapGround {
+  readonly runtime: Runtime;
+  readonly acl: Pick<AclApi, "resolve" | "demand">;
+  /** The store without its guard. */
+  readonly store: Pick<StoreApi, "write"> & { fresh(consistency: Consistency): Promise<void> };
+  readonly group: { isLeader(): boolean };
+  readonly calls: { atLeader<Reply>(call: Call<Reply>): Promise<Reply> };
+  readonly datacenters: {
+    store(datacenter: string): { call<Reply>(call: Call<Reply>, options: Partial<ReadOptions>): Promise<Reply> };
+  };
+  readonly replication?: { status(): AclReplication | undefined };
+}
+
+/** How often a write begins again because another one changed its record first. */
+const attemptsMax = 16;
+/** The size of a request in JSON: as much as a value of the KV store may have by default. */
+const requestLengthMax = 512 * 1024;
+
+export class AclAdmin implements AclAdminApi {
+  readonly #options: AclAdminOptions & DraftGround;
+  #logins: Promise<Logins> | undefined;
+
+  constructor(options: AclAdminOptions) {
+    const load = async () => new (await import("../login/login.ts")).Logins(options.runtime);
+    this.#options = { ...options, logins: () => (this.#logins ??= load()) };
+  }
+
+  /** A missing token is the anonymous one here, and never the server's default token. */
+  perform<Request extends AclRequest>(request: Request, options?: Partial<ReadOptions>): Promise<AclResults[Request["kind"]]>;
+  async perform(request: AclRequest, options: Partial<ReadOptions> = {}): Promise<unknown> {
+    const { config, store } = this.#options;
+    const { datacenter, token = "", consistency = "default" } = options;
+    if (!config.acl.isEnabled) throw refused("ACL support disabled");
+    if (JSON.stringify(request).length > requestLengthMax)
+      throw new AgentError("too-large", { message: `An ACL record may have at most ${requestLengthMax} bytes: split it` });
+    if (datacenter && datacenter !== config.datacenter) return this.#forward(datacenter, request, options);
+    if (request.kind === "self") return (await this.grants(token, consistency))?.token;
+    await store.fresh("default");
+    if (!isPrimary(config) && this.#isGlobal(request, token))
+      return this.#forward(config.acl.primaryDatacenter, request, options);
+    return this.#performHere(request, token || anonymous.secret);
+  }
+
+  /** Undefined unless a token that is valid here has this secret. */
+  async grants(secret: string, consistency: Consistency): Promise<Grants | undefined> {
+    const { store, acl } = this.#options;
+    if (secret === "") return undefined;
+    await store.fresh(consistency);
+    try {
+      return (await acl.resolve(secret)).grants;
+    } catch (error) {
+      if (messageOf(error).includes(unknownToken().message)) return undefined;
+      throw error;
+    }
+  }
+
+  async #performHere(request: Exclude<AclRequest, { readonly kind: "self" }>, secret: string): Promise<unknown> {
+    const { config, group, calls, replication } = this.#options;
+    switch (request.kind) {
+      case "put":
+        return this.#put(request, secret);
+      case "delete":
+        return this.#delete(request, await this.#writer(secret));
+      case "clone":
+        await this.#writer(secret);
+        return this.#create(clonedToken(this.#options, request));
+      case "login":
+        return this.#create(await loginToken(this.#options, request));
+      case "logout":
+        return this.#logOut(secret);
+      case "bootstrap":
+        if (!isPrimary(config))
+          throw refused(`ACL support disabled: bootstrap in the primary datacenter, ${config.acl.primaryDatacenter}`);
+        if (!group.isLeader()) return calls.atLeader(aclCall(request, undefined));
+        return this.#stored("tokens", await bootstrap(this.#options, request.secret, (command) => this.#write(command)));
+      case "replication":
+        return group.isLeader() ? replication?.status() : calls.atLeader(aclCall(request, undefined));
+      default:
+        return unreachable(request);
+    }
+  }
+
+  /**
+   * Whether a secondary datacenter leaves the request to the primary one. Throws if the request is
+   * about local records, and this datacenter may have none.
+   */
+  #isGlobal(request: AclRequest, secret: string): boolean {
+    const ground = this.#options;
+    const local = (refusal: string): false => {
+      if (!keepsTokens(ground.config)) throw refused(refusal);
+      return false;
+    };
+    if (request.kind === "logout") return findBySecret(ground, secret)?.isLocal !== true;
+    if (request.kind === "clone" || (request.kind === "delete" && request.table === "tokens"))
+      return find(ground, "tokens", request.id)?.isLocal !== true;
+    if (request.kind === "put" && request.table === "tokens")
+      return !request.record.isLocal || local("Local tokens are disabled");
+    const table = "table" in request ? request.table : undefined;
+    if (request.kind === "login" || table === "authMethods" || table === "bindingRules")
+      return local("Token replication is required for auth methods to function");
+    return table !== undefined;
+  }
+
+  /** The secret of a local token never leaves its datacenter (CVE-2020-13170). */
+  #forward(datacenter: string, request: AclRequest, options: Partial<ReadOptions>): Promise<unknown> {
+    const { token: given = "" } = options;
+    const token = findBySecret(this.#options, given)?.isLocal === true ? "" : given;
+    return this.#options.datacenters.store(datacenter).call(aclCall(request, token), { ...options, datacenter, token });
+  }
+
+  async #writer(secret: string): Promise<Caller> {
+    const { acl } = this.#options;
+    const caller = await acl.resolve(secret);
+    acl.demand(caller, { resource: "acl", action: "write" });
+    return caller;
+  }
+
+  async #put(draft: AclRequestOf<"put">, secret: string): Promise<AclRecords[AclTable]> {
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      await this.#writer(secret);
+      const index = find(this.#options, draft.table, draft.record.id)?.modifyIndex ?? 0;
+      const row = await checkedDraft(this.#options, draft);
+      if (await this.#write({ kind: "aclPut", index, ...row })) return this.#stored(row.table, row.record.id);
+    }
+    throw refused("Cannot write the ACL record, because other requests keep changing it. Try again");
+  }
+
+  async #create(record: AclFields<"tokens">): Promise<TokenRecord> {
+    await this.#write({ kind: "aclPut", table: "tokens", index: 0, record });
+    return this.#stored("tokens", record.id);
+  }
+
+  async #delete({ table, id }: AclRequestOf<"delete">, caller: Caller): Promise<void> {
+    const found = find(this.#options, table, id);
+    if (table === "tokens") {
+      if (idFault(id) !== undefined) throw refused("Accessor ID is missing or an invalid UUID");
+      if (id === anonymous.accessor) throw refused("Delete operation not permitted on the anonymous token");
+      if (found?.id === caller.accessor) throw refused("Deletion of the request's authorization token is not permitted");
+    }
+    if (table === "policies" && found?.id === globalManagement.id)
+      throw refused("Delete operation not permitted on the builtin global-management policy");
+    if (found !== undefined) await this.#write({ kind: "aclDelete", table, id, sparesGlobal: !isPrimary(this.#options.config) });
+  }
+
+  async #logOut(secret: string): Promise<void> {
+    const token = (await this.#options.acl.resolve(secret)).grants?.token;
+    if (token === undefined || token.id === anonymous.accessor) throw unknownToken();
+    if (token.authMethod === "")
+      throw new AgentError("permission-denied", { message: "Permission denied: token wasn't created via login" });
+    await this.#write({ kind: "aclDelete", table: "tokens", id: token.id });
+  }
+
+  /** Returns whether the command had an effect. This server's catalog has applied it by then. */
+  async #write(command: AclCommand): Promise<boolean> {
+    const { store } = this.#options;
+    const result = await store.write(command);
+    if (result.kind === "rejected") throw refused(result.message);
+    await store.fresh("default");
+    return result.kind === "took" && result.effect;
+  }
+
+  #stored<Table extends AclTable>(table: Table, id: string): AclRecords[Table] {
+    const record = find(this.#options, table, id);
+    if (record === undefined) throw refused("The ACL record was written, but another request has already deleted it");
+    return record;
+  }
+}

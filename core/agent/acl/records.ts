@@ -1,0 +1,100 @@
+/** Finds and completes records, and has those with which every cluster begins. */
+import { hashSecret } from "../../acl/secrets.ts";
+import {
+  type AclFields,
+  type AclRecordKind,
+  type AclRecords,
+  aclRecordQuery,
+  type AclTable,
+  type TokenRecord,
+} from "../../catalog/acl-records.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
+import { jsonValue } from "../../go/json-write.ts";
+import { type Clock, type Crypto, uuid } from "../../ports/mod.ts";
+import { toBase64, utf8 } from "../../types/bytes.ts";
+import type { Json } from "../../types/json.ts";
+
+/** The parts of a server against which a record is checked. */
+export interface Ground {
+  readonly catalog: Pick<Catalog, "evaluate">;
+  readonly clock: Clock;
+  readonly crypto: Crypto;
+}
+
+/** The IDs of built-in records begin like this. */
+export const reservedPrefix = "00000000-0000-0000-0000-0000000000";
+
+const everything = (resource: string, more = ""): string => `${resource}_prefix "" {\n\tpolicy = "write"${more}\n}`;
+
+export const globalManagement: AclFields<"policies"> = {
+  id: `${reservedPrefix}01`,
+  name: "global-management",
+  description: "Builtin Policy that grants unlimited access",
+  rules: [
+    '\nacl = "write"',
+    everything("agent"),
+    everything("event"),
+    everything("key"),
+    'keyring = "write"',
+    everything("node"),
+    'operator = "write"',
+    everything("query"),
+    everything("service", '\n\tintentions = "write"'),
+    everything("session"),
+  ].join("\n"),
+  datacenters: [],
+  hash: "",
+};
+
+/** Also finds a token that has expired and is not deleted yet. */
+export function find<Table extends AclTable>({ catalog }: Ground, table: Table, id: string): AclRecords[Table] | undefined {
+  return catalog.evaluate<AclRecordKind>(aclRecordQuery(table, id)).answer as AclRecords[Table] | undefined;
+}
+
+export function findByName({ catalog }: Ground, table: "policies" | "roles", name: string) {
+  return catalog.evaluate<"aclPolicy" | "aclRole">({ kind: table === "roles" ? "aclRole" : "aclPolicy", by: "name", value: name })
+    .answer;
+}
+
+export function findBySecret({ catalog, crypto }: Ground, secret: string): TokenRecord | undefined {
+  return catalog.evaluate<"aclGrants">({ kind: "aclGrants", by: "secretHash", value: hashSecret(crypto, secret) }).answer?.token;
+}
+
+/** Completes a new token. An ID or a secret that is missing or "" becomes a random one. */
+export function newToken({ crypto, clock }: Ground, given: Partial<AclFields<"tokens">>): AclFields<"tokens"> {
+  const secret = given.secret || uuid(crypto);
+  return hashed(crypto, {
+    description: "",
+    policies: [],
+    roles: [],
+    serviceIdentities: [],
+    nodeIdentities: [],
+    templatedPolicies: [],
+    isLocal: false,
+    authMethod: "",
+    created: Math.floor(clock.wall()),
+    expires: undefined,
+    ...given,
+    id: given.id || uuid(crypto),
+    secret,
+    secretHash: hashSecret(crypto, secret),
+    hash: "",
+  });
+}
+
+export function managementToken(
+  ground: Ground,
+  given: { readonly description: string; readonly secret: string },
+): AclFields<"tokens"> {
+  return newToken(ground, { ...given, policies: [{ id: globalManagement.id, name: globalManagement.name }] });
+}
+
+/**
+ * Sets the hash of a record. It covers every field, so that no change escapes replication
+ * (CVE-2020-12797). Only the secret is left out, which never changes: readers who may not see it
+ * could otherwise test their guesses.
+ */
+export function hashed<Fields extends { readonly hash: string }>(crypto: Crypto, record: Fields): Fields {
+  const content = jsonValue({ ...record, hash: "", secret: "", secretHash: "" } as Json);
+  return { ...record, hash: toBase64(crypto.sha256().update(utf8(content)).digest()) };
+}

@@ -1,0 +1,95 @@
+/** Makes tokens of drafts and of other tokens. Throws `rejected` with Consul's texts. */
+import { unknownToken } from "../../acl/denial.ts";
+import type { AclDraft } from "../../acl/structs.ts";
+import type { AclRequestOf } from "../../api/acl-admin.ts";
+import type { AclFields, TokenRecord } from "../../catalog/acl-records.ts";
+import { idFault, idLookupFault } from "../../catalog/uuid.ts";
+import { refused } from "../../endpoints/method.ts";
+import { formatDuration } from "../../go/duration.ts";
+import { goQuote } from "../../go/text.ts";
+import type { EpochMillis, Millis } from "../../types/ids.ts";
+import { find, findBySecret, type Ground, hashed, newToken, reservedPrefix } from "./records.ts";
+import { checkedLinks, checkedSources } from "./sources.ts";
+
+type Token = AclFields<"tokens">;
+type Draft = Extract<AclDraft, { readonly table: "tokens" }>;
+
+const ttlMin: Millis = 60_000;
+const ttlMax: Millis = 24 * 3_600_000;
+
+export function checkedToken(ground: Ground, draft: Draft): Token {
+  return draft.isNew === true || draft.record.id === "" ? created(ground, draft) : replaced(ground, draft);
+}
+
+export function clonedToken(ground: Ground, { id, description }: AclRequestOf<"clone">): Token {
+  const original = findValid(ground, id);
+  if (original === undefined) throw unknownToken();
+  if (original.authMethod !== "") throw refused("Cannot clone a token created from an auth method");
+  const { isLocal, expires } = original;
+  return newToken(ground, { ...rightsOf(ground, original), isLocal, expires, description: description || original.description });
+}
+
+/** Checks an accessor or a secret that the user chose. Neither may be the other of any token. */
+export function checkChosenId(ground: Ground, field: "AccessorID" | "SecretID", id: string): void {
+  if (id === "") return;
+  if (idFault(id) !== undefined) throw refused(`Invalid Token: ${field} is not a valid UUID`);
+  if ((find(ground, "tokens", id) ?? findBySecret(ground, id)) !== undefined)
+    throw refused(`Invalid Token: ${field} is already in use`);
+  if (id.startsWith(reservedPrefix))
+    throw refused(`Invalid Token: UUIDs with the prefix ${goQuote(reservedPrefix)} are reserved`);
+}
+
+/** Says which limit the lifetime of a token breaks, as the end of a sentence. */
+export function ttlFault(ttl: Millis): string | undefined {
+  if (ttl > ttlMax) return `cannot be more than ${formatDuration(ttlMax)}`;
+  return ttl < ttlMin ? `cannot be less than ${formatDuration(ttlMin)}` : undefined;
+}
+
+function created(ground: Ground, draft: Draft): Token {
+  const { record } = draft;
+  const fault = record.id === "" ? undefined : idLookupFault(record.id);
+  if (fault !== undefined) throw refused(`Failed acl token lookup by accessor: failed acl token lookup: index error: ${fault}`);
+  checkChosenId(ground, "AccessorID", record.id);
+  checkChosenId(ground, "SecretID", record.secret);
+  if (record.id !== "" && record.id.toLowerCase() === record.secret.toLowerCase())
+    throw refused("Invalid Token: SecretID must differ from the AccessorID, which is public");
+  if (record.authMethod !== "") throw refused("AuthMethod field is disallowed outside of Login");
+  const now = Math.floor(ground.clock.wall());
+  return newToken(ground, { ...record, created: now, expires: expiryOf(draft, now), ...rightsOf(ground, record) });
+}
+
+function expiryOf({ record, ttl = 0 }: Draft, now: EpochMillis): EpochMillis | undefined {
+  if (ttl < 0) throw refused(`Token Expiration TTL '${formatDuration(ttl)}' should be > 0`);
+  if (ttl > 0 && record.expires !== undefined) throw refused("Token Expiration TTL and Expiration Time cannot both be set");
+  const expires = ttl > 0 ? now + Math.floor(ttl) : record.expires;
+  if (expires === undefined) return undefined;
+  if (expires < now) throw refused("ExpirationTime cannot be before CreateTime");
+  const fault = ttlFault(expires - now);
+  if (fault !== undefined) throw refused(`ExpirationTime ${fault} in the future (was ${formatDuration(expires - now)})`);
+  return expires;
+}
+
+function replaced(ground: Ground, { record, ttl = 0 }: Draft): Token {
+  const { id, description } = record;
+  const before = findValid(ground, id);
+  if (before === undefined) throw refused(`Cannot find token ${goQuote(id)}`);
+  if (record.secret !== "" && findBySecret(ground, record.secret)?.id !== before.id)
+    throw refused("Changing a tokens SecretID is not permitted");
+  if (record.isLocal !== before.isLocal) throw refused(`cannot toggle local mode of ${id}`);
+  if (record.authMethod !== "" && record.authMethod !== before.authMethod) throw refused(`Cannot change AuthMethod of ${id}`);
+  if (ttl !== 0 || (record.expires ?? before.expires) !== before.expires) throw refused(`Cannot change expiration time of ${id}`);
+  const { createIndex: _created, modifyIndex: _modified, ...kept } = before;
+  return hashed(ground.crypto, { ...kept, description, ...rightsOf(ground, record) });
+}
+
+function rightsOf(ground: Ground, token: Token) {
+  return {
+    ...checkedSources(ground, token, { noun: "token", isLocal: token.isLocal }),
+    roles: checkedLinks(ground, "roles", token.roles),
+  };
+}
+
+function findValid(ground: Ground, id: string): TokenRecord | undefined {
+  const token = find(ground, "tokens", id);
+  return token?.expires !== undefined && token.expires <= ground.clock.wall() ? undefined : token;
+}

@@ -1,0 +1,107 @@
+/** The leader writes the built-in records of ACLs, and deletes the tokens that have expired. */
+import { anonymous } from "../../acl/acl.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
+import { topics, type Unwatch } from "../../catalog/watch.ts";
+import { isPrimary } from "../../config/acl.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import type { Logger, Timer } from "../../ports/mod.ts";
+import { messageOf } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+import { find, findBySecret, globalManagement, type Ground, hashed, managementToken, newToken } from "../acl/records.ts";
+import type { LedGroup } from "./led-group.ts";
+
+export interface AclDutiesOptions extends Ground {
+  readonly catalog: Pick<Catalog, "evaluate" | "watches">;
+  readonly config: Pick<AgentConfig, "acl" | "datacenter">;
+  readonly group: Pick<LedGroup, "write">;
+  readonly logger: Logger;
+}
+
+/** Of local and of global tokens, in one round. Readers ignore expired tokens, so there is no hurry. */
+const reapedMax = 1000;
+const roundPauseMin: Millis = 1000;
+/** Expiry is wall time, which may jump. */
+const roundPauseMax: Millis = 60_000;
+
+export class AclDuties {
+  readonly #options: AclDutiesOptions;
+  #unwatch: Unwatch | undefined;
+  #timer: Timer | undefined;
+  #isReaping = false;
+
+  constructor(options: AclDutiesOptions) {
+    this.#options = options;
+  }
+
+  /** Writes the records that are missing. Secondary datacenters get them by replication. */
+  async initialise(): Promise<void> {
+    const ground = this.#options;
+    const { config, catalog, crypto, group, logger } = ground;
+    if (!config.acl.isEnabled || !isPrimary(config)) return;
+    // All are proposed in one turn, so that they enter the log before any request to this leader.
+    const writes: Promise<unknown>[] = [];
+    if (find(ground, "policies", globalManagement.id) === undefined)
+      writes.push(group.write({ kind: "aclPut", table: "policies", index: 0, record: hashed(crypto, globalManagement) }));
+    const secret = config.acl.initialManagement;
+    if (secret !== "" && findBySecret(ground, secret) === undefined) {
+      const token = managementToken(ground, { description: "Master Token", secret });
+      const isFirst = catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" }).answer === 0;
+      writes.push(
+        group.write(
+          isFirst ? { kind: "aclBootstrap", token, resetIndex: 0 } : { kind: "aclPut", table: "tokens", record: token },
+        ),
+      );
+      logger.log("info", "creating the management token of the configuration", { accessorID: token.id });
+    }
+    if (find(ground, "tokens", anonymous.accessor) === undefined) {
+      const record = newToken(ground, { id: anonymous.accessor, secret: anonymous.secret, description: "Anonymous Token" });
+      writes.push(group.write({ kind: "aclPut", table: "tokens", index: 0, record }));
+    }
+    await Promise.all(writes);
+  }
+
+  start(): void {
+    const { config, catalog } = this.#options;
+    if (!config.acl.isEnabled) return;
+    this.#unwatch ??= catalog.watches.watch([topics.acl("tokens")], () => this.#arm());
+    this.#arm();
+  }
+
+  stop(): void {
+    this.#unwatch?.();
+    this.#unwatch = undefined;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  /** A running timer is early enough for a new token, which lives for at least the longest pause. */
+  #arm(): void {
+    if (this.#unwatch === undefined || this.#timer !== undefined || this.#isReaping) return;
+    const { clock } = this.#options;
+    const next = Math.min(...this.#expiring(1).flatMap(({ expires }) => expires ?? []));
+    if (!Number.isFinite(next)) return;
+    this.#timer = clock.after(Math.min(roundPauseMax, Math.max(roundPauseMin, next - clock.wall())), () => void this.#reap());
+  }
+
+  async #reap(): Promise<void> {
+    const { clock, group, logger } = this.#options;
+    this.#timer = undefined;
+    this.#isReaping = true;
+    const expired = this.#expiring(reapedMax).filter(({ expires }) => expires !== undefined && expires <= clock.wall());
+    if (expired.length > 0) logger.log("info", "deleting expired ACL tokens", { amount: expired.length });
+    try {
+      await Promise.all(expired.map(({ id }) => group.write({ kind: "aclDelete", table: "tokens", id })));
+    } catch (error) {
+      logger.log("error", "failed to delete expired ACL tokens", { error: messageOf(error) });
+    }
+    this.#isReaping = false;
+    this.#arm();
+  }
+
+  /** Global tokens belong to the primary datacenter. */
+  #expiring(rowsMax: number) {
+    const { config, catalog } = this.#options;
+    const localities = isPrimary(config) ? [true, false] : [true];
+    return localities.flatMap((isLocal) => catalog.evaluate<"aclExpiring">({ kind: "aclExpiring", isLocal, rowsMax }).answer);
+  }
+}

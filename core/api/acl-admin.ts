@@ -1,0 +1,73 @@
+/** Changes tokens, policies, roles, auth methods and binding rules. The store reads them. */
+import type { AclDraft } from "../acl/structs.ts";
+import type { AclRecords, AclTable, TokenRecord } from "../catalog/acl-records.ts";
+import type { EpochMillis, LogIndex } from "../types/ids.ts";
+import type { StringMap } from "../types/json.ts";
+import type { ReadOptions } from "./store.ts";
+
+export interface AclAdminApi {
+  /**
+   * Carries a request out in the datacenter that owns its record. Rejects like a write of the store,
+   * with `permission-denied`, and with `rejected` and Consul's text if the record is invalid.
+   */
+  perform<Request extends AclRequest>(request: Request, options?: Partial<ReadOptions>): Promise<AclResults[Request["kind"]]>;
+}
+
+/** The first three need "acl:write", and the others no permission. */
+export type AclRequest =
+  /** Creates a record, or replaces it as a whole. */
+  | ({ readonly kind: "put" } & AclDraft)
+  /** A missing record is no error. */
+  | { readonly kind: "delete"; readonly table: AclTable; readonly id: string }
+  /** With "", the new token keeps the description. */
+  | { readonly kind: "clone"; readonly id: string; readonly description: string }
+  /** Makes the first management token. With "", its secret is random. */
+  | { readonly kind: "bootstrap"; readonly secret: string }
+  | { readonly kind: "login"; readonly authMethod: string; readonly bearer: string; readonly meta: StringMap }
+  /** Deletes the caller's token, if a login made it. */
+  | { readonly kind: "logout" }
+  /** Reads the caller's token. */
+  | { readonly kind: "self" }
+  | { readonly kind: "replication" };
+
+export type AclRequestOf<Kind extends AclRequest["kind"]> = Extract<AclRequest, { readonly kind: Kind }>;
+
+export interface AclResults {
+  readonly put: AclRecords[AclTable];
+  readonly delete: undefined;
+  readonly clone: TokenRecord;
+  readonly bootstrap: TokenRecord;
+  readonly login: TokenRecord;
+  readonly logout: undefined;
+  readonly self: TokenRecord | undefined;
+  /** Undefined in the primary datacenter. */
+  readonly replication: AclReplication | undefined;
+}
+
+/** How far a secondary datacenter has copied the records of the primary one. */
+export interface AclReplication {
+  readonly isRunning: boolean;
+  readonly source: string;
+  readonly includesTokens: boolean;
+  /** Indexes of the primary datacenter. */
+  readonly indexes: Readonly<Record<"policies" | "roles" | "tokens", LogIndex>>;
+  readonly lastSuccess: EpochMillis | undefined;
+  readonly lastError: EpochMillis | undefined;
+  readonly lastErrorMessage: string;
+}
+
+/** Consul's struct, for JSON and for RPC. */
+export function writeReplication<Time>(status: AclReplication | undefined, time: (time: EpochMillis | undefined) => Time) {
+  return {
+    Enabled: status !== undefined,
+    Running: status?.isRunning ?? false,
+    SourceDatacenter: status?.source ?? "",
+    ReplicationType: status === undefined ? "" : status.includesTokens ? "tokens" : "policies",
+    ReplicatedIndex: status?.indexes.policies ?? 0,
+    ReplicatedRoleIndex: status?.indexes.roles ?? 0,
+    ReplicatedTokenIndex: status?.indexes.tokens ?? 0,
+    LastSuccess: time(status?.lastSuccess),
+    LastError: time(status?.lastError),
+    ...(status?.lastErrorMessage ? { LastErrorMessage: status.lastErrorMessage } : {}),
+  };
+}

@@ -1,0 +1,144 @@
+/**
+ * The service ACL. This file has the requests of core/api/acl-admin.ts.
+ *
+ *   acl-reads.ts   queries      acl-resolve.ts   the rights behind a secret      acl-wire.ts   records
+ */
+import { readDraft, writeDraft } from "../acl/structs.ts";
+import { type AclAdminApi, type AclReplication, type AclRequest, type AclResults, writeReplication } from "../api/acl-admin.ts";
+import { aclTableNames } from "../catalog/acl-tables.ts";
+import { Fields } from "../codec/fields.ts";
+import type { Encodable, Value } from "../codec/msgpack.ts";
+import type { Clock } from "../ports/clock.ts";
+import { unreachable } from "../types/errors.ts";
+import { aclReadHandlers } from "./acl-reads.ts";
+import { type GrantsSource, ownTokenCall, ownTokenHandler, resolveHandler } from "./acl-resolve.ts";
+import { decodeAclRecord, encodeAclRecord, wireNames, wireReader, wireWriter } from "./acl-wire.ts";
+import { type Call, type NamedHandler, readCall, refusing, type Served, writeCall } from "./method.ts";
+import { decodeQueryOptions } from "./query-options.ts";
+import { encodeMap, encodeTime, indexField, timeField } from "./wire-values.ts";
+
+/** The call for a request. `secret` is the token with which it will be sent. */
+export function aclCall<Request extends AclRequest>(
+  request: Request,
+  secret: string | undefined,
+): Call<AclResults[Request["kind"]]>;
+export function aclCall(request: AclRequest, secret = ""): Call<unknown> {
+  const token = (reply: Value) => decodeAclRecord("tokens", new Fields(reply));
+  switch (request.kind) {
+    case "put": {
+      const { one, draft } = wireNames[request.table];
+      const args = { [draft]: writeDraft(request, wireWriter), Create: request.isNew === true };
+      return writeCall(`ACL.${one}Set`, args, (reply) => decodeAclRecord(request.table, new Fields(reply)));
+    }
+    case "delete": {
+      const { one, id } = wireNames[request.table];
+      return writeCall(`ACL.${one}Delete`, { [id]: request.id }, () => undefined);
+    }
+    case "clone":
+      return writeCall("ACL.TokenClone", { ACLToken: { AccessorID: request.id, Description: request.description } }, token);
+    case "bootstrap":
+      return writeCall("ACL.BootstrapTokens", { BootstrapSecret: request.secret }, token);
+    case "login": {
+      const auth = { AuthMethod: request.authMethod, BearerToken: request.bearer, Meta: encodeMap(request.meta) };
+      // Consul's servers refuse a login that comes with a token.
+      return writeCall("ACL.Login", { Auth: auth, Token: "" }, token);
+    }
+    case "logout":
+      return writeCall("ACL.Logout", {}, () => undefined);
+    case "self":
+      return ownTokenCall(secret);
+    case "replication":
+      return readCall("ACL.ReplicationStatus", {}, (reply) => decodeReplication(new Fields(reply)));
+    default:
+      return unreachable(request);
+  }
+}
+
+/** With ACLs off, each method says so. Consul's agents recognise that text. */
+export function aclHandlers(
+  served: Served & { readonly clock: Clock },
+  admin: AclAdminApi & GrantsSource,
+): readonly NamedHandler[] {
+  const { acl, datacenter } = served.config();
+  const removed = refusing("The legacy ACL system was removed: use tokens and policies");
+  const handlers: readonly NamedHandler[] = [
+    ...requestHandlers(admin),
+    ...aclReadHandlers(served, ownTokenHandler(admin, datacenter)),
+    ["ACL.PolicyResolve", resolveHandler(admin, "policies")],
+    ["ACL.RoleResolve", resolveHandler(admin, "roles")],
+    ...["Apply", "Bootstrap", "Get", "GetPolicy", "List"].map((name): NamedHandler => [`ACL.${name}`, removed]),
+  ];
+  return acl.isEnabled ? handlers : handlers.map(([method]) => [method, refusing("ACL support disabled")]);
+}
+
+function requestHandlers(admin: AclAdminApi): readonly NamedHandler[] {
+  const handler = <const Request extends AclRequest>(
+    name: string,
+    decode: (args: Fields) => Request,
+    encode: (result: AclResults[Request["kind"]]) => Encodable,
+  ): NamedHandler => [
+    `ACL.${name}`,
+    async (args, { cancel }) => {
+      const { token, consistency } = decodeQueryOptions(args);
+      return encode(await admin.perform(decode(args), { token, consistency, cancel }));
+    },
+  ];
+  const token = (record: AclResults["login"]) => encodeAclRecord("tokens", record);
+  const clone = (given: Fields) =>
+    ({ kind: "clone", id: given.text("AccessorID"), description: given.text("Description") }) as const;
+  const login = (auth: Fields) =>
+    ({
+      kind: "login",
+      authMethod: auth.text("AuthMethod"),
+      bearer: auth.text("BearerToken"),
+      meta: auth.textMap("Meta"),
+    }) as const;
+  return [
+    ...aclTableNames.flatMap((table) => {
+      const { one, id, draft } = wireNames[table];
+      return [
+        handler(
+          `${one}Set`,
+          (args) => ({ kind: "put", ...readDraft(table, wireReader(args.fields(draft))), isNew: args.flag("Create") }),
+          (record) => encodeAclRecord(table, record),
+        ),
+        // Consul's agents expect a text or a flag, and ignore it. Nil fits both.
+        handler(
+          `${one}Delete`,
+          (args) => ({ kind: "delete", table, id: args.text(id) }),
+          () => null,
+        ),
+      ];
+    }),
+    handler("TokenClone", (args: Fields) => clone(args.fields("ACLToken")), token),
+    handler("BootstrapTokens", (args: Fields) => ({ kind: "bootstrap", secret: args.text("BootstrapSecret") }), token),
+    handler("Login", (args: Fields) => login(args.fields("Auth")), token),
+    handler(
+      "Logout",
+      () => ({ kind: "logout" }),
+      () => true,
+    ),
+    handler(
+      "ReplicationStatus",
+      () => ({ kind: "replication" }),
+      (status) => writeReplication(status, encodeTime),
+    ),
+  ];
+}
+
+function decodeReplication(fields: Fields): AclReplication | undefined {
+  if (!fields.flag("Enabled")) return undefined;
+  return {
+    isRunning: fields.flag("Running"),
+    source: fields.text("SourceDatacenter"),
+    includesTokens: fields.text("ReplicationType") === "tokens",
+    indexes: {
+      policies: indexField(fields, "ReplicatedIndex"),
+      roles: indexField(fields, "ReplicatedRoleIndex"),
+      tokens: indexField(fields, "ReplicatedTokenIndex"),
+    },
+    lastSuccess: timeField(fields, "LastSuccess"),
+    lastError: timeField(fields, "LastError"),
+    lastErrorMessage: fields.text("LastErrorMessage"),
+  };
+}

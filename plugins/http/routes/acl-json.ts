@@ -1,0 +1,161 @@
+/** The records of ACLs in the JSON of requests and replies. */
+import { type StructReader, type StructWriter, writeStruct } from "../../../core/acl/structs.ts";
+import type { AclRecords, AclTable } from "../../../core/catalog/acl-records.ts";
+import { formatDuration, parseDuration } from "../../../core/go/duration.ts";
+import { JsonError, readJson } from "../../../core/go/json.ts";
+import {
+  any,
+  bool,
+  custom,
+  type Decoded,
+  decode,
+  type GoFields,
+  type GoType,
+  map,
+  slice,
+  string,
+  struct,
+  uint64,
+} from "../../../core/go/json-decode.ts";
+import { jsonValue } from "../../../core/go/json-write.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import type { Bytes } from "../../../core/types/bytes.ts";
+import type { EpochMillis } from "../../../core/types/ids.ts";
+import type { Json, JsonObject } from "../../../core/types/json.ts";
+import { fields, flag, list, number, text, texts } from "../bodies.ts";
+import { Refusal } from "../reply.ts";
+
+export function recordJson<Table extends AclTable>(table: Table, record: AclRecords[Table]): JsonObject {
+  return writeStruct(table, record, jsonWriter);
+}
+
+/** A record in a list, without the rules of a policy and the configuration of an auth method. */
+export function listedJson(table: AclTable, record: AclRecords[AclTable]): JsonObject {
+  const { Rules: _rules, Config: _config, ...listed } = recordJson(table, record);
+  if (!("rules" in record)) return listed;
+  return { ID: record.id, Name: record.name, Description: record.description, Datacenters: null, ...listed };
+}
+
+const zeroTime = "0001-01-01T00:00:00Z";
+
+/** RFC 3339 as Go writes it. */
+export function timeJson(time: EpochMillis | undefined): string {
+  return time === undefined ? zeroTime : new Date(time).toISOString().replace(/\.?0*Z$/, "Z");
+}
+
+const jsonWriter: StructWriter<Json> = {
+  time: timeJson,
+  duration: formatDuration,
+  hash: (base64) => base64,
+  // Go sorts the keys of a map.
+  json: (object) => JSON.parse(jsonValue(object)),
+};
+
+export function badRequest(reason: string): Refusal {
+  return new Refusal(400, `Bad request: ${reason}`);
+}
+
+/** Throws 400 with a text that begins with `failure`. */
+export function decodeBody(body: Bytes, type: GoType, failure: string): StructReader {
+  try {
+    return jsonReader(decode(type, readJson(body), { unknownFields: "refuse" }));
+  } catch (error) {
+    throw error instanceof JsonError ? badRequest(`${failure}: ${error.message}`) : error;
+  }
+}
+
+function jsonReader(value: Decoded): StructReader {
+  const given = fields(value) ?? {};
+  return {
+    text: (name) => text(given[name]),
+    texts: (name) => texts(given[name]),
+    flag: (name) => flag(given[name]),
+    struct: (name) => jsonReader(given[name]),
+    structs: (name) => list(given[name]).map(jsonReader),
+    time: (name) => given[name] as EpochMillis | undefined,
+    duration: (name) => number(given[name]),
+    // Clients send back the hash that they read. The server computes its own.
+    hash: () => "",
+    json: (name) => (given[name] ?? {}) as JsonObject,
+  };
+}
+
+const time = custom(string, (value) => {
+  if (typeof value !== "string" || value === zeroTime) return undefined;
+  const parsed = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/.test(value) ? Date.parse(value) : Number.NaN;
+  if (Number.isNaN(parsed))
+    throw new JsonError(`parsing time ${goQuote(value)}: expected RFC 3339, such as "2030-01-02T15:04:05Z"`);
+  return parsed;
+});
+
+/** A text such as "10m", or nanoseconds. */
+const duration = custom(any, (value) => {
+  if (value === null || value === "") return 0;
+  if (typeof value === "number" && Math.abs(value) < 2 ** 63) return value / 1e6;
+  const parsed = parseDuration(typeof value === "string" ? value : JSON.stringify(value));
+  if (parsed.kind === "invalid") throw new JsonError(parsed.problem);
+  return parsed.millis;
+});
+
+const enterprise = { neutral: "default", refusal: "this is a feature of Consul Enterprise" };
+const laterFields = { Namespace: enterprise, Partition: enterprise, AuthMethodNamespace: enterprise, NamespaceRules: enterprise };
+
+function record(name: string, own: GoFields): GoType {
+  return struct(`structs.${name}`, { ...own, Description: string, CreateIndex: uint64, ModifyIndex: uint64 }, laterFields);
+}
+
+const links = (name: string): GoType => slice(struct(`structs.${name}`, { ID: string, Name: string }));
+const variables = struct("structs.ACLTemplatedPolicyVariables", { Name: string });
+const identities: GoFields = {
+  ServiceIdentities: slice(struct("structs.ACLServiceIdentity", { ServiceName: string, Datacenters: slice(string) })),
+  NodeIdentities: slice(struct("structs.ACLNodeIdentity", { NodeName: string, Datacenter: string })),
+  TemplatedPolicies: slice(
+    struct("structs.ACLTemplatedPolicy", {
+      TemplateID: string,
+      TemplateName: string,
+      TemplateVariables: variables,
+      Datacenters: slice(string),
+    }),
+  ),
+};
+
+export const recordBodies: Readonly<Record<AclTable, GoType>> = {
+  tokens: record("ACLToken", {
+    AccessorID: string,
+    SecretID: string,
+    Policies: links("ACLTokenPolicyLink"),
+    Roles: links("ACLTokenRoleLink"),
+    ...identities,
+    Rules: string,
+    Local: bool,
+    AuthMethod: string,
+    ExpirationTime: time,
+    ExpirationTTL: duration,
+    CreateTime: time,
+    Hash: string,
+  }),
+  policies: record("ACLPolicy", { ID: string, Name: string, Rules: string, Datacenters: slice(string), Hash: string }),
+  roles: record("ACLRole", { ID: string, Name: string, Policies: links("ACLRolePolicyLink"), ...identities, Hash: string }),
+  authMethods: record("ACLAuthMethod", {
+    Name: string,
+    Type: string,
+    DisplayName: string,
+    MaxTokenTTL: duration,
+    TokenLocality: string,
+    Config: map(any),
+  }),
+  bindingRules: record("ACLBindingRule", {
+    ID: string,
+    AuthMethod: string,
+    Selector: string,
+    BindType: string,
+    BindName: string,
+    BindVars: variables,
+  }),
+};
+export const loginBody = struct(
+  "structs.ACLLoginParams",
+  { AuthMethod: string, BearerToken: string, Meta: map(string) },
+  laterFields,
+);
+export const bootstrapBody = struct("api.BootstrapRequest", { BootstrapSecret: string });

@@ -1,0 +1,169 @@
+/** /v1/acl/: tokens, policies, roles, auth methods and binding rules; bootstrap, login and logout. */
+import { unknownToken } from "../../../core/acl/denial.ts";
+import { type AclDraft, readDraft } from "../../../core/acl/structs.ts";
+import { type AclRequest, writeReplication } from "../../../core/api/acl-admin.ts";
+import type { AclTable } from "../../../core/catalog/acl-records.ts";
+import { jsonInOrder } from "../../../core/go/json-write.ts";
+import type { Json, StringMap } from "../../../core/types/json.ts";
+import { jsonBodyBytesMax } from "../bodies.ts";
+import type { ApiContext } from "../context.ts";
+import type { HttpReply, HttpRequest, Method, Route } from "../extension.ts";
+import { isPretty, readParameters, refuseNamespace, writeOptions } from "../query.ts";
+import { jsonReply, textReply } from "../reply.ts";
+import { metaHeaders } from "../shared.ts";
+import { badRequest, bootstrapBody, decodeBody, loginBody, recordBodies, recordJson, timeJson } from "./acl-json.ts";
+import { readExpanded, readList, readRecord } from "./acl-reads.ts";
+
+/** A table with its paths, and with the words that Consul's errors have for it. */
+interface Collection {
+  readonly table: AclTable;
+  readonly one: string;
+  readonly many: string;
+  readonly noun: string;
+  readonly struct: string;
+  readonly id: string;
+}
+
+const tokens: Collection = { table: "tokens", one: "token", many: "tokens", noun: "token", struct: "Token", id: "Accessor ID" };
+const policies: Collection = { table: "policies", one: "policy", many: "policies", noun: "policy", struct: "Policy", id: "ID" };
+const roles: Collection = { table: "roles", one: "role", many: "roles", noun: "role", struct: "Role", id: "ID" };
+const collections: readonly Collection[] = [
+  tokens,
+  policies,
+  roles,
+  { table: "authMethods", one: "auth-method", many: "auth-methods", noun: "auth method", struct: "AuthMethod", id: "Name" },
+  { table: "bindingRules", one: "binding-rule", many: "binding-rules", noun: "binding rule", struct: "BindingRule", id: "ID" },
+];
+
+const legacyRoutes: Readonly<Record<string, Method>> = {
+  create: "PUT",
+  update: "PUT",
+  "destroy/": "PUT",
+  "info/": "GET",
+  "clone/": "PUT",
+  list: "GET",
+  "rules/translate": "POST",
+  "rules/translate/": "GET",
+};
+const removed = textReply(
+  410,
+  "Endpoint for the legacy ACL system was removed in Consul 1.11. Use /v1/acl/token and /v1/acl/policy",
+);
+
+export function aclRoutes(context: ApiContext): readonly Route[] {
+  const route = (
+    path: string,
+    methods: readonly Method[],
+    needs: NonNullable<Route["needs"]>,
+    handle: Route["handle"],
+  ): Route => ({
+    path: `/v1/acl/${path}`,
+    methods,
+    needs,
+    handle(request) {
+      refuseNamespace(request);
+      return handle(request);
+    },
+  });
+  const byName = (collection: Collection, kind: "aclPolicy" | "aclRole"): Route =>
+    route(`${collection.one}/name/`, ["GET"], "store", (request) => {
+      if (request.rest === "") throw badRequest(`Missing ${collection.noun} Name`);
+      return readRecord(context, request, collection, { kind, by: "name", value: request.rest });
+    });
+  return whenAclsOn(context, [
+    ...collections.flatMap((collection) => [
+      route(collection.many, ["GET"], "store", (request) => readList(context, request, collection.table)),
+      route(collection.one, ["PUT"], "inside", (request) => put(context, request, collection)),
+      route(`${collection.one}/`, ["GET", "PUT", "DELETE"], "inside", (request) => onRecord(context, request, collection)),
+    ]),
+    byName(policies, "aclPolicy"),
+    byName(roles, "aclRole"),
+    route("token/self", ["GET"], "inside", (request) => self(context, request)),
+    route("bootstrap", ["PUT"], "open", (request) => bootstrap(context, request)),
+    route("login", ["POST"], "open", (request) => login(context, request)),
+    route("logout", ["POST"], "inside", async (request) => {
+      await perform(context, request, { kind: "logout" });
+      return reply(context, request, true);
+    }),
+    route("replication", ["GET"], "open", async (request) =>
+      reply(context, request, writeReplication(await perform(context, request, { kind: "replication" }), timeJson)),
+    ),
+    ...Object.entries(legacyRoutes).map(([path, method]) => route(path, [method], "open", () => removed)),
+  ]);
+}
+
+/** With ACLs off, the routes answer 401, as Consul's do. */
+export function whenAclsOn({ agent }: ApiContext, routes: readonly Route[]): readonly Route[] {
+  if (agent.config.acl.isEnabled) return routes;
+  return routes.map((route) => ({ ...route, handle: () => textReply(401, "ACL support disabled") }));
+}
+
+const cloneSuffix = "/clone";
+
+async function onRecord(context: ApiContext, request: HttpRequest, collection: Collection): Promise<HttpReply> {
+  const { method, rest: id } = request;
+  const { table, noun } = collection;
+  if (method === "PUT")
+    return table === "tokens" && id.endsWith(cloneSuffix) ? clone(context, request) : put(context, request, collection);
+  if (id === "") throw badRequest(`Missing ${noun} ${table === "authMethods" ? "name" : "ID"}`);
+  if (method === "DELETE") {
+    await perform(context, request, { kind: "delete", table, id });
+    return reply(context, request, true);
+  }
+  const isExpanded = table === "tokens" && request.query.has("expanded") && request.query.get("expanded") !== "false";
+  return isExpanded ? readExpanded(context, request) : readRecord(context, request, collection);
+}
+
+async function put(context: ApiContext, request: HttpRequest, collection: Collection): Promise<HttpReply> {
+  const { table, noun, struct } = collection;
+  const given = await draftOf(request, collection);
+  const isNew = request.rest === "";
+  const id = given.record.id || request.rest;
+  if (isNew && id !== "" && table !== "tokens" && table !== "authMethods")
+    throw badRequest(`Cannot specify the ID when creating a new ${noun}`);
+  if (!isNew && id !== request.rest) throw badRequest(`${struct} ${collection.id} in URL and payload do not match`);
+  const draft = { ...given, isNew, record: { ...given.record, id } } as AclDraft;
+  return reply(context, request, recordJson(table, await perform(context, request, { kind: "put", ...draft })));
+}
+
+async function clone(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const { description } = (await draftOf(request, tokens)).record;
+  const token = await perform(context, request, { kind: "clone", id: request.rest.slice(0, -cloneSuffix.length), description });
+  return reply(context, request, recordJson("tokens", token));
+}
+
+async function self(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const token = await context.agent.aclAdmin.perform({ kind: "self" }, readParameters(request, context.agent).options);
+  if (token === undefined) throw unknownToken();
+  return reply(
+    context,
+    request,
+    recordJson("tokens", token),
+    metaHeaders({ index: token.modifyIndex, knownLeader: true, lastContact: 0 }),
+  );
+}
+
+async function bootstrap(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const body = await request.body(jsonBodyBytesMax);
+  const secret = body.length === 0 ? "" : decodeBody(body, bootstrapBody, "Request decoding failed").text("BootstrapSecret");
+  const token = await perform(context, request, { kind: "bootstrap", secret });
+  return reply(context, request, { ID: token.secret, ...recordJson("tokens", token) });
+}
+
+async function login(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const body = decodeBody(await request.body(jsonBodyBytesMax), loginBody, "Failed to decode request body");
+  const given = { authMethod: body.text("AuthMethod"), bearer: body.text("BearerToken"), meta: body.json("Meta") as StringMap };
+  return reply(context, request, recordJson("tokens", await perform(context, request, { kind: "login", ...given })));
+}
+
+async function draftOf(request: HttpRequest, { table, struct }: Collection): Promise<AclDraft> {
+  return readDraft(table, decodeBody(await request.body(jsonBodyBytesMax), recordBodies[table], `${struct} decoding failed`));
+}
+
+function perform<Request extends AclRequest>({ agent }: ApiContext, request: HttpRequest, asked: Request) {
+  return agent.aclAdmin.perform(asked, writeOptions(request, agent));
+}
+
+function reply({ agent }: ApiContext, request: HttpRequest, body: Json, headers: readonly string[] = []): HttpReply {
+  return jsonReply(jsonInOrder(body), isPretty(request, agent), 200, headers);
+}
