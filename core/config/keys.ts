@@ -87,7 +87,7 @@ const rows: readonly Row[] = [
   ["acl.down_policy", "string", none, "no", "built"],
   ["acl.default_policy", "string", none, "no", "built"],
   ["acl.enable_key_list_policy", "bool", none, "no", "built"],
-  ["acl.tokens.master", "string", "", "yes", "built"],
+  ["acl.tokens.master", "string", "", "no", "built"],
   ["acl.tokens.replication", "string", "", "yes", "built"],
   ["acl.tokens.agent_master", "string", "", "yes", "built"],
   ["acl.tokens.default", "string", "", "yes", "built"],

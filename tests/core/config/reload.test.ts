@@ -64,7 +64,7 @@ describe("a reload", () => {
 
   it("applies only fields whose keys are marked so, and all of those that are built", () => {
     const marked = configKeys.filter((row) => row.reloadable && row.status === "built").map((row) => row.key);
-    const sharesItsField = /^(check|service|dns_config\.soa\.(retry|expire|min_ttl)|changes\.max_bytes|kv_history\..*)$/;
+    const sharesItsField = /^(check|service|dns_config\.soa\.(retry|expire|min_ttl)|changes\.max_bytes|kv_history\..*|acl(?!\.tokens\.default).*)$/;
     assert.deepEqual([...reloadableFields.values()].sort(), marked.filter((key) => !sharesItsField.test(key)).sort());
   });
 });
