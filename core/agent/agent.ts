@@ -49,6 +49,7 @@ import { CoordinateSender } from "./local/coordinate.ts";
 import { Events } from "./events/events.ts";
 import { Denials } from "../acl/denials.ts";
 import { agentAcl } from "./guard/acl.ts";
+import { withDefaultToken } from "./guard/token-store.ts";
 import { LimitedStore } from "./limited-store.ts";
 import { LocalState } from "./local/local.ts";
 import { createPersisted } from "./local/persisted.ts";
@@ -157,7 +158,14 @@ export class Agent implements AgentApi {
     this.#role = this.#createRole(events);
     const { cluster } = this.#role;
     const { autopilot, snapshots, keyring, invites } = guardedOperations(this, this.#role);
-    const store = new LimitedStore(this.#role.store, clock, () => this.#config.limits, metrics);
+    // The servers of a client may have ACLs although the client has not.
+    const needsTokens = config.acl.isEnabled || !config.server;
+    const store = new LimitedStore(
+      needsTokens ? withDefaultToken(this.#role.store, this.tokens) : this.#role.store,
+      clock,
+      () => this.#config.limits,
+      metrics,
+    );
     this.store = store;
     this.acl = config.acl.isEnabled ? agentAcl(this.#role.acl, { ...runtime, config, tokens: this.tokens }) : withoutAcls;
     this.aclAdmin = agentAdmin(this.#role.aclAdmin, this.tokens);

@@ -45,8 +45,9 @@ export class LimitedStore implements StoreApi {
   readNow<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     consistency: Consistency,
+    token?: string,
   ): { readonly meta: ReadMeta; readonly answer: Answers[Kind] } | undefined {
-    const found = this.#isUnlimited() ? this.#store.readNow(query, consistency) : undefined;
+    const found = this.#isUnlimited() ? this.#store.readNow(query, consistency, token) : undefined;
     if (found !== undefined) this.#calls.add(1);
     return found;
   }
@@ -59,8 +60,8 @@ export class LimitedStore implements StoreApi {
     return this.#store.readShared(request, blocking);
   }
 
-  sharedNow<Rendered extends object>(key: string, consistency: Consistency): Shared<Rendered> | undefined {
-    const found = this.#isUnlimited() ? this.#store.sharedNow<Rendered>(key, consistency) : undefined;
+  sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined {
+    const found = this.#isUnlimited() ? this.#store.sharedNow<Rendered>(key, consistency, token) : undefined;
     if (found !== undefined) this.#calls.add(1);
     return found;
   }

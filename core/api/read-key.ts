@@ -6,17 +6,16 @@ type Part = string | boolean;
 
 /**
  * Two reads have the same key only if they ask the same query of the same datacenter, with the same
- * consistency and the same rights, and render the answer in the same way.
+ * consistency, and render the answer in the same way. The store adds the reader's rights.
  *
  * `rendering` names the function that renders, and lists everything it depends on besides the
  * answer: for example `["http", "/v1/kv/", "raw"]`.
  */
 export function readKey(query: Query, options: ReadOptions, rendering: readonly Part[]): string {
-  const { consistency, datacenter = "", token = "" } = options;
+  const { consistency, datacenter = "" } = options;
   let key = "";
   for (const part of rendering) key += written(part);
-  // The token stands for the rights of the reader. An identity that many tokens share belongs here.
-  key += consistency + written(datacenter) + written(token);
+  key += consistency + written(datacenter);
   const fields = query as Readonly<Record<string, unknown>>;
   for (const name in fields) if (fields[name] !== undefined) key += name + written(fields[name]);
   return key;

@@ -1,6 +1,6 @@
 /** Queries and commands of the catalog, in this datacenter or in another. */
 import type { Command, CommandResult } from "../catalog/commands.ts";
-import type { Answers, ItemOf, QueryKind, QueryOf } from "../catalog/queries.ts";
+import type { Answers, Evaluation, ItemOf, LongEvaluation, Query, QueryKind, QueryOf } from "../catalog/queries.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 
@@ -47,6 +47,8 @@ export interface ReadMeta {
   readonly knownLeader: boolean;
   /** The time since this server last heard from the leader. 0 on the leader. */
   readonly lastContact: Millis;
+  /** Set if rows were left out that the token may not read. */
+  readonly isNarrowed?: true;
 }
 
 export interface StoreApi {
@@ -67,13 +69,14 @@ export interface StoreApi {
   readNow<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     consistency: Consistency,
+    token?: string,
   ): { readonly meta: ReadMeta; readonly answer: Answers[Kind] } | undefined;
 
   /**
-   * Reads and renders once for many callers. All callers with the same `key` (read-key.ts) get the
-   * same `Rendered`, which is made once per change. If `blocking` asks for it, the read waits. All
-   * waiting reads of one key cost one evaluation per change, and each of them costs a few hundred
-   * bytes.
+   * Reads and renders once for many callers. All callers with the same `key` (read-key.ts) and
+   * the same rights get the same `Rendered`, which is made once per change. If `blocking` asks for
+   * it, the read waits. All waiting reads of one key cost one evaluation per change, and each of
+   * them costs a few hundred bytes.
    */
   readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
@@ -85,7 +88,7 @@ export interface StoreApi {
    * agent can answer by itself. Costs one look-up in a Map. HTTP and DNS answer most requests this
    * way.
    */
-  sharedNow<Rendered extends object>(key: string, consistency: Consistency): Shared<Rendered> | undefined;
+  sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined;
 
   /**
    * Sends a command to the leader, and waits until it is applied. Rejects with `no-leader`,
@@ -105,6 +108,8 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
   readonly key: string;
   readonly query: QueryOf<Kind>;
   readonly options: ReadOptions;
+  /** Only the guard sets this. */
+  readonly view?: CatalogView | undefined;
   readonly render: (answer: Answers[Kind], meta: ReadMeta) => Rendered;
   /**
    * Renders a list that is too long for a single turn. It takes the items one by one, and yields
@@ -117,7 +122,22 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
   ) => Generator<undefined, Rendered, undefined>;
 }
 
+/** The catalog as readers with certain rights see it. The methods are those of the catalog. */
+export interface CatalogView {
+  /** Sets the keys of its shared reads apart from all others. */
+  readonly keyPrefix: string;
+  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): Evaluation<Answers[Kind]>;
+  isLong(query: Query): boolean;
+  evaluateLong(query: Query): LongEvaluation | undefined;
+  /** Stops holding the index of the answer steady, if it is below `index`. */
+  forgetBelow(query: Query, index: LogIndex): void;
+}
+
 export interface Shared<Rendered extends object> {
   readonly meta: ReadMeta;
   readonly rendered: Rendered;
+}
+
+export function narrowedIf(isNarrowed: boolean | undefined, meta: ReadMeta): ReadMeta {
+  return isNarrowed === true ? { ...meta, isNarrowed } : meta;
 }

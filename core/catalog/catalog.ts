@@ -52,6 +52,8 @@ import { Tables } from "./tables.ts";
 import { runTxn, TreeRoom } from "./txn.ts";
 import { appliedTreesMax } from "../types/work-limits.ts";
 import { topics, Watches } from "./watch.ts";
+import type { Sight } from "./sight.ts";
+import { rowsOf } from "./rows.ts";
 
 /**
  * The maximum number of snapshots that are read at the same time. Each of them makes writes a
@@ -71,6 +73,7 @@ const tookNot: CommandResult = { kind: "took", effect: false };
 export class Catalog {
   /** Call `watches.flush()` after each batch of `apply`. */
   readonly watches = new Watches();
+  readonly rows = rowsOf(() => this.#tables);
   #tables = new Tables(this.watches);
   /** Log index of the last command applied. */
   #logIndex: LogIndex = 0;
@@ -274,12 +277,13 @@ export class Catalog {
 
   /**
    * Answers a query from the current state. Throws `rejected` with Consul's text for an invalid
-   * filter or session ID. The first overload infers the answer's type from the query.
+   * filter or session ID. The first overload infers the answer's type from the query. `sight`
+   * narrows the lists of keys, nodes, services, checks, sessions, coordinates and changes.
    */
-  evaluate<Kind extends QueryKind>(query: { readonly kind: Kind } & QueryOf<Kind>): Evaluation<Answers[Kind]>;
-  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): Evaluation<Answers[Kind]>;
-  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): Evaluation<Answers[Kind]> {
-    return evaluate<Kind>(this.#tables, query);
+  evaluate<Kind extends QueryKind>(query: { readonly kind: Kind } & QueryOf<Kind>, sight?: Sight): Evaluation<Answers[Kind]>;
+  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>, sight?: Sight): Evaluation<Answers[Kind]>;
+  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>, sight?: Sight): Evaluation<Answers[Kind]> {
+    return evaluate<Kind>(this.#tables, query, sight);
   }
 
   /**
@@ -294,8 +298,8 @@ export class Catalog {
    * Answers a query from the current state item by item, while commands are applied. Must be
    * released. Undefined when the answer is short or not a list. Throws as {@link evaluate} does.
    */
-  evaluateLong(query: Query): LongEvaluation | undefined {
-    return evaluateLong(this.#tables, query);
+  evaluateLong(query: Query, sight?: Sight): LongEvaluation | undefined {
+    return evaluateLong(this.#tables, query, sight);
   }
 
   /**

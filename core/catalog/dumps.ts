@@ -17,6 +17,7 @@ import type { CheckedInstance, CheckRecord, NodeInfo, NodeRecord } from "./recor
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
+import type { Sight } from "./sight.ts";
 
 type DumpQuery = QueryOf<"nodeDump"> | QueryOf<"serviceDump">;
 
@@ -30,29 +31,36 @@ export interface Dump {
 const shown: readonly Topic[] = [topics.nodes, topics.services, topics.checks];
 
 /** Throws `rejected` for an invalid filter. */
-export function dump(tables: Tables, query: DumpQuery, isInTurns: boolean): Dump {
+export function dump(tables: Tables, query: DumpQuery, isInTurns: boolean, sight?: Sight): Dump {
   const budget = filterBudget(isInTurns);
   const nodes = frozenNodes(tables);
   const items =
     query.kind === "nodeDump"
-      ? filtered(nodes, query.filter, nodeInfoFields, budget)
-      : filtered(instancesOf(nodes, query.serviceKind), query.filter, checkedInstanceFields, budget);
+      ? filtered<NodeInfo>(nodes, query.filter, nodeInfoFields, budget, sight && ((node) => sight.wholeNode(node as WholeNode)))
+      : filtered(
+          instancesOf(nodes, query.serviceKind),
+          query.filter,
+          checkedInstanceFields,
+          budget,
+          sight && ((row) => (sight.instance(row) ? row : undefined)),
+        );
   return { index: atLeastOne(tables.maxIndex(...shown)), wakes: shown, items };
 }
 
 /** A dump that is made at once. */
-export function wholeDump(tables: Tables, query: DumpQuery): Evaluation<Answers["nodeDump" | "serviceDump"]> {
-  const { index, wakes, items } = dump(tables, query, false);
+export function wholeDump(tables: Tables, query: DumpQuery, sight?: Sight): Evaluation<Answers["nodeDump" | "serviceDump"]> {
+  const { index, wakes, items } = dump(tables, query, false, sight);
   const answer = [...items].filter((item) => item !== undefined) as Answers["nodeDump"] | Answers["serviceDump"];
   return { index, answer, wakes, stales: [] };
 }
 
-export function nodeInfo(tables: Tables, { node: name }: QueryOf<"nodeInfo">): Evaluation<Answers["nodeInfo"]> {
+export function nodeInfo(tables: Tables, { node: name }: QueryOf<"nodeInfo">, sight?: Sight): Evaluation<Answers["nodeInfo"]> {
   const key = foldedKey(name);
   const node = tables.nodes.get(key);
+  const whole = node && { node, services: tables.services.rows(key), checks: tables.checks.rows(key) };
   return {
     index: atLeastOne(tables.maxIndex(...shown)),
-    answer: node && { node, services: tables.services.rows(key), checks: tables.checks.rows(key) },
+    answer: whole && sight ? sight.wholeNode(whole) : whole,
     wakes: [topics.node(name), topics.nodeServices(name), topics.nodeChecks(name)],
     stales: shown,
   };
@@ -93,10 +101,19 @@ function* instancesOf(nodes: Iterable<WholeNode>, kind: string | undefined): Gen
   }
 }
 
-function filtered<Row>(rows: Iterable<Row>, filter = "", fields: FieldTable<Row>, budget: Budget): Iterable<Row | undefined> {
+function filtered<Row>(
+  rows: Iterable<Row>,
+  filter = "",
+  fields: FieldTable<Row>,
+  budget: Budget,
+  narrow?: (row: Row) => Row | undefined,
+): Iterable<Row | undefined> {
   const matches = compileFilter(filter, fields, budget);
-  if (matches === undefined) return rows;
+  if (matches === undefined && narrow === undefined) return rows;
   return (function* () {
-    for (const row of rows) yield matches(row) ? row : undefined;
+    for (const whole of rows) {
+      const row = narrow === undefined ? whole : narrow(whole);
+      yield row !== undefined && matches?.(row) !== false ? row : undefined;
+    }
   })();
 }

@@ -12,9 +12,18 @@ import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { idPrefixKey } from "./uuid.ts";
 import { topics } from "./watch.ts";
+import type { Sight } from "./sight.ts";
 
-const nodeRows: Selectable<NodeRecord> = { fields: nodeFields, nodeOf: (node) => node.node };
-const checkRows: Selectable<CheckRecord> = { fields: checkFields, nodeOf: (check) => check.node };
+const nodeRows: Selectable<NodeRecord> = {
+  fields: nodeFields,
+  nodeOf: (node) => node.node,
+  isShown: (node, sight) => sight.node(node),
+};
+const checkRows: Selectable<CheckRecord> = {
+  fields: checkFields,
+  nodeOf: (check) => check.node,
+  isShown: (check, sight) => sight.check(check),
+};
 
 const nodesOnly: readonly Topic[] = [topics.nodes];
 const servicesOnly: readonly Topic[] = [topics.services];
@@ -27,27 +36,33 @@ const coordinatesToo: readonly Topic[] = [topics.coordinates];
 /** The shortest beginning of a node ID by which Consul finds nodes. */
 const idPrefixLengthMin = 2;
 
-export function nodes(tables: Tables, query: QueryOf<"nodes">): Selecting<Answers["nodes"]> {
-  const answer = select(tables, tables.nodes.rows(), query, nodeRows);
+export function nodes(tables: Tables, query: QueryOf<"nodes">, sight?: Sight): Selecting<Answers["nodes"]> {
+  const answer = select(tables, tables.nodes.rows(), query, nodeRows, sight);
   return { index: atLeastOne(tables.maxIndex(topics.nodes)), answer, wakes: nodesOnly, stales: nearTopics(query.near) };
 }
 
-export function services(tables: Tables, query: QueryOf<"services">): Selecting<Answers["services"]> {
+export function services(tables: Tables, query: QueryOf<"services">, sight?: Sight): Selecting<Answers["services"]> {
   const isWhole = (query.filter ?? "") === "" && !isNarrowed(query.nodeMeta);
   const wakes = isWhole ? servicesOnly : nodesAndServices;
-  return { index: atLeastOne(tables.maxIndex(...wakes)), answer: tagsByService(tables, query), wakes, stales: [] };
+  return { index: atLeastOne(tables.maxIndex(...wakes)), answer: tagsByService(tables, query, sight), wakes, stales: [] };
 }
 
-function* tagsByService(tables: Tables, { filter = "", nodeMeta: wanted = {} }: QueryOf<"services">): Steps<Answers["services"]> {
+function* tagsByService(
+  tables: Tables,
+  { filter = "", nodeMeta: wanted = {} }: QueryOf<"services">,
+  sight?: Sight,
+): Steps<Answers["services"]> {
   const matches = compileFilter(filter, instanceFields, filterBudget(tables.isFrozen));
   const tagsOf = new Map<string, Set<string>>();
   const narrowed = matches !== undefined || isNarrowed(wanted);
   let seen = 0;
   for (const service of tables.services.rows()) {
     if (matches !== undefined || ++seen % rowsBetweenPauses === 0) yield;
+    if (sight?.service(service) === false) continue;
     if (narrowed) {
       const node = tables.nodes.get(foldedKey(service.node));
-      if (node === undefined || !hasMeta(node, wanted) || matches?.({ node, service }) === false) continue;
+      if (node === undefined || sight?.node(node) === false) continue;
+      if (!hasMeta(node, wanted) || matches?.({ node, service }) === false) continue;
     }
     let tags = tagsOf.get(service.service);
     if (tags === undefined) {
@@ -71,7 +86,7 @@ export function findNode(tables: Tables, text: string): { readonly node: NodeRec
   return { node: byId ? nodeByIdPrefix(tables, text) : named, byId };
 }
 
-export function nodeServices(tables: Tables, query: QueryOf<"nodeServices">): Selecting<Answers["nodeServices"]> {
+export function nodeServices(tables: Tables, query: QueryOf<"nodeServices">, sight?: Sight): Selecting<Answers["nodeServices"]> {
   const { node, byId } = findNode(tables, query.node);
   // A search by ID waits for all nodes, because any node may come to match. A search by name waits
   // for that node only.
@@ -79,11 +94,11 @@ export function nodeServices(tables: Tables, query: QueryOf<"nodeServices">): Se
   if (node === undefined) {
     // Consul 1.8 answers 1 here, so that readers that wait for a node are not told of its end.
     const index = atLeastOne(tables.maxIndex(topics.nodeExtinctions));
-    return { index, answer: servicesOn(tables, undefined, query), wakes: [awaited], stales: lostNodes };
+    return { index, answer: servicesOn(tables, undefined, query, sight), wakes: [awaited], stales: lostNodes };
   }
   return {
     index: atLeastOne(tables.maxIndex(...nodesAndServices)),
-    answer: servicesOn(tables, node, query),
+    answer: servicesOn(tables, node, query, sight),
     wakes: [awaited, topics.nodeServices(node.node)],
     stales: nodesAndServices,
   };
@@ -94,10 +109,12 @@ function* servicesOn(
   tables: Tables,
   node: NodeRecord | undefined,
   { filter = "" }: QueryOf<"nodeServices">,
+  sight?: Sight,
 ): Steps<Answers["nodeServices"]> {
   const matches = compileFilter(filter, serviceFields, filterBudget(tables.isFrozen));
-  if (node === undefined) return undefined;
-  const services = tables.services.rows(foldedKey(node.node));
+  if (node === undefined || sight?.node(node) === false) return undefined;
+  const all = tables.services.rows(foldedKey(node.node));
+  const services = sight === undefined ? all : yield* filtered(all, (service) => sight.service(service));
   return { node, services: matches === undefined ? services : yield* filtered(services, matches) };
 }
 
@@ -113,8 +130,8 @@ function nodeByIdPrefix(tables: Tables, text: string): NodeRecord | undefined {
   return found.length === 1 ? found[0] : undefined;
 }
 
-export function nodeChecks(tables: Tables, query: QueryOf<"nodeChecks">): Selecting<Answers["nodeChecks"]> {
-  const answer = select(tables, tables.checks.rows(foldedKey(query.node)), query, checkRows);
+export function nodeChecks(tables: Tables, query: QueryOf<"nodeChecks">, sight?: Sight): Selecting<Answers["nodeChecks"]> {
+  const answer = select(tables, tables.checks.rows(foldedKey(query.node)), query, checkRows, sight);
   return {
     index: atLeastOne(tables.maxIndex(topics.checks)),
     answer,
@@ -123,8 +140,12 @@ export function nodeChecks(tables: Tables, query: QueryOf<"nodeChecks">): Select
   };
 }
 
-export function serviceChecks(tables: Tables, query: QueryOf<"serviceChecks">): Selecting<Answers["serviceChecks"]> {
-  const answer = select(tables, tables.checks.by("service", foldedKey(query.service)), query, checkRows);
+export function serviceChecks(
+  tables: Tables,
+  query: QueryOf<"serviceChecks">,
+  sight?: Sight,
+): Selecting<Answers["serviceChecks"]> {
+  const answer = select(tables, tables.checks.by("service", foldedKey(query.service)), query, checkRows, sight);
   const own = topics.serviceChecks(query.service);
   if (isNarrowed(query.nodeMeta)) {
     const index = tables.indexOf(topics.service(query.service)) ?? tables.maxIndex(topics.nodes, topics.services, topics.checks);
@@ -139,10 +160,14 @@ export function serviceChecks(tables: Tables, query: QueryOf<"serviceChecks">): 
   };
 }
 
-export function checksInState(tables: Tables, query: QueryOf<"checksInState">): Selecting<Answers["checksInState"]> {
+export function checksInState(
+  tables: Tables,
+  query: QueryOf<"checksInState">,
+  sight?: Sight,
+): Selecting<Answers["checksInState"]> {
   const any = query.state === "any";
   const rows = any ? tables.checks.rows() : tables.checks.by("status", query.state);
-  const answer = select(tables, rows, query, checkRows);
+  const answer = select(tables, rows, query, checkRows, sight);
   const own = any ? topics.checks : topics.checksInState(query.state);
   const stales = [...checksOnly, ...nearTopics(query.near)];
   if (isNarrowed(query.nodeMeta)) {

@@ -28,6 +28,7 @@ import { serfHealth } from "./nodes.ts";
 import type { Answers, Evaluation, ItemOf, LongEvaluation, QueryOf, Topic } from "./queries.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
+import type { Sight } from "./sight.ts";
 
 type Asked = QueryOf<"changes">;
 
@@ -51,8 +52,8 @@ export function areChangesLong(tables: Tables, query: Asked): boolean {
   return left < 0;
 }
 
-export function changes(tables: Tables, query: Asked): Evaluation<Answers["changes"]> {
-  const { wakes, stales, items, release } = longChanges(tables, query);
+export function changes(tables: Tables, query: Asked, sight?: Sight): Evaluation<Answers["changes"]> {
+  const { wakes, stales, items, release } = longChanges(tables, query, sight);
   const answer: ItemOf<"changes">[] = [];
   const all = items();
   let next = all.next();
@@ -61,13 +62,15 @@ export function changes(tables: Tables, query: Asked): Evaluation<Answers["chang
   return { index: next.value, answer, wakes, stales };
 }
 
-export function longChanges(tables: Tables, query: Asked): LongEvaluation {
+export function longChanges(tables: Tables, query: Asked, sight?: Sight): LongEvaluation {
   const { after, withoutValues } = query;
   const kinds = kindsOf(query);
   const tracks = kinds.map((kind) => tables.changes.tracks[kind]);
   const latest = atLeastOne(tables.lastIndex);
   const time = Math.max(tables.changes.firstTime, ...tracks.map(({ queue }) => queue.horizonTime));
-  const source = needsReset(tables, query, kinds) ? state(tables, query, kinds, latest) : logged(tables, query, kinds);
+  const source = needsReset(tables, query, kinds)
+    ? state(tables, query, kinds, latest, sight)
+    : logged(tables, query, kinds, sight);
   const waits = after !== undefined && after.position === undefined && tracks.every(({ milestone }) => milestone <= after.index);
   return {
     wakes: [...tracks.map((track) => track.milestoneTopic), ...topicsOf(query, kinds)],
@@ -103,7 +106,7 @@ function needsReset(tables: Tables, { after, resets }: Asked, kinds: readonly Lo
   return kinds.some((kind) => tables.changes.tracks[kind].queue.horizon > complete);
 }
 
-function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[]): Source {
+function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[], sight?: Sight): Source {
   const last = query.after === undefined ? query.last : undefined;
   const queues = last === 0 ? [] : kinds.map((kind) => tables.changes.tracks[kind].queue.freeze(query.after));
   const matches = matcher(query);
@@ -111,12 +114,13 @@ function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[]): Sou
     let silent = 0;
     let room = query.after === undefined ? Number.POSITIVE_INFINITY : changesPageBytes;
     let told: LogIndex = 0;
-    for (const [index, position, time, bytes, effect] of merged(queues)) {
+    for (const [index, position, time, bytes, whole] of merged(queues)) {
       if (room <= 0 && index > told) {
         source.pageEnd = told;
         return;
       }
-      if (matches(effect)) {
+      const effect = sight === undefined ? whole : sight.effect(whole);
+      if (effect !== undefined && matches(effect)) {
         room -= bytes;
         told = index;
         yield { id: `${index}-${position}`, index, time, isState: false, ...effect };
@@ -153,7 +157,7 @@ function* newest(all: Iterable<Change | undefined>, count: number): Generator<Ch
   yield* found.slice(Math.max(0, found.length - count));
 }
 
-function state(tables: Tables, query: Asked, kinds: readonly LoggedKind[], index: LogIndex): Source {
+function state(tables: Tables, query: Asked, kinds: readonly LoggedKind[], index: LogIndex, sight?: Sight): Source {
   const { leader, lastTime: time } = tables.changes;
   const mark = { index, time, isState: false, before: undefined, after: undefined };
   if (query.withoutState === true) return { changes: [{ id: String(index), kind: "reset", ...mark }], release: () => {} };
@@ -174,7 +178,8 @@ function state(tables: Tables, query: Asked, kinds: readonly LoggedKind[], index
     for (const kind of kinds) {
       for (const after of records[kind]) {
         const effect = { kind, before: undefined, after } as Effect;
-        if (matches(effect)) yield { id: "state", index, time, isState: true, ...effect };
+        if (matches(effect) && (sight === undefined || sight.effect(effect) !== undefined))
+          yield { id: "state", index, time, isState: true, ...effect };
         else if (++silent % rowsBetweenPauses === 0) yield undefined;
       }
     }

@@ -11,29 +11,39 @@ import { hasTags, select } from "./select.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
+import type { Sight } from "./sight.ts";
 
 const nodesAndServices: readonly Topic[] = [topics.nodes, topics.services];
 const nodesServicesAndChecks: readonly Topic[] = [topics.nodes, topics.services, topics.checks];
 const nodeOf = (instance: ServiceInstance): string => instance.service.node;
+const isShown = (instance: ServiceInstance, sight: Sight): boolean => sight.instance(instance);
 
-export function serviceInstances(tables: Tables, query: QueryOf<"serviceInstances">): Selecting<Answers["serviceInstances"]> {
+export function serviceInstances(
+  tables: Tables,
+  query: QueryOf<"serviceInstances">,
+  sight?: Sight,
+): Selecting<Answers["serviceInstances"]> {
   const found = find(tables, query);
   const { index, stales } = indexOf(tables, found, nodesAndServices);
   return {
     index,
-    answer: instancesOf(tables, found.rows, query),
+    answer: instancesOf(tables, found.rows, query, sight),
     wakes: [...found.awaited, ...found.names.map(topics.instances)],
     // Checks raise the index of a service, but do not show in this answer.
     stales: [...found.names.map(topics.service), ...stales, ...nearTopics(query.near)],
   };
 }
 
-export function checkedInstances(tables: Tables, query: QueryOf<"checkedInstances">): Selecting<Answers["checkedInstances"]> {
+export function checkedInstances(
+  tables: Tables,
+  query: QueryOf<"checkedInstances">,
+  sight?: Sight,
+): Selecting<Answers["checkedInstances"]> {
   const found = find(tables, query);
   const { index, stales } = indexOf(tables, found, nodesServicesAndChecks);
   return {
     index,
-    answer: checkedInstancesOf(tables, found.rows, query),
+    answer: checkedInstancesOf(tables, found.rows, query, sight),
     wakes: [...found.awaited, ...found.names.map(topics.service)],
     stales: [...stales, ...nearTopics(query.near)],
   };
@@ -43,34 +53,39 @@ function* instancesOf(
   tables: Tables,
   rows: readonly ServiceRecord[],
   query: QueryOf<"serviceInstances">,
+  sight?: Sight,
 ): Steps<readonly ServiceInstance[]> {
   const instances: ServiceInstance[] = [];
-  for (const [at, service] of tagged(rows, query).entries()) {
+  for (const [at, service] of tagged(tables, rows, query, sight).entries()) {
     if (at % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
     const instance = withNode(tables, service);
     if (instance !== undefined) instances.push(instance);
   }
-  return yield* select(tables, instances, query, { fields: instanceFields, nodeOf });
+  return yield* select(tables, instances, query, { fields: instanceFields, nodeOf, isShown }, sight);
 }
 
 function* checkedInstancesOf(
   tables: Tables,
   rows: readonly ServiceRecord[],
   query: QueryOf<"checkedInstances">,
+  sight?: Sight,
 ): Steps<readonly CheckedInstance[]> {
   const instances: CheckedInstance[] = [];
-  for (const [at, service] of tagged(rows, query).entries()) {
+  for (const [at, service] of tagged(tables, rows, query, sight).entries()) {
     if (at % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
     const instance = withNode(tables, service);
     if (instance !== undefined) instances.push(withChecks(tables, instance));
   }
-  const selected = yield* select(tables, instances, query, { fields: checkedInstanceFields, nodeOf });
+  const selected = yield* select(tables, instances, query, { fields: checkedInstanceFields, nodeOf, isShown }, sight);
   return query.passingOnly ? passingInstances(selected) : selected;
 }
 
-export function byAddress(tables: Tables, address: string): Evaluation<Answers["byAddress"]> {
-  const nodes = tables.nodes.by("address", address);
-  const services = tables.services.by("address", address).flatMap((service) => withNode(tables, service) ?? []);
+export function byAddress(tables: Tables, address: string, sight?: Sight): Evaluation<Answers["byAddress"]> {
+  const nodes = tables.nodes.by("address", address).filter((node) => sight?.node(node) !== false);
+  const services = tables.services
+    .by("address", address)
+    .flatMap((service) => withNode(tables, service) ?? [])
+    .filter((instance) => sight?.instance(instance) !== false);
   return {
     index: atLeastOne(tables.maxIndex(...nodesAndServices)),
     answer: { nodes, services },
@@ -133,9 +148,20 @@ function namesOf(rows: readonly ServiceRecord[]): string[] {
   return [...names.values()];
 }
 
-function tagged(rows: readonly ServiceRecord[], query: ServiceSelection): readonly ServiceRecord[] {
+/** Leaves hidden rows for `select` to drop. Whether it drops any must not depend on their tags. */
+function tagged(
+  tables: Tables,
+  rows: readonly ServiceRecord[],
+  query: ServiceSelection,
+  sight?: Sight,
+): readonly ServiceRecord[] {
   const { tags } = query;
-  return tags === undefined || tags.length === 0 ? rows : rows.filter((row) => hasTags(row.tags, tags));
+  if (tags === undefined || tags.length === 0) return rows;
+  return rows.filter((row) => {
+    if (hasTags(row.tags, tags)) return true;
+    const instance = sight && withNode(tables, row);
+    return instance !== undefined && sight?.instance(instance) === false;
+  });
 }
 
 function withNode(tables: Tables, service: ServiceRecord): ServiceInstance | undefined {

@@ -21,6 +21,7 @@ import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { isLongTxn, readLongTxn } from "./txn-read.ts";
 import { topics } from "./watch.ts";
+import type { Sight } from "./sight.ts";
 
 /** After this many rows that show nothing, other work gets its turn. */
 const silentRowsMax = 256;
@@ -77,45 +78,45 @@ export function isLong(tables: Tables, query: Query): boolean {
   }
 }
 
-export function evaluateLong(tables: Tables, query: Query): LongEvaluation | undefined {
+export function evaluateLong(tables: Tables, query: Query, sight?: Sight): LongEvaluation | undefined {
   if (!isLong(tables, query)) return undefined;
   switch (query.kind) {
     case "kvList":
-      return listing(tables, query.prefix, (frozen) => records(frozen, query.prefix));
+      return listing(tables, query.prefix, (frozen) => records(frozen, query.prefix, sight));
     case "kvKeys":
-      return listing(tables, query.prefix, (frozen) => keys(frozen, query));
+      return listing(tables, query.prefix, (frozen) => keys(frozen, query, sight));
     case "nodeDump":
     case "serviceDump":
-      return dumping(dump(tables, query, true));
+      return dumping(dump(tables, query, true, sight));
     case "txnRead":
       return readLongTxn(tables, query.ops);
     case "nodeServices":
-      return selecting(asItem(nodeServices(tables.frozen(), query)));
+      return selecting(asItem(nodeServices(tables.frozen(), query, sight)));
     case "nodeInfo": {
-      const { answer, ...evaluation } = nodeInfo(tables, query);
+      const { answer, ...evaluation } = nodeInfo(tables, query, sight);
       return selecting(asItem({ ...evaluation, answer: done(answer) }));
     }
     case "nodes":
-      return selecting(nodes(tables.frozen(), query));
+      return selecting(nodes(tables.frozen(), query, sight));
     case "services":
-      return selecting(services(tables.frozen(), query));
+      return selecting(services(tables.frozen(), query, sight));
     case "checksInState":
-      return selecting(checksInState(tables.frozen(), query));
+      return selecting(checksInState(tables.frozen(), query, sight));
     case "checksSince":
-      return selecting(checksSince(tables.frozen(), query));
+      return selecting(checksSince(tables.frozen(), query, sight));
     case "serviceChecks":
-      return selecting(serviceChecks(tables.frozen(), query));
+      return selecting(serviceChecks(tables.frozen(), query, sight));
     case "nodeChecks":
-      return selecting(nodeChecks(tables.frozen(), query));
+      return selecting(nodeChecks(tables.frozen(), query, sight));
     case "serviceInstances":
-      return selecting(serviceInstances(tables.frozen(), query));
+      return selecting(serviceInstances(tables.frozen(), query, sight));
     case "checkedInstances":
-      return selecting(checkedInstances(tables.frozen(), query));
+      return selecting(checkedInstances(tables.frozen(), query, sight));
     case "changes":
-      return longChanges(tables, query);
+      return longChanges(tables, query, sight);
     case "kvHistory":
     case "sessions": {
-      const { answer, ...evaluation } = evaluate<"kvHistory" | "sessions">(tables, query);
+      const { answer, ...evaluation } = evaluate<"kvHistory" | "sessions">(tables, query, sight);
       return selecting({ ...evaluation, answer: done(answer) });
     }
     default:
@@ -179,22 +180,22 @@ function listing(tables: Tables, prefix: string, read: (frozen: FrozenKv) => Gen
   };
 }
 
-function* records(frozen: FrozenKv, prefix: string): Generator<unknown, LogIndex> {
+function* records(frozen: FrozenKv, prefix: string, sight?: Sight): Generator<unknown, LogIndex> {
   let latest = 0;
   for (const record of frozen.records(prefix)) {
     if (record.modifyIndex > latest) latest = record.modifyIndex;
-    yield record;
+    yield sight?.key(record.key, record.modifyIndex) === false ? undefined : record;
   }
   return latest;
 }
 
-function* keys(frozen: FrozenKv, { prefix, separator }: QueryOf<"kvKeys">): Generator<unknown, LogIndex> {
+function* keys(frozen: FrozenKv, { prefix, separator }: QueryOf<"kvKeys">, sight?: Sight): Generator<unknown, LogIndex> {
   let latest = 0;
   let silent = 0;
   const shownFor = keyGroups(prefix, separator);
   for (const [key, modifyIndex] of frozen.keys(prefix)) {
     if (modifyIndex > latest) latest = modifyIndex;
-    const shown = shownFor(key);
+    const shown = sight?.key(key, modifyIndex) === false ? undefined : shownFor(key);
     if (shown === undefined && ++silent % silentRowsMax !== 0) continue;
     yield shown;
   }

@@ -25,6 +25,7 @@ import { readTxn } from "./txn-read.ts";
 import { usage } from "./usage.ts";
 import { idKey } from "./uuid.ts";
 import { topics } from "./watch.ts";
+import type { Sight } from "./sight.ts";
 
 const none: readonly Topic[] = [];
 const anyKey: readonly Topic[] = [topics.kv];
@@ -34,66 +35,66 @@ const anySession: readonly Topic[] = [topics.sessions];
 const anyCoordinate: readonly Topic[] = [topics.coordinates];
 
 /** Throws `rejected` with Consul's text for an invalid filter or session ID. */
-export function evaluate<Kind extends QueryKind>(tables: Tables, query: QueryOf<Kind>): Evaluation<Answers[Kind]> {
+export function evaluate<Kind extends QueryKind>(tables: Tables, query: QueryOf<Kind>, sight?: Sight): Evaluation<Answers[Kind]> {
   try {
-    return evaluateAny(tables, query) as Evaluation<Answers[Kind]>;
+    return evaluateAny(tables, query, sight) as Evaluation<Answers[Kind]>;
   } catch (error) {
     if (error instanceof Refusal) throw new AgentError("rejected", { message: error.message, cause: error });
     throw error;
   }
 }
 
-function evaluateAny(tables: Tables, query: Query): Evaluation<Answers[QueryKind]> {
+function evaluateAny(tables: Tables, query: Query, sight?: Sight): Evaluation<Answers[QueryKind]> {
   switch (query.kind) {
     case "kvGet":
       return kvGet(tables, query.key);
     case "kvList":
-      return kvList(tables, query.prefix);
+      return kvList(tables, query.prefix, sight);
     case "kvKeys":
-      return kvKeys(tables, query.prefix, query.separator);
+      return kvKeys(tables, query.prefix, query.separator, sight);
     case "kvHistory":
       return kvHistory(tables, query);
     case "changes":
-      return changes(tables, query);
+      return changes(tables, query, sight);
     case "nodes":
-      return finished(nodes(tables, query));
+      return finished(nodes(tables, query, sight));
     case "services":
-      return finished(services(tables, query));
+      return finished(services(tables, query, sight));
     case "serviceInstances":
-      return finished(serviceInstances(tables, query));
+      return finished(serviceInstances(tables, query, sight));
     case "nodeServices":
-      return finished(nodeServices(tables, query));
+      return finished(nodeServices(tables, query, sight));
     case "nodeChecks":
-      return finished(nodeChecks(tables, query));
+      return finished(nodeChecks(tables, query, sight));
     case "serviceChecks":
-      return finished(serviceChecks(tables, query));
+      return finished(serviceChecks(tables, query, sight));
     case "checksInState":
-      return finished(checksInState(tables, query));
+      return finished(checksInState(tables, query, sight));
     case "checkedInstances":
-      return finished(checkedInstances(tables, query));
+      return finished(checkedInstances(tables, query, sight));
     case "checksSince":
-      return finished(checksSince(tables, query));
+      return finished(checksSince(tables, query, sight));
     case "nodeInfo":
-      return nodeInfo(tables, query);
+      return nodeInfo(tables, query, sight);
     case "nodeDump":
     case "serviceDump":
-      return wholeDump(tables, query);
+      return wholeDump(tables, query, sight);
     case "session":
-      return session(tables, query.id);
+      return session(tables, query.id, sight);
     case "sessions":
-      return sessions(tables);
+      return sessions(tables, sight);
     case "nodeSessions":
-      return nodeSessions(tables, query.node);
+      return nodeSessions(tables, query.node, sight);
     case "coordinates":
-      return coordinates(tables);
+      return coordinates(tables, sight);
     case "coordinate":
-      return coordinate(tables, query.node);
+      return coordinate(tables, query.node, sight);
     case "txnRead":
       return readTxn(tables, query.ops);
     case "usage":
       return usage(tables);
     case "byAddress":
-      return byAddress(tables, query.address);
+      return byAddress(tables, query.address, sight);
     default:
       return evaluateAcl(tables, query);
   }
@@ -103,30 +104,41 @@ function finished<Answer>({ answer, ...selecting }: Selecting<Answer>): Evaluati
   return { ...selecting, answer: finish(answer) };
 }
 
-function session(tables: Tables, id: string): Evaluation<Answers["session"]> {
-  const answer = findSession(tables, id);
+function session(tables: Tables, id: string, sight?: Sight): Evaluation<Answers["session"]> {
+  const found = findSession(tables, id);
+  const answer = found && sight?.session(found) !== false ? found : undefined;
   const index = atLeastOne(tables.maxIndex(topics.sessions));
   return { index, answer, wakes: [topics.session(idKey(id))], stales: anySession };
 }
 
-function sessions(tables: Tables): Evaluation<Answers["sessions"]> {
+function sessions(tables: Tables, sight?: Sight): Evaluation<Answers["sessions"]> {
   const index = atLeastOne(tables.maxIndex(topics.sessions));
-  return { index, answer: tables.sessions.rows(), wakes: anySession, stales: none };
+  return {
+    index,
+    answer: tables.sessions.rows().filter((row) => sight?.session(row) !== false),
+    wakes: anySession,
+    stales: none,
+  };
 }
 
-function nodeSessions(tables: Tables, node: string): Evaluation<Answers["nodeSessions"]> {
-  const answer = tables.sessions.by("node", foldedKey(node));
+function nodeSessions(tables: Tables, node: string, sight?: Sight): Evaluation<Answers["nodeSessions"]> {
+  const answer = tables.sessions.by("node", foldedKey(node)).filter((row) => sight?.session(row) !== false);
   const index = atLeastOne(tables.maxIndex(topics.sessions));
   return { index, answer, wakes: [topics.nodeSessions(node)], stales: anySession };
 }
 
-function coordinates(tables: Tables): Evaluation<Answers["coordinates"]> {
+function coordinates(tables: Tables, sight?: Sight): Evaluation<Answers["coordinates"]> {
   const index = atLeastOne(tables.maxIndex(topics.coordinates));
-  return { index, answer: tables.coordinates.rows(), wakes: anyCoordinate, stales: none };
+  return {
+    index,
+    answer: tables.coordinates.rows().filter((row) => sight?.coordinate(row) !== false),
+    wakes: anyCoordinate,
+    stales: none,
+  };
 }
 
-function coordinate(tables: Tables, node: string): Evaluation<Answers["coordinate"]> {
-  const answer = tables.coordinates.rows(foldedKey(node));
+function coordinate(tables: Tables, node: string, sight?: Sight): Evaluation<Answers["coordinate"]> {
+  const answer = tables.coordinates.rows(foldedKey(node)).filter((row) => sight?.coordinate(row) !== false);
   const index = atLeastOne(tables.maxIndex(topics.coordinates));
   return { index, answer, wakes: [topics.coordinate(node)], stales: anyCoordinate };
 }
@@ -138,23 +150,23 @@ function kvGet(tables: Tables, key: string): Evaluation<KvRecord | undefined> {
   return { index: answer.modifyIndex, answer, wakes, stales: none };
 }
 
-function kvList(tables: Tables, prefix: string): Evaluation<readonly KvRecord[]> {
+function kvList(tables: Tables, prefix: string, sight?: Sight): Evaluation<readonly KvRecord[]> {
   const answer: KvRecord[] = [];
   let latest = 0;
   tables.kv.scan(prefix, (record) => {
-    answer.push(record);
+    if (sight?.key(record.key, record.modifyIndex) !== false) answer.push(record);
     if (record.modifyIndex > latest) latest = record.modifyIndex;
   });
   return kvListing(tables, prefix, latest, answer);
 }
 
-function kvKeys(tables: Tables, prefix: string, separator: string): Evaluation<readonly string[]> {
+function kvKeys(tables: Tables, prefix: string, separator: string, sight?: Sight): Evaluation<readonly string[]> {
   const answer: string[] = [];
   let latest = 0;
   const shownFor = keyGroups(prefix, separator);
   tables.kv.scanKeys(prefix, (key, modifyIndex) => {
     if (modifyIndex > latest) latest = modifyIndex;
-    const shown = shownFor(key);
+    const shown = sight?.key(key, modifyIndex) === false ? undefined : shownFor(key);
     if (shown !== undefined) answer.push(shown);
   });
   return kvListing(tables, prefix, latest, answer);

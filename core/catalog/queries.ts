@@ -178,6 +178,8 @@ export interface Evaluation<Answer> {
    */
   readonly index: LogIndex;
   readonly answer: Answer;
+  /** True if the reader is told that rows were hidden from it. */
+  readonly isNarrowed?: boolean;
   /** Topics whose change may raise `index`. It wakes waiting readers. */
   readonly wakes: readonly Topic[];
   /**
@@ -198,5 +200,7 @@ export interface LongEvaluation {
    * index. Call this only once.
    */
   items(): Generator<unknown, LogIndex>;
+  /** See {@link Evaluation}. Known after the last item. */
+  isNarrowed?(): boolean;
   release(): void;
 }

@@ -11,10 +11,12 @@ import type { NodeRecord } from "./records.ts";
 import type { StringMap } from "../types/json.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
+import type { Sight } from "./sight.ts";
 
 export interface Selectable<Row> {
   readonly fields: FieldTable<Row>;
   readonly nodeOf: (row: Row) => string;
+  readonly isShown: (row: Row, sight: Sight) => boolean;
 }
 
 /**
@@ -25,20 +27,24 @@ export function* select<Row>(
   tables: Tables,
   rows: readonly Row[],
   selection: Selection,
-  { fields, nodeOf }: Selectable<Row>,
+  { fields, nodeOf, isShown }: Selectable<Row>,
+  sight: Sight | undefined,
 ): Steps<readonly Row[]> {
   const matches = compileFilter(selection.filter ?? "", fields, filterBudget(tables.isFrozen));
-  let selected = rows;
+  let selected = sight === undefined ? rows : yield* filtered(rows, (row) => isShown(row, sight));
   const { nodeMeta } = selection;
   if (nodeMeta !== undefined && Object.keys(nodeMeta).length > 0) {
     selected = yield* filtered(selected, (row) => {
       const node = tables.nodes.get(foldedKey(nodeOf(row)));
-      return node !== undefined && hasMeta(node, nodeMeta);
+      return node !== undefined && sight?.node(node) !== false && hasMeta(node, nodeMeta);
     });
   }
   if (matches !== undefined) selected = yield* filtered(selected, matches);
   const { near = "" } = selection;
-  return near === "" ? selected : yield* nearest(tables, selected, near, nodeOf);
+  if (near === "") return selected;
+  // The order would tell where a hidden node is.
+  if (sight?.visibility.shows("node", tables.nodes.get(foldedKey(near))?.node ?? near) === false) return selected;
+  return yield* nearest(tables, selected, near, nodeOf);
 }
 
 export function hasMeta(node: NodeRecord, wanted: StringMap): boolean {

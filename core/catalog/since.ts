@@ -6,6 +6,7 @@ import type { Answers, QueryOf, Selecting } from "./queries.ts";
 import type { CheckedInstance, CheckRecord } from "./records.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
+import type { Sight } from "./sight.ts";
 
 /** The query that reads the rows. */
 export function underlying({
@@ -16,11 +17,11 @@ export function underlying({
   return node === "" ? { kind: "checksInState", state: "any" } : { kind: "nodeChecks", node };
 }
 
-export function checksSince(tables: Tables, query: QueryOf<"checksSince">): Selecting<Answers["checksSince"]> {
+export function checksSince(tables: Tables, query: QueryOf<"checksSince">, sight?: Sight): Selecting<Answers["checksSince"]> {
   const rows = underlying(query);
-  if (rows.kind === "checksInState") return checksInState(tables, rows);
-  if (rows.kind === "nodeChecks") return nodeChecks(tables, rows);
-  const found = checkedInstances(tables, rows);
+  if (rows.kind === "checksInState") return checksInState(tables, rows, sight);
+  if (rows.kind === "nodeChecks") return nodeChecks(tables, rows, sight);
+  const found = checkedInstances(tables, rows, sight);
   return { ...found, answer: checksOf(found.answer, query.node) };
 }
 

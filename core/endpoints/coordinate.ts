@@ -1,4 +1,5 @@
 /** Coordinate.…: the round-trip times between nodes and between datacenters, as places on a map. */
+import type { GuardedStore } from "../agent/guard/guard.ts";
 import type { ClusterApi, DatacenterMap } from "../api/cluster.ts";
 import type { CommandResult } from "../catalog/commands.ts";
 import type { CoordinateEntry } from "../catalog/queries.ts";
@@ -16,6 +17,8 @@ export interface CoordinateServer extends Served {
   readonly cluster: ClusterApi;
   /** Collects the coordinates that agents of this datacenter send. */
   readonly coordinates: CoordinateBatch;
+  /** With ACLs: checks each coordinate, so that the batch can be written to a store without guard. */
+  readonly guard?: (Pick<GuardedStore, "permit"> & Pick<Served, "store">) | undefined;
 }
 
 export function coordinateHandlers(served: CoordinateServer): readonly NamedHandler[] {
@@ -27,8 +30,11 @@ export function coordinateHandlers(served: CoordinateServer): readonly NamedHand
       async (args, call) => {
         const datacenter = requestDatacenter(args);
         const update = decodeCoordinateUpdate(args);
-        if (datacenter === config().datacenter) batch.add(update);
-        else await write(served, { kind: "coordinates", updates: [update] }, args, call);
+        const command = { kind: "coordinates", updates: [update] } as const;
+        if (datacenter === config().datacenter) {
+          await served.guard?.permit(command, { token: args.text("Token"), cancel: call.cancel });
+          batch.add(update);
+        } else await write(served, command, args, call);
         return {};
       },
     ],

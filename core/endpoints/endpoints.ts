@@ -74,7 +74,7 @@ export interface RpcEndpoints {
 
 export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
   const { store, cluster, autopilot, keyring, clock, logger } = options;
-  const coordinates = new CoordinateBatch({ clock, logger, write: (command) => store.write(command) });
+  const coordinates = new CoordinateBatch({ clock, logger, write: (command) => (options.guard?.store ?? store).write(command) });
   const built: readonly NamedHandler[] = [
     ...aclHandlers(options, options.aclAdmin),
     ...catalogHandlers(options, cluster),

@@ -126,7 +126,8 @@ async function renew({ store }: SessionServer, args: Fields, call: RpcCall): Pro
   const where = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel: call.cancel };
   const id = decodeId(args);
   const { answer, meta } = await store.read<"session">({ kind: "session", id }, { consistency: "default", ...where });
-  const renewed = answer !== undefined && (await store.renewSession(id, where));
+  // Also asked for a session that was not found: it may be hidden, and the answer a denial.
+  const renewed = (await store.renewSession(id, where)) && answer !== undefined;
   // Consul leaves the other fields of the meta empty here.
   const said = encodeQueryMeta({ index: renewed ? meta.index : 0, knownLeader: false, lastContact: 0 });
   return { ...said, Sessions: renewed ? [encodeSession(answer)] : null };

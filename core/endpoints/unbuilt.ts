@@ -62,7 +62,7 @@ function emptyList({ store }: Served, fields: Struct): RpcHandler {
     const { consistency, token } = decodeQueryOptions(args);
     const where = { consistency, token, datacenter: requestDatacenter(args) };
     // The read fills in the meta, and fails if this server cannot answer reads.
-    const { meta } = await store.read<"coordinate">({ kind: "coordinate", node: "" }, where);
-    return { ...encodeQueryMeta({ ...meta, index: 1 }), ...fields };
+    const { meta } = await store.read<"nodeSessions">({ kind: "nodeSessions", node: "" }, where);
+    return { ...encodeQueryMeta({ index: 1, knownLeader: meta.knownLeader, lastContact: meta.lastContact }), ...fields };
   };
 }

@@ -80,7 +80,7 @@ export class CatalogReads {
 
   /** The view that the agent shares under `key`, if it is fresh. */
   sharedNow<View extends SharedView>(key: string, settings: Settings): View | undefined {
-    const shared = this.#parts.agent.store.sharedNow<View>(key, consistencyOf(settings));
+    const shared = this.#parts.agent.store.sharedNow<View>(key, consistencyOf(settings), this.#token);
     return shared !== undefined && shared.meta.lastContact <= settings.config.dns.maxStale ? shared.rendered : undefined;
   }
 
@@ -99,7 +99,7 @@ export class CatalogReads {
     const key = readKey(query, { consistency }, rendering);
     const shared = this.sharedNow<View>(key, settings);
     if (shared !== undefined) return shared;
-    const now = this.#parts.agent.store.readNow(query, consistency);
+    const now = this.#parts.agent.store.readNow(query, consistency, this.#token);
     // An agent that has to ask a server does not share the view: it could not tell how long the
     // view stays fresh. A server keeps long answers itself.
     if (now === undefined || this.#tooStale(now.meta.lastContact, settings))
@@ -120,7 +120,7 @@ export class CatalogReads {
     // The current answer does not wait for this. If it fails, the next question reads the catalog
     // again.
     this.#parts.agent.store
-      .readShared({ key, query, options: { consistency }, render })
+      .readShared({ key, query, options: { consistency, token: this.#token }, render })
       .catch((error: unknown) =>
         this.#parts.logger.log("debug", "could not keep what a name stands for", { error: messageOf(error) }),
       )
@@ -134,7 +134,7 @@ export class CatalogReads {
   read<Kind extends QueryKind>(query: QueryOf<Kind>, datacenter: string, settings: Settings): Eventually<Answers[Kind]> {
     const consistency = consistencyOf(settings);
     if (!isOwn(datacenter, settings)) return this.#readLater(query, datacenter, consistency, settings);
-    const now = this.#parts.agent.store.readNow(query, consistency);
+    const now = this.#parts.agent.store.readNow(query, consistency, this.#token);
     if (now !== undefined && !this.#tooStale(now.meta.lastContact, settings)) return now.answer;
     return this.#readLater(query, "", consistency, settings);
   }
@@ -146,9 +146,13 @@ export class CatalogReads {
     settings: Settings,
   ): Promise<Answers[Kind]> {
     const { store } = this.#parts.agent;
-    const first = await store.read(query, { consistency, datacenter });
+    const first = await store.read(query, { consistency, datacenter, token: this.#token });
     if (consistency !== "stale" || !this.#tooStale(first.meta.lastContact, settings)) return first.answer;
-    return (await store.read(query, { consistency: "default", datacenter })).answer;
+    return (await store.read(query, { consistency: "default", datacenter, token: this.#token })).answer;
+  }
+
+  get #token(): string {
+    return this.#parts.agent.tokens.get("dns");
   }
 
   #tooStale(lastContact: number, settings: Settings): boolean {

@@ -248,7 +248,9 @@ export function extraHeaders(config: Config, kind: "api" | "page"): readonly str
   let made = extras.get(config);
   if (made === undefined) {
     const page = Object.entries(config.http.responseHeaders).flat();
-    made = { page, api: config.translateWanAddrs ? [...page, "X-Consul-Translate-Addresses", "true"] : page };
+    const translation = config.translateWanAddrs ? ["X-Consul-Translate-Addresses", "true"] : [];
+    const policy = config.acl.isEnabled ? ["X-Consul-Default-Acl-Policy", config.acl.defaultPolicy] : [];
+    made = { page, api: [...page, ...translation, ...policy] };
     extras.set(config, made);
   }
   return made[kind];

@@ -79,7 +79,8 @@ export interface SharedOptions<Kind extends QueryKind> {
 
 /**
  * Answers a read. All equal requests get the same rendered body. Also remembers the target, so that
- * direct.ts can answer the next such request.
+ * direct.ts can answer the next such request, with any token. So the store must be the only one who
+ * asks for rights, and neither query nor rendering may depend on the caller.
  */
 export async function serveShared<Kind extends QueryKind>(
   context: ApiContext,
@@ -88,18 +89,19 @@ export async function serveShared<Kind extends QueryKind>(
 ): Promise<HttpReply> {
   const { parameters } = options;
   const { agent } = context;
+  const { token } = parameters.options;
   const showCache = options.cacheable === true && parameters.cached && agent.config.http.useCache;
   // A cached answer may be old, so any server may give it, even without a leader.
   const consistency = showCache ? "stale" : parameters.consistency;
   const read = sharedRead(context, request, options, consistency, parameters.consistency);
   const blocking = parameters.blocking ?? notBlocking(request);
-  const hit = showCache && agent.store.sharedNow(read.key, consistency) !== undefined;
+  const hit = showCache && agent.store.sharedNow(read.key, consistency, token) !== undefined;
   const mayFallBack = options.staleWithoutLeader === true && consistency !== "stale";
   try {
-    let shared = await read.read(blocking);
+    let shared = await read.read(blocking, token);
     if (parameters.maxStale > 0 && shared.meta.lastContact > parameters.maxStale) {
-      shared = await sharedRead(context, request, options, "default", "default").read(blocking);
-    } else if (parameters.maxStale === 0 && !showCache && parameters.options.token === undefined && !mayFallBack)
+      shared = await sharedRead(context, request, options, "default", "default").read(blocking, token);
+    } else if (parameters.maxStale === 0 && !showCache && !request.query.has("token") && !mayFallBack)
       remember(context, request, read);
     const { status, body } = shared.rendered;
     const headers = currentHeaders(shared);
@@ -133,8 +135,8 @@ function sharedRead<Kind extends QueryKind>(
 ): ReplyRead {
   const pretty = isPretty(request, context.agent);
   const shown = options.showConsistency ? effectiveConsistency(said) : undefined;
-  // `cancel` is left out, because this read is kept for later requests.
-  const { cancel: _, ...where } = options.parameters.options;
+  // `cancel` and `token` are left out, because this read is kept for later requests.
+  const { cancel: _, token: _token, ...where } = options.parameters.options;
   const asked: ReadOptions = { ...where, consistency };
   const { query, layout = "", list, parts, renderLong } = options;
   const route = request.path.slice(0, request.path.length - request.rest.length);

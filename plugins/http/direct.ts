@@ -13,7 +13,7 @@
  * both.
  */
 import type { AgentConfig } from "../../core/config/config.ts";
-import type { Shared } from "../../core/api/store.ts";
+import type { Shared, WriteOptions } from "../../core/api/store.ts";
 import type { DirectRequest, DirectResponse } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
@@ -25,7 +25,7 @@ import { tooLarge } from "./fetch-request.ts";
 import { acceptsGzip, gzipRendered } from "./gzip.ts";
 import { splitBlocking } from "./hot-reads.ts";
 import { logError, logFinished } from "./log.ts";
-import { parseWait } from "./query.ts";
+import { headerToken, parseWait } from "./query.ts";
 import type { QueryValues } from "./query-string.ts";
 import type { RouteMetrics } from "./request-metrics.ts";
 import { booleanReply, errorReply } from "./reply.ts";
@@ -88,7 +88,7 @@ export class DirectApi {
     const read = hot.get(request.target);
     if (read === undefined) return this.#getBlocking(request);
     const begun = this.#context.clock.monotonic();
-    const shared = agent.store.sharedNow<RenderedBody>(read.key, read.consistency);
+    const shared = agent.store.sharedNow<RenderedBody>(read.key, read.consistency, headerToken(request));
     if (shared === undefined) return this.#wait(request, read, 0, 0);
     if (logger.enabled("debug")) logFinished(this.#context, request, 0);
     const answer = this.#answer(request, shared);
@@ -113,7 +113,7 @@ export class DirectApi {
     const begun = this.#context.clock.monotonic();
     let status = 200;
     try {
-      const shared = await read.read({ minIndex: index, wait, cancel: request.cancel });
+      const shared = await read.read({ minIndex: index, wait, cancel: request.cancel }, headerToken(request));
       status = shared.rendered.status;
       return this.#answer(request, shared);
     } catch (error) {
@@ -157,9 +157,7 @@ export class DirectApi {
     const begun = clock.monotonic();
     try {
       const value = await request.body(agent.config.limits.kvMaxValueSize);
-      // The request is passed as the options of the write, because it creates `cancel` only when it
-      // is read.
-      const effect = await writeKv(this.#context, kvOp(key, change, value), request);
+      const effect = await writeKv(this.#context, kvOp(key, change, value), new DirectWrite(request));
       return this.#finish(request, booleanReply(effect, agent.config.devMode));
     } catch (error) {
       logError(this.#context, request, error);
@@ -212,6 +210,21 @@ export class DirectApi {
   }
 }
 
+/** The options of a write. A request creates its `cancel` only when that is read. */
+class DirectWrite implements WriteOptions {
+  readonly token: string;
+  readonly #request: DirectRequest;
+
+  constructor(request: DirectRequest) {
+    this.#request = request;
+    this.token = headerToken(request) ?? "";
+  }
+
+  get cancel(): Cancel {
+    return this.#request.cancel;
+  }
+}
+
 /** An {@link HttpRequest} based on a {@link DirectRequest}. */
 class RoutedRequest implements HttpRequest {
   readonly path: string;
@@ -260,8 +273,6 @@ function hasUnusualHeader(request: DirectRequest): boolean {
   return (
     request.header("x-consul-namespace") !== undefined ||
     request.header("x-consul-partition") !== undefined ||
-    request.header("x-consul-token") !== undefined ||
-    request.header("authorization") !== undefined ||
     request.header("cache-control") !== undefined
   );
 }

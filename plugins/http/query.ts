@@ -120,9 +120,14 @@ const bearer = /^bearer +(\S+)/i;
 export function readToken(
   request: Pick<HttpRequest, "header"> & { readonly query: { get(name: string): string | null | undefined } },
 ): string | undefined {
-  const token =
-    request.query.get("token") || request.header("x-consul-token") || bearer.exec(request.header("authorization") ?? "")?.[1];
-  return token === undefined || token === "" ? undefined : token;
+  return request.query.get("token") || headerToken(request);
+}
+
+export function headerToken(request: Pick<HttpRequest, "header">): string | undefined {
+  const token = request.header("x-consul-token");
+  if (token) return token;
+  const authorization = request.header("authorization");
+  return authorization === undefined ? undefined : bearer.exec(authorization)?.[1];
 }
 
 /** Reads the datacenter and the token of a write. */

@@ -31,7 +31,7 @@ export interface RenderedBody extends SharedBody {
 export interface ReplyRead {
   readonly key: string;
   readonly consistency: Consistency;
-  read(blocking: Blocking): Promise<Shared<RenderedBody>>;
+  read(blocking: Blocking, token: string | undefined): Promise<Shared<RenderedBody>>;
   onError(error: unknown): HttpReply;
 }
 
@@ -44,7 +44,8 @@ export function replyRead<Kind extends QueryKind>(
     key: shared.key,
     consistency: shared.options.consistency,
     onError,
-    read: (blocking) => agent.store.readShared(shared, blocking),
+    read: (blocking, token) =>
+      agent.store.readShared(token === undefined ? shared : { ...shared, options: { ...shared.options, token } }, blocking),
   };
 }
 
@@ -139,6 +140,7 @@ export function leaderHeaders(meta: ReadMeta): string[] {
     meta.knownLeader ? "true" : "false",
     "X-Consul-Lastcontact",
     String(Math.trunc(meta.lastContact)),
+    ...(meta.isNarrowed ? ["X-Consul-Results-Filtered-By-Acls", "true"] : []),
   ];
 }
 

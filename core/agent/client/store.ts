@@ -92,7 +92,7 @@ export class ClientStore implements StoreApi {
     const shared =
       blocking === undefined || blocking.minIndex <= 0
         ? await this.#rendered({ ...any, options: { ...any.options, ...cancelOf(blocking) } }, undefined)
-        : await this.#watches.wait(any, blocking);
+        : await this.#watches.wait(forItsToken(any), blocking);
     return shared as Shared<Rendered>;
   }
 
@@ -240,10 +240,13 @@ export class ClientStore implements StoreApi {
 
   /**
    * Resolves when everything that was written before is in the catalogs that answer later reads. A
-   * consistent read proves that, because a majority confirms it.
+   * consistent read proves that, because a majority confirms it. This one needs no right.
    */
   async #barrier(): Promise<CommandResult> {
-    await this.#ask<"kvGet">({ kind: "kvGet", key: "" }, { consistency: "consistent" });
+    await this.#ask<"nodeSessions">(
+      { kind: "nodeSessions", node: this.#options.config().nodeName },
+      { consistency: "consistent" },
+    );
     return { kind: "done" };
   }
 
@@ -261,6 +264,12 @@ export class ClientStore implements StoreApi {
   } {
     return { datacenter: datacenter || this.#options.config().datacenter, token: token ?? "" };
   }
+}
+
+/** Only servers know which tokens have the same rights, so only equal secrets share a call. */
+function forItsToken(request: SharedRead<QueryKind, object>): SharedRead<QueryKind, object> {
+  const { token = "" } = request.options;
+  return token === "" ? request : { ...request, key: `#${token.length}:${token}${request.key}` };
 }
 
 function cancelOf(blocking: Blocking | undefined): { readonly cancel?: Cancel } {

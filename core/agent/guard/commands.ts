@@ -1,10 +1,188 @@
-/** The permissions that commands need. */
-import type { Permission } from "../../acl/access.ts";
-import type { ServiceFields } from "../../catalog/records.ts";
-import { connectName } from "../../catalog/tables.ts";
+/**
+ * The permissions that commands need. The catalog ignores the case of names and rules do not, and a
+ * command replaces rows by their IDs. So the names of those rows count beside the given ones.
+ */
+import type { Access, Permission } from "../../acl/access.ts";
+import { permissionsForService } from "../../acl/services.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
+import type { Command, CommandResult, DeregisterCommand, RegisterCommand, TxnOp } from "../../catalog/commands.ts";
+import { sameNode } from "../../catalog/equal.ts";
+import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/records.ts";
+import type { Rows } from "../../catalog/rows.ts";
+import { foldedKey } from "../../catalog/table.ts";
+import { AgentError, unreachable } from "../../types/errors.ts";
 
-/** A proxy gets the traffic of its destination, so it needs that right, too (CVE-2021-38698). */
-export function permissionsForService(fields: Pick<ServiceFields, "kind" | "service" | "proxy">): readonly Permission[] {
-  const destination = fields.kind === "connect-proxy" ? [connectName({ ...fields, connectNative: false }) ?? ""] : [];
-  return [fields.service, ...destination].map((name) => ({ resource: "service", action: "write", name }));
+export interface Need extends Permission {
+  /** The name comes from the catalog. A denial shows it only to a caller who may read it. */
+  readonly isStored?: true;
+}
+
+type Guarded = Pick<Catalog, "rows" | "evaluate">;
+
+/**
+ * Returns the needs of a command, or its result if it is about a row that does not exist. Throws
+ * `permission-denied` for the commands of servers.
+ */
+export function needsOfCommand(
+  command: Exclude<Command, { readonly kind: "txn" }>,
+  catalog: Guarded,
+  access: Access,
+): readonly Need[] | CommandResult {
+  const { rows } = catalog;
+  switch (command.kind) {
+    case "kv":
+      return [command.op.op === "deleteTree" ? toDeleteTree(command.op.prefix) : toWrite("key", command.op.key)];
+    case "register":
+      return needsOfRegister(command, rows);
+    case "deregister":
+      return needsOfDeregister(command, rows, access);
+    case "sessionCreate":
+      return onNode("session", command.session.node, rows);
+    case "sessionDestroy":
+      return needsOfSession(command.id, catalog) ?? { kind: "done" };
+    case "coordinates":
+      return command.updates.flatMap(({ node }) => onNode("node", node, rows));
+    case "barrier":
+      if (command.office !== undefined) throw onlyForServers(command.kind);
+      return [];
+    case "aclPut":
+    case "aclDelete":
+    case "aclBootstrap":
+    case "autopilot":
+    case "inviteCreate":
+    case "inviteUse":
+    case "inviteRevoke":
+    case "restoreBegin":
+    case "restoreChunk":
+    case "restoreEnd":
+    case "restoreDiscard":
+    case "tombstonesReap":
+      throw onlyForServers(command.kind);
+    default:
+      return unreachable(command);
+  }
+}
+
+export function onlyForServers(kind: string): AgentError {
+  return new AgentError("permission-denied", { message: `Permission denied: no token allows ${kind}, which is for servers` });
+}
+
+/** Undefined if there is no such session. Throws `rejected` for an invalid ID. */
+export function needsOfSession(id: string, catalog: Guarded): readonly Need[] | undefined {
+  const { answer } = catalog.evaluate({ kind: "session", id });
+  return answer && stored("session", answer.node);
+}
+
+/**
+ * The needs of each operation. An operation that gets needs nothing, because its results are
+ * narrowed. A row that an earlier operation writes is covered by the needs of that one.
+ */
+export function needsOfOps(ops: readonly TxnOp[], rows: Rows): readonly (readonly Need[])[] {
+  const written = new Set<string>();
+  return ops.map((op) => {
+    if (op.verb === "get") return [];
+    const isPut = op.verb === "set" || op.verb === "cas";
+    switch (op.on) {
+      case "kv":
+        return needsOfKvOp(op);
+      case "node":
+        return needsOfNode(op.node, rows);
+      case "service":
+        if (isPut) written.add(instanceKey(op.node, op.service));
+        return needsOfService(op.node, op.service, rows);
+      case "check": {
+        const deleted = isPut ? undefined : rows.check(op.node, op.check.checkId || op.check.name);
+        return needsOfCheck(op.node, deleted ?? op.check, rows, written) ?? onNode("node", op.node, rows);
+      }
+      default:
+        return unreachable(op);
+    }
+  });
+}
+
+/** The right to learn whether the key or the node exists that an operation gets by its name. */
+export function needsOfGet(op: TxnOp): readonly Need[] {
+  if (op.verb !== "get") return [];
+  if (op.on === "kv") return [{ resource: "key", action: "read", name: op.key }];
+  return op.on === "node" && op.node.id === "" ? [{ resource: "node", action: "read", name: op.node.node }] : [];
+}
+
+function needsOfKvOp({ verb, key }: Extract<TxnOp, { readonly on: "kv" }>): readonly Need[] {
+  if (verb === "get-or-empty" || verb === "get-tree") return [];
+  if (verb === "check-index" || verb === "check-session") return [{ resource: "key", action: "read", name: key }];
+  return [verb === "delete-tree" ? toDeleteTree(key) : toWrite("key", key)];
+}
+
+function needsOfRegister(command: RegisterCommand, rows: Rows): readonly Need[] | CommandResult {
+  const { node, service } = command;
+  const known = rows.node(node);
+  const keepsNode = known !== undefined && (command.skipNodeUpdate || sameNode(known, { ...command, meta: command.nodeMeta }));
+  const needs = [...(service ? needsOfService(node, service, rows) : []), ...(keepsNode ? [] : needsOfNode(command, rows))];
+  const written = new Set(service && [instanceKey(node, service)]);
+  for (const check of command.checks) {
+    const more = needsOfCheck(node, check, rows, written);
+    if (more === undefined)
+      return { kind: "rejected", message: `Unknown service '${check.serviceId}' for check '${check.checkId}'` };
+    needs.push(...more);
+  }
+  return needs;
+}
+
+/** The right to write a node is enough to remove anything on it. */
+function needsOfDeregister(command: DeregisterCommand, rows: Rows, access: Access): readonly Need[] | CommandResult {
+  const { node, serviceId, checkId } = command;
+  const ofNode = onNode("node", node, rows);
+  if (ofNode.every(({ name }) => access.allows("node", "write", name))) return ofNode;
+  if (serviceId) {
+    const service = rows.service(node, serviceId);
+    return service ? stored("service", service.service) : { kind: "rejected", message: `Unknown service '${serviceId}'` };
+  }
+  if (!checkId) return ofNode;
+  const check = rows.check(node, checkId);
+  return check ? ownerOf(check, node, rows) : { kind: "rejected", message: `Unknown check '${checkId}'` };
+}
+
+/** A known ID under a new name removes the node that had it. */
+function needsOfNode({ node, id }: { readonly node: string; readonly id: string }, rows: Rows): readonly Need[] {
+  return [...onNode("node", node, rows), ...stored("node", rows.nodeById(id)?.node)];
+}
+
+function needsOfService(node: string, service: ServiceFields, rows: Rows): readonly Need[] {
+  return [...permissionsForService(service), ...stored("service", rows.service(node, service.id || service.service)?.service)];
+}
+
+/** Undefined if the check's service is neither in the catalog nor among the `written` ones. */
+function needsOfCheck(node: string, check: CheckFields, rows: Rows, written: ReadonlySet<string>): readonly Need[] | undefined {
+  const replaced = rows.check(node, check.checkId || check.name);
+  const needs = replaced === undefined ? [] : ownerOf(replaced, node, rows);
+  if (check.serviceId === "") return [...onNode("node", node, rows), ...needs];
+  const service = rows.service(node, check.serviceId);
+  if (service === undefined && !written.has(foldedKey(node, check.serviceId))) return undefined;
+  return [...stored("service", service?.service), ...needs];
+}
+
+/** The check's own copy of the service's name may be out of date. */
+function ownerOf({ serviceId, serviceName }: CheckRecord, node: string, rows: Rows): readonly Need[] {
+  return serviceId === "" ? onNode("node", node, rows) : stored("service", rows.service(node, serviceId)?.service ?? serviceName);
+}
+
+function instanceKey(node: string, { id, service }: ServiceFields): string {
+  return foldedKey(node, id || service);
+}
+
+function onNode(resource: "node" | "session", node: string, rows: Rows): readonly Need[] {
+  return [toWrite(resource, node), ...stored(resource, rows.node(node)?.node)];
+}
+
+function stored(resource: Need["resource"], name: string | undefined): readonly Need[] {
+  return name === undefined ? [] : [{ resource, action: "write", name, isStored: true }];
+}
+
+function toWrite(resource: Need["resource"], name: string): Permission {
+  return { resource, action: "write", name };
+}
+
+/** No rule below the prefix may forbid it (CVE-2019-12291). */
+function toDeleteTree(prefix: string): Permission {
+  return { resource: "key", action: "write-prefix", name: prefix };
 }

@@ -21,6 +21,9 @@ import { createRpcServer, type RpcServer } from "../../rpc/server.ts";
 import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Datacenters } from "./datacenters.ts";
+import { Fields } from "../../codec/fields.ts";
+import { tokenForElsewhere } from "../guard/elsewhere.ts";
+import type { Resolver } from "../guard/resolver.ts";
 
 /** A caller of these methods has no certificate yet, and proves its right in another way. */
 const strangerMethods = ["AutoEncrypt.Sign", "Invite.Redeem"];
@@ -35,6 +38,8 @@ export interface ListenerOptions {
   readonly datacenters: Datacenters;
   readonly acl: AclApi;
   readonly peers: Peers;
+  /** Undefined without ACLs. */
+  readonly resolver: Resolver | undefined;
   /** Undefined if archives are not supported. */
   readonly snapshots: SnapshotApi | undefined;
 }
@@ -72,7 +77,7 @@ export function createListener(options: ListenerOptions): RpcServer {
     at: { host: config.bindAddr, port: config.ports.server },
     handlers: forwarding(endpoints.handlers, {
       datacenter,
-      forward: (to, method, args, cancel) => datacenters.forward(to, method, args, cancel),
+      forward: async (to, method, args, cancel) => datacenters.forward(to, method, await leaving(args, options), cancel),
     }),
     gate: options.tls.gate(),
     strangerMethods,
@@ -92,4 +97,11 @@ function snapshotsOf(datacenter: string, { config, datacenters, snapshots }: Lis
   if (snapshots === undefined)
     throw new AgentError("not-supported", { message: "snapshots are not supported in a runtime without compression" });
   return snapshots;
+}
+
+/** Takes a local token out of a call for another datacenter. */
+async function leaving(args: Fields, { resolver }: ListenerOptions): Promise<Fields> {
+  const given = args.text("Token");
+  if (resolver === undefined || (await tokenForElsewhere(resolver, given)) === given) return args;
+  return new Fields(new Map([...args.map, ["Token", null]]));
 }

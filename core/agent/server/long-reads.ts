@@ -13,15 +13,16 @@
  * pause.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { LongEvaluation, QueryKind } from "../../catalog/queries.ts";
+import { answerOf, type LongEvaluation, type QueryKind } from "../../catalog/queries.ts";
 import type { Follower } from "../../catalog/watch.ts";
-import type { ReadMeta, SharedRead } from "../../api/store.ts";
+import { narrowedIf, type ReadMeta, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
 import { type Cancel, clientGone } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { late } from "../../time/late-cancel.ts";
 import { inTurns, Turns } from "../../time/turns.ts";
+import type { Steps } from "../../types/steps.ts";
 
 /** The maximum number of waiting jobs. Each one has somebody who waits for its answer. */
 const jobsMax = 1024;
@@ -147,7 +148,7 @@ export class LongReads {
     const { catalog, clock } = this.#options;
     const { request } = job;
     this.#requireAsker(job);
-    const long = catalog.evaluateLong(request.query);
+    const long = (request.view ?? catalog).evaluateLong(request.query);
     if (long === undefined) return this.#makeShort(request);
     const { wakes, stales } = long;
     const woken = catalog.watches.follow(wakes);
@@ -166,9 +167,8 @@ export class LongReads {
           yield next.value;
         }
       })();
-      const meta = (): ReadMeta => this.#options.meta(index);
-      const steps = (request.renderLong as NonNullable<typeof request.renderLong>)(items as never, meta);
-      const rendered = await inTurns(clock, steps, () => this.#requireAsker(job));
+      const meta = (): ReadMeta => narrowedIf(long.isNarrowed?.(), this.#options.meta(index));
+      const rendered = await inTurns(clock, rendering(request, items, meta), () => this.#requireAsker(job));
       const state = { current: !woken.changed, fresh: !job.follower.changed };
       return this.#made(request, { index, found, meta: meta(), rendered, wakes, stales, ...state });
     } finally {
@@ -179,8 +179,10 @@ export class LongReads {
 
   /** Makes an answer that was long when it was requested, and has become short. */
   #makeShort(request: SharedRead<QueryKind, object>): MadeAnswer {
-    const { index, answer, wakes, stales } = this.#options.catalog.evaluate<QueryKind>(request.query);
-    const meta = this.#options.meta(index);
+    const { query, view } = request;
+    const { index, answer, wakes, stales, isNarrowed } =
+      view?.evaluate<QueryKind>(query) ?? this.#options.catalog.evaluate<QueryKind>(query);
+    const meta = narrowedIf(isNarrowed, this.#options.meta(index));
     const rendered = request.render(answer as never, meta);
     const found = Array.isArray(answer) && answer.length > 0;
     return this.#made(request, { index, found, meta, rendered, wakes, stales, current: true, fresh: true });
@@ -213,6 +215,18 @@ export class LongReads {
     job.follower?.close();
     if (this.#jobs.get(job.request.key) === job) this.#jobs.delete(job.request.key);
   }
+}
+
+/** An answer without items is rendered as a short one, so it does not tell that it hides many. */
+function* rendering(request: Job["request"], items: Generator<unknown, void>, meta: () => ReadMeta): Steps<object> {
+  let first = items.next();
+  for (; first.done !== true && first.value === undefined; first = items.next()) yield;
+  if (first.done === true) return request.render(answerOf(request.query.kind, []), meta());
+  const all = (function* () {
+    yield first.value;
+    yield* items;
+  })();
+  return yield* (request.renderLong as NonNullable<typeof request.renderLong>)(all as never, meta);
 }
 
 function shuttingDown(): AgentError {

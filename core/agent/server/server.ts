@@ -15,7 +15,7 @@ import type { SnapshotApi } from "../../api/archive.ts";
 import type { Member } from "../../api/cluster.ts";
 import type { Repair, Repaired } from "../../api/repair.ts";
 import type { Role, RoleOptions } from "../../api/role.ts";
-import type { WriteOptions } from "../../api/store.ts";
+import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import { Archives, ArchiveFiles } from "../../archive/archive.ts";
 import { RoutedArchives } from "../../archive/remote.ts";
 import { Catalog } from "../../catalog/catalog.ts";
@@ -32,6 +32,7 @@ import { Founding } from "../founding/founding.ts";
 import { roleAcl } from "../guard/acl.ts";
 import { CatalogResolver } from "../guard/catalog-resolver.ts";
 import { AclDuties } from "../leader/acl.ts";
+import { GuardedStore } from "../guard/guard.ts";
 import { Autopilot } from "../leader/autopilot.ts";
 import { HealthWatch } from "../leader/health.ts";
 import { LeaderDuties } from "../leader/leader.ts";
@@ -58,7 +59,7 @@ import { StoreMetrics } from "./store-metrics.ts";
 
 export class Server implements Role {
   readonly acl: AclApi;
-  readonly store: ServerStore;
+  readonly store: StoreApi;
   readonly aclAdmin: AclAdmin;
   readonly cluster: Cluster;
   readonly autopilot: AutopilotOperations;
@@ -83,7 +84,7 @@ export class Server implements Role {
     this.#parts = parts;
     this.#tellGauges = serverGauges({ ...given, ...own });
     this.acl = parts.acl;
-    this.store = parts.store;
+    this.store = parts.guard ?? parts.store;
     this.aclAdmin = parts.aclAdmin;
     this.cluster = parts.cluster;
     this.autopilot = parts.autopilotOperations;
@@ -145,7 +146,7 @@ export class Server implements Role {
 
   /** Resolves when the catalog accepts writes, and the leader's first duties are done. */
   async ready(): Promise<void> {
-    await this.store.write({ kind: "barrier" });
+    await this.#parts.store.write({ kind: "barrier" });
     await this.#established;
   }
 
@@ -181,7 +182,7 @@ export class Server implements Role {
     founding.stop();
     duties.resign();
     endpoints.stop();
-    this.store.stop();
+    this.#parts.store.stop();
     shared.stop();
     void datacenters.stop(); // awaited by stop()
   }
@@ -238,14 +239,14 @@ export class Server implements Role {
       return;
     }
     this.#established = duties.establish(() => {
-      this.store.onLeader();
+      this.#parts.store.onLeader();
       archives.onLeading();
       this.#options.onLeaderChanged(formatAddress(members.serverAddress()));
     });
   }
 
   #onLeader(leader: NodeId | undefined): void {
-    this.store.onLeader();
+    this.#parts.store.onLeader();
     // This server's own leadership is reported later, when it is established.
     if (leader !== this.#options.nodeId) this.#options.onLeaderChanged(this.cluster.leader() || undefined);
     if (leader === undefined || this.#hadLeader) return;
@@ -309,6 +310,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const store = new ServerStore({ ...given, catalog, group, shared, sessions, requests, datacenters, metrics: storeMetrics });
   const resolver = config.acl.isEnabled ? new CatalogResolver({ ...given, catalog, store }) : undefined;
   const acl = resolver === undefined ? withoutAcls : roleAcl(resolver, given.denials);
+  const guard = resolver && new GuardedStore({ ...given, catalog, store, resolver, acl });
 
   const caring = { ...given, logger: logger.child("autopilot"), catalog, group, members, peers, requests, calls };
   const autopilot = new Autopilot(caring);
@@ -317,7 +319,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const duties = new LeaderDuties({ ...given, aclDuties, catalog, group, members, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
-  const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl };
+  const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard };
   return { ...core, shared, sessions, store, autopilot, health, duties };
 }
 
@@ -337,7 +339,8 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
     ...given,
     config: currentConfig,
     acl: parts.acl,
-    store: parts.store,
+    store: parts.guard ?? parts.store,
+    guard: parts.guard && { permit: parts.guard.permit.bind(parts.guard), store: parts.store },
     cluster,
     autopilot: autopilotOperations,
     keyring,

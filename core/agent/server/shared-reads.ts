@@ -19,7 +19,7 @@
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Answers, QueryKind, QueryOf, Topic } from "../../catalog/queries.ts";
 import type { Follower, Unwatch } from "../../catalog/watch.ts";
-import type { Blocking, ReadMeta, Shared, SharedRead } from "../../api/store.ts";
+import { narrowedIf, type Blocking, type ReadMeta, type Shared, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import { between, type Random } from "../../ports/random.ts";
 import type { Cancel } from "../../types/cancel.ts";
@@ -79,6 +79,7 @@ interface Entry {
   index: LogIndex;
   /** True if there is an answer, and it is not an empty list. */
   found: boolean;
+  isNarrowed: boolean | undefined;
   wakes: readonly Topic[];
   unwatch: Unwatch | undefined;
   follower: Follower | undefined;
@@ -152,6 +153,7 @@ export class SharedReads {
     try {
       const any = request as unknown as SharedRead<QueryKind, object>;
       const minIndex = blocking?.minIndex ?? 0;
+      if (minIndex > 0 && any.view !== undefined) this.#doubt(any, minIndex);
       if (this.#takesLong(any, minIndex))
         return this.#readLong(any, this.#patience(blocking ?? { minIndex, wait: 0 })) as Promise<Shared<Rendered>>;
       const { entry, answer } = this.#current(any);
@@ -174,12 +176,29 @@ export class SharedReads {
     this.#long.stop();
   }
 
+  /** The query of the entry with this key. */
+  queryOf(key: string): QueryOf<QueryKind> | undefined {
+    return this.#entries.get(key)?.request.query;
+  }
+
+  /**
+   * A reader with a higher index than a view's has it from another server. It may have seen a row
+   * there that has come and gone since the view last looked, so the catalog's own index must decide.
+   */
+  #doubt({ key, query, view }: SharedRead<QueryKind, object>, minIndex: LogIndex): void {
+    const known = this.#entries.get(key);
+    if (known !== undefined && known.index >= minIndex) return;
+    view?.forgetBelow(query, minIndex);
+    known?.follower?.close();
+    if (known !== undefined) known.follower = undefined;
+  }
+
   /** Returns true if an answer must be made, and takes long. */
   #takesLong(request: SharedRead<QueryKind, object>, minIndex: LogIndex): boolean {
     if (request.renderLong === undefined) return false;
     const known = this.#entries.get(request.key);
     const isReady = known?.shared !== undefined || (minIndex > 0 && known !== undefined && known.index <= minIndex);
-    return !(isReady && known?.follower?.changed === false) && this.#options.catalog.isLong(request.query);
+    return !(isReady && known?.follower?.changed === false) && (request.view ?? this.#options.catalog).isLong(request.query);
   }
 
   async #readLong(request: SharedRead<QueryKind, object>, patience: Patience): Promise<Shared<object>> {
@@ -189,7 +208,7 @@ export class SharedReads {
       const made = await this.#long.make(request, cancel, minIndex <= 0 ? Number.NEGATIVE_INFINITY : deadline);
       if (first) onQuery?.(request.query, made.found);
       if (minIndex <= 0 || made.index > minIndex || clock.monotonic() >= deadline)
-        return { meta: meta(made.index), rendered: made.rendered };
+        return { meta: narrowedIf(made.meta.isNarrowed, meta(made.index)), rendered: made.rendered };
       // If there is no entry, something has changed meanwhile that the waiter must see.
       const entry = this.#entries.get(request.key);
       if (entry !== undefined && entry.index <= minIndex) return this.#wait(entry, patience);
@@ -203,6 +222,7 @@ export class SharedReads {
     this.#discard(entry);
     this.#follow(entry, made);
     entry.found = made.found;
+    entry.isNarrowed = made.meta.isNarrowed;
     this.#entries.set(request.key, entry);
     if (made.fresh) {
       this.#store(entry, { meta: made.meta, rendered: made.rendered });
@@ -247,7 +267,9 @@ export class SharedReads {
   #evaluate(entry: Entry): { readonly value: unknown } {
     this.#discard(entry);
     try {
-      const evaluation = this.#options.catalog.evaluate<QueryKind>(entry.request.query);
+      const { query, view } = entry.request;
+      const evaluation = view?.evaluate<QueryKind>(query) ?? this.#options.catalog.evaluate<QueryKind>(query);
+      entry.isNarrowed = evaluation.isNarrowed;
       const { answer } = evaluation;
       entry.found = Array.isArray(answer) ? answer.length > 0 : answer !== undefined;
       this.#follow(entry, evaluation);
@@ -312,7 +334,7 @@ export class SharedReads {
     entry.used = true;
     if (entry.shared !== undefined) return this.#withMeta(entry, entry.shared);
     const { value } = answer ?? this.#evaluate(entry);
-    const meta = this.#options.meta(entry.index);
+    const meta = narrowedIf(entry.isNarrowed, this.#options.meta(entry.index));
     let rendered: object & { readonly bytes?: unknown };
     try {
       rendered = entry.request.render(value as Answers[QueryKind] as never, meta);
@@ -340,7 +362,7 @@ export class SharedReads {
   #withMeta(entry: Entry, shared: Shared<object>): Shared<object> {
     const meta = this.#options.meta(entry.index);
     if (meta.knownLeader === shared.meta.knownLeader && meta.lastContact === shared.meta.lastContact) return shared;
-    return { meta, rendered: shared.rendered };
+    return { meta: narrowedIf(entry.isNarrowed, meta), rendered: shared.rendered };
   }
 
   #patience({ minIndex, wait, cancel }: Blocking): Patience {
@@ -422,6 +444,7 @@ function newEntry(request: SharedRead<QueryKind, object>): Entry {
     waiters: new Set(),
     index: 0,
     found: false,
+    isNarrowed: undefined,
     wakes: [],
     unwatch: undefined,
     follower: undefined,

@@ -7,15 +7,17 @@
  *   read  ──fresh enough? (freshness.ts)──► shared-reads.ts, or one evaluation
  *   for another datacenter: asks one of its servers (datacenters.ts)
  */
-import type {
-  Blocking,
-  Consistency,
-  ReadMeta,
-  ReadOptions,
-  Shared,
-  SharedRead,
-  StoreApi,
-  WriteOptions,
+import {
+  narrowedIf,
+  type Blocking,
+  type CatalogView,
+  type Consistency,
+  type ReadMeta,
+  type ReadOptions,
+  type Shared,
+  type SharedRead,
+  type StoreApi,
+  type WriteOptions,
 } from "../../api/store.ts";
 import { readKey } from "../../api/read-key.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
@@ -105,21 +107,24 @@ export class ServerStore implements StoreApi {
   async read<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     options: ReadOptions,
+    view?: CatalogView,
   ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.read<Kind>(query, options);
-    return this.#options.metrics.timed(query, this.#options.clock, this.#read<Kind>(query, options));
+    return this.#options.metrics.timed(query, this.#options.clock, this.#read<Kind>(query, options, view));
   }
 
   async #read<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     { consistency, cancel }: ReadOptions,
+    view: CatalogView | undefined,
   ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
     await this.#freshness.reach(consistency, { cancel, at: "soon" });
-    if (this.#options.catalog.isLong(query)) return this.#readLong<Kind>(query, consistency, cancel);
-    const { index, answer } = this.#options.catalog.evaluate<Kind>(query);
+    const source: Pick<CatalogView, "isLong" | "evaluate"> = view ?? this.#options.catalog;
+    if (source.isLong(query)) return this.#readLong<Kind>(query, consistency, cancel, view);
+    const { index, answer, isNarrowed } = source.evaluate<Kind>(query);
     this.#noteQuery(query, answer);
-    return { meta: this.#metaFor(consistency, index), answer };
+    return { meta: this.#metaFor(consistency, { index, isNarrowed }), answer };
   }
 
   /** Collects the items of a long answer in turns. */
@@ -127,11 +132,13 @@ export class ServerStore implements StoreApi {
     query: QueryOf<Kind>,
     consistency: Consistency,
     cancel: Cancel | undefined,
+    view: CatalogView | undefined,
   ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
     const options = { consistency };
     const { meta, rendered } = await this.#options.shared.read<Kind, Collected<Kind>>(
       {
-        key: readKey(query, options, ["whole"]),
+        key: (view?.keyPrefix ?? "") + readKey(query, options, ["whole"]),
+        view,
         query,
         options,
         render: (answer) => ({ answer, bytes: 0 }),
@@ -146,20 +153,28 @@ export class ServerStore implements StoreApi {
       },
       { minIndex: 0, wait: 0, ...(cancel && { cancel }) },
     );
-    return { meta: this.#metaFor(consistency, meta.index), answer: rendered.answer };
+    return { meta: this.#metaFor(consistency, meta), answer: rendered.answer };
   }
 
   readNow<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     consistency: Consistency,
   ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
-    const { catalog } = this.#options;
+    return this.viewNow<Kind>(query, consistency);
+  }
+
+  /** Like `readNow`, of the catalog or of a view of it. */
+  viewNow<Kind extends QueryKind>(
+    query: QueryOf<Kind>,
+    consistency: Consistency,
+    catalog: Pick<CatalogView, "isLong" | "evaluate"> = this.#options.catalog,
+  ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
     if (!this.#freshness.mayAnswerNow(consistency)) return undefined;
     // Only the rendering of a node's services takes long.
     if (query.kind !== "nodeServices" && catalog.isLong(query)) return undefined;
-    const { index, answer } = catalog.evaluate<Kind>(query);
+    const { index, answer, isNarrowed } = catalog.evaluate<Kind>(query);
     this.#noteQuery(query, answer);
-    return { meta: this.meta(index), answer };
+    return { meta: narrowedIf(isNarrowed, this.meta(index)), answer };
   }
 
   async readShared<Kind extends QueryKind, Rendered extends object>(
@@ -172,11 +187,15 @@ export class ServerStore implements StoreApi {
     await this.#freshness.reach(request.options.consistency, { cancel: blocking?.cancel, at });
     const shared = await this.#options.shared.read(request, blocking);
     if (request.options.consistency === "stale" || this.#options.group.isLeader()) return shared;
-    return { meta: this.#metaFor(request.options.consistency, shared.meta.index), rendered: shared.rendered };
+    return { meta: this.#metaFor(request.options.consistency, shared.meta), rendered: shared.rendered };
   }
 
   sharedNow<Rendered extends object>(key: string, consistency: Consistency): Shared<Rendered> | undefined {
     return this.#freshness.mayAnswerNow(consistency) ? this.#options.shared.now<Rendered>(key) : undefined;
+  }
+
+  sharedQuery(key: string): QueryOf<QueryKind> | undefined {
+    return this.#options.shared.queryOf(key);
   }
 
   async write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
@@ -303,8 +322,8 @@ export class ServerStore implements StoreApi {
    * Returns the metadata of an answer. An answer that the leader has confirmed is as fresh as the
    * leader's own.
    */
-  #metaFor(consistency: Consistency, index: LogIndex): ReadMeta {
-    return consistency === "stale" ? this.meta(index) : { index, knownLeader: true, lastContact: 0 };
+  #metaFor(consistency: Consistency, { index, isNarrowed }: { index: LogIndex; isNarrowed?: boolean | undefined }): ReadMeta {
+    return narrowedIf(isNarrowed, consistency === "stale" ? this.meta(index) : { index, knownLeader: true, lastContact: 0 });
   }
 
   /** Returns undefined for this datacenter. */

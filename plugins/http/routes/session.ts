@@ -183,7 +183,8 @@ async function renew(context: ApiContext, request: HttpRequest): Promise<HttpRep
   const id = requiredName(request, "Missing session");
   const options = writeOptions(request, agent);
   const session = await find(context, id, options);
-  if (session === undefined || !(await agent.store.renewSession(id, options)))
+  // Also asked for a session that was not found: it may be hidden, and the answer a denial.
+  if (!(await agent.store.renewSession(id, options)) || session === undefined)
     throw new Refusal(404, `Session id '${id}' not found`);
   return jsonReply(`[${sessionJson(session)}]`, isPretty(request, agent));
 }

@@ -34,7 +34,6 @@ const options: fc.Arbitrary<ReadOptions> = fc.record(
   {
     consistency: fc.constantFrom<Consistency[]>("default", "stale"),
     datacenter: text,
-    token: text,
   },
   usual,
 );

@@ -12,6 +12,10 @@ import { configHost } from "./host.ts";
 
 /** Values for the keys that do not take every value of their type, and all else that they need. */
 const samples: Readonly<Record<string, string>> = {
+  "acl.default_policy": '"deny"',
+  "acl.down_policy": '"deny"',
+  acl_default_policy: '"deny"',
+  acl_down_policy: '"deny"',
   "addresses.dns": '"10.0.0.9"',
   "addresses.http": '"10.0.0.9"',
   advertise_addr: '"10.0.0.9"',

@@ -256,7 +256,7 @@ describe("features that are not built", () => {
     const explained = gaps.flatMap(({ keys }) => keys);
     assert.equal(new Set(explained).size, explained.length);
     const rows = configKeys.filter(({ status }) => status === "unbuilt").map(({ key }) => key);
-    assert.deepEqual([...explained, "primary_datacenter"].sort(), rows.sort());
+    assert.deepEqual(explained.sort(), rows.sort());
   });
 
   const harmless = [

@@ -153,7 +153,7 @@ export interface FakeAgent {
 
 export function fakeAgent(): FakeAgent {
   const store = new FakeStore();
-  const held = { config: baseConfig as unknown as AgentConfig, store: store as unknown as StoreApi };
+  const held = { config: baseConfig as unknown as AgentConfig, store: store as unknown as StoreApi, tokens: { get: () => "" } };
   return {
     agent: held as unknown as AgentApi,
     store,

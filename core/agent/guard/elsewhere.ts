@@ -1,0 +1,19 @@
+/** The token that goes with a request to another datacenter. */
+import { unknownToken } from "../../acl/denial.ts";
+import { messageOf } from "../../types/errors.ts";
+import type { Resolver } from "./resolver.ts";
+
+/**
+ * Returns "" for a local token, whose secret must not leave its datacenter (CVE-2020-13170). A secret
+ * that is unknown here is passed on: it may be local there. Rejects if the token cannot be checked.
+ */
+export async function tokenForElsewhere(resolver: Pick<Resolver, "resolve" | "resolveNow">, secret = ""): Promise<string> {
+  if (secret === "") return "";
+  try {
+    const { grants } = resolver.resolveNow(secret, "stale") ?? (await resolver.resolve(secret, undefined, "stale"));
+    return grants?.token.isLocal === true ? "" : secret;
+  } catch (error) {
+    if (messageOf(error) === unknownToken().message) return secret;
+    throw error;
+  }
+}

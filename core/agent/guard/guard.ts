@@ -1,0 +1,219 @@
+/**
+ * The guard in front of a server's store. An agent without ACLs has none.
+ *
+ *   secret ──resolver──► caller ──┬─ command ── commands.ts: allowed? ─────────────► store
+ *                                 └─ query ──── queries.ts: allowed? ─┬─ sees all ─► store
+ *                                                                     └─ view.ts ──► store
+ *
+ * Invariants
+ * - An answer is delivered only if the caller's rights are the same after it was made.
+ * - Readers share an answer only if they see all of it, or have the same rights.
+ * - A denial is never shared, because it names the token.
+ *
+ *   resolver.ts, catalog-resolver.ts, callers.ts, secret-map.ts   from a secret to a caller
+ *   caller-watches.ts   revocation while a request waits      writes.ts   the checks of commands
+ *   acl.ts, token-store.ts   the agent's own tokens           elsewhere.ts   other datacenters
+ */
+import type { Caller } from "../../acl/acl.ts";
+import type {
+  Blocking,
+  CatalogView,
+  Consistency,
+  ReadMeta,
+  ReadOptions,
+  Shared,
+  SharedRead,
+  StoreApi,
+  WriteOptions,
+} from "../../api/store.ts";
+import type { Command, CommandResult } from "../../catalog/commands.ts";
+import type { Answers, Query, QueryKind, QueryOf } from "../../catalog/queries.ts";
+import { abortWith, CancelSource } from "../../time/cancel-source.ts";
+import type { Cancel } from "../../types/cancel.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import type { FreshCatalog } from "./catalog-resolver.ts";
+import { onlyForServers } from "./commands.ts";
+import { tokenForElsewhere } from "./elsewhere.ts";
+import { mayAsk, seesAll, type Terms, termsOf } from "./queries.ts";
+import { type Resolver, secretOrAnonymous } from "./resolver.ts";
+import { Views, type ViewsOptions } from "./view.ts";
+import { GuardedWrites, type GuardedWritesOptions } from "./writes.ts";
+
+/** How often an answer is made again because the caller's rights have changed meanwhile. */
+const attemptsMax = 8;
+
+type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer: Answers[Kind] };
+
+/** A server's own store, which asks for no token. */
+export interface OpenStore extends StoreApi, FreshCatalog {
+  read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions, view?: CatalogView): Promise<Found<Kind>>;
+  viewNow<Kind extends QueryKind>(query: QueryOf<Kind>, consistency: Consistency, view?: CatalogView): Found<Kind> | undefined;
+  /** The query of the shared read with this key, if the store keeps one. */
+  sharedQuery(key: string): Query | undefined;
+  meta(index: LogIndex): ReadMeta;
+}
+
+export interface GuardOptions extends ViewsOptions, Pick<GuardedWritesOptions, "acl"> {
+  readonly store: OpenStore;
+  readonly resolver: Resolver;
+}
+
+/** A request without a token is anonymous. */
+export class GuardedStore implements StoreApi {
+  readonly #options: GuardOptions;
+  readonly #store: OpenStore;
+  readonly #resolver: Resolver;
+  readonly #views: Views;
+  readonly #writes: GuardedWrites;
+
+  constructor(options: GuardOptions) {
+    this.#options = options;
+    this.#store = options.store;
+    this.#resolver = options.resolver;
+    this.#views = new Views(options);
+    this.#writes = new GuardedWrites({ ...options, views: this.#views });
+  }
+
+  now(): number {
+    return this.#store.now();
+  }
+
+  async read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions): Promise<Found<Kind>> {
+    if (this.#isElsewhere(options)) return this.#store.read<Kind>(query, await this.#leaving(options));
+    return this.#checked(query, options, options.cancel, async (caller, view) => {
+      return this.#deniedTxn<Kind>(caller, query) ?? this.#store.read<Kind>(query, options, view);
+    });
+  }
+
+  readNow<Kind extends QueryKind>(query: QueryOf<Kind>, consistency: Consistency, token?: string): Found<Kind> | undefined {
+    const caller = this.#resolver.resolveNow(secretOrAnonymous(token), consistency);
+    const terms = this.#termsOf(query);
+    if (caller === undefined || !mayAsk(caller.access, terms)) return undefined;
+    return this.#deniedTxn<Kind>(caller, query) ?? this.#store.viewNow<Kind>(query, consistency, this.#viewFor(caller, terms));
+  }
+
+  readShared<Kind extends QueryKind, Rendered extends object>(
+    request: SharedRead<Kind, Rendered>,
+    blocking?: Blocking,
+  ): Promise<Shared<Rendered>> {
+    const { query, options } = request;
+    if (this.#isElsewhere(options))
+      return this.#leaving(options).then((leaving) => this.#store.readShared({ ...request, options: leaving }, blocking));
+    return this.#checked(query, options, blocking?.cancel, (caller, view, isFirst) => {
+      const denied = this.#deniedTxn<Kind>(caller, query);
+      if (denied !== undefined)
+        return Promise.resolve({ meta: denied.meta, rendered: request.render(denied.answer, denied.meta) });
+      const asked = view === undefined ? request : { ...request, key: view.keyPrefix + request.key, view };
+      if (blocking === undefined || blocking.minIndex <= 0) return this.#store.readShared(asked, blocking);
+      return isFirst ? this.#wait(caller, asked, blocking) : this.#store.readShared(asked, { ...blocking, minIndex: 0 });
+    });
+  }
+
+  sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined {
+    // The store answers only if its catalog has the consistency, which then holds for the token.
+    const caller = this.#resolver.resolveNow(secretOrAnonymous(token), "stale");
+    if (caller === undefined) return undefined;
+    const query = this.#store.sharedQuery(key);
+    const terms = query === undefined || query.kind === "txnRead" ? undefined : this.#termsOf(query);
+    const isWhole = terms !== undefined && mayAsk(caller.access, terms) && seesAll(caller.access, terms);
+    // A view has only the answers that its readers were allowed to ask for.
+    return this.#store.sharedNow<Rendered>(isWhole ? key : this.#views.of(caller).keyPrefix + key, consistency);
+  }
+
+  async write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
+    if (this.#isElsewhere(options)) return this.#store.write(command, await this.#leaving(options));
+    return await this.#writes.write(this.#writerNow(options) ?? (await this.#writer(options)), command, options);
+  }
+
+  /** Rejects as `write` would, but writes nothing. For commands that are collected first. */
+  async permit(command: Extract<Command, { readonly kind: "coordinates" }>, options: WriteOptions): Promise<void> {
+    this.#writes.check(await this.#writer(options), command);
+  }
+
+  async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
+    if (this.#isElsewhere(options)) return this.#store.renewSession(id, await this.#leaving(options));
+    return this.#writes.renewSession(await this.#writer(options), id, options);
+  }
+
+  /**
+   * Makes an answer until the caller's rights are the same before and after. The read brings the
+   * catalog up to date, so a follower need not ask the leader a second time for the token.
+   */
+  async #checked<Answer>(
+    query: Query,
+    { token, consistency }: ReadOptions,
+    cancel: Cancel | undefined,
+    answer: (caller: Caller, view: CatalogView | undefined, isFirst: boolean) => Promise<Answer | undefined>,
+  ): Promise<Answer> {
+    const secret = secretOrAnonymous(token);
+    const terms = this.#termsOf(query);
+    let caller = this.#resolver.resolveNow(secret, "stale");
+    // A denial reads nothing, so it must come from fresh rights.
+    if (caller === undefined || !mayAsk(caller.access, terms) || query.kind === "txnRead")
+      caller = await this.#resolver.resolve(secret, cancel, consistency);
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      if (terms.demands === "server") throw onlyForServers(query.kind);
+      if (terms.demands !== undefined) this.#options.acl.demand(caller, terms.demands);
+      const made = await answer(caller, this.#viewFor(caller, terms), attempt === 0);
+      const rights = caller.access.id;
+      caller = this.#resolver.resolveNow(secret, "stale") ?? (await this.#resolver.resolve(secret, cancel, "stale"));
+      if (made !== undefined && caller.access.id === rights) return made;
+    }
+    throw new AgentError("rate-limited", { message: "Cannot answer: the rights of the token keep changing. Try again" });
+  }
+
+  /** Resolves with undefined as soon as the caller's rights change. */
+  async #wait<Kind extends QueryKind, Rendered extends object>(
+    caller: Caller,
+    request: SharedRead<Kind, Rendered>,
+    { minIndex, wait, cancel: given }: Blocking,
+  ): Promise<Shared<Rendered> | undefined> {
+    const cancel = new CancelSource();
+    const end = abortWith(given, cancel);
+    const unwatch = this.#resolver.watch(caller, end);
+    try {
+      return await this.#store.readShared(request, { minIndex, wait, cancel });
+    } catch (error) {
+      if (cancel.aborted && given?.aborted !== true) return undefined;
+      throw error;
+    } finally {
+      unwatch();
+      end();
+    }
+  }
+
+  /** A transaction reports denials in its answer. */
+  #deniedTxn<Kind extends QueryKind>(caller: Caller, query: Query): Found<Kind> | undefined {
+    if (query.kind !== "txnRead") return undefined;
+    const answer: Answers["txnRead"] = { results: [], errors: this.#writes.denialsOf(caller, query.ops) };
+    return answer.errors.length === 0 ? undefined : { meta: this.#store.meta(1), answer: answer as Answers[Kind] };
+  }
+
+  #termsOf(query: Query): Terms {
+    return termsOf(query, this.#options.config.acl.demandsKeyList);
+  }
+
+  #viewFor(caller: Caller, terms: Terms): CatalogView | undefined {
+    return seesAll(caller.access, terms) ? undefined : this.#views.of(caller);
+  }
+
+  #writerNow({ token }: WriteOptions): Caller | undefined {
+    return this.#store.isFresh("default") ? this.#resolver.resolveNow(secretOrAnonymous(token), "stale") : undefined;
+  }
+
+  /** The rows that a command replaces must be fresh, even if the token comes from elsewhere. */
+  async #writer({ token, cancel }: WriteOptions): Promise<Caller> {
+    await this.#store.fresh("default", cancel);
+    const secret = secretOrAnonymous(token);
+    return this.#resolver.resolveNow(secret, "stale") ?? this.#resolver.resolve(secret, cancel, "stale");
+  }
+
+  #isElsewhere({ datacenter }: WriteOptions): boolean {
+    return datacenter !== undefined && datacenter !== "" && datacenter !== this.#options.config.datacenter;
+  }
+
+  async #leaving<Options extends WriteOptions>(options: Options): Promise<Options> {
+    return { ...options, token: await tokenForElsewhere(this.#resolver, options.token) };
+  }
+}

@@ -1,0 +1,102 @@
+/** The rights that each query needs, and the kinds of rows in its answer. */
+import type { Access, Permission } from "../../acl/access.ts";
+import type { Query } from "../../catalog/queries.ts";
+import type { Subject } from "../../catalog/sight.ts";
+import { underlying } from "../../catalog/since.ts";
+import { unreachable } from "../../types/errors.ts";
+
+export interface Terms {
+  /** The query is denied without this permission. No token has "server". */
+  readonly demands?: Permission | "server";
+  /** The answer is narrowed unless the reader may read all of these. "secret" always narrows. */
+  readonly rows: readonly (Subject | "secret")[];
+  /** All keys of the answer begin with this. */
+  readonly prefix?: string;
+  /** The one thing that the query is about. */
+  readonly about?: readonly [subject: Subject, name: string];
+}
+
+const none = [] as const;
+const ofNodes = ["node"] as const;
+const ofCatalog = ["node", "service"] as const;
+const ofSessions = ["session"] as const;
+const toReadAcls: Permission = { resource: "acl", action: "read" };
+const ofSecrets: Terms = { demands: toReadAcls, rows: ["secret"] };
+const forServers: Terms = { demands: "server", rows: none };
+
+/** `demandsKeyList` is `acl.enable_key_list_policy`. */
+export function termsOf(query: Query, demandsKeyList: boolean): Terms {
+  switch (query.kind) {
+    case "kvGet":
+    case "kvHistory":
+      return { demands: { resource: "key", action: "read", name: query.key }, rows: none };
+    case "kvList":
+    case "kvKeys":
+      return listing(query.prefix, demandsKeyList);
+    case "changes":
+    case "txnRead":
+      return { rows: ["key", "node", "service", "session"] };
+    case "nodes":
+    case "coordinates":
+      return { rows: ofNodes };
+    case "coordinate":
+      return { demands: { resource: "node", action: "read", name: query.node }, rows: ofNodes };
+    case "services":
+    case "checksInState":
+    case "nodeDump":
+    case "serviceDump":
+    case "byAddress":
+      return { rows: ofCatalog };
+    case "serviceInstances":
+    case "checkedInstances":
+    case "serviceChecks":
+      return { rows: ofCatalog, about: ["service", query.service] };
+    case "nodeServices":
+    case "nodeChecks":
+    case "nodeInfo":
+      return { rows: ofCatalog, about: ["node", query.node] };
+    case "checksSince":
+      return termsOf(underlying(query), demandsKeyList);
+    case "session":
+    case "sessions":
+      return { rows: ofSessions };
+    case "nodeSessions":
+      return { rows: ofSessions, about: ["session", query.node] };
+    case "usage":
+      return { demands: { resource: "operator", action: "read" }, rows: none };
+    case "aclPolicy":
+    case "aclPolicies":
+    case "aclRole":
+    case "aclRoles":
+    case "aclBindingRule":
+    case "aclBindingRules":
+      return { demands: toReadAcls, rows: none };
+    case "aclToken":
+    case "aclTokens":
+    case "aclAuthMethod":
+    case "aclAuthMethods":
+      return ofSecrets;
+    case "aclGrants":
+      return query.by === "id" ? ofSecrets : forServers;
+    case "aclExpiring":
+    case "aclResetIndex":
+      return forServers;
+    default:
+      return unreachable(query);
+  }
+}
+
+function listing(prefix: string, demandsKeyList: boolean): Terms {
+  const terms = { rows: ["key"], prefix } as const;
+  return demandsKeyList ? { ...terms, demands: { resource: "key", action: "list", name: prefix } } : terms;
+}
+
+export function mayAsk(access: Access, { demands }: Terms): boolean {
+  return demands === undefined || (demands !== "server" && access.allows(demands.resource, demands.action, demands.name));
+}
+
+/** True if nothing can be hidden, so that the reader shares the answer of an agent without ACLs. */
+export function seesAll(access: Access, { rows, prefix }: Terms): boolean {
+  for (const subject of rows) if (subject === "secret" || !access.allowsAll(subject, "read", prefix)) return false;
+  return true;
+}

@@ -1,0 +1,193 @@
+/**
+ * The catalog as all readers with the same rights see it.
+ *
+ * An answer keeps its index while its visible rows stay the same. So a change of hidden rows wakes
+ * nobody, and shows neither at the end of a wait nor in the next answer.
+ */
+import type { Access } from "../../acl/access.ts";
+import { anonymous, type Caller } from "../../acl/acl.ts";
+import { mergeRules } from "../../acl/compile.ts";
+import { rulesOf } from "../../acl/grants.ts";
+import { readKey } from "../../api/read-key.ts";
+import type { CatalogView } from "../../api/store.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
+import type { TxnOp, TxnResult } from "../../catalog/commands.ts";
+import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "../../catalog/queries.ts";
+import { Sight, type Subject, type Visibility } from "../../catalog/sight.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import type { Clock, Crypto } from "../../ports/mod.ts";
+import { BoundedMap } from "../../structures/bounded-map.ts";
+import { toHex, utf8 } from "../../types/bytes.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import { needsOfGet } from "./commands.ts";
+import { termsOf } from "./queries.ts";
+import { redact, type WithSecret } from "./redact.ts";
+
+const viewsMax = 4096;
+/** The answers of all views whose index is remembered. */
+const shownMax = 32_768;
+/** A longer query is remembered by its hash. */
+const keyLengthMax = 256;
+
+const blind: Visibility = { shows: () => false, showsKeysBelow: () => false };
+
+export interface ViewsOptions {
+  readonly catalog: Catalog;
+  readonly clock: Clock;
+  readonly crypto: Crypto;
+  readonly config: Pick<AgentConfig, "acl" | "datacenter">;
+}
+
+type Shown = BoundedMap<string, { readonly digest: string; readonly index: LogIndex }>;
+
+export class Views {
+  readonly #options: ViewsOptions;
+  readonly #views = new BoundedMap<string, View>(viewsMax);
+  readonly #ofCaller = new WeakMap<Caller, View>();
+  readonly #shown: Shown = new BoundedMap(shownMax);
+  #serial = 0;
+
+  constructor(options: ViewsOptions) {
+    this.#options = options;
+  }
+
+  of(caller: Caller): View {
+    const known = this.#ofCaller.get(caller);
+    if (known !== undefined) return known;
+    const rights = `${caller.access.id} ${caller.accessor === anonymous.accessor}`;
+    const view = this.#views.get(rights) ?? new View(`#${++this.#serial}:`, caller, this.#shown, this.#options);
+    this.#views.set(rights, view);
+    this.#ofCaller.set(caller, view);
+    return view;
+  }
+}
+
+export class View implements CatalogView, Visibility {
+  readonly keyPrefix: string;
+  /** Any one of the view's readers. */
+  readonly #caller: Caller;
+  readonly #access: Access;
+  readonly #shown: Shown;
+  readonly #options: ViewsOptions;
+  #keyNames: readonly string[] | undefined;
+
+  constructor(keyPrefix: string, caller: Caller, shown: Shown, options: ViewsOptions) {
+    this.keyPrefix = keyPrefix;
+    this.#caller = caller;
+    this.#access = caller.access;
+    this.#shown = shown;
+    this.#options = options;
+  }
+
+  shows(subject: Subject, name: string): boolean {
+    return this.#access.allows(subject, "read", name);
+  }
+
+  showsKeysBelow(prefix: string): boolean {
+    const { grants } = this.#caller;
+    this.#keyNames ??= mergeRules(grants === undefined ? [] : rulesOf(grants, this.#options.config.datacenter))
+      .filter(({ resource, level }) => resource === "key" && level !== "deny")
+      .map(({ name }) => name);
+    // The key that ends in NUL stands for those that no longer rule names.
+    return this.shows("key", `${prefix}\0`) || this.#keyNames.some((name) => name.startsWith(prefix));
+  }
+
+  evaluate<Kind extends QueryKind>(asked: QueryOf<Kind>): Evaluation<Answers[Kind]> {
+    const query: Query = asked;
+    const sight = this.#sightFor(query);
+    const found = this.#options.catalog.evaluate<QueryKind>(this.#withoutHiddenGets(query), sight);
+    const answer = this.#narrowed(query, found.answer, sight) as Answers[Kind];
+    return { ...found, answer, index: this.#indexOf(query, sight, found.index), isNarrowed: this.#isNarrowed(query, sight) };
+  }
+
+  isLong(query: Query): boolean {
+    return this.#options.catalog.isLong(this.#withoutHiddenGets(query));
+  }
+
+  evaluateLong(query: Query): LongEvaluation | undefined {
+    const sight = this.#sightFor(query);
+    const long = this.#options.catalog.evaluateLong(this.#withoutHiddenGets(query), sight);
+    return long && { ...long, items: () => this.#items(query, long, sight), isNarrowed: () => this.#isNarrowed(query, sight) };
+  }
+
+  forgetBelow(query: Query, index: LogIndex): void {
+    const key = this.#keyOf(query);
+    if ((this.#shown.get(key)?.index ?? index) < index) this.#shown.delete(key);
+  }
+
+  /** Proxies tell about their destination, so its name must be visible, too. */
+  #sightFor(query: Query): Sight {
+    return new Sight("through" in query && query.through !== undefined && this.#isAboutHidden(query) ? blind : this);
+  }
+
+  #hidesGet(op: TxnOp): boolean {
+    return needsOfGet(op).some(({ resource, action, name }) => !this.#access.allows(resource, action, name));
+  }
+
+  #withoutHiddenGets(query: Query): Query {
+    return query.kind === "txnRead" ? { ...query, ops: query.ops.filter((op) => !this.#hidesGet(op)) } : query;
+  }
+
+  /** The catalog has narrowed all answers but those of transactions and of ACLs. */
+  #narrowed(query: Query, answer: unknown, sight: Sight): unknown {
+    if (query.kind === "txnRead") {
+      const { results, errors } = answer as Answers["txnRead"];
+      const places = query.ops.flatMap((op, at) => (this.#hidesGet(op) ? [] : [at]));
+      return {
+        results: results.filter((result) => sight.result(result)),
+        errors: errors.map(({ opIndex, what }) => ({ opIndex: places[opIndex], what })),
+      };
+    }
+    if (!hasSecrets(query)) return answer;
+    return Array.isArray(answer) ? answer.flatMap((item) => this.#redacted(item) ?? []) : this.#redacted(answer);
+  }
+
+  *#items(query: Query, long: LongEvaluation, sight: Sight): Generator<unknown, LogIndex> {
+    const isSecret = hasSecrets(query);
+    const all = long.items();
+    let next = all.next();
+    for (; next.done !== true; next = all.next()) {
+      const item = next.value;
+      if (query.kind === "txnRead" && item !== undefined && !sight.result(item as TxnResult)) yield undefined;
+      else yield isSecret ? this.#redacted(item) : item;
+    }
+    return this.#indexOf(query, sight, next.value);
+  }
+
+  #redacted(item: unknown): WithSecret | undefined {
+    return item === undefined ? undefined : redact(item as WithSecret, this.#access, this.#options.clock);
+  }
+
+  /** The index of changes is a cursor that hidden changes do not move. Transactions show none. */
+  #indexOf(query: Query, sight: Sight, whole: LogIndex): LogIndex {
+    if (query.kind === "changes" || query.kind === "txnRead" || hasSecrets(query)) return whole;
+    const key = this.#keyOf(query);
+    const { digest } = sight;
+    const before = this.#shown.get(key);
+    if (before?.digest === digest) return before.index;
+    const index = before === undefined && sight.isEmpty && this.#isAboutHidden(query) ? 1 : whole;
+    this.#shown.set(key, { digest, index });
+    return index;
+  }
+
+  /** A hidden subject counts whether it exists or not. Anonymous readers are never told. */
+  #isNarrowed(query: Query, sight: Sight): boolean {
+    if (this.#caller.accessor === anonymous.accessor || query.kind === "changes") return false;
+    if (query.kind === "txnRead" && query.ops.some((op) => this.#hidesGet(op))) return true;
+    return sight.isNarrowed || (sight.isEmpty && this.#isAboutHidden(query));
+  }
+
+  #isAboutHidden(query: Query): boolean {
+    const { about } = termsOf(query, false);
+    return about !== undefined && !this.shows(...about);
+  }
+
+  #keyOf(query: Query): string {
+    const key = readKey(query, { consistency: "stale" }, [this.keyPrefix]);
+    return key.length <= keyLengthMax ? key : toHex(this.#options.crypto.sha256().update(utf8(key)).digest());
+  }
+}
+
+function hasSecrets(query: Query): boolean {
+  return termsOf(query, false).rows.includes("secret");
+}

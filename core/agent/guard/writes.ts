@@ -1,0 +1,80 @@
+/** Checks the commands of a known caller against a fresh catalog, and passes them on. */
+import type { Caller } from "../../acl/acl.ts";
+import { denial } from "../../acl/denial.ts";
+import type { AclApi } from "../../api/acl.ts";
+import type { StoreApi, WriteOptions } from "../../api/store.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
+import type { Command, CommandResult, TxnOp } from "../../catalog/commands.ts";
+import { Sight } from "../../catalog/sight.ts";
+import type { TxnError } from "../../catalog/txn.ts";
+import { messageOf } from "../../types/errors.ts";
+import { type Need, needsOfCommand, needsOfGet, needsOfOps, needsOfSession } from "./commands.ts";
+import type { Views } from "./view.ts";
+
+type Txn = Extract<Command, { readonly kind: "txn" }>;
+
+export interface GuardedWritesOptions {
+  readonly acl: Pick<AclApi, "demand">;
+  readonly catalog: Catalog;
+  readonly store: Pick<StoreApi, "write" | "renewSession">;
+  readonly views: Views;
+}
+
+export class GuardedWrites {
+  readonly #options: GuardedWritesOptions;
+
+  constructor(options: GuardedWritesOptions) {
+    this.#options = options;
+  }
+
+  /** Throws `permission-denied`. A transaction has its denials among its errors instead. */
+  write(caller: Caller, command: Command, options: WriteOptions): CommandResult | Promise<CommandResult> {
+    if (command.kind === "txn") return this.#transact(caller, command, options);
+    return this.check(caller, command) ?? this.#options.store.write(command, options);
+  }
+
+  /** Throws `permission-denied`. Returns a result if the command must not be written. */
+  check(caller: Caller, command: Exclude<Command, Txn>): CommandResult | undefined {
+    const needs = needsOfCommand(command, this.#options.catalog, caller.access);
+    if ("kind" in needs) return needs;
+    this.#demand(caller, needs);
+    return undefined;
+  }
+
+  async renewSession(caller: Caller, id: string, options: WriteOptions): Promise<boolean> {
+    const needs = needsOfSession(id, this.#options.catalog);
+    if (needs === undefined) return false;
+    this.#demand(caller, needs);
+    return this.#options.store.renewSession(id, options);
+  }
+
+  /** `more` gives further needs of an operation. */
+  denialsOf(caller: Caller, ops: readonly TxnOp[], more?: (op: TxnOp) => readonly Need[]): readonly TxnError[] {
+    return needsOfOps(ops, this.#options.catalog.rows).flatMap((needs, opIndex) => {
+      try {
+        this.#demand(caller, more === undefined ? needs : [...needs, ...more(ops[opIndex] as TxnOp)]);
+        return [];
+      } catch (error) {
+        return [{ opIndex, what: messageOf(error) }];
+      }
+    });
+  }
+
+  /** A get is a condition of the writes beside it, so a hidden one cannot just be left out. */
+  async #transact(caller: Caller, command: Txn, options: WriteOptions): Promise<CommandResult> {
+    const errors = this.denialsOf(caller, command.ops, needsOfGet);
+    if (errors.length > 0) return { kind: "txn", results: [], errors };
+    const result = await this.#options.store.write(command, options);
+    const sight = new Sight(this.#options.views.of(caller));
+    return result.kind === "txn" ? { ...result, results: result.results.filter((found) => sight.result(found)) } : result;
+  }
+
+  #demand(caller: Caller, needs: readonly Need[]): void {
+    const { access, accessor } = caller;
+    for (const { resource, action, name = "", isStored } of needs) {
+      if (access.allows(resource, action, name)) continue;
+      if (isStored && !access.allows(resource, "read", name)) throw denial(accessor, { resource, action });
+      this.#options.acl.demand(caller, { resource, action, name });
+    }
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * Narrows one evaluation to the rows that its reader may see. That comes before filters, sorting and
+ * grouping, because their results would tell about the other rows.
+ */
+import { unreachable } from "../types/errors.ts";
+import type { Effect } from "./changes.ts";
+import type { TxnResult } from "./commands.ts";
+import type { CoordinateEntry } from "./queries.ts";
+import type { CheckRecord, NodeInfo, NodeRecord, ServiceInstance, ServiceRecord, SessionRecord } from "./records.ts";
+
+export type Subject = "key" | "node" | "service" | "session";
+
+/** Names are those of the stored rows. A session has the name of its node. */
+export interface Visibility {
+  shows(subject: Subject, name: string): boolean;
+  /** True if some key with this prefix would be shown. */
+  showsKeysBelow(prefix: string): boolean;
+}
+
+/** The methods for rows return true if the row is shown, and count it. */
+export class Sight {
+  readonly visibility: Visibility;
+  /** True once a row was hidden. */
+  isNarrowed = false;
+  #rows = 0;
+  #latest = 0;
+  #places = 0;
+
+  constructor(visibility: Visibility) {
+    this.visibility = visibility;
+  }
+
+  get isEmpty(): boolean {
+    return this.#rows === 0;
+  }
+
+  /**
+   * The same for two evaluations of a query that showed the same rows: a new or changed row raises
+   * the latest index, and a removal alone lowers the count.
+   */
+  get digest(): string {
+    return `${this.#rows} ${this.#latest} ${this.#places}`;
+  }
+
+  key(key: string, modifyIndex: number): boolean {
+    return this.#shows("key", key) && this.#count(modifyIndex);
+  }
+
+  node(node: NodeRecord): boolean {
+    return this.#shows("node", node.node) && this.#count(node.modifyIndex);
+  }
+
+  /** Does not ask about the node. */
+  service(service: ServiceRecord): boolean {
+    return this.#shows("service", service.service) && this.#count(service.modifyIndex);
+  }
+
+  /** The checks of an instance are shown with it. */
+  instance({ node, service, checks = [] }: ServiceInstance & { readonly checks?: readonly CheckRecord[] }): boolean {
+    if (!this.#shows("node", node.node) || !this.service(service)) return false;
+    for (const check of checks) this.#count(check.modifyIndex);
+    return this.#count(node.modifyIndex);
+  }
+
+  check({ node, serviceId, serviceName, modifyIndex }: CheckRecord): boolean {
+    return this.#shows("node", node) && (serviceId === "" || this.#shows("service", serviceName)) && this.#count(modifyIndex);
+  }
+
+  session(session: SessionRecord): boolean {
+    return this.#shows("session", session.node) && this.#count(session.modifyIndex);
+  }
+
+  /** Coordinates have no index, so their numbers go into the digest. */
+  coordinate({ node, coordinate: { vec, error, adjustment, height } }: CoordinateEntry): boolean {
+    if (!this.#shows("node", node)) return false;
+    for (const number of [...vec, error, adjustment, height]) this.#places += number * ++this.#rows;
+    return true;
+  }
+
+  /** As in Consul, a transaction shows a service and its checks without a right to the node. */
+  result({ on, record }: TxnResult): boolean {
+    switch (on) {
+      case "kv":
+        return this.key(record.key, record.modifyIndex);
+      case "node":
+        return this.node(record);
+      case "service":
+        return this.service(record);
+      case "check":
+        return record.serviceId === "" ? this.#shows("node", record.node) : this.#shows("service", record.serviceName);
+      default:
+        return unreachable(on);
+    }
+  }
+
+  /** Returns the node with the visible part of all that is on it. */
+  wholeNode({ node, services, checks }: NodeInfo & { readonly node: NodeRecord }): NodeInfo | undefined {
+    if (!this.node(node)) return undefined;
+    return { node, services: services.filter((row) => this.service(row)), checks: checks.filter((row) => this.check(row)) };
+  }
+
+  /** A record that is renamed out of sight seems removed, and one that comes into sight new. */
+  effect(effect: Effect): Effect | undefined {
+    switch (effect.kind) {
+      case "leader":
+        return effect;
+      case "tree":
+        return sides(effect, ({ prefix }) => this.visibility.showsKeysBelow(prefix));
+      case "key":
+        return sides(effect, ({ key }) => this.#shows("key", key));
+      case "node":
+        return sides(effect, (node) => this.node(node));
+      case "service":
+        return sides(effect, (service) => this.#shows("node", service.node) && this.service(service));
+      case "check":
+      case "output":
+        return sides(effect, (check) => this.check(check));
+      case "session":
+        return sides(effect, (session) => this.session(session));
+      default:
+        return unreachable(effect);
+    }
+  }
+
+  #shows(subject: Subject, name: string): boolean {
+    const isShown = this.visibility.shows(subject, name);
+    if (!isShown) this.isNarrowed = true;
+    return isShown;
+  }
+
+  #count(modifyIndex: number): true {
+    this.#rows++;
+    if (modifyIndex > this.#latest) this.#latest = modifyIndex;
+    return true;
+  }
+}
+
+function sides<Of extends Effect>(effect: Of, shows: (record: NonNullable<Of["after"]>) => boolean): Of | undefined {
+  const [before, after] = [effect.before, effect.after].map((record) => (record && shows(record) ? record : undefined));
+  return before === undefined && after === undefined ? undefined : { ...effect, before, after };
+}
