@@ -13,6 +13,10 @@
  * - Errors, logs and metrics name a token by its accessor, never by its secret.
  *
  *   access.ts   permissions and decisions      denial.ts   the errors      secrets.ts   hashing
+ *   rules.ts    text to rules                  rule-text.ts   rules to text
+ *   grants.ts   the rules of a token           templates.ts   identities and templated policies
+ *   compile.ts  rules to an Access             rule-index.ts  the rule for a name
+ *   advice.ts   explain and suggest            questions.ts   their shapes      denials.ts   their memory
  */
 import type { Grants } from "../catalog/acl-records.ts";
 import { type Access, unrestricted } from "./access.ts";

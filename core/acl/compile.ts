@@ -45,7 +45,7 @@ function compareRules(left: Rule, right: Rule): number {
 }
 
 /** A service rule that is silent about intentions allows reading them, unless it denies. */
-function withImpliedIntentions(merged: readonly Rule[]): Rule[] {
+export function withImpliedIntentions(merged: readonly Rule[]): Rule[] {
   const stated = merged.filter(({ resource }) => resource === "intention");
   const subjects = new Set(stated.map(subjectOf));
   const implied = merged

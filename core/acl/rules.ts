@@ -140,19 +140,24 @@ class Body {
       if (value.kind === "list" && value.nodes.length === 0) return [];
       return refuse(describe(value, `unknown slice type: ${goNodeTypes[value.kind]}`));
     });
-    return named.map(({ keys, value }, at) => ({
-      name: this.#textOf(keys[0] as HclToken),
-      body: new Body(
-        value.kind === "object" && keys.length === 1 ? value.items : [],
-        `${this.#path}.${word}[${at}]`,
-        this.#unquote,
-      ),
+    return named.map((item, at) => ({
+      name: this.#textOf(item.keys[0] as HclToken),
+      body: new Body(fieldsOf(item), `${this.#path}.${word}[${at}]`, this.#unquote),
     }));
   }
 
   #textOf(token: HclToken): string {
     return token.kind === "STRING" || token.kind === "HEREDOC" ? this.#unquote(token) : token.text;
   }
+}
+
+/**
+ * Keeps two oddities of Consul, which stored policies may have. `key { policy = "read" }` is about
+ * the key "policy". A second label opens a nested block, unless there is a third.
+ */
+function fieldsOf(block: HclItem): readonly HclItem[] {
+  if (block.value.kind !== "object") return [block];
+  return block.keys.length === 2 ? [] : block.value.items;
 }
 
 function startOf(node: HclNode): HclPosition {

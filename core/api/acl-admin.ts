@@ -1,4 +1,6 @@
 /** Changes tokens, policies, roles, auth methods and binding rules. The store reads them. */
+import type { Permission } from "../acl/access.ts";
+import type { Explanation, Suggestion } from "../acl/questions.ts";
 import type { AclDraft } from "../acl/structs.ts";
 import type { AclRecords, AclTable, TokenRecord } from "../catalog/acl-records.ts";
 import type { EpochMillis, LogIndex } from "../types/ids.ts";
@@ -28,7 +30,17 @@ export type AclRequest =
   | { readonly kind: "logout" }
   /** Reads the caller's token. */
   | { readonly kind: "self" }
-  | { readonly kind: "replication" };
+  | { readonly kind: "replication" }
+  | AclQuestion;
+
+/** The `accessor` "" stands for the caller's token. Any other token needs "acl:read". */
+export type AclQuestion =
+  | { readonly kind: "authorize"; readonly permissions: readonly Permission[] }
+  | { readonly kind: "explain"; readonly accessor: string; readonly permission: Permission }
+  /** Finds the rules for `denied`, and for all that this agent and the servers have denied. */
+  | { readonly kind: "suggest"; readonly accessor: string; readonly denied: readonly Permission[] }
+  /** Reads the denials that one server remembers. */
+  | { readonly kind: "denials"; readonly accessor: string };
 
 export type AclRequestOf<Kind extends AclRequest["kind"]> = Extract<AclRequest, { readonly kind: Kind }>;
 
@@ -42,6 +54,10 @@ export interface AclResults {
   readonly self: TokenRecord | undefined;
   /** Undefined in the primary datacenter. */
   readonly replication: AclReplication | undefined;
+  readonly authorize: readonly boolean[];
+  readonly explain: Explanation;
+  readonly suggest: Suggestion;
+  readonly denials: readonly Permission[];
 }
 
 /** How far a secondary datacenter has copied the records of the primary one. */

@@ -3,7 +3,9 @@ import { denial, unknownToken } from "../acl/denial.ts";
 import type { Consistency, ReadOptions } from "../api/store.ts";
 import type { AclRecords, Grants, Link, TokenRecord } from "../catalog/acl-records.ts";
 import { Fields } from "../codec/fields.ts";
+import type { Value } from "../codec/msgpack.ts";
 import type { RpcHandler } from "../rpc/server.ts";
+import { AgentError } from "../types/errors.ts";
 import { batchCall } from "./acl-reads.ts";
 import { decodeAclRecord, encodeAclRecord, isLegacyToken, wireNames } from "./acl-wire.ts";
 import { type Call, readCall } from "./method.ts";
@@ -16,22 +18,37 @@ export interface GrantsSource {
 }
 
 type LinkedTable = "policies" | "roles";
+type CallServer = <Reply>(call: Call<Reply>, options: Pick<ReadOptions, "token" | "consistency">) => Promise<Reply>;
+
+/** A fetch begins again if the token lost a link between two of its calls. */
+const attemptsMax = 3;
 
 /**
  * Asks servers for a token, then for its roles, then for the policies of both. Returns undefined
- * for an unknown secret. Rejects as `call` does: with `permission-denied` if the token lost a link
- * or ended between the calls. The caller must refuse a local token of another datacenter.
+ * unless the secret belongs to a token that is valid in `datacenter`. Rejects as `call` does.
  */
-export async function fetchGrants(
-  call: <Reply>(call: Call<Reply>, options: Pick<ReadOptions, "token" | "consistency">) => Promise<Reply>,
-  secret: string,
-): Promise<Grants | undefined> {
+export async function fetchGrants(call: CallServer, secret: string, datacenter: string): Promise<Grants | undefined> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await fetchOnce(call, secret, datacenter);
+    } catch (error) {
+      if (!(error instanceof AgentError) || error.code !== "permission-denied") throw error;
+      if (error.message.endsWith(unknownToken().message)) return undefined;
+      if (attempt === attemptsMax) throw error;
+    }
+  }
+}
+
+async function fetchOnce(call: CallServer, secret: string, datacenter: string): Promise<Grants | undefined> {
   // Any server may answer, so that agents can check tokens during an election.
   const options = { token: secret, consistency: "stale" } as const;
   const linked = async <Table extends LinkedTable>(table: Table, links: readonly Link[]) =>
     links.length === 0 ? [] : call(resolveCall(table, [...new Set(links.map(({ id }) => id))]), options);
-  const token = await call(ownTokenCall(secret), options);
-  if (token === undefined) return undefined;
+  const read = ownTokenCall(secret);
+  const result = (reply: Value) => ({ token: read.result(reply), source: new Fields(reply).text("SourceDatacenter") });
+  const { token, source } = await call({ ...read, result }, options);
+  // The primary also answers for its own local tokens (CVE-2020-13170).
+  if (token === undefined || (token.isLocal && source !== datacenter)) return undefined;
   const roles = await linked("roles", token.roles);
   return {
     token,

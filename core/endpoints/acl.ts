@@ -2,6 +2,7 @@
  * The service ACL. This file has the requests of core/api/acl-admin.ts.
  *
  *   acl-reads.ts   queries      acl-resolve.ts   the rights behind a secret      acl-wire.ts   records
+ *   acl-questions.ts   authorize, explain, suggest
  */
 import { readDraft, writeDraft } from "../acl/structs.ts";
 import { type AclAdminApi, type AclReplication, type AclRequest, type AclResults, writeReplication } from "../api/acl-admin.ts";
@@ -10,6 +11,7 @@ import { Fields } from "../codec/fields.ts";
 import type { Encodable, Value } from "../codec/msgpack.ts";
 import type { Clock } from "../ports/clock.ts";
 import { unreachable } from "../types/errors.ts";
+import { questionCall, questionHandlers } from "./acl-questions.ts";
 import { aclReadHandlers } from "./acl-reads.ts";
 import { type GrantsSource, ownTokenCall, ownTokenHandler, resolveHandler } from "./acl-resolve.ts";
 import { decodeAclRecord, encodeAclRecord, wireNames, wireReader, wireWriter } from "./acl-wire.ts";
@@ -49,6 +51,11 @@ export function aclCall(request: AclRequest, secret = ""): Call<unknown> {
       return ownTokenCall(secret);
     case "replication":
       return readCall("ACL.ReplicationStatus", {}, (reply) => decodeReplication(new Fields(reply)));
+    case "authorize":
+    case "explain":
+    case "suggest":
+    case "denials":
+      return questionCall(request);
     default:
       return unreachable(request);
   }
@@ -63,6 +70,7 @@ export function aclHandlers(
   const removed = refusing("The legacy ACL system was removed: use tokens and policies");
   const handlers: readonly NamedHandler[] = [
     ...requestHandlers(admin),
+    ...questionHandlers(admin),
     ...aclReadHandlers(served, ownTokenHandler(admin, datacenter)),
     ["ACL.PolicyResolve", resolveHandler(admin, "policies")],
     ["ACL.RoleResolve", resolveHandler(admin, "roles")],

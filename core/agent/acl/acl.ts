@@ -8,11 +8,11 @@
  *
  *   drafts.ts   checks of all records     tokens.ts   those of tokens     sources.ts   links, identities
  *   records.ts  look-ups and built-ins    login-token.ts                  bootstrap.ts
+ *   questions.ts     authorize, explain and suggest
  *   agent-admin.ts   adds the tokens of the agent, on servers and on clients
  */
 import { anonymous, type Caller } from "../../acl/acl.ts";
 import { unknownToken } from "../../acl/denial.ts";
-import type { AclApi } from "../../api/acl.ts";
 import type { AclAdminApi, AclReplication, AclRequest, AclRequestOf, AclResults } from "../../api/acl-admin.ts";
 import type { Consistency, ReadOptions, StoreApi } from "../../api/store.ts";
 import type { AclCommand, AclFields, AclRecords, AclTable, Grants, TokenRecord } from "../../catalog/acl-records.ts";
@@ -26,18 +26,20 @@ import type { Logins } from "../login/login.ts";
 import { bootstrap, type BootstrapGround } from "./bootstrap.ts";
 import { checkedDraft, type DraftGround } from "./drafts.ts";
 import { loginToken } from "./login-token.ts";
+import type { QuestionGround } from "./questions.ts";
 import { find, findBySecret, globalManagement } from "./records.ts";
 import { clonedToken } from "./tokens.ts";
 
-export interface AclAdminOptions extends Omit<DraftGround, "logins">, BootstrapGround {
+export interface AclAdminOptions extends Omit<DraftGround, "logins">, BootstrapGround, QuestionGround {
   readonly runtime: Runtime;
-  readonly acl: Pick<AclApi, "resolve" | "demand">;
   /** The store without its guard. */
   readonly store: Pick<StoreApi, "write"> & { fresh(consistency: Consistency): Promise<void> };
-  readonly group: { isLeader(): boolean };
-  readonly calls: { atLeader<Reply>(call: Call<Reply>): Promise<Reply> };
+  readonly group: QuestionGround["group"] & { isLeader(): boolean };
+  readonly calls: QuestionGround["calls"] & { atLeader<Reply>(call: Call<Reply>): Promise<Reply> };
   readonly datacenters: {
-    store(datacenter: string): { call<Reply>(call: Call<Reply>, options: Partial<ReadOptions>): Promise<Reply> };
+    store(
+      datacenter: string,
+    ): Pick<StoreApi, "read"> & { call<Reply>(call: Call<Reply>, options: Partial<ReadOptions>): Promise<Reply> };
   };
   readonly replication?: { status(): AclReplication | undefined };
 }
@@ -106,6 +108,11 @@ export class AclAdmin implements AclAdminApi {
         return this.#stored("tokens", await bootstrap(this.#options, request.secret, (command) => this.#write(command)));
       case "replication":
         return group.isLeader() ? replication?.status() : calls.atLeader(aclCall(request, undefined));
+      case "authorize":
+      case "explain":
+      case "suggest":
+      case "denials":
+        return (await import("./questions.ts")).answer(this.#options, request, secret);
       default:
         return unreachable(request);
     }

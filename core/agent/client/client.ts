@@ -5,8 +5,7 @@
  *   plugins, anti-entropy ──StoreApi──► ClientStore ──RPC──► a server
  *   ClientCluster: LAN gossip ──alive servers──► ClientServers
  */
-import { unknownToken } from "../../acl/denial.ts";
-import { type AclApi, withoutAcls } from "../../api/acl.ts";
+import type { AclApi } from "../../api/acl.ts";
 import type { AclAdminApi } from "../../api/acl-admin.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
@@ -15,14 +14,13 @@ import type { Repair, Repaired } from "../../api/repair.ts";
 import type { Role, RoleOptions } from "../../api/role.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import { RemoteArchives } from "../../archive/remote.ts";
-import { aclCall } from "../../endpoints/acl.ts";
 import type { Logger } from "../../ports/mod.ts";
 import type { CallOutcome } from "../../serf/calls.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
-import { roleAcl } from "../guard/acl.ts";
 import { Members } from "../members/members.ts";
+import { clientAcl, clientAclAdmin } from "./acl.ts";
 import { ClientCluster } from "./cluster.ts";
 import { fromBindAddress } from "./source-address.ts";
 import { ClientServers } from "./servers.ts";
@@ -69,10 +67,9 @@ export class Client implements Role {
     this.#logger = logger;
     this.#members = members;
     this.#servers = servers;
-    const resolver = { resolve: () => Promise.reject(unknownToken()), resolveNow: () => undefined, watch: () => () => {} };
-    this.acl = config.acl.isEnabled ? roleAcl(resolver, options.denials) : withoutAcls;
+    this.acl = clientAcl(options, store);
     this.store = store;
-    this.aclAdmin = { perform: (request, where) => store.call(aclCall(request, where?.token), where) };
+    this.aclAdmin = clientAclAdmin(options, store);
     this.autopilot = {
       configuration: (where) => store.autopilotConfiguration(where),
       configure: (settings, where) => store.configureAutopilot(settings, where),

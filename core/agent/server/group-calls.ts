@@ -44,7 +44,7 @@ export class GroupCalls {
    */
   async raftStats({ id }: { readonly id: NodeId }, timeout: Millis): Promise<RaftStats> {
     const { nodeId, group } = this.#options;
-    return id === nodeId ? raftStatsOf(group) : this.#call(id, raftStatsCall, timeout);
+    return id === nodeId ? raftStatsOf(group) : this.at(id, raftStatsCall, timeout);
   }
 
   /**
@@ -54,14 +54,15 @@ export class GroupCalls {
   async atLeader<Reply>(call: Call<Reply>, token?: string): Promise<Reply> {
     const leader = this.#options.group.leader();
     if (leader === undefined) throw noLeader();
-    return this.#call(leader, call, leaderTimeout, token);
+    return this.at(leader, call, leaderTimeout, token);
   }
 
   async stop(): Promise<void> {
     await this.#client?.close();
   }
 
-  async #call<Reply>(to: NodeId, call: Call<Reply>, timeout: Millis, token = ""): Promise<Reply> {
+  /** Makes a call to one other server. */
+  async at<Reply>(to: NodeId, call: Call<Reply>, timeout: Millis, token = ""): Promise<Reply> {
     const { peers, config } = this.#options;
     const address = peers.addressOf(to);
     if (this.#client === undefined || address === undefined)

@@ -19,6 +19,7 @@ import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import { Archives, ArchiveFiles } from "../../archive/archive.ts";
 import { RoutedArchives } from "../../archive/remote.ts";
 import { Catalog } from "../../catalog/catalog.ts";
+import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { rpcEndpoints } from "../../endpoints/endpoints.ts";
 import { Peers } from "../../peers/peers.ts";
 import { type Address, formatAddress, type Logger, uuid } from "../../ports/mod.ts";
@@ -30,7 +31,7 @@ import type { StringMap } from "../../types/json.ts";
 import { AclAdmin } from "../acl/acl.ts";
 import { Founding } from "../founding/founding.ts";
 import { roleAcl } from "../guard/acl.ts";
-import { CatalogResolver } from "../guard/catalog-resolver.ts";
+import { serverResolver } from "../guard/secondary-resolver.ts";
 import { AclDuties } from "../leader/acl.ts";
 import { GuardedStore } from "../guard/guard.ts";
 import { Autopilot } from "../leader/autopilot.ts";
@@ -308,7 +309,10 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   });
   const sessions = new Sessions({ ...given, clock: listeningClock(clock), catalog, group });
   const store = new ServerStore({ ...given, catalog, group, shared, sessions, requests, datacenters, metrics: storeMetrics });
-  const resolver = config.acl.isEnabled ? new CatalogResolver({ ...given, catalog, store }) : undefined;
+  const { primaryDatacenter: primary } = config.acl;
+  const fetch = (secret: string) =>
+    fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
+  const resolver = config.acl.isEnabled ? serverResolver({ ...given, catalog, store, fetch }) : undefined;
   const acl = resolver === undefined ? withoutAcls : roleAcl(resolver, given.denials);
   const guard = resolver && new GuardedStore({ ...given, catalog, store, resolver, acl });
 

@@ -3,6 +3,8 @@ import { needing } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { Route } from "../extension.ts";
 import { aclRoutes } from "./acl.ts";
+import { aclExplainRoutes } from "./acl-explain.ts";
+import { aclTemplateRoutes } from "./acl-templates.ts";
 import { agentControlRoutes } from "./agent-control.ts";
 import { agentHealthRoutes } from "./agent-health.ts";
 import { agentLocalRoutes } from "./agent-local.ts";
@@ -30,6 +32,8 @@ import { usageRoutes } from "./usage.ts";
 export function apiRoutes(context: ApiContext): readonly Route[] {
   return [
     ...aclRoutes(context),
+    ...aclExplainRoutes(context),
+    ...aclTemplateRoutes(context),
     ...agentControlRoutes(context),
     ...needing("inside", agentHealthRoutes(context)),
     ...needing("inside", agentLocalRoutes(context)),

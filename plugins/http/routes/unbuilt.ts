@@ -12,9 +12,6 @@ export function notSupported(what: string): AgentError {
   return new AgentError("not-supported", { message: `${what} is not supported yet by this agent` });
 }
 
-/** Consul answers with 401 on all of these endpoints if ACLs are off. */
-const aclRoutes: readonly (readonly [string, ...Method[]])[] = [["/v1/internal/acl/authorize", "POST"]];
-
 /** Consul answers with 500 on all of these endpoints if Connect is off. */
 const connectRoutes: readonly (readonly [string, ...Method[]])[] = [
   ["/v1/agent/connect/ca/roots", "GET"],
@@ -41,13 +38,12 @@ const refusedRoutes: readonly (readonly [string, ...Method[]])[] = [
 export function unbuiltRoutes(context: ApiContext): readonly Route[] {
   return [
     ...emptyListRoutes(context, refuse),
-    ...switchedOff(aclRoutes, 401, "ACL support disabled"),
     ...switchedOff(connectRoutes, 500, "Connect must be enabled in order to use this endpoint"),
     ...refusedRoutes.map(([path, ...methods]): Route => ({ path, methods, handle: refuse })),
   ];
 }
 
-function switchedOff(routes: typeof aclRoutes, status: number, text: string): readonly Route[] {
+function switchedOff(routes: typeof connectRoutes, status: number, text: string): readonly Route[] {
   return routes.map(([path, ...methods]): Route => ({ path, methods, handle: () => textReply(status, text) }));
 }
 

@@ -1,0 +1,166 @@
+/** Explains the decisions about one token, and finds the rules that it lacks. */
+import type { Steps } from "../types/steps.ts";
+import type { Permission, Rule } from "./access.ts";
+import type { Caller } from "./acl.ts";
+import { mergeRules, subjectOf, withImpliedIntentions } from "./compile.ts";
+import { countsIn, type Source, sourcesOf } from "./grants.ts";
+import { type Explanation, questionOf, type Suggestion } from "./questions.ts";
+import { permits } from "./rule-index.ts";
+import { rulesText } from "./rule-text.ts";
+
+const notesMax = 20;
+/** Added to a prefix, this gives a name that has no rule of its own. */
+const unnamed = "\uffff";
+
+export class Advice {
+  readonly #subject: Caller;
+  readonly #counting: readonly Source[];
+  readonly #elsewhere: readonly Source[];
+  /** The merged rules by their subject, as they were written. */
+  readonly #written: ReadonlyMap<string, Rule>;
+  readonly #effective: readonly Rule[];
+
+  constructor(subject: Caller, datacenter: string) {
+    const sources = subject.grants === undefined ? [] : sourcesOf(subject.grants);
+    this.#subject = subject;
+    this.#counting = sources.filter((source) => countsIn(source, datacenter));
+    this.#elsewhere = sources.filter((source) => !countsIn(source, datacenter));
+    const merged = mergeRules(this.#counting.flatMap(({ rules }) => rules ?? []));
+    this.#written = new Map(merged.map((rule) => [subjectOf(rule), rule]));
+    this.#effective = [...merged.filter(({ resource }) => resource !== "intention"), ...withImpliedIntentions(merged)];
+  }
+
+  explain(permission: Permission): Explanation {
+    const { isAllowed, rule } = this.#subject.access.decide(permission);
+    const answer = { AccessorID: this.#subject.accessor, ...questionOf(permission), Allow: isAllowed };
+    const [unreadable] = this.#unreadable();
+    if (unreadable !== undefined) return { ...answer, Reason: unreadable, Rule: "", Sources: [], WouldAllow: "", Notes: [] };
+    const written = rule && this.#asWritten(rule);
+    const missing = isAllowed ? [] : this.#missing(permission);
+    return {
+      ...answer,
+      Reason: rule === undefined ? defaultReason(permission, isAllowed) : ruleReason(permission, rule),
+      Rule: written === undefined ? "" : this.#text([written]),
+      Sources: (written === undefined ? [] : this.#sourcesOf(written)).map(({ kind, name, role }) => ({
+        Kind: kind,
+        Name: name,
+        Role: role,
+      })),
+      WouldAllow: this.#text(missing),
+      Notes: isAllowed ? [] : [...this.#obstacles(missing), ...this.#misplaced(permission)],
+    };
+  }
+
+  /** The rules give the least rights that allow all of `denied`. No name is widened to a prefix. */
+  *suggest(denied: readonly Permission[]): Steps<Suggestion> {
+    const distinct = new Map(denied.map((permission) => [JSON.stringify(questionOf(permission)), permission]));
+    const open = [...distinct.values()].filter((permission) => !this.#subject.access.decide(permission).isAllowed);
+    const missing: Rule[][] = [];
+    for (const permission of open) {
+      missing.push(this.#missing(permission));
+      yield;
+    }
+    const merged = mergeRules(missing.flat());
+    const trees = merged.filter(({ isPrefix, level }) => isPrefix && level === "write");
+    const isImplied = (rule: Rule): boolean =>
+      this.#asWritten(rule) === undefined && trees.some((tree) => tree !== rule && covers(tree, rule));
+    const rules = merged.filter((rule) => !isImplied(rule));
+    const Notes = [...this.#unreadable(), ...this.#obstacles(rules)];
+    if (rules.some(({ resource, level }) => resource === "acl" && level === "write")) {
+      Notes.push('With acl = "write", the token can give itself every other right.');
+    }
+    return { AccessorID: this.#subject.accessor, Rules: this.#text(rules), Denied: open.map(questionOf), Notes };
+  }
+
+  /** A whole tree also needs a rule against each weaker rule inside it. */
+  #missing(permission: Permission): Rule[] {
+    const { resource, action, name = "" } = permission;
+    const level = action === "write-prefix" ? "write" : action;
+    if (!isAboutTree(permission)) return [{ resource, name, isPrefix: false, level }];
+    const tree: Rule = { resource, name: action === "write-prefix" ? name : "", isPrefix: true, level };
+    const inside = level === "write" ? this.#effective.filter((rule) => covers(tree, rule) && !permits(rule, level)) : [];
+    return [tree, ...inside.map((rule) => ({ ...rule, level }))];
+  }
+
+  #obstacles(missing: readonly Rule[]): string[] {
+    const rivals = mergeRules(missing).flatMap((rule) => this.#written.get(subjectOf(rule)) ?? []);
+    return rivals
+      .filter(({ level }) => level === "deny")
+      .slice(0, notesMax)
+      .map((rule) => {
+        const holders = this.#sourcesOf(rule).map(sourceText).join(" and ");
+        return `Remove ${this.#text([rule])} from ${holders} first: "deny" wins over every other rule for the same name.`;
+      });
+  }
+
+  #misplaced({ resource, action, name = "" }: Permission): string[] {
+    return this.#elsewhere
+      .filter(({ rules }) => rules?.some((rule) => covers(rule, { resource, name }) && permits(rule, action)))
+      .slice(0, notesMax)
+      .map((source) => `The ${sourceText(source)} has a rule for this, but counts only in ${source.datacenters.join(", ")}.`);
+  }
+
+  #unreadable(): string[] {
+    return this.#counting
+      .filter(({ rules }) => rules === undefined)
+      .map(
+        (source) =>
+          `The ${sourceText(source)} cannot be parsed, so the token may do nothing. Update its rules to see the mistake.`,
+      );
+  }
+
+  /** An implied rule about intentions was written as one about its service. */
+  #asWritten(rule: Rule): Rule | undefined {
+    return (
+      this.#written.get(subjectOf(rule)) ??
+      (rule.resource === "intention" ? this.#asWritten({ ...rule, resource: "service" }) : undefined)
+    );
+  }
+
+  #sourcesOf(written: Rule): readonly Source[] {
+    const isSame = (rule: Rule): boolean =>
+      rule.name === written.name && rule.level === written.level && subjectOf(rule) === subjectOf(written);
+    return this.#counting.filter(({ rules }) => rules?.some(isSame));
+  }
+
+  /** One block rules a service and its intentions, so a new block must keep its other half. */
+  #text(rules: readonly Rule[]): string {
+    const stated = new Set(rules.map(subjectOf));
+    const mayWrite = (half: Rule): boolean =>
+      rules.some((rule) => rule.level === "write" && rule.isPrefix && covers(rule, half)) ||
+      this.#subject.access.allows(half.resource, "write", half.isPrefix || half.name === "*" ? half.name + unnamed : half.name);
+    const halves = rules.flatMap((rule): Rule[] => {
+      if (rule.resource !== "service" && rule.resource !== "intention") return [];
+      const half: Rule = { ...rule, resource: rule.resource === "service" ? "intention" : "service", level: "write" };
+      if (stated.has(subjectOf(half))) return [];
+      const written = this.#asWritten(half);
+      if (half.resource === "intention") return written === undefined && mayWrite(half) ? [half] : [];
+      return [written ?? (mayWrite(half) ? half : { ...half, level: "read" })];
+    });
+    return rulesText(mergeRules([...rules, ...halves]));
+  }
+}
+
+function isAboutTree({ resource, action, name }: Permission): boolean {
+  return action === "write-prefix" || (resource === "intention" && name === "*");
+}
+
+function covers(rule: Rule, { resource, name }: Pick<Rule, "resource" | "name">): boolean {
+  return rule.resource === resource && (rule.isPrefix ? name.startsWith(rule.name) : name === rule.name);
+}
+
+function sourceText({ kind, name, role }: Source): string {
+  return `${kind.replace("-", " ")} "${name}"${role === "" ? "" : ` of role "${role}"`}`;
+}
+
+function defaultReason({ resource }: Permission, isAllowed: boolean): string {
+  if (resource === "acl") return 'No rule matches, and the default policy never allows "acl".';
+  return `No rule matches, and the default policy is "${isAllowed ? "allow" : "deny"}".`;
+}
+
+function ruleReason(permission: Permission, rule: Rule): string {
+  const effect = rule.level === "deny" ? "denies" : `gives ${permits(rule, permission.action) ? "" : "only "}"${rule.level}"`;
+  if (permission.name === undefined) return `The rule for "${rule.resource}" ${effect}.`;
+  if (isAboutTree(permission)) return `A rule that applies to some or all of these names ${effect}.`;
+  return `The rule ${rule.isPrefix ? "with the longest matching prefix" : "for exactly this name"} ${effect}.`;
+}

@@ -1,0 +1,135 @@
+/** tests/interop/acl-rules.test.ts compares errors and decisions with those of the real Consul. */
+import { rulesText } from "../../../core/acl/rule-text.ts";
+import { parseRules, rulesCharactersMax } from "../../../core/acl/rules.ts";
+import { templateFault } from "../../../core/acl/templates.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import { callerWith, grantsWith } from "../../support/acl-grants.ts";
+import { damaged, permissions, policyTexts } from "../../support/acl-rules.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
+
+const accessBy = (...texts: string[]) => callerWith(grantsWith(texts)).access;
+
+describe("the rules of a policy", () => {
+  it("mean the same in HCL and JSON, in any order of policies, and when repeated", () => {
+    fc.assert(
+      fc.property(
+        policyTexts,
+        policyTexts,
+        (one, two) => accessBy(one.hcl, two.hcl).id === accessBy(two.json, one.json, two.hcl).id,
+      ),
+    );
+  });
+
+  it("are parsed or rejected, however damaged they are", () => {
+    const texts = policyTexts.chain(({ hcl, json }) => fc.constantFrom(hcl, json));
+    const survives = (text: string): boolean => {
+      try {
+        return Array.isArray(parseRules(text));
+      } catch (error) {
+        return error instanceof AgentError && error.code === "rejected";
+      }
+    };
+    fc.assert(fc.property(damaged(damaged(texts)), survives), { numRuns: 1000 });
+  });
+
+  it("are rejected if their JSON is broken, too deep or too long", () => {
+    assert.throws(() => parseRules('{"acl":"read"\n "key":{"a":{"policy":"deny"}}}'), /At 2:2: expected ',' or '}'/);
+    assert.throws(() => parseRules('{"key":'), /Failed to parse ACL rules: At 1:8/);
+    assert.throws(() => parseRules(`{"a":${"[".repeat(100_000)}`), /nesting is deeper/);
+    assert.throws(() => parseRules(" ".repeat(rulesCharactersMax + 1)), /split them into several policies/);
+  });
+
+  it("are written so that no name can add a rule", () => {
+    const unit = fc.constantFrom('"', "\\", "${", "}", "\n", "\r", "\0", "\x1b", "é", "😀", "\u202e", ' acl = "write" ');
+    fc.assert(
+      fc.property(fc.string({ unit }), (name) => {
+        const rules = [{ resource: "key", name, isPrefix: false, level: "read" }] as const;
+        assert.deepEqual(parseRules(rulesText(rules)), rules);
+      }),
+    );
+  });
+});
+
+describe("an Access", () => {
+  it("follows the exact rule, else the longest prefix, and the strongest of equals", () => {
+    fc.assert(
+      fc.property(policyTexts, fc.string({ unit: fc.constantFrom("a", "b", "c"), maxLength: 4 }), ({ hcl }, name) => {
+        const ranked = parseRules(hcl)
+          .filter((rule) => rule.resource === "key" && (rule.isPrefix ? name.startsWith(rule.name) : name === rule.name))
+          .map((rule) => ({
+            rule,
+            rank: (rule.isPrefix ? rule.name.length : 9) * 10 + ["read", "list", "write", "deny"].indexOf(rule.level),
+          }))
+          .sort((left, right) => right.rank - left.rank);
+        assert.deepEqual(accessBy(hcl).decide({ resource: "key", action: "read", name }).rule, ranked[0]?.rule);
+      }),
+      { numRuns: 300 },
+    );
+  });
+
+  it("allows all names below a prefix exactly if it allows each of them", () => {
+    const names = ["", "a", "ab", "abc", "ac", "b", "A"].flatMap((name) => [name, `${name}z`]);
+    fc.assert(
+      fc.property(policyTexts, fc.constantFrom("allow", "deny"), ({ hcl }, defaultPolicy) => {
+        const { access } = callerWith(grantsWith([hcl]), defaultPolicy);
+        for (const { resource, action, name = "" } of permissions) {
+          const each = [`${name}z`, ...names].every((other) => !other.startsWith(name) || access.allows(resource, action, other));
+          assert.equal(access.allowsAll(resource, action, name), each, `${resource}:${action} ${name}`);
+        }
+      }),
+    );
+  });
+
+  it("has another id for each difference in rights", () => {
+    const texts = [
+      "",
+      ...['key "a"', 'key "b"', 'key_prefix "a"', 'node "a"'].flatMap((head) => [
+        `${head} { policy = "read" }`,
+        `${head} { policy = "deny" }`,
+      ]),
+    ];
+    const ids = texts.flatMap((text) => [accessBy(text).id, callerWith(grantsWith([text]), "allow").access.id]);
+    assert.equal(new Set(ids).size, ids.length);
+  });
+
+  it("lets a denial win in any case of letters", () => {
+    assert.equal(accessBy('key "a" { policy = "write" }', 'key "a" { policy = "DENY" }').allows("key", "read", "a"), false);
+  });
+
+  it("allows nothing if a policy cannot be parsed", () => {
+    const { access } = callerWith(grantsWith(['key "a" { policy = "write" }', '{"key":']), "allow");
+    assert.deepEqual(
+      permissions.filter((permission) => access.decide(permission).isAllowed),
+      [],
+    );
+  });
+});
+
+describe("identities and templated policies", () => {
+  it("count only in their datacenters", () => {
+    for (const datacenter of ["dc1", "dc2"]) {
+      const { access } = callerWith(
+        grantsWith([], {
+          serviceIdentities: [{ service: "web", datacenters: [datacenter] }],
+          nodeIdentities: [{ node: "n1", datacenter }],
+          templatedPolicies: [{ template: "builtin/dns", name: "", datacenters: [datacenter] }],
+        }),
+      );
+      const allowed = [
+        access.allows("service", "write", "web-sidecar-proxy"),
+        access.allows("node", "write", "n1"),
+        access.allows("query", "read", "q"),
+      ];
+      assert.deepEqual(allowed, Array(3).fill(datacenter === "dc1"));
+      assert.equal(access.allows("service", "write", "web2"), false);
+    }
+  });
+
+  it("need a known template and a valid name", () => {
+    assert.equal(templateFault({ template: "builtin/service", name: "web" }), undefined);
+    assert.match(templateFault({ template: "constructor", name: "web" }) ?? "", /no such/);
+    assert.match(templateFault({ template: "builtin/node", name: "" }) ?? "", /name is required/);
+    assert.match(templateFault({ template: "builtin/node", name: 'a" {' }) ?? "", /invalid name/);
+  });
+});

@@ -1,0 +1,32 @@
+/** Grants and callers for tests, without a catalog. */
+import { webCrypto } from "../../adapters/web/crypto.ts";
+import type { Caller } from "../../core/acl/acl.ts";
+import { accessOf } from "../../core/acl/compile.ts";
+import { rulesOf } from "../../core/acl/grants.ts";
+import type { AclFields, Grants } from "../../core/catalog/acl-records.ts";
+import { linksTo, tokenOf } from "./acl-records.ts";
+
+const indexes = { createIndex: 1, modifyIndex: 1 };
+
+/** The token "t", with the secret "secret-t" and a policy "p0", "p1"… for each text. */
+export function grantsWith(texts: readonly string[], more: Partial<AclFields<"tokens">> = {}): Grants {
+  const policies = texts.map((rules, at) => ({
+    ...indexes,
+    id: `p${at}`,
+    name: `p${at}`,
+    description: "",
+    hash: "",
+    datacenters: [],
+    rules,
+  }));
+  return {
+    token: { ...indexes, ...tokenOf("t", { policies: linksTo(...policies.map(({ id }) => id)), ...more }) },
+    roles: [],
+    policies,
+  };
+}
+
+/** The caller in the datacenter "dc1". */
+export function callerWith(grants: Grants, defaultPolicy: "allow" | "deny" = "deny"): Caller {
+  return { accessor: grants.token.id, grants, access: accessOf(webCrypto, rulesOf(grants, "dc1"), defaultPolicy) };
+}
