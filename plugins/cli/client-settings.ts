@@ -50,7 +50,7 @@ export async function clientSettings(
   context: CliContext,
   given: ReadonlySet<string>,
   flags: SharedFlagValues,
-  attempted = "Error connecting to Consul agent",
+  { attempted = "Error connecting to Consul agent", sendsToken = true } = {},
 ): Promise<ClientSettings> {
   const fail = (reason: string): never => {
     throw new CommandError(`${attempted}: ${reason}`);
@@ -71,9 +71,9 @@ export async function clientSettings(
 
   // A token file takes precedence over a token, wherever each of them was given. So a file can
   // replace a wrong token in the environment.
-  let token = setting("token", "CONSUL_HTTP_TOKEN");
+  let token = sendsToken ? setting("token", "CONSUL_HTTP_TOKEN") : "";
   const tokenFile = setting("token-file", "CONSUL_HTTP_TOKEN_FILE");
-  if (tokenFile !== "")
+  if (sendsToken && tokenFile !== "")
     token = (await readText(context, tokenFile, (reason) => fail(`Error loading token file: ${reason}`))).trim() || token;
 
   const credentials = env("CONSUL_HTTP_AUTH");

@@ -164,5 +164,8 @@ export async function openApi(call: ApiCall): Promise<Api> {
 
 /** Like {@link openApi}, with the error text of the `operator` commands. */
 export async function openOperatorApi(call: ApiCall): Promise<Api> {
-  return new Api(call.context, await clientSettings(call.context, call.given, call.flags, "Error initializing client"));
+  return new Api(
+    call.context,
+    await clientSettings(call.context, call.given, call.flags, { attempted: "Error initializing client" }),
+  );
 }

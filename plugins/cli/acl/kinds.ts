@@ -1,0 +1,99 @@
+/** The five kinds of ACL records. Most layouts end with an empty line, as Consul's do. */
+import { anonymous } from "../../../core/acl/acl.ts";
+import { indentJson, jsonValue } from "../../../core/go/json-write.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import { type Fields, fieldsOf, type Kind, textOf } from "./acl.ts";
+import { block, labelled, metaOf, picked, sourceLines } from "./print.ts";
+
+/** The columns at which values begin. */
+const widths = { usual: 14, authMethod: 15, token: 18 };
+
+/** The named fields, followed by those of -meta. */
+function head(record: Fields, withMeta: boolean, ...names: readonly string[]): readonly string[] {
+  return labelled(widths.usual, { ...picked(record, ...names), ...metaOf(record, withMeta) });
+}
+
+export const tokens: Kind = {
+  word: "token",
+  plural: "tokens",
+  key: "AccessorID",
+  builtIn: new Map([["anonymous", anonymous.accessor]]),
+  show: (token, withMeta) => [...tokenLines(token, withMeta), ""],
+  // A list is often shown to others, so it leaves the secrets out.
+  showInList: ({ SecretID: _, ...token }, withMeta, at) => [
+    ...(at > 0 ? [""] : []),
+    ...tokenLines({ Legacy: false, ...token }, withMeta),
+  ],
+};
+
+function tokenLines(token: Fields, withMeta: boolean): readonly string[] {
+  const { AccessorID, SecretID, Description = "", Local = false, AuthMethod, CreateTime, ExpirationTime, Legacy } = token;
+  const origin = {
+    "Auth Method": AuthMethod || undefined,
+    "Create Time": goTime(CreateTime),
+    "Expiration Time": goTime(ExpirationTime),
+  };
+  const values = { AccessorID, SecretID, Description, Local, ...origin, Legacy, ...metaOf(token, withMeta) };
+  return [...labelled(widths.token, values), ...sourceLines(token)];
+}
+
+/** Turns RFC 3339 into the form in which Go prints a time. */
+function goTime(time: ExactJson | undefined): string | undefined {
+  if (typeof time !== "string") return undefined;
+  return time
+    .replace("T", " ")
+    .replace(/Z$/, " +0000 UTC")
+    .replace(/([+-]\d\d):(\d\d)$/, " $1$2 $1$2");
+}
+
+export const policies: Kind = {
+  word: "policy",
+  plural: "policies",
+  key: "ID",
+  builtIn: new Map([["global-management", "00000000-0000-0000-0000-000000000001"]]),
+  show: (policy, withMeta) => [
+    ...head(policy, withMeta, "ID", "Name", "Description", "Datacenters"),
+    "Rules:",
+    textOf(policy["Rules"]),
+  ],
+  showInList: (policy, withMeta) => block(policy["Name"], head(policy, withMeta, "ID", "Description", "Datacenters")),
+};
+
+export const roles: Kind = {
+  word: "role",
+  plural: "roles",
+  key: "ID",
+  show: (role, withMeta) => [...head(role, withMeta, "ID", "Name", "Description"), ...sourceLines(role), ""],
+  showInList: (role, withMeta) => block(role["Name"], [...head(role, withMeta, "ID", "Description"), ...sourceLines(role)]),
+};
+
+export const authMethods: Kind = {
+  word: "auth-method",
+  plural: "auth-methods",
+  key: "Name",
+  show(method, withMeta) {
+    const { Name, Type, DisplayName, Description = "", MaxTokenTTL, TokenLocality, Config = null } = method;
+    const values = { Name, Type, DisplayName, Description, MaxTokenTTL, TokenLocality, ...metaOf(method, withMeta) };
+    return [...labelled(widths.authMethod, values), "Config:", indentJson(jsonValue(Config), "  ")];
+  },
+  showInList(method, withMeta) {
+    const { Name, Type, DisplayName, Description = "" } = method;
+    return block(Name, labelled(widths.usual, { Type, DisplayName, Description, ...metaOf(method, withMeta) }));
+  },
+};
+
+export const bindingRules: Kind = {
+  word: "binding-rule",
+  plural: "binding-rules",
+  key: "ID",
+  show: (rule, withMeta) => [...head(rule, false, "ID"), ...ruleLines(rule, withMeta), ""],
+  showInList: (rule, withMeta) => block(rule["ID"], ruleLines(rule, withMeta)),
+};
+
+function ruleLines(rule: Fields, withMeta: boolean): readonly string[] {
+  const variables = Object.values(fieldsOf(rule["BindVars"])).map((name) => `Name: ${name}`);
+  return [
+    ...head(rule, withMeta, "AuthMethod", "Description", "BindType", "BindName", "Selector"),
+    ...block("BindVars", variables),
+  ];
+}

@@ -1,0 +1,82 @@
+/** Prints ACL records in Consul's layouts, because scripts cut them apart with grep and awk. */
+import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
+import { fromBase64, toHex } from "../../../core/types/bytes.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import { type Call, CommandError, say } from "../command.ts";
+import { type Fields, fieldsOf, listOf, switchFlag, textOf } from "./acl.ts";
+
+export const printFlags = {
+  format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "The form of the output." },
+  meta: switchFlag("Also show details such as the hash and the Raft indexes."),
+} as const;
+
+type Print = <Value extends ExactJson>(value: Value, show: (value: Value, withMeta: boolean) => readonly string[]) => 0;
+
+/**
+ * Throws for an unknown format. Call it before a write, so that no secret is made and then lost.
+ * The function that it returns gives the exit code.
+ */
+export function printer({ context, flags: { format, meta } }: Call<typeof printFlags>): Print {
+  if (format !== "pretty" && format !== "json") throw new CommandError(`Unknown format: ${format}`);
+  return (value, show) => {
+    // A terminal would obey the control characters in a stranger's description.
+    const output = format === "json" ? indentJson(jsonInOrder(value)) : show(value, meta).join("\n").replace(controls, "\ufffd");
+    if (output !== "") say(context, output);
+    return 0;
+  };
+}
+
+const controls = /(?![\n\t]|\r\n)\p{Cc}/gu;
+
+/** Lines of "Label:   value", with the values from column `width` on. Undefined gives no line. */
+export function labelled(width: number, values: Readonly<Record<string, ExactJson | undefined>>): readonly string[] {
+  return Object.entries(values).flatMap(([label, value]) =>
+    value === undefined ? [] : `${label}:`.padEnd(width) + textOf(value),
+  );
+}
+
+/** The named fields in this order, with "" for missing ones. */
+export function picked(record: Fields, ...names: readonly string[]): Fields {
+  return Object.fromEntries(names.map((name) => [name, record[name] ?? ""]));
+}
+
+/** A heading with indented lines, or nothing if there are none. */
+export function block(heading: ExactJson | undefined, lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [] : [`${textOf(heading)}:`, ...lines.map((line) => `   ${line}`)];
+}
+
+/** The values that -meta adds. */
+export function metaOf({ Hash, CreateIndex = 0, ModifyIndex = 0 }: Fields, withMeta: boolean): Fields {
+  if (!withMeta) return {};
+  const hash = typeof Hash === "string" && fromBase64(Hash);
+  return {
+    ...(hash && "bytes" in hash && { Hash: toHex(hash.bytes) }),
+    "Create Index": CreateIndex,
+    "Modify Index": ModifyIndex,
+  };
+}
+
+/** The policies, roles, identities and templated policies of a token or a role. */
+export function sourceLines({
+  Policies,
+  Roles,
+  ServiceIdentities,
+  NodeIdentities,
+  TemplatedPolicies,
+}: Fields): readonly string[] {
+  const link = ({ ID, Name }: Fields) => `${ID} - ${Name}`;
+  const service = ({ ServiceName, Datacenters }: Fields) => `${ServiceName} (Datacenters: ${textOf(Datacenters) || "all"})`;
+  const node = ({ NodeName, Datacenter }: Fields) => `${NodeName} (Datacenter: ${Datacenter})`;
+  const templated = ({ TemplateName, TemplateVariables, Datacenters }: Fields) => [
+    textOf(TemplateName),
+    ...Object.values(fieldsOf(TemplateVariables)).flatMap((name) => (name ? `   Name: ${name}` : [])),
+    `   Datacenters: ${textOf(Datacenters) || "all"}`,
+  ];
+  return [
+    ...block("Policies", listOf(Policies).map(link)),
+    ...block("Roles", listOf(Roles).map(link)),
+    ...block("Service Identities", listOf(ServiceIdentities).map(service)),
+    ...block("Node Identities", listOf(NodeIdentities).map(node)),
+    ...block("Templated Policies", listOf(TemplatedPolicies).flatMap(templated)),
+  ];
+}

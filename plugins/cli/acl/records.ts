@@ -1,0 +1,51 @@
+/** The records of one kind at the agent. Failures are `CommandError`s with Consul's texts. */
+import { jsonInOrder } from "../../../core/go/json-write.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import type { QueryParameters } from "../../../core/go/url.ts";
+import { utf8 } from "../../../core/types/bytes.ts";
+import { type Api, readBody } from "../api/api.ts";
+import { CommandError, orFail } from "../command.ts";
+import { type Fields, fieldsOf, type Kind, listOf, nounOf, textOf } from "./acl.ts";
+
+const uuidLength = 36;
+
+/** Sends JSON to a path below /v1/acl/, and returns the object in the answer. */
+export async function send(api: Api, method: "PUT" | "POST", path: string, body: Fields): Promise<Fields> {
+  return fieldsOf(readBody(await api.request({ method, path: `/v1/acl/${path}`, body: utf8(jsonInOrder(body)) })));
+}
+
+export async function listRecords(api: Api, kind: Pick<Kind, "plural">, query: QueryParameters = {}): Promise<readonly Fields[]> {
+  return listOf(await api.getJson(`/v1/acl/${kind.plural}`, query));
+}
+
+export async function readRecord(api: Api, kind: Kind, key: string, query: QueryParameters = {}): Promise<Fields> {
+  return fieldsOf(
+    await orFail(`Error reading ${nounOf(kind)} ${goQuote(key)}`, api.getJson(`/v1/acl/${kind.word}/${key}`, query)),
+  );
+}
+
+/** The whole ID of the only record whose ID begins with `prefix`. */
+export async function completeId(api: Api, kind: Kind, prefix: string): Promise<string> {
+  const known = prefix.length === uuidLength ? prefix : kind.builtIn?.get(prefix);
+  if (known !== undefined) return known;
+  const failure = `Error determining ${nounOf(kind)} ID`;
+  const ids = (await orFail(failure, listRecords(api, kind))).map((record) => textOf(record[kind.key]));
+  const [id, another] = ids.filter((id) => prefix !== "" && id.startsWith(prefix));
+  if (id === undefined) throw new CommandError(`${failure}: No such ${nounOf(kind)} ID with prefix: ${prefix}`);
+  if (another !== undefined) throw new CommandError(`${failure}: Partial ${nounOf(kind)} ID is not unique`);
+  return id;
+}
+
+/** The ID of a policy or a role. If both are given, `id` decides, and `name` is its new name. */
+export async function findId(
+  api: Api,
+  kind: Kind,
+  { id, name }: { readonly id: string; readonly name: string },
+): Promise<string> {
+  if (id !== "") return completeId(api, kind, id);
+  if (name === "") throw new CommandError("Must specify either the -id or -name parameters");
+  const failure = `Error determining ${kind.word} ID`;
+  const found = (await orFail(failure, listRecords(api, kind))).find((record) => record["Name"] === name);
+  if (found === undefined) throw new CommandError(`${failure}: No such ${kind.word} with name ${name}`);
+  return textOf(found["ID"]);
+}

@@ -1,0 +1,81 @@
+/** `consul acl auth-method`: systems whose credentials can be exchanged for a token. */
+import { formatDuration } from "../../../core/go/duration.ts";
+import { parseExactJson } from "../../../core/go/json.ts";
+import { text } from "../../../core/types/bytes.ts";
+import { isObject, withoutEmpty } from "../../../core/types/json.ts";
+import { descriptionFlag, type Fields, fieldsOf, noMergeFlag, textFlag } from "../acl/acl.ts";
+import { authMethods } from "../acl/kinds.ts";
+import { type AclCall, type Chooser, creating, deleting, demandFlags, listing, merged, reading, updating } from "../acl/verbs.ts";
+import { CommandError, orFail } from "../command.ts";
+import { readDataArgument } from "../data-argument.ts";
+
+const nameFlag = { name: textFlag("The name of the auth method.", "name") };
+
+const chooser: Chooser<typeof nameFlag> = {
+  flags: nameFlag,
+  example: "-name=ci",
+  async find({ flags }) {
+    if (flags.name === "") throw new CommandError("Must specify the -name parameter");
+    return flags.name;
+  },
+};
+
+const methodFlags = {
+  ...nameFlag,
+  ...descriptionFlag,
+  "display-name": textFlag("A name for people."),
+  "max-token-ttl": { kind: "duration", initial: 0, help: "Its tokens end after this time. Default: never." },
+  "token-locality": textFlag("Its tokens are valid in this datacenter (the default), or in all.", "local|global"),
+  config: textFlag("The settings of its type, in JSON: the text itself, @file, or - for standard input."),
+  "kubernetes-host": textFlag("The address of the Kubernetes API.", "url"),
+  "kubernetes-ca-cert": textFlag("The CA certificate of that API: PEM, or @file."),
+  "kubernetes-service-account-jwt": textFlag("The JWT of a service account that may review tokens: the text, or @file."),
+} as const;
+
+/** -config replaces the settings in `kept`, and the flags for Kubernetes change single ones. */
+async function fields({ context, flags }: AclCall<typeof methodFlags>, kept: Fields): Promise<Fields> {
+  const read = async (argument: string) => text(await readDataArgument(context, argument));
+  const config =
+    flags.config === "" ? kept : await orFail("Error parsing JSON configuration", read(flags.config).then(parseExactJson));
+  if (!isObject(config)) throw new CommandError("Error parsing JSON configuration: -config must be an object");
+  const kubernetes = withoutEmpty({
+    Host: flags["kubernetes-host"],
+    CACert: await read(flags["kubernetes-ca-cert"]),
+    ServiceAccountJWT: (await read(flags["kubernetes-service-account-jwt"])).trim(),
+  });
+  return {
+    DisplayName: flags["display-name"],
+    Description: flags.description,
+    MaxTokenTTL: flags["max-token-ttl"] === 0 ? null : formatDuration(flags["max-token-ttl"]),
+    TokenLocality: flags["token-locality"],
+    Config: { ...config, ...kubernetes },
+  };
+}
+
+export const commands = {
+  create: creating(
+    authMethods,
+    {
+      description: "Creates an auth method. A login through it succeeds only if one of its binding rules matches.",
+      examples: { "Trust the JWTs of a build system": "-name=ci -type=jwt -config=@ci.json -max-token-ttl=1h" },
+      flags: { type: textFlag("The kind of credentials.", "jwt|kubernetes"), ...methodFlags },
+    },
+    async (call) => {
+      demandFlags(call.flags, "type", "name");
+      return { Name: call.flags.name, Type: call.flags.type, ...(await fields(call, {})) };
+    },
+  ),
+  read: reading(authMethods, chooser),
+  update: updating(
+    authMethods,
+    {
+      description: "Changes an auth method. The tokens of earlier logins stay as they are.",
+      examples: { "Replace its keys": "-name=ci -config=@ci.json" },
+      flags: { ...methodFlags, ...noMergeFlag },
+      find: chooser.find,
+    },
+    async (call, { Config }) => merged(call.flags, await fields(call, call.flags["no-merge"] ? {} : fieldsOf(Config))),
+  ),
+  delete: deleting(authMethods, chooser, "Its binding rules and the tokens of its logins are deleted with it."),
+  list: listing(authMethods, {}),
+};

@@ -1,0 +1,73 @@
+/** `consul acl binding-rule`: the rights that a login gets. */
+import { descriptionFlag, type Fields, noMergeFlag, textFlag } from "../acl/acl.ts";
+import { bindingRules } from "../acl/kinds.ts";
+import { completeId } from "../acl/records.ts";
+import { variablesOf } from "../acl/templates.ts";
+import { type Chooser, creating, deleting, demandFlags, listing, merged, reading, updating } from "../acl/verbs.ts";
+import { CommandError } from "../command.ts";
+import type { FlagValues } from "../flags.ts";
+
+const idFlag = { id: textFlag("The ID of the binding rule, or the beginning of it.", "id") };
+const methodFlag = { method: textFlag("The name of the auth method.", "name") };
+
+const chooser: Chooser<typeof idFlag> = {
+  flags: idFlag,
+  example: "-id=6ec6d523",
+  async find({ api, flags }) {
+    if (flags.id === "") throw new CommandError("Must specify the -id parameter");
+    return completeId(api, bindingRules, flags.id);
+  },
+};
+
+const ruleFlags = {
+  ...descriptionFlag,
+  selector: textFlag("A filter over the login's claims. An empty one matches every login.", "expression"),
+  "bind-type": { kind: "string", initial: "service", help: "The login gets a service, node, role, policy or templated-policy." },
+  "bind-name": textFlag(`The name of that. It may hold claims, such as \${value.team}.`, "name"),
+  "bind-vars": { kind: "map", placeholder: "name=value", help: "The variable of a templated policy. It may hold claims." },
+} as const;
+
+function fields(flags: FlagValues<typeof ruleFlags>): Fields {
+  const BindVars = variablesOf(flags["bind-vars"]);
+  const bound = { BindType: flags["bind-type"], BindName: flags["bind-name"], ...(BindVars && { BindVars }) };
+  return { Description: flags.description, Selector: flags.selector, ...bound };
+}
+
+export const commands = {
+  create: creating(
+    bindingRules,
+    {
+      description: "Creates a binding rule. A login gets the rights of all rules of its auth method that match.",
+      examples: {
+        "Give builds of the main branch a role": "-method=ci -selector='value.branch == main' -bind-type=role -bind-name=deploy",
+      },
+      flags: { ...methodFlag, ...ruleFlags },
+    },
+    async ({ flags }) => {
+      demandFlags(flags, "method", "bind-type", "bind-name");
+      return { AuthMethod: flags.method, ...fields(flags) };
+    },
+  ),
+  read: reading(bindingRules, chooser),
+  update: updating(
+    bindingRules,
+    {
+      description: "Changes a binding rule. The tokens of earlier logins stay as they are.",
+      examples: { "Bind another name": `${chooser.example} -bind-name=release` },
+      flags: { ...idFlag, ...ruleFlags, ...noMergeFlag },
+      find: chooser.find,
+    },
+    async ({ flags, given }, before) => {
+      // The flag's default must not turn a rule for a role into one for a service.
+      const type = given.has("bind-type") || flags["no-merge"] ? flags["bind-type"] : "";
+      const dropsVariables = "BindVars" in before && (flags["no-merge"] || (type !== "" && type !== before["BindType"]));
+      return {
+        ...(dropsVariables && { BindVars: null }),
+        ...merged(flags, fields({ ...flags, "bind-type": type })),
+        ...(given.has("selector") && { Selector: flags.selector }),
+      };
+    },
+  ),
+  delete: deleting(bindingRules, chooser, "The tokens of earlier logins keep their rights."),
+  list: listing(bindingRules, methodFlag, ({ method }) => (method === "" ? {} : { authmethod: method })),
+};

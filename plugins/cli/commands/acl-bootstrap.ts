@@ -1,0 +1,36 @@
+/** `consul acl bootstrap`: makes the first management token. */
+import { text } from "../../../core/types/bytes.ts";
+import { tokens } from "../acl/kinds.ts";
+import { printer, printFlags } from "../acl/print.ts";
+import { send } from "../acl/records.ts";
+import { openApi } from "../api/api.ts";
+import { clientAndServerFlags } from "../client-flags.ts";
+import { CommandError, defineCommand, orFail } from "../command.ts";
+import { readDataArgument } from "../data-argument.ts";
+
+export const command = defineCommand({
+  usage: "consul acl bootstrap [options] [FILE]",
+  description: `
+Makes the first token, which may do everything. This works once. FILE, or - for standard input, holds a UUID that becomes
+the secret; without it the secret is random.
+
+If all management tokens are lost, write the reset index from this command's error into the file acl-bootstrap-reset in
+the leader's data directory, and run it again.`,
+  examples: [
+    { purpose: "Make the first token", line: "consul acl bootstrap" },
+    { purpose: "Use a secret of your own", line: "consul acl bootstrap management.token" },
+  ],
+  flags: { ...printFlags, ...clientAndServerFlags },
+  async run(call) {
+    const { context, args } = call;
+    const print = printer(call);
+    if (args.length > 1) throw new CommandError(`Too many arguments (expected 0 or 1, got ${args.length})`);
+    const [file] = args;
+    const secret = file && text(await readDataArgument(context, file === "-" ? file : `@${file}`)).trim();
+    if (secret === "") throw new CommandError("The file for the secret is empty. Leave it out to get a random secret.");
+    const sent = send(await openApi(call), "PUT", "bootstrap", secret === undefined ? {} : { BootstrapSecret: secret });
+    // ID repeats the secret for clients from before Consul 1.4.
+    const { ID: _, ...token } = await orFail("Failed ACL bootstrapping", sent);
+    return print(token, tokens.show);
+  },
+});

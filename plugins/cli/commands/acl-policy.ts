@@ -1,0 +1,51 @@
+/** `consul acl policy`: named sets of rules. */
+import { text } from "../../../core/types/bytes.ts";
+import { descriptionFlag, type Fields, listFlag, noMergeFlag, textFlag } from "../acl/acl.ts";
+import { policies } from "../acl/kinds.ts";
+import { type AclCall, byIdOrName, creating, deleting, demandFlags, listing, merged, reading, updating } from "../acl/verbs.ts";
+import { readDataArgument } from "../data-argument.ts";
+
+const chooser = byIdOrName(policies);
+
+const flags = {
+  name: chooser.flags.name,
+  ...descriptionFlag,
+  rules: textFlag("The rules in HCL or JSON: the text itself, @file, or - for standard input."),
+  "valid-datacenter": listFlag("A datacenter in which the policy counts. Default: all.", "name"),
+};
+
+async function fields({ context, flags: given }: AclCall<typeof flags>): Promise<Fields> {
+  const Rules = text(await readDataArgument(context, given.rules));
+  return { Name: given.name, Description: given.description, Rules, Datacenters: given["valid-datacenter"] };
+}
+
+export const commands = {
+  create: creating(
+    policies,
+    {
+      description: "Creates a policy. It has no effect until a token or a role links to it.",
+      examples: {
+        "Take the rules from a file": "-name=shop -rules=@shop.hcl",
+        "Allow reading all keys": `-name=readers -rules='key_prefix "" { policy = "read" }'`,
+      },
+      flags,
+    },
+    (call) => {
+      demandFlags(call.flags, "name");
+      return fields(call);
+    },
+  ),
+  read: reading(policies, chooser),
+  update: updating(
+    policies,
+    {
+      description: "Changes a policy, and with it the rights of all tokens that link to it.",
+      examples: { "Replace the rules": "-name=shop -rules=@shop.hcl", "Rename it": "-id=610b -name=store" },
+      flags: { ...chooser.flags, ...flags, ...noMergeFlag },
+      find: chooser.find,
+    },
+    async (call) => merged(call.flags, await fields(call)),
+  ),
+  delete: deleting(policies, chooser, "Tokens and roles that link to it lose its rules."),
+  list: listing(policies, {}),
+};

@@ -1,0 +1,50 @@
+/** `consul acl role`: named sets of policies and identities. */
+import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
+import { roles } from "../acl/kinds.ts";
+import { sourceFlags, sourcesOf, updatedSources } from "../acl/sources.ts";
+import { replacesTemplates, templateUpdateFlags } from "../acl/templates.ts";
+import { byIdOrName, creating, deleting, demandFlags, listing, merged, reading, updating } from "../acl/verbs.ts";
+import { CommandError } from "../command.ts";
+
+const chooser = byIdOrName(roles);
+const flags = { name: chooser.flags.name, ...descriptionFlag, ...sourceFlags };
+
+export const commands = {
+  create: creating(
+    roles,
+    {
+      description: "Creates a role. A token with the role has the rights of all its policies and identities.",
+      examples: { "Create a role for a team": "-name=shop -policy-name=shop-keys -service-identity=web" },
+      flags,
+    },
+    async (call) => {
+      demandFlags(call.flags, "name");
+      const sources = await sourcesOf(call);
+      if (Object.keys(sources).length === 0)
+        throw new CommandError(
+          "Cannot create a role without specifying -policy-name, -policy-id, -service-identity, or -node-identity at least once",
+        );
+      return { Name: call.flags.name, Description: call.flags.description, ...sources };
+    },
+  ),
+  read: reading(roles, chooser),
+  update: updating(
+    roles,
+    {
+      description: "Changes a role. Policies and identities are added to the present ones, unless -no-merge is given.",
+      examples: { "Add a policy": "-name=shop -policy-name=readers" },
+      flags: { ...chooser.flags, ...flags, ...templateUpdateFlags, ...noMergeFlag },
+      find: chooser.find,
+    },
+    async (call, before) => {
+      const { flags } = call;
+      const keeps = (list: string) => !flags["no-merge"] && !(list === "TemplatedPolicies" && replacesTemplates(flags));
+      return {
+        ...merged(flags, { Name: flags.name, Description: flags.description }),
+        ...updatedSources(before, await sourcesOf(call), keeps),
+      };
+    },
+  ),
+  delete: deleting(roles, chooser, "Tokens that link to it lose its rights."),
+  list: listing(roles, {}),
+};

@@ -1,0 +1,180 @@
+/** `consul acl token`, with the flags of Consul 1.8 and those of 1.15 and later. */
+import { formatDuration } from "../../../core/go/duration.ts";
+import { withoutEmpty } from "../../../core/types/json.ts";
+import { descriptionFlag, type Fields, listFlag, listOf, switchFlag, textFlag, textOf } from "../acl/acl.ts";
+import { roles, tokens } from "../acl/kinds.ts";
+import { block } from "../acl/print.ts";
+import { completeId, readRecord, send } from "../acl/records.ts";
+import { roleFlags, sourceFlags, sourcesOf, updatedSources } from "../acl/sources.ts";
+import { templateUpdateFlags } from "../acl/templates.ts";
+import { type AclCall, aclCommand, type Chooser, creating, deleting, listing, updating } from "../acl/verbs.ts";
+import { CommandError, orFail } from "../command.ts";
+
+const idFlags = {
+  "accessor-id": textFlag('The AccessorID of the token, the beginning of it, or "anonymous".', "id"),
+  id: textFlag("The name of -accessor-id before Consul 1.15.", "id"),
+};
+
+const chooser: Chooser<typeof idFlags> = {
+  flags: idFlags,
+  example: "-accessor-id=7475a56f",
+  async find({ api, flags }) {
+    const prefix = flags["accessor-id"] || flags.id;
+    if (prefix === "") throw new CommandError("Must specify the -accessor-id parameter");
+    return completeId(api, tokens, prefix);
+  },
+};
+
+const create = creating(
+  tokens,
+  {
+    description: "Creates a token. Requests carry its SecretID; its AccessorID names it in lists, logs and errors.",
+    examples: {
+      "Create a token for an agent": "-node-identity=web-1:dc1",
+      "Create one for a shift": "-description=Ana -policy-name=night-shift -expires-ttl=8h",
+    },
+    flags: {
+      ...descriptionFlag,
+      ...sourceFlags,
+      ...roleFlags,
+      accessor: textFlag("The AccessorID. Default: a random one.", "uuid"),
+      secret: textFlag("The SecretID. Default: a random one.", "uuid"),
+      local: switchFlag("Make the token valid in this datacenter only."),
+      "expires-ttl": { kind: "duration", initial: 0, help: "The token ends after this time. Default: never." },
+    },
+  },
+  async (call) => {
+    const { accessor, secret, description, local, "expires-ttl": ttl } = call.flags;
+    const sources = await sourcesOf(call);
+    if (Object.keys(sources).length === 0)
+      throw new CommandError(
+        "Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, or -node-identity at least once",
+      );
+    const ExpirationTTL = ttl === 0 ? "" : formatDuration(ttl);
+    return {
+      ...withoutEmpty({ AccessorID: accessor, SecretID: secret, Description: description, Local: local, ExpirationTTL }),
+      ...sources,
+    };
+  },
+);
+
+const read = aclCommand(
+  "token read",
+  {
+    description: "Shows one token. Another token than your own needs acl:read, and its secret acl:write.",
+    examples: { "Show your own token": "-self", "Show all rules of a token": `${chooser.example} -expanded` },
+    flags: {
+      ...idFlags,
+      self: switchFlag("Show the token with which this command asks."),
+      expanded: switchFlag("Also show its roles, the rules of its policies, and the agent's defaults. Needs acl:read."),
+    },
+  },
+  async (call) => {
+    const { api, flags, print } = call;
+    const token = await readRecord(api, tokens, flags.self ? "self" : await chooser.find(call));
+    if (!flags.expanded) return print(token, tokens.show);
+    return print(await readRecord(api, tokens, textOf(token["AccessorID"]), { expanded: "true" }), showExpanded);
+  },
+);
+
+function showExpanded(token: Fields, withMeta: boolean): readonly string[] {
+  const { ExpandedRoles, ExpandedPolicies, AgentACLDefaultPolicy, AgentACLDownPolicy, ResolvedByAgent } = token;
+  if (AgentACLDefaultPolicy === undefined) throw new CommandError("This agent cannot expand tokens: Consul can since 1.12");
+  return [
+    ...tokens.show(token, withMeta),
+    ...block(
+      "Its Roles",
+      listOf(ExpandedRoles).flatMap((role, at) => roles.showInList(role, withMeta, at)),
+    ),
+    ...block(
+      "Its Rules",
+      listOf(ExpandedPolicies).flatMap(({ Name, Rules }) => block(Name, textOf(Rules).trim().split(/\r?\n/))),
+    ),
+    ...block(`Defaults of ${ResolvedByAgent}`, [
+      `Default Policy: ${AgentACLDefaultPolicy}`,
+      `Down Policy:    ${AgentACLDownPolicy}`,
+    ]),
+  ];
+}
+
+const updateFlags = {
+  ...idFlags,
+  ...descriptionFlag,
+  ...sourceFlags,
+  ...roleFlags,
+  ...templateUpdateFlags,
+  "append-policy-name": listFlag("Add this policy.", "name"),
+  "append-policy-id": listFlag("Add this policy.", "id"),
+  "append-role-name": listFlag("Add this role.", "name"),
+  "append-role-id": listFlag("Add this role.", "id"),
+  "append-service-identity": listFlag("Add this service identity.", "service[:dc,dc]"),
+  "append-node-identity": listFlag("Add this node identity.", "node:dc"),
+  "merge-policies": switchFlag("Keep the present policies."),
+  "merge-roles": switchFlag("Keep the present roles."),
+  "merge-service-identities": switchFlag("Keep the present service identities."),
+  "merge-node-identities": switchFlag("Keep the present node identities."),
+};
+
+async function changes(call: AclCall<typeof updateFlags>, before: Fields): Promise<Fields> {
+  const { flags, given } = call;
+  const has = (prefix: string) => [...given].some((name) => name.startsWith(prefix));
+  const appends = (stem: string) => {
+    if (has(stem) && has(`append-${stem}`))
+      throw new CommandError(`Cannot combine -${stem}-… with -append-${stem}-…: the first replaces the list`);
+    return has(`append-${stem}`);
+  };
+  const extended: Readonly<Record<string, boolean>> = {
+    Policies: appends("policy") || flags["merge-policies"],
+    Roles: appends("role") || flags["merge-roles"],
+    ServiceIdentities: appends("service") || flags["merge-service-identities"],
+    NodeIdentities: appends("node") || flags["merge-node-identities"],
+    TemplatedPolicies: appends("templated"),
+  };
+  const names = ["policy-name", "policy-id", "role-name", "role-id", "service-identity", "node-identity"] as const;
+  const joined = Object.fromEntries(names.map((name) => [name, [...flags[name], ...flags[`append-${name}`]]]));
+  const sources = await sourcesOf({ ...call, flags: { ...flags, ...joined } });
+  // A script for Consul 1.8 takes rights away by leaving them out, and must still do so.
+  const keepsUnnamed = ["accessor-id", "append-", "replace-"].some(has);
+  return {
+    ...withoutEmpty({ Description: flags.description }),
+    ...updatedSources(before, sources, (list) => extended[list] || (keepsUnnamed && !(list in sources))),
+  };
+}
+
+const update = updating(
+  tokens,
+  {
+    description: `
+Changes the rights or the description of a token. Its secret stays. A flag such as -policy-name replaces that list, and
+-append-policy-name extends it. Lists that no flag names are kept.
+
+A command with only the flags of Consul 1.8, which has -id, acts as it does there: it empties the lists that it neither
+names nor keeps with -merge-….`,
+    examples: { "Add a policy": `${chooser.example} -append-policy-name=readers` },
+    flags: updateFlags,
+    find: chooser.find,
+  },
+  changes,
+);
+
+const clone = aclCommand(
+  "token clone",
+  {
+    description: "Creates a token with a new secret, and with the rights and the expiry of another.",
+    examples: { "Prepare to replace a token": chooser.example },
+    flags: { ...idFlags, ...descriptionFlag },
+  },
+  async (call) => {
+    const sent = send(call.api, "PUT", `token/${await chooser.find(call)}/clone`, { Description: call.flags.description });
+    return call.print(await orFail("Error cloning token", sent), tokens.show);
+  },
+);
+
+export const commands = {
+  create,
+  read,
+  update,
+  clone,
+  delete: deleting(tokens, chooser, "Requests that wait with it end at once."),
+  list: listing(tokens, {}),
+};

@@ -1,0 +1,55 @@
+/** `consul login`: exchanges the credentials of another system for a token. */
+import { text, toHex, utf8 } from "../../../core/types/bytes.ts";
+import { textFlag, textOf } from "../acl/acl.ts";
+import { send } from "../acl/records.ts";
+import { demandFlags } from "../acl/verbs.ts";
+import { Api } from "../api/api.ts";
+import { allSharedFlags } from "../client-flags.ts";
+import { clientSettings } from "../client-settings.ts";
+import { CommandError, defineCommand, orFail, refuseArguments } from "../command.ts";
+import type { CliContext } from "../context.ts";
+
+export const command = defineCommand({
+  usage: "consul login [options]",
+  description: `
+Shows a JWT to an auth method, and writes the secret of a new token to a file that only its owner can read. The binding
+rules of the auth method decide the token's rights. "consul logout" ends the token.`,
+  examples: [
+    { purpose: "Log in from a build", line: "consul login -method=ci -bearer-token-file=job.jwt -token-sink-file=consul.token" },
+  ],
+  flags: {
+    method: textFlag("The name of the auth method.", "name"),
+    type: textFlag("The type of the auth method. Both types log in alike.", "jwt|kubernetes"),
+    "bearer-token-file": textFlag("The file that holds the JWT.", "path"),
+    "token-sink-file": textFlag("The file for the new secret.", "path"),
+    meta: { kind: "map", placeholder: "key=value", help: "A note for the token's description." },
+    ...allSharedFlags,
+  },
+  async run({ context, flags, given, args }) {
+    refuseArguments(args);
+    demandFlags(flags, "method", "token-sink-file", "bearer-token-file");
+    const BearerToken = text(await context.host.readFile(flags["bearer-token-file"])).trim();
+    if (BearerToken === "") throw new CommandError(`No bearer token found in ${flags["bearer-token-file"]}`);
+    // A login needs no token, and CONSUL_HTTP_TOKEN_FILE often names the file that it will write.
+    const settings = await clientSettings(context, given, flags, { sendsToken: false });
+    const sent = send(new Api(context, settings), "POST", "login", { AuthMethod: flags.method, BearerToken, Meta: flags.meta });
+    const { SecretID } = await orFail("Error logging in", sent);
+    await orFail("Error writing token to file sink", writeSecret(context, flags["token-sink-file"], textOf(SecretID)));
+    return 0;
+  },
+});
+
+const ownerOnly = 0o600;
+
+/** Writes a new file and renames it, because a file that exists would keep its permissions. */
+async function writeSecret({ host, crypto }: CliContext, path: string, secret: string): Promise<void> {
+  if ((await host.stat(path))?.kind === "other") return host.writeFile(path, utf8(secret));
+  const unfinished = `${path}.${toHex(crypto.randomBytes(8))}`;
+  try {
+    await host.writeFile(unfinished, utf8(secret), ownerOnly);
+    await host.renameFile(unfinished, path);
+  } catch (error) {
+    await host.removeFile(unfinished).catch(() => {});
+    throw error;
+  }
+}
