@@ -5,6 +5,7 @@
  *   settings.ts  words.ts  time.ts   the visitor's choices, and text in their language
  *   router.ts                        the address bar
  *   api.ts  agent.ts                 single requests, and the agent that answers them
+ *   denial.ts                        the rule that a refused request lacks
  *   live.ts  connections.ts          blocking queries, within the browser's six connections
  *   turns.ts  json-list.ts           long work, and long answers, between frames
  *   keyboard.ts  commands.ts         keys and palette entries, offered by mounted components

@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
 import { statusOf } from "../base/api.ts";
+import { readDenial } from "../base/denial.ts";
 import { refresh } from "../base/live.ts";
 import { datacenter, href, route } from "../base/router.ts";
 import { minute } from "../base/time.ts";
@@ -58,6 +59,14 @@ export function explain(error: unknown): { text: string; details: string } {
 
 export function Details({ text, details }: Notice) {
   if (!details) return null;
+  const denial = readDenial(details);
+  if (denial)
+    return (
+      <div class="small">
+        <p class="dim">{t.ruleFor(denial.accessor)}</p>
+        <pre class="term">{denial.rule}</pre>
+      </div>
+    );
   return (
     <details class="small" open={text === t.failed}>
       <summary>{t.details}</summary>

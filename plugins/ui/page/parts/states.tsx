@@ -1,7 +1,9 @@
 /** The cards that stand in the place of data. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { Live } from "../base/live.ts";
+import { readDenial } from "../base/denial.ts";
+import { type Live, useLive } from "../base/live.ts";
+import { minute } from "../base/time.ts";
 import { href } from "../base/router.ts";
 import { Copy } from "./copy.tsx";
 import { Icon } from "./marks.tsx";
@@ -46,10 +48,16 @@ interface Permission {
 }
 
 export function NoPermission({ things, rule }: Permission) {
+  const token = useLive<{ AccessorID: string }>("acl/token/self", { every: minute }).data;
   return (
     <Empty icon="lock" title={t.mayNotRead(things)}>
       <p class="dim">{t.askFor(things)}</p>
       <Copy text={rule} long />
+      {token && (
+        <p class="small dim">
+          {t.accessor} <code>{token.AccessorID}</code>
+        </p>
+      )}
       <p>
         <a class="btn tiny" href={href(["sign-in"])}>
           {t.signIn}
@@ -70,7 +78,8 @@ export function Failure({ error }: { error: unknown }) {
 }
 
 /** Says why a live query has no data. */
-export function Pending({ live: { error }, ...permission }: { live: Live<unknown> } & Permission) {
+export function Pending({ live: { error }, things, rule }: { live: Live<unknown> } & Permission) {
   if (error === undefined) return <Loading />;
-  return error.status === 403 ? <NoPermission {...permission} /> : <Failure error={error} />;
+  if (error.status !== 403) return <Failure error={error} />;
+  return <NoPermission things={things} rule={readDenial(error.message)?.rule ?? rule} />;
 }

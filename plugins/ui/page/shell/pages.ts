@@ -17,6 +17,7 @@ export const pages = new Map<string, PageEntry>([
   // Keys and the visitor
   ["kv", { load: () => import("../kv/kv.tsx"), styled: true }],
   ["locks", { load: () => import("../locks/locks.tsx") }],
+  ["access", { load: () => import("../access/access.tsx"), styled: true }],
   ["settings", { load: () => import("../settings/settings.tsx"), styled: true }],
   ["sign-in", { load: () => import("../sign-in/sign-in.tsx"), styled: true, bare: true }],
   // The cluster
@@ -31,6 +32,7 @@ export const sections = [
   ["nodes", "n"],
   ["kv", "k"],
   ["locks", "l"],
+  ["access", "a"],
   ["cluster", "c"],
   ["events", "e"],
 ] as const;

@@ -1,0 +1,70 @@
+/**
+ * The page Access: tokens, policies, roles and auth methods. Addresses name a token by its
+ * accessor. A secret can be copied, but is never drawn.
+ *
+ *   records.ts    the API's shapes and paths
+ *   list.tsx      all records of a kind
+ *   record.tsx    one record, with its facts and its users
+ *   editor.tsx    changes or creates it; sources.tsx: its policies, roles and identities
+ *   why.tsx       the reason for a decision, and the rules that a token has lacked
+ *   fields.tsx    the controls that these share
+ */
+import { scope } from "../base/agent.ts";
+import { useLive } from "../base/live.ts";
+import { href, route } from "../base/router.ts";
+import { minute } from "../base/time.ts";
+import { Copy, Empty, Tabs } from "../parts/parts.ts";
+import { Editor } from "./editor.tsx";
+import { List } from "./list.tsx";
+import { Facts, RecordView } from "./record.tsx";
+import { type AclRecord, kinds } from "./records.ts";
+import { Why } from "./why.tsx";
+import { t } from "./words.ts";
+
+const tabs = [...kinds, "mine"] as const;
+
+export function Page() {
+  const own = useLive<AclRecord>("acl/token/self", { every: minute });
+  const [word, id] = route.value.rest;
+  const tab = tabs.find((name) => name === word) ?? "tokens";
+  const ownId = own.data?.AccessorID;
+  const content = () => {
+    if (tab === "mine")
+      return (
+        <div class="cols two">
+          <Why />
+          {own.data && <Facts record={own.data} />}
+        </div>
+      );
+    if (id) return <RecordView kind={tab} id={id} isOwn={id === ownId} />;
+    const isNew = route.value.query.has("new") && tab !== "auth-methods";
+    return isNew ? (
+      <div class="cols two">
+        <Editor kind={tab} saved={{}} />
+      </div>
+    ) : (
+      <List kind={tab} ownId={ownId} />
+    );
+  };
+  return (
+    <>
+      <div class="head">
+        <h1>{t.title}</h1>
+      </div>
+      {own.error?.status === 401 ? (
+        <Empty icon="access" title={t.off}>
+          <p class="dim">{t.switchOn}</p>
+          <Copy long text='acl { enabled = true, default_policy = "deny" }' />
+          <Copy text="consul acl bootstrap" />
+        </Empty>
+      ) : (
+        <>
+          <Tabs tabs={tabs.map((name) => ({ href: href(["access", name]), label: t.tabs[name], selected: name === tab }))} />
+          <div class="stack access" key={`${scope.value} ${tab} ${id}`}>
+            {content()}
+          </div>
+        </>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,107 @@
+import { useState } from "preact/hooks";
+import { call } from "../base/api.ts";
+import { navigate } from "../base/router.ts";
+import { settings } from "../base/settings.ts";
+import { Button, notify } from "../parts/parts.ts";
+import { useLacking } from "../sign-in/access.ts";
+import { Card, Field, Select } from "./fields.tsx";
+import { type AclRecord, isBuiltIn, type Kind, keyOf, pageOf, pathOf, titleOf } from "./records.ts";
+import { type Editing, Sources } from "./sources.tsx";
+import { t } from "./words.ts";
+
+/** Holds only the visitor's changes, so that the other fields follow the agent. */
+export function Editor({ kind, saved }: { kind: Exclude<Kind, "auth-methods">; saved: AclRecord }) {
+  const [draft, setDraft] = useState<{ base: AclRecord; changes: AclRecord }>();
+  const mayNotWrite = Boolean(useLacking([{ Resource: "acl", Access: "write" }])?.length);
+  const id = keyOf(saved);
+  const record = { ...saved, ...draft?.changes };
+  const change = (more: AclRecord) => setDraft({ base: draft?.base ?? saved, changes: { ...draft?.changes, ...more } });
+  const save = async () => {
+    // The API replaces a whole record, so an old copy would give back rights that others have taken.
+    const current = id ? await call<AclRecord>("GET", pathOf(kind, id)) : {};
+    const fields = Object.keys(draft?.changes ?? {}) as (keyof AclRecord)[];
+    if (fields.some((field) => JSON.stringify(current[field]) !== JSON.stringify(draft?.base[field])))
+      throw new Error(t.overtaken);
+    const body = { ...current, ...draft?.changes };
+    const stored = await call<AclRecord>("PUT", pathOf(kind, id), {
+      body: { ...body, Datacenters: body.Datacenters?.filter(Boolean) },
+    });
+    setDraft(undefined);
+    navigate(pageOf(kind, stored), { replace: true });
+    notify({ text: t.saved(titleOf(stored)) });
+  };
+  return (
+    <Card title={id ? titleOf(saved) : t.fresh[kind]}>
+      <fieldset class="stack" disabled={mayNotWrite || settings.readOnly.value}>
+        {kind !== "tokens" && <Field label={t.name} value={record.Name} onInput={(Name) => change({ Name })} />}
+        <Field label={t.description} value={record.Description} onInput={(Description) => change({ Description })} />
+        {kind === "policies" ? (
+          <Rules record={record} change={change} />
+        ) : (
+          <Sources record={record} change={change} hasRoles={kind === "tokens"} />
+        )}
+        {kind === "tokens" && !id && <Validity record={record} change={change} />}
+      </fieldset>
+      {mayNotWrite ? (
+        <p class="dim">
+          {t.readOnly} <code>acl = "write"</code>
+        </p>
+      ) : (
+        <div class="row">
+          <Button class="main" writes off={draft ? undefined : t.unchanged} onClick={save}>
+            {t.save}
+          </Button>
+          {draft && <Button onClick={() => setDraft(undefined)}>{t.discard}</Button>}
+        </div>
+      )}
+    </Card>
+  );
+}
+
+function Rules({ record, change }: Editing) {
+  return (
+    <>
+      <label>
+        <span class="small dim">{t.rules}</span>
+        <textarea
+          class="field mono"
+          rows={14}
+          spellcheck={false}
+          readOnly={isBuiltIn(record)}
+          placeholder='key_prefix "shop/" { policy = "write" }'
+          value={record.Rules ?? ""}
+          onInput={(event) => change({ Rules: event.currentTarget.value })}
+        />
+      </label>
+      <Field
+        label={t.datacenters}
+        placeholder={t.everywhere}
+        value={record.Datacenters?.join(" ")}
+        onInput={(names) => change({ Datacenters: names.split(/[\s,，]+/) })}
+      />
+    </>
+  );
+}
+
+/** These are fixed once a token exists. */
+function Validity({ record, change }: Editing) {
+  return (
+    <div class="row wrap">
+      <Select
+        label={t.datacenters}
+        value={record.Local ? "local" : "all"}
+        options={[
+          ["all", t.everywhere],
+          ["local", t.local],
+        ]}
+        onInput={(where) => change({ Local: where === "local" })}
+      />
+      <Field
+        label={t.lifetime}
+        placeholder={t.lifetimeHint}
+        value={record.ExpirationTTL}
+        onInput={(span) => change({ ExpirationTTL: span || undefined })}
+      />
+    </div>
+  );
+}

@@ -1,0 +1,89 @@
+import { useMemo } from "preact/hooks";
+import { useLive } from "../base/live.ts";
+import { href, navigate, route, setQuery } from "../base/router.ts";
+import { visible } from "../base/words.ts";
+import { Button, Copy, Empty, Pending, SearchField, Table, Time } from "../parts/parts.ts";
+import { type AclRecord, type Kind, keyOf, pageOf, readRule, sourcesOf, titleOf } from "./records.ts";
+import { t } from "./words.ts";
+
+function rowOf(record: AclRecord) {
+  const title = titleOf(record);
+  const summary = record.Type ?? (record.Datacenters ?? sourcesOf(record).map(({ name }) => name)).join(", ");
+  return { record, title, summary, text: `${title} ${keyOf(record)} ${record.Description ?? ""} ${summary}`.toLowerCase() };
+}
+
+export function List({ kind, ownId }: { kind: Kind; ownId: string | undefined }) {
+  const live = useLive<AclRecord[]>(`acl/${kind}`);
+  const all = useMemo(() => live.data?.map(rowOf).sort((a, b) => (a.text < b.text ? -1 : 1)), [live.data]);
+  if (all === undefined) return <Pending live={live} things={t.tabs[kind].toLowerCase()} rule={readRule} />;
+  const search = route.value.query.get("q") ?? "";
+  const wanted = search.toLowerCase().split(" ");
+  const rows = all.filter(({ text }) => wanted.every((word) => text.includes(word)));
+  // A pasted secret finds its token, and stays out of the address.
+  const searchFor = (q: string) =>
+    setQuery({ q: live.data?.find(({ SecretID }) => SecretID === q.trim())?.AccessorID ?? q.replace(uuidTail, "") });
+  return (
+    <>
+      <div class="row">
+        <SearchField label={t.search} value={search} onInput={searchFor} />
+        {kind !== "auth-methods" && (
+          <Button icon="plus" writes onClick={() => navigate(href(["access", kind], { new: true }))}>
+            {t.fresh[kind]}
+          </Button>
+        )}
+      </div>
+      {rows.length === 0 ? (
+        <Empty icon="access" title={all.length > 0 ? t.noMatch : t.none}>
+          {kind === "auth-methods" && <Copy long text="consul acl auth-method create -name=ci -type=jwt -config=@ci.json" />}
+        </Empty>
+      ) : (
+        <section class="card">
+          <Table
+            label={t.tabs[kind]}
+            columns={columnsOf(kind).map((label) => ({ label }))}
+            rows={rows}
+            keyOf={({ record }) => keyOf(record)}
+            cells={(row) => <Cells {...row} kind={kind} isOwn={keyOf(row.record) === ownId} />}
+          />
+        </section>
+      )}
+    </>
+  );
+}
+
+/** Any UUID may be a secret. Its first eight digits are enough to find a record. */
+const uuidTail = /(?<=[\da-f]{8})(?:-[\da-f]{4}){3}-[\da-f]{12}/gi;
+
+function columnsOf(kind: Kind): readonly string[] {
+  if (kind === "tokens") return [t.description, t.rights, t.accessor, t.expires];
+  return [t.name, { policies: t.datacenters, roles: t.rights, "auth-methods": t.type }[kind], t.description];
+}
+
+function Cells({ kind, record, title, summary, isOwn }: ReturnType<typeof rowOf> & { kind: Kind; isOwn: boolean }) {
+  return (
+    <>
+      <td class="max">
+        <span class="name">
+          <a class="cut" href={pageOf(kind, record)}>
+            {title}
+          </a>
+          {isOwn && <span class="token">{t.tabs.mine}</span>}
+          {record.Local && <span class="tag">{t.local}</span>}
+        </span>
+      </td>
+      <td class="max under dim">
+        <div class="cut">{visible(summary) || (kind === "policies" ? t.everywhere : "–")}</div>
+      </td>
+      {kind === "tokens" ? (
+        <>
+          <td class="mono faint no-phone">{keyOf(record).slice(0, 8)}</td>
+          <td class="dim no-phone">{record.ExpirationTime ? <Time at={Date.parse(record.ExpirationTime)} /> : t.never}</td>
+        </>
+      ) : (
+        <td class="max dim no-phone">
+          <div class="cut">{visible(record.Description ?? "")}</div>
+        </td>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,130 @@
+import { call } from "../base/api.ts";
+import { useLive } from "../base/live.ts";
+import { href, navigate } from "../base/router.ts";
+import { minute, timeText } from "../base/time.ts";
+import { visible } from "../base/words.ts";
+import { Button, Copy, confirm, copyText, Empty, notify, Pending } from "../parts/parts.ts";
+import { Editor } from "./editor.tsx";
+import { Card } from "./fields.tsx";
+import { type AclRecord, isBuiltIn, type Kind, keyOf, pageOf, pathOf, readRule, sourcesOf, titleOf } from "./records.ts";
+import { Why } from "./why.tsx";
+import { t } from "./words.ts";
+
+export function RecordView({ kind, id, isOwn }: { kind: Kind; id: string; isOwn: boolean }) {
+  const live = useLive<AclRecord>(pathOf(kind, id));
+  const record = live.data;
+  // Consul before 1.15 answers 403 for a missing record.
+  if (record === null || live.error?.message === "ACL not found") return <Empty icon="access" title={t.gone} />;
+  if (record === undefined) return <Pending live={live} things={t.tabs[kind].toLowerCase()} rule={readRule} />;
+  const clone = async () => {
+    const body = { Description: t.copyOf(titleOf(record)) };
+    navigate(pageOf(kind, await call("PUT", `${pathOf(kind, id)}/clone`, { body })));
+  };
+  return (
+    <div class="cols two">
+      <div class="stack">
+        {kind === "auth-methods" ? <AuthMethod record={record} /> : <Editor kind={kind} saved={record} />}
+        {kind === "tokens" && <Why accessor={id} />}
+      </div>
+      <div class="stack">
+        <Facts record={record} />
+        {kind !== "tokens" && <Users kind={kind} id={id} />}
+        <div class="row">
+          {kind === "tokens" && !record.AuthMethod && (
+            <Button icon="plus" writes onClick={clone}>
+              {t.clone}
+            </Button>
+          )}
+          {!isBuiltIn(record) && !isOwn && (
+            <Button class="risk" icon="trash" writes onClick={() => confirmDeletion(kind, record)}>
+              {t.delete}…
+            </Button>
+          )}
+        </div>
+      </div>
+    </div>
+  );
+}
+
+function confirmDeletion(kind: Kind, record: AclRecord): void {
+  const run = async () => {
+    await call("DELETE", pathOf(kind, keyOf(record)));
+    navigate(href(["access", kind]), { replace: true });
+    notify({ text: t.deleted(titleOf(record)) });
+  };
+  const body = kind === "tokens" ? t.tokenLoss : kind === "auth-methods" ? t.methodLoss : t.linkLoss;
+  confirm({ title: t.question(titleOf(record)), body, deed: t.delete, typed: record.Name, run });
+}
+
+export function Facts({ record }: { record: AclRecord }) {
+  const { AccessorID, SecretID } = record;
+  const time = (text?: string) => text && timeText(Date.parse(text), "exact");
+  const facts = [
+    [
+      t.rights,
+      sourcesOf(record)
+        .map(({ name }) => name)
+        .join(", "),
+    ],
+    [t.datacenters, AccessorID && (record.Local ? t.local : t.everywhere)],
+    [t.login, record.AuthMethod],
+    [t.created, time(record.CreateTime)],
+    [t.expires, AccessorID && (time(record.ExpirationTime) ?? t.never)],
+    [t.type, record.Type],
+    [t.lifetime, record.MaxTokenTTL],
+  ];
+  return (
+    <Card title={AccessorID ? t.accessor : "ID"}>
+      <Copy long text={keyOf(record)} />
+      <dl class="kv">
+        {facts.map(([name, value]) => (value ? [<dt key={name}>{name}</dt>, <dd key={value}>{visible(value)}</dd>] : null))}
+      </dl>
+      {SecretID && SecretID !== "<hidden>" && (
+        <Button icon="copy" onClick={() => copyText(SecretID)}>
+          {t.copySecret}
+        </Button>
+      )}
+    </Card>
+  );
+}
+
+const usersMax = 12;
+const parameters = { policies: "policy", roles: "role", "auth-methods": "authmethod" };
+
+/** The roles and tokens that a change of this record affects. */
+function Users({ kind, id }: { kind: keyof typeof parameters; id: string }) {
+  const options = { query: { [parameters[kind]]: id }, every: minute };
+  const roles = useLive<AclRecord[]>(kind === "policies" ? "acl/roles" : undefined, options).data;
+  const tokens = useLive<AclRecord[]>("acl/tokens", options).data;
+  if (!tokens) return null;
+  return (
+    <Card title={t.usedBy(tokens.length, roles?.length)}>
+      {[...(roles ?? []), ...tokens].slice(0, usersMax).map((user) => (
+        <a key={keyOf(user)} class="link cut" href={pageOf(user.AccessorID ? "tokens" : "roles", user)}>
+          {titleOf(user)}
+        </a>
+      ))}
+    </Card>
+  );
+}
+
+type BindingRule = Readonly<Record<"ID" | "Selector" | "BindType" | "BindName", string>>;
+
+function AuthMethod({ record }: { record: AclRecord }) {
+  const rules = useLive<BindingRule[]>("acl/binding-rules", { query: { authmethod: record.Name } }).data;
+  return (
+    <>
+      <Card title={titleOf(record)}>
+        <pre class="term">{JSON.stringify({ ...record.Config, ServiceAccountJWT: undefined }, null, 2)}</pre>
+      </Card>
+      <Card title={t.bindingRules}>
+        {rules?.length === 0 && <p class="faint">{t.none}</p>}
+        {rules?.map(({ ID, Selector, BindType, BindName }) => (
+          <p key={ID}>
+            <code>{Selector || t.everyLogin}</code> → {BindType} <code>{BindName}</code>
+          </p>
+        ))}
+      </Card>
+    </>
+  );
+}

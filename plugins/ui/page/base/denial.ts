@@ -1,0 +1,13 @@
+const denial = /(?:AccessorID '([\w-]+)'|anonymous token) lacks permission '(\w+):(\w+)'(?: on ("(?:[^"\\]|\\.)*")( and all)?)?/;
+
+/**
+ * Finds in an agent's error the token (undefined for the anonymous one) and the rule that it lacks.
+ * Consul names them since 1.12.
+ */
+export function readDenial(message: string): { accessor: string | undefined; rule: string } | undefined {
+  const [, accessor, resource, level, name, isTree] = denial.exec(message) ?? [];
+  if (resource === undefined) return undefined;
+  if (/^(acl|keyring|operator)$/.test(resource)) return { accessor, rule: `${resource} = "${level}"` };
+  const isPrefix = isTree || level === "list" || name === undefined;
+  return { accessor, rule: `${resource}${isPrefix ? "_prefix" : ""} ${name ?? '""'} { policy = "${level}" }` };
+}
