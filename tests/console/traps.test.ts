@@ -127,7 +127,7 @@ describe("the console among traps", needsChromium, () => {
       const all = ["q", "sort", "state", "tab", "kind", "from", "to", "page", "version", "with", "view", "group"];
       await visit(site.url("overview"), {}, async (page) => {
         await sees(page, name);
-        for (const path of ["services", "nodes", "kv", "locks", "cluster", "events", "constructor"])
+        for (const path of ["services", "nodes", "kv", "locks", "access", "cluster", "events", "constructor"])
           for (const parameters of [[], ["at"], all.slice(1), ["at", ...all]]) {
             await turnTo(page, site.url(`${path}?${new URLSearchParams(parameters.map((one) => [one, name]))}`));
             await page.waitForFunction(() => document.querySelector("main h1"));

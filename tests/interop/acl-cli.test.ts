@@ -18,7 +18,7 @@ const lines = `
 policy create -name=p -description=d -rules=operator="read" -valid-datacenter=dc1 -valid-datacenter=dc2
 policy update -name=p -description=e -meta
 policy update -id=LAST -name=q -no-merge
-policy read -name=q -format=json
+policy update -name=q -valid-datacenter=dc1 -format=json
 policy read -name=absent
 policy list -meta
 role create -name=r -policy-name=q -service-identity=web:dc1,dc2 -node-identity=n:dc1

@@ -8,6 +8,7 @@ import type { Logger, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { find, findBySecret, globalManagement, type Ground, hashed, managementToken, newToken } from "../acl/records.ts";
+import type { AclReplicator } from "./acl-replication.ts";
 import type { LedGroup } from "./led-group.ts";
 
 export interface AclDutiesOptions extends Ground {
@@ -15,6 +16,7 @@ export interface AclDutiesOptions extends Ground {
   readonly config: Pick<AgentConfig, "acl" | "datacenter">;
   readonly group: Pick<LedGroup, "write">;
   readonly logger: Logger;
+  readonly replication?: Pick<AclReplicator, "start" | "stop">;
 }
 
 /** Of local and of global tokens, in one round. Readers ignore expired tokens, so there is no hurry. */
@@ -63,11 +65,13 @@ export class AclDuties {
   start(): void {
     const { config, catalog } = this.#options;
     if (!config.acl.isEnabled) return;
+    this.#options.replication?.start();
     this.#unwatch ??= catalog.watches.watch([topics.acl("tokens")], () => this.#arm());
     this.#arm();
   }
 
   stop(): void {
+    this.#options.replication?.stop();
     this.#unwatch?.();
     this.#unwatch = undefined;
     this.#timer?.cancel();

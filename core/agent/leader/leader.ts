@@ -11,6 +11,7 @@
  *   acl.ts          the built-in records of ACLs exist, and expired tokens go
  *   tombstones.ts   deleted keys are forgotten after 15 minutes
  *   autopilot.ts    which servers are added to the group, get a vote, or are taken out; health.ts: how they are
+ *   acl-replication.ts, acl-copy.ts   a secondary datacenter copies the ACLs of the primary one
  *   led-group.ts    the group as these see it
  *
  * Every decision goes through the log, like the write of a client (Consul 1.8,

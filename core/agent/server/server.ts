@@ -34,6 +34,7 @@ import { roleAcl } from "../guard/acl.ts";
 import { serverResolver } from "../guard/secondary-resolver.ts";
 import { AclDuties } from "../leader/acl.ts";
 import { GuardedStore } from "../guard/guard.ts";
+import { AclReplicator } from "../leader/acl-replication.ts";
 import { Autopilot } from "../leader/autopilot.ts";
 import { HealthWatch } from "../leader/health.ts";
 import { LeaderDuties } from "../leader/leader.ts";
@@ -319,12 +320,13 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const caring = { ...given, logger: logger.child("autopilot"), catalog, group, members, peers, requests, calls };
   const autopilot = new Autopilot(caring);
   const health = new HealthWatch(caring);
-  const aclDuties = new AclDuties({ ...given, catalog, group });
+  const replication = new AclReplicator({ ...given, catalog, group, store, datacenters });
+  const aclDuties = new AclDuties({ ...given, catalog, group, replication });
   const duties = new LeaderDuties({ ...given, aclDuties, catalog, group, members, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
   const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard };
-  return { ...core, shared, sessions, store, autopilot, health, duties };
+  return { ...core, shared, sessions, store, autopilot, health, duties, replication };
 }
 
 /** Builds what others use: plugins, operators, and callers on the server port. */

@@ -29,7 +29,7 @@ const formats = computed(() => {
 
 /** Without a form: the clock within 24 hours, the weekday within 6 days, then the date. */
 export function timeText(time: number, form?: keyof typeof formats.value): string {
-  const age = Date.now() - time;
+  const age = Math.abs(Date.now() - time);
   return formats.value[form ?? (age < day ? "clock" : age < 6 * day ? "weekday" : "date")].value.format(time);
 }
 

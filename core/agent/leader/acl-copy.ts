@@ -1,0 +1,184 @@
+/**
+ * One round of ACL replication: it makes this datacenter's copy equal to the primary's records.
+ *
+ *   read:    tokens ──► roles ──► policies
+ *   write:   end tokens ──► put policies ──► put roles ──► put tokens ──► end roles and policies
+ *
+ * The order keeps every link alive, because a dead link to a policy that denies would widen the
+ * rights of a token. Local tokens are never touched.
+ */
+import { anonymous } from "../../acl/acl.ts";
+import { hashSecret } from "../../acl/secrets.ts";
+import type { ReadOptions, StoreApi } from "../../api/store.ts";
+import type { AclCommand, AclRecords, AclRow, TokenRecord } from "../../catalog/acl-records.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import { batchCall } from "../../endpoints/acl-reads.ts";
+import type { Call } from "../../endpoints/method.ts";
+import { Turns } from "../../time/turns.ts";
+import { type Cancel, clientGone } from "../../types/cancel.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { LogIndex, Millis } from "../../types/ids.ts";
+import { find, findByName, type Ground } from "../acl/records.ts";
+import { hiddenSecret } from "../guard/catalog-resolver.ts";
+import type { LedGroup } from "./led-group.ts";
+
+type Primary = Pick<StoreApi, "read" | "readShared"> & { call<Reply>(call: Call<Reply>, options: ReadOptions): Promise<Reply> };
+
+export interface AclCopyOptions extends Ground {
+  readonly config: Pick<AgentConfig, "acl" | "datacenter">;
+  /** This server's store, without its guard. */
+  readonly store: Pick<StoreApi, "read">;
+  readonly group: Pick<LedGroup, "write">;
+  readonly datacenters: { store(datacenter: string): Primary };
+}
+
+const lists = {
+  policies: { kind: "aclPolicies" },
+  roles: { kind: "aclRoles" },
+  tokens: { kind: "aclTokens", isLocal: false },
+} as const;
+export type CopiedTable = keyof typeof lists;
+type ListKind = (typeof lists)[CopiedTable]["kind"];
+type Copied = AclRecords[CopiedTable];
+
+interface Difference<Table extends CopiedTable> {
+  /** Of the primary's list. */
+  readonly index: LogIndex;
+  readonly changed: readonly AclRecords[Table][];
+  /** The IDs of the records that only the copy has. */
+  readonly gone: readonly string[];
+}
+
+/** The records in one reply. A policy may have half a megabyte. */
+const fetchedMax = { policies: 32, roles: 256, tokens: 1024 };
+const writesAbreastMax = 64;
+/** A primary that was restored to a lower index wakes no query, so a round follows anyway. */
+const waitMax: Millis = 60_000;
+
+export class AclCopy {
+  readonly tables: readonly CopiedTable[];
+  readonly #options: AclCopyOptions;
+  readonly #primary: Primary;
+  readonly #asking: ReadOptions & { readonly cancel: Cancel };
+  /** A record that cannot be stored fails the round at its end, so that it holds up no other. */
+  #fault: string | undefined;
+
+  constructor(options: AclCopyOptions, caller: { readonly token: string; readonly cancel: Cancel }) {
+    const { primaryDatacenter: datacenter, replicatesTokens } = options.config.acl;
+    this.tables = replicatesTokens ? ["policies", "roles", "tokens"] : ["policies", "roles"];
+    this.#options = options;
+    this.#primary = options.datacenters.store(datacenter);
+    // A stale answer could bring a revoked token back.
+    this.#asking = { ...caller, datacenter, consistency: "default" };
+  }
+
+  /** Resolves with the primary's indexes that the copy has reached. */
+  async update(): Promise<Readonly<Record<CopiedTable, LogIndex>>> {
+    const tokens = this.tables.includes("tokens") ? await this.#compare("tokens") : { index: 0, changed: [], gone: [] };
+    const roles = await this.#compare("roles");
+    const policies = await this.#compare("policies");
+    await this.#delete("tokens", tokens.gone);
+    await this.#putNamed("policies", policies.changed);
+    await this.#putNamed("roles", roles.changed);
+    await this.#putTokens(tokens.changed);
+    await this.#delete("roles", roles.gone);
+    await this.#delete("policies", policies.gone);
+    this.#throwFault();
+    return { policies: policies.index, roles: roles.index, tokens: tokens.index };
+  }
+
+  /** Resolves when the primary's table has passed `minIndex`, and after a minute at the latest. */
+  changeOf(table: CopiedTable, minIndex: LogIndex): Promise<unknown> {
+    const request = { key: `acl-replication ${table}`, query: lists[table], options: this.#asking, render: () => ({}) };
+    return this.#primary.readShared<ListKind, object>(request, { minIndex, wait: waitMax, cancel: this.#asking.cancel });
+  }
+
+  /** The lists of Consul's servers lack rules and secrets, so changed records are read again. */
+  async #compare<Table extends CopiedTable>(table: Table): Promise<Difference<Table>> {
+    const { store, clock } = this.#options;
+    const theirs = await this.#primary.read<ListKind>(lists[table], this.#asking);
+    const ours = await store.read<ListKind>(lists[table], { consistency: "stale" });
+    const turns = new Turns(clock);
+    const unmatched = new Map<string, Copied>();
+    for (const record of ours.answer) {
+      unmatched.set(record.id, record);
+      if (turns.over) await turns.next();
+    }
+    const wanted: string[] = [];
+    for (const record of theirs.answer) {
+      if (isCurrent(unmatched.get(record.id), record)) unmatched.delete(record.id);
+      else if (record.id !== "") wanted.push(record.id); // a token from before 1.4 may have no ID
+      if (turns.over) await turns.next();
+    }
+    const changed: AclRecords[Table][] = [];
+    for (let at = 0; at < wanted.length; at += fetchedMax[table]) {
+      const records = await this.#primary.call(batchCall(table, wanted.slice(at, at + fetchedMax[table])), this.#asking);
+      // A token that was made anew under its ID ends first, which frees its old secret.
+      for (const record of records) if (birthOf(unmatched.get(record.id)) === birthOf(record)) unmatched.delete(record.id);
+      changed.push(...records);
+    }
+    return { index: theirs.meta.index, changed, gone: [...unmatched.keys()] };
+  }
+
+  /** Names are unique and may have changed hands, so their former holders step aside first. */
+  async #putNamed(table: "policies" | "roles", records: readonly AclRecords[typeof table][]): Promise<void> {
+    await this.#write(records, ({ id, name }) => {
+      const holder = findByName(this.#options, table, name);
+      return holder && holder.id !== id ? put(table, { ...holder, name: `renamed ${holder.id}`, hash: "" }) : undefined;
+    });
+    await this.#write(records, (record) => put(table, record));
+    // Later records may link to the one that is missing.
+    this.#throwFault();
+  }
+
+  /** The anonymous token comes last, because it tells the servers that the copy is complete. */
+  async #putTokens(tokens: readonly TokenRecord[]): Promise<void> {
+    for (const isLast of [false, true])
+      await this.#write(
+        tokens.filter(({ id }) => (id === anonymous.accessor) === isLast),
+        (token) => this.#tokenCommand(token),
+      );
+  }
+
+  /** The placeholder for a secret must never become one (CVE-2019-8336). */
+  #tokenCommand(token: TokenRecord): AclCommand | undefined {
+    const before = find(this.#options, "tokens", token.id);
+    const secret = token.secret === hiddenSecret ? before?.secret : token.secret;
+    if (before?.isLocal || token.isLocal) this.#fault = `Cannot copy the token ${token.id}: a local token has its AccessorID`;
+    else if (!secret) this.#fault = 'The replication token may not read the secrets of tokens. It needs the rule acl = "write"';
+    else return put("tokens", { ...token, secret, secretHash: hashSecret(this.#options.crypto, secret) });
+    return undefined;
+  }
+
+  #delete(table: CopiedTable, ids: readonly string[]): Promise<void> {
+    return this.#write(ids, (id) => ({ kind: "aclDelete", table, id }));
+  }
+
+  async #write<Item>(items: readonly Item[], commandOf: (item: Item) => AclCommand | undefined): Promise<void> {
+    const { group, clock } = this.#options;
+    const turns = new Turns(clock);
+    for (let at = 0; at < items.length; at += writesAbreastMax) {
+      if (turns.over) await turns.next();
+      if (this.#asking.cancel.aborted) throw clientGone();
+      const commands = items.slice(at, at + writesAbreastMax).flatMap((item) => commandOf(item) ?? []);
+      for (const result of await Promise.all(commands.map((command) => group.write(command))))
+        if (result.kind === "rejected") this.#fault = `Cannot copy a record: ${result.message}`;
+    }
+  }
+
+  #throwFault(): void {
+    if (this.#fault !== undefined) throw new AgentError("rejected", { message: this.#fault });
+  }
+}
+
+/** An empty hash proves nothing (CVE-2020-12797), and Consul's covers neither secret nor expiry. */
+function isCurrent(copy: Copied | undefined, original: Copied): boolean {
+  return original.hash !== "" && copy?.hash === original.hash && birthOf(copy) === birthOf(original);
+}
+
+const birthOf = (record: Copied | undefined) => (record && "created" in record ? record.created : undefined);
+
+/** The catalog gives the record indexes of its own. */
+function put(table: CopiedTable, { createIndex: _, modifyIndex: __, ...record }: Copied): AclCommand {
+  return { kind: "aclPut", ...({ table, record } as AclRow) };
+}
