@@ -3,7 +3,7 @@ import { call } from "../base/api.ts";
 import { navigate } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { Button, notify } from "../parts/parts.ts";
-import { useLacking } from "../sign-in/access.ts";
+import { useDenied } from "../sign-in/access.ts";
 import { Card, Field, Select } from "./fields.tsx";
 import { type AclRecord, isBuiltIn, type Kind, keyOf, pageOf, pathOf, titleOf } from "./records.ts";
 import { type Editing, Sources } from "./sources.tsx";
@@ -12,7 +12,7 @@ import { t } from "./words.ts";
 /** Holds only the visitor's changes, so that the other fields follow the agent. */
 export function Editor({ kind, saved }: { kind: Exclude<Kind, "auth-methods">; saved: AclRecord }) {
   const [draft, setDraft] = useState<{ base: AclRecord; changes: AclRecord }>();
-  const mayNotWrite = Boolean(useLacking([{ Resource: "acl", Access: "write" }])?.length);
+  const mayNotWrite = useDenied("acl", "write");
   const id = keyOf(saved);
   const record = { ...saved, ...draft?.changes };
   const change = (more: AclRecord) => setDraft({ base: draft?.base ?? saved, changes: { ...draft?.changes, ...more } });

@@ -2,7 +2,7 @@ import { useMemo } from "preact/hooks";
 import { useLive } from "../base/live.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
 import { visible } from "../base/words.ts";
-import { Button, Copy, Empty, Pending, SearchField, Table, Time } from "../parts/parts.ts";
+import { Button, Copy, Empty, Icon, Pending, SearchField, Table, Time } from "../parts/parts.ts";
 import { type AclRecord, type Kind, keyOf, pageOf, readRule, sourcesOf, titleOf } from "./records.ts";
 import { t } from "./words.ts";
 
@@ -64,6 +64,7 @@ function Cells({ kind, record, title, summary, isOwn }: ReturnType<typeof rowOf>
     <>
       <td class="max">
         <span class="name">
+          <Icon name="access" />
           <a class="cut" href={pageOf(kind, record)}>
             {title}
           </a>

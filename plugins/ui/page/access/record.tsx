@@ -4,6 +4,7 @@ import { href, navigate } from "../base/router.ts";
 import { minute, timeText } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { Button, Copy, confirm, copyText, Empty, notify, Pending } from "../parts/parts.ts";
+import { useDenied } from "../sign-in/access.ts";
 import { Editor } from "./editor.tsx";
 import { Card } from "./fields.tsx";
 import { type AclRecord, isBuiltIn, type Kind, keyOf, pageOf, pathOf, readRule, sourcesOf, titleOf } from "./records.ts";
@@ -12,6 +13,7 @@ import { t } from "./words.ts";
 
 export function RecordView({ kind, id, isOwn }: { kind: Kind; id: string; isOwn: boolean }) {
   const live = useLive<AclRecord>(pathOf(kind, id));
+  const mayWrite = useDenied("acl", "write") === false;
   const record = live.data;
   // Consul before 1.15 answers 403 for a missing record.
   if (record === null || live.error?.message === "ACL not found") return <Empty icon="access" title={t.gone} />;
@@ -30,12 +32,12 @@ export function RecordView({ kind, id, isOwn }: { kind: Kind; id: string; isOwn:
         <Facts record={record} />
         {kind !== "tokens" && <Users kind={kind} id={id} />}
         <div class="row">
-          {kind === "tokens" && !record.AuthMethod && (
+          {mayWrite && kind === "tokens" && !record.AuthMethod && (
             <Button icon="plus" writes onClick={clone}>
               {t.clone}
             </Button>
           )}
-          {!isBuiltIn(record) && !isOwn && (
+          {mayWrite && !isBuiltIn(record) && !isOwn && (
             <Button class="risk" icon="trash" writes onClick={() => confirmDeletion(kind, record)}>
               {t.delete}…
             </Button>

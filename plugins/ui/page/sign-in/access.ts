@@ -30,7 +30,7 @@ export function useLacking(rights: readonly Right[]): readonly Right[] | null | 
 }
 
 /** Consul filters lists silently. True means that an empty list of this resource proves nothing. */
-export function useDenied(Resource: Right["Resource"]): boolean | undefined {
-  const lacking = useLacking([{ Resource, Access: "read" }]);
+export function useDenied(Resource: Right["Resource"], Access: Right["Access"] = "read"): boolean | undefined {
+  const lacking = useLacking([{ Resource, Access }]);
   return lacking === undefined ? undefined : Boolean(lacking?.length);
 }
