@@ -14,6 +14,7 @@ export async function runConsul(runtime: FullRuntime): Promise<void> {
     host: runtime.host,
     httpClient: runtime.httpClient,
     httpServer: runtime.httpServer,
+    certificates: runtime.certificates,
     openStorage: async (dataDirectory) => {
       const [{ openStorage }, { warningsOf }] = await Promise.all([import("../node-api/storage.ts"), import("./warnings.ts")]);
       return openStorage({ ...runtime, dataDirectory, logger: warningsOf(runtime) });

@@ -172,6 +172,14 @@ function recursorStrategy(values: Values): DnsConfig["recursorStrategy"] {
   return "sequential";
 }
 
+/** Refuses entries that could never match, such as a host with a port or an origin with a path. */
+function allowList(values: Values, key: Parameters<Values["list"]>[0], form: RegExp, example: string): readonly string[] {
+  const entries = values.list(key).map((entry) => entry.toLowerCase());
+  for (const entry of entries)
+    if (entry !== "*" && !form.test(entry)) values.problems.push(`${key}: ${goQuote(entry)} must be "*" or look like "${example}"`);
+  return entries;
+}
+
 function http(values: Values) {
   const writers = values.list("http_config.allow_write_http_from");
   for (const network of writers)
@@ -181,6 +189,8 @@ function http(values: Values) {
     http: {
       blockEndpoints: values.list("http_config.block_endpoints"),
       allowWriteHttpFrom: writers,
+      allowedHosts: allowList(values, "http_config.allowed_hosts", /^(\*\.)?[\w-]+(\.[\w-]+)*$/, "consul.example.com"),
+      allowedOrigins: allowList(values, "http_config.allowed_origins", /^[a-z][\w+.-]*:\/\/[^\s/*]+$/, "https://example.com"),
       responseHeaders: values.map("http_config.response_headers"),
       useCache: values.flag("http_config.use_cache"),
       unprintableCharFilter: !values.flag("disable_http_unprintable_char_filter"),

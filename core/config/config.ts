@@ -73,6 +73,10 @@ export interface AgentConfig {
   readonly http: {
     readonly blockEndpoints: readonly string[];
     readonly allowWriteHttpFrom: readonly string[];
+    /** Names under which browsers may use the agent, in lower case. "*" stands for any beginning. */
+    readonly allowedHosts: readonly string[];
+    /** Origins whose pages may change something, in lower case, or "*". */
+    readonly allowedOrigins: readonly string[];
     readonly responseHeaders: StringMap;
     readonly useCache: boolean;
     readonly unprintableCharFilter: boolean;

@@ -17,7 +17,12 @@ export function isBlocked(config: AgentConfig, path: string): boolean {
  */
 export function mayWrite(config: AgentConfig, method: string, address: string): boolean {
   const allowed = config.http.allowWriteHttpFrom;
-  if (allowed.length === 0 || method === "GET" || method === "HEAD" || method === "OPTIONS") return true;
+  if (allowed.length === 0 || isReadMethod(method)) return true;
   const ip = parseUnmappedIp(address);
   return ip !== undefined && inNetworks(ip, allowed);
+}
+
+/** True for the methods that change nothing. */
+export function isReadMethod(method: string): boolean {
+  return method === "GET" || method === "HEAD" || method === "OPTIONS";
 }

@@ -222,6 +222,8 @@ const rows: readonly Row[] = [
   ["gossip_wan.retransmit_mult", "int", 4, "no", "built"],
   ["http_config.block_endpoints", "strings", [], "no", "built"],
   ["http_config.allow_write_http_from", "strings", [], "no", "built", "allow-write-http-from"],
+  ["http_config.allowed_hosts", "strings", [], "yes", "built"], // Consul does not have it
+  ["http_config.allowed_origins", "strings", [], "yes", "built"], // Consul does not have it
   ["http_config.response_headers", "map", {}, "no", "built"],
   ["http_config.use_cache", "bool", true, "no", "built"],
   ["join_code", "string", "", "no", "built", "join-code"], // Consul does not have it

@@ -34,6 +34,8 @@ export const reloadableFields: ReadonlyMap<string, string> = new Map([
   ["dns.serviceTtl", "dns_config.service_ttl"],
   ["dns.soa", "dns_config.soa.refresh"],
   ["dns.udpAnswerLimit", "dns_config.udp_answer_limit"],
+  ["http.allowedHosts", "http_config.allowed_hosts"],
+  ["http.allowedOrigins", "http_config.allowed_origins"],
   ["limits.httpMaxConnsPerClient", "limits.http_max_conns_per_client"],
   ["limits.rpcMaxConnsPerClient", "limits.rpc_max_conns_per_client"],
   ["limits.rpcMaxBurst", "limits.rpc_max_burst"],

@@ -3,17 +3,14 @@ import type { Certificates, Credential, Names, Validity } from "../ports/certifi
 import type { Crypto } from "../ports/crypto.ts";
 import { toHex } from "../types/bytes.ts";
 
-export type CertificateRole = "server" | "client" | "cli";
-
 /** The names are added to those that the role always has. */
 export interface RoleFields extends Partial<Omit<Names, "uris">>, Validity {
-  readonly role: CertificateRole;
+  readonly role: keyof typeof usages;
   readonly datacenter: string;
   readonly domain: string;
 }
 
 const serialBytes = 16;
-const day = 86_400_000;
 /** Tools recognise an agent CA by this subject. The OIDs are the street and the postal code. */
 const subject = [
   ["C", "US"],
@@ -24,14 +21,6 @@ const subject = [
   ["O", "HashiCorp Inc."],
 ] as const;
 const usages = { server: ["serverAuth", "clientAuth"], client: ["clientAuth", "serverAuth"], cli: [] } as const;
-
-/** Covers clocks that are behind the signer's. */
-export const backdating = 60_000;
-
-/** `now` is the wall time. */
-export function validFor({ now, days }: { readonly now: number; readonly days: number }): Validity {
-  return { notBefore: now - backdating, notAfter: now + days * day };
-}
 
 export function createAgentAuthority(
   { certificates, crypto }: { readonly certificates: Certificates; readonly crypto: Crypto },

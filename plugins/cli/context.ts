@@ -3,6 +3,7 @@
  * agent.
  */
 import type { PluginEntry } from "../../core/config/plugins.ts";
+import type { Certificates } from "../../core/ports/certificates.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
@@ -25,6 +26,8 @@ export interface CliContext {
   readonly processes?: ProcessRunner;
   /** For `consul console`, which fails with an error without it. */
   readonly httpServer?: HttpServer;
+  /** For `consul tls`, which fails with an error without it. */
+  readonly certificates?: Certificates;
   /** For `consul rendezvous`. Warnings go to standard error. */
   readonly openStorage?: (dataDirectory: string) => Promise<Storage>;
   /**

@@ -1,7 +1,8 @@
 /** Certificates for tests, as `consul tls` makes them. */
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { certificates } from "../../adapters/shared/certificates.ts";
-import { createAgentAuthority, issueForRole, type RoleFields, validFor } from "../../core/connect/manual.ts";
+import { validFor } from "../../core/connect/connect.ts";
+import { createAgentAuthority, issueForRole, type RoleFields } from "../../core/connect/manual.ts";
 import type { Credential } from "../../core/ports/certificates.ts";
 
 export interface TestAuthority {

@@ -1,6 +1,7 @@
 /** `consul keygen`: generates a key for gossip encryption. */
 import { toBase64 } from "../../../core/types/bytes.ts";
 import { type Call, defineCommand, say } from "../command.ts";
+import type { CliContext } from "../context.ts";
 
 const flags = {} as const;
 /** The key length of AES-256. */
@@ -14,7 +15,12 @@ export const command = defineCommand({
   run,
 });
 
+/** In base64. */
+export function newGossipKey({ crypto }: CliContext): string {
+  return toBase64(crypto.randomBytes(keyBytes));
+}
+
 function run({ context }: Call<typeof flags>): Promise<number> {
-  say(context, toBase64(context.crypto.randomBytes(keyBytes)));
+  say(context, newGossipKey(context));
   return Promise.resolve(0);
 }

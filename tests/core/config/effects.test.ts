@@ -36,6 +36,7 @@ const samples: Readonly<Record<string, string>> = {
   "dns_config.recursor_strategy": '"random"',
   "dns_config.service_ttl": '{ x = "1m" }',
   encrypt: '"AAAAAAAAAAAAAAAAAAAAAA=="',
+  "http_config.allowed_origins": '["https://example.com"]',
   "http_config.allow_write_http_from": '["10.0.0.0/8"]',
   "kv_history.prefixes[].max_versions": '1 prefix = "x"',
   "kv_history.prefixes[].prefix": '"x" max_versions = 1',

@@ -1,0 +1,52 @@
+/** The parts that the commands of `consul tls` share: checks of their flags, and their files. */
+import { isDnsName, validFor } from "../../core/connect/connect.ts";
+import type { Certificates, Credential, Validity } from "../../core/ports/certificates.ts";
+import { utf8 } from "../../core/types/bytes.ts";
+import { CommandError, orFail, say } from "./command.ts";
+import type { CliContext } from "./context.ts";
+
+export const authorityDays = 1825;
+export const secretMode = 0o600;
+export const publicMode = 0o644;
+const daysMax = 365_000;
+
+export const certificateFlags = {
+  days: { kind: "int", initial: 365, help: "Number of days that a certificate is valid." },
+  dc: { kind: "string", initial: "dc1", placeholder: "name", help: "Datacenter of the agents." },
+  domain: { kind: "string", initial: "consul", placeholder: "name", help: "Domain of the cluster." },
+} as const;
+
+export function certificatesOf({ certificates }: CliContext): Certificates {
+  if (certificates === undefined) throw new CommandError("This runtime cannot make certificates. Use Node, Bun or Deno.");
+  return certificates;
+}
+
+export function validityOf({ clock }: CliContext, days: number): Validity {
+  if (days < 1 || days > daysMax) throw new CommandError(`-days must be between 1 and ${daysMax}`);
+  return validFor({ now: clock.wall(), days });
+}
+
+/** Throws unless all values are DNS names. The keys are the flags that gave them. */
+export function demandDnsNames(given: Readonly<Record<string, readonly string[]>>): void {
+  for (const [flag, names] of Object.entries(given))
+    for (const name of names)
+      if (!isDnsName(name.replace(/^\*?\.|\.$/g, "")))
+        throw new CommandError(`-${flag}: "${name}" is not a DNS name. Use letters, digits, "-", "_" and dots.`);
+}
+
+/** Returns the first of `STEM.pem` and `STEM-key.pem` that exists. */
+export async function takenFile({ host }: CliContext, stem: string): Promise<string | undefined> {
+  for (const path of [`${stem}.pem`, `${stem}-key.pem`]) if ((await host.stat(path)) !== undefined) return path;
+  return undefined;
+}
+
+/** Writes `STEM.pem` and `STEM-key.pem`. */
+export async function saveCredential(context: CliContext, stem: string, { cert, key }: Credential): Promise<void> {
+  await save(context, { path: `${stem}.pem`, content: cert, mode: publicMode });
+  await save(context, { path: `${stem}-key.pem`, content: key, mode: secretMode });
+}
+
+export async function save(context: CliContext, file: { path: string; content: string; mode: number }): Promise<void> {
+  await orFail(`Error saving ${file.path}`, context.host.writeFile(file.path, utf8(file.content), file.mode));
+  say(context, `==> Saved ${file.path}`);
+}

@@ -1,0 +1,74 @@
+/** `consul tls cert create`: makes a certificate for a server, a client or the command line. */
+import { issueForRole } from "../../../core/connect/manual.ts";
+import { parseIp } from "../../../core/go/ip.ts";
+import { text } from "../../../core/types/bytes.ts";
+import { certificateFlags, certificatesOf, demandDnsNames, saveCredential, takenFile, validityOf } from "../certificate-files.ts";
+import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import type { CliContext } from "../context.ts";
+
+const flags = {
+  ...certificateFlags,
+  server: { kind: "bool", initial: false, help: "Make a certificate for a server." },
+  client: { kind: "bool", initial: false, help: "Make a certificate for a client agent." },
+  cli: { kind: "bool", initial: false, help: "Make a certificate for the command line." },
+  node: { kind: "string", initial: "", placeholder: "name", help: "With -server: add the name NODE.server.DC.DOMAIN." },
+  ca: { kind: "string", initial: "#DOMAIN#-agent-ca.pem", placeholder: "path", help: "Certificate of the CA." },
+  key: { kind: "string", initial: "#DOMAIN#-agent-ca-key.pem", placeholder: "path", help: "Private key of the CA." },
+  "additional-dnsname": { kind: "list", placeholder: "name", help: "One more DNS name, beside localhost." },
+  "additional-ipaddress": { kind: "list", placeholder: "address", help: "One more IP address, beside 127.0.0.1." },
+} as const;
+
+const numbersMax = 10_000;
+const serverWarning = `==> WARNING: Server Certificates grants authority to become a
+    server and access all state in the cluster including root keys
+    and all ACL tokens. Do not distribute them to production hosts
+    that are not server nodes. Store them as securely as CA keys.`;
+
+export const command = defineCommand({
+  usage: "consul tls cert create [options]",
+  description: `
+Writes DC-ROLE-DOMAIN-N.pem and its key into the working directory. N is the first number that is free. The CA may be your
+own, with an ECDSA or RSA key.`,
+  examples: [
+    { purpose: "Make a certificate for a server", line: "consul tls cert create -server -additional-ipaddress 10.0.0.1" },
+    { purpose: "Make one for a client in another datacenter", line: "consul tls cert create -client -dc dc2" },
+  ],
+  flags,
+  run,
+});
+
+async function run(call: Call<typeof flags>): Promise<number> {
+  const { context, flags } = call;
+  const { dc: datacenter, domain, node } = flags;
+  const [role, second] = (["server", "client", "cli"] as const).filter((name) => flags[name]);
+  if (role === undefined || second !== undefined) throw new CommandError("Please provide either -server, -client, or -cli");
+  if (node !== "" && role !== "server") throw new CommandError("-node requires -server");
+  const dnsNames = filled(flags["additional-dnsname"]);
+  const ipAddresses = filled(flags["additional-ipaddress"]);
+  demandDnsNames({ dc: [datacenter], domain: [domain], node: node === "*" ? [] : filled([node]), "additional-dnsname": dnsNames });
+  for (const address of ipAddresses)
+    if (parseIp(address) === undefined) throw new CommandError(`-additional-ipaddress: "${address}" is not an IP address`);
+  if (node !== "") dnsNames.push(`${node}.server.${datacenter}.${domain}`);
+  const fields = { role, datacenter, domain, dnsNames, ipAddresses, ...validityOf(context, flags.days) };
+
+  const stem = await freeStem(context, `${datacenter}-${role}-${domain}`);
+  const caFile = flags.ca.replace("#DOMAIN#", domain);
+  const keyFile = flags.key.replace("#DOMAIN#", domain);
+  const cert = text(await orFail("Error reading CA", context.host.readFile(caFile)));
+  const key = text(await orFail("Error reading CA key", context.host.readFile(keyFile)));
+  if (role === "server") say(context, serverWarning);
+  say(context, `==> Using ${caFile} and ${keyFile}`);
+  await saveCredential(context, stem, await orFail("Error using the CA", issueForRole(certificatesOf(context), { cert, key }, fields)));
+  return 0;
+}
+
+/** Scripts pass empty values, which Consul skips. */
+function filled(values: readonly string[]): string[] {
+  return values.map((value) => value.trim()).filter((value) => value !== "");
+}
+
+async function freeStem(context: CliContext, prefix: string): Promise<string> {
+  for (let number = 0; number < numbersMax; number++)
+    if ((await takenFile(context, `${prefix}-${number}`)) === undefined) return `${prefix}-${number}`;
+  throw new CommandError(`This folder has ${numbersMax} certificates named ${prefix}-N.pem. Move some away.`);
+}

@@ -1,0 +1,127 @@
+/** `consul tls init`: makes everything that an encrypted cluster needs, one folder per machine. */
+import { isDnsName } from "../../../core/connect/connect.ts";
+import { createAgentAuthority, issueForRole, type RoleFields } from "../../../core/connect/manual.ts";
+import { parseIp } from "../../../core/go/ip.ts";
+import { authorityDays, certificateFlags, certificatesOf, demandDnsNames, publicMode, save, saveCredential, secretMode, validityOf } from "../certificate-files.ts";
+import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { newGossipKey } from "./keygen.ts";
+
+const flags = {
+  ...certificateFlags,
+  out: { kind: "string", initial: "consul-tls", placeholder: "path", help: "Folder to make. It must not exist yet." },
+  "config-dir": { kind: "string", initial: "/etc/consul.d", placeholder: "path", help: "Folder that will hold the files on each machine." },
+} as const;
+const usage = "consul tls init [options] [NAME=]ADDRESS...";
+
+export const command = defineCommand({
+  usage,
+  description: `
+Makes a CA, a gossip key, and a folder for each server with its certificate and its configuration. Two more folders serve
+client agents and the command line.
+
+ADDRESS is the IP address or host name at which the other agents reach a server. NAME becomes its node name.`,
+  examples: [{ purpose: "Prepare a cluster of three", line: "consul tls init s1=10.0.0.1 s2=10.0.0.2 s3=10.0.0.3" }],
+  flags,
+  flagsAnywhere: true,
+  run,
+});
+
+interface Server {
+  readonly name: string | undefined;
+  readonly address: string;
+  readonly isIp: boolean;
+  readonly folder: string;
+}
+
+type Settings = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+
+/** Plain HTTP stays on loopback, even if `client_addr` opens the other listeners. */
+const listeners = `
+addresses {
+  http = "127.0.0.1"
+}
+ports {
+  https = 8501
+}
+`;
+
+async function run(call: Call<typeof flags>): Promise<number> {
+  const { context, flags } = call;
+  const { dc: datacenter, domain, out, "config-dir": home } = flags;
+  demandDnsNames({ dc: [datacenter], domain: [domain] });
+  if (datacenter.includes(".")) throw new CommandError("-dc: the name of a datacenter has no dots");
+  const servers = parseServers(call.args);
+  const validity = validityOf(context, flags.days);
+  const certificates = certificatesOf(context);
+  if ((await context.host.stat(out)) !== undefined) throw new CommandError(`${out} already exists. Name a new folder with -out.`);
+
+  const authorityValidity = validityOf(context, Math.max(authorityDays, flags.days));
+  const authority = await createAgentAuthority({ certificates, crypto: context.crypto }, authorityValidity);
+  const common: Settings = {
+    datacenter,
+    domain,
+    retry_join: servers.map(({ address }) => (address.includes(":") ? `[${address}]` : address)),
+    encrypt: newGossipKey(context),
+    verify_incoming: true,
+    verify_outgoing: true,
+    verify_server_hostname: true,
+    ca_file: `${home}/ca.pem`,
+  };
+  const makeFolder = (path: string) => orFail(`Error making ${path}`, context.host.makeDirectory(path));
+  const fill = async (folder: string, fields: Pick<RoleFields, "role" | "dnsNames" | "ipAddresses">, own?: Settings) => {
+    const { role } = fields;
+    const path = `${out}/${folder}`;
+    await makeFolder(path);
+    await save(context, { path: `${path}/ca.pem`, content: authority.cert, mode: publicMode });
+    const issued = await issueForRole(certificates, authority, { ...fields, ...validity, datacenter, domain: domain.replace(/\.$/, "") });
+    await saveCredential(context, `${path}/${role}`, issued);
+    if (own === undefined) return;
+    const settings = { ...own, ...common, cert_file: `${home}/${role}.pem`, key_file: `${home}/${role}-key.pem` };
+    await save(context, { path: `${path}/tls.hcl`, content: hclOf(settings) + listeners, mode: secretMode });
+  };
+
+  await makeFolder(out);
+  await saveCredential(context, `${out}/${domain}-agent-ca`, authority);
+  for (const { name, address, isIp, folder } of servers) {
+    const own = { server: true, bootstrap_expect: servers.length, node_name: name, advertise_addr: isIp ? address : undefined };
+    await fill(folder, { role: "server", ...(isIp ? { ipAddresses: [address] } : { dnsNames: [address] }) }, own);
+  }
+  await fill("client", { role: "client" }, { server: false });
+  await fill("cli", { role: "cli" });
+  say(
+    context,
+    `
+Copy the files of each server's folder into ${home} on that server, and those of ${out}/client
+on every other machine. The agent's user must own them. Then start each agent:
+
+    consul agent -config-dir ${home} -data-dir /var/lib/consul
+
+Keep ${out}/${domain}-agent-ca-key.pem away from the agents. You need it to renew the
+certificates within ${flags.days} days.`,
+  );
+  return 0;
+}
+
+function parseServers(args: readonly string[]): readonly Server[] {
+  if (args.length === 0) throw new CommandError(`Name each server, as in s1=10.0.0.1.\n\nUsage: ${usage}`);
+  const folders = new Set(["client", "cli"]);
+  const addresses = new Set<string>();
+  return args.map((word) => {
+    const [, name, address = ""] = /^(?:([^=]*)=)?(.*)$/s.exec(word) ?? [];
+    const isIp = parseIp(address) !== undefined;
+    if (!(isIp || isDnsName(address)) || (name !== undefined && !isDnsName(name)))
+      throw new CommandError(`"${word}" is not [NAME=]ADDRESS. Give an IP address or a host name, without a port.`);
+    const folder = (name ?? address).toLowerCase().replaceAll(":", "_");
+    if (folders.has(folder) || addresses.has(address))
+      throw new CommandError(`"${word}": each server needs its own name and address, and "client" and "cli" are taken.`);
+    folders.add(folder);
+    addresses.add(address);
+    return { name, address, isIp, folder };
+  });
+}
+
+function hclOf(settings: Settings): string {
+  return Object.entries(settings)
+    .map(([key, value]) => (value === undefined ? "" : `${key} = ${JSON.stringify(value)}\n`))
+    .join("");
+}
