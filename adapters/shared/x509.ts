@@ -135,7 +135,8 @@ function nameConstraints(domains: readonly string[]): library.Extension[] {
 }
 
 function generalNames(extensions: readonly library.Extension[]): asn.GeneralName[] {
-  return extensions
+  // The library's own class of list would pass itself on to the results.
+  return [...extensions]
     .filter(({ type }) => type === asn.id_ce_subjectAltName)
     .flatMap(({ value }) => [...AsnConvert.parse(value, asn.SubjectAlternativeName)]);
 }

@@ -21,8 +21,8 @@
  * - Each check with a service and each session names a node that exists.
  *
  * The files of this folder: catalog (applying commands), nodes, services, checks, sessions, kv,
- * txn, coordinates, autopilot, invites, acl (commands), evaluate* (queries), filter* (filter
- * expressions), watch (waiting for changes), snapshot (the state as bytes), restoring (an
+ * txn, coordinates, autopilot, invites, acl, connect-ca (commands), evaluate* (queries), filter*
+ * (expressions), watch (waiting for changes), snapshot (the state as bytes), restoring (an
  * operator's snapshot that arrives through the log), changes (the memory of the past). Tests:
  * tests/core/catalog, tests/cases/catalog.
  */
@@ -37,11 +37,12 @@ import { updateCoordinates } from "./coordinates.ts";
 import { evaluate } from "./evaluate.ts";
 import { evaluateLong, isLong } from "./evaluate-long.ts";
 import { refusalOf } from "./excess.ts";
+import { createCa } from "./connect-ca.ts";
 import { applyInvite } from "./invites.ts";
 import { applyKv } from "./kv.ts";
 import { deregister, register } from "./nodes.ts";
 import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "./queries.ts";
-import type { AutopilotRecord } from "./records.ts";
+import type { AutopilotRecord, CaRecord } from "./records.ts";
 import { Refusal } from "./refusal.ts";
 import { remember, takeOffice } from "./remember.ts";
 import { preludeTo } from "./prelude.ts";
@@ -99,6 +100,11 @@ export class Catalog {
   /** Autopilot's settings. Undefined until a leader has written those of its own configuration. */
   get autopilot(): AutopilotRecord | undefined {
     return this.#tables.autopilot.get("");
+  }
+
+  /** The certificate authority with its private key, for the signer alone. */
+  get ca(): CaRecord | undefined {
+    return this.#tables.ca.get("");
   }
 
   get invites(): readonly Invite[] {
@@ -218,6 +224,8 @@ export class Catalog {
         return done;
       case "autopilot":
         return setAutopilot(tables, index, command) ? took : tookNot;
+      case "caCreate":
+        return createCa(tables, index, command) ? took : tookNot;
       case "inviteCreate":
       case "inviteUse":
       case "inviteRevoke":

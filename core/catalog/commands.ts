@@ -12,6 +12,7 @@ import type { AclCommand } from "./acl-records.ts";
 import type { Leader, Retention } from "./changes.ts";
 import type {
   AutopilotSettings,
+  CaFields,
   CheckFields,
   Coordinate,
   KvRecord,
@@ -49,6 +50,7 @@ export type Command =
   | { readonly kind: "tombstonesReap"; readonly index: LogIndex }
   | AutopilotCommand
   | InviteCommand
+  | ({ readonly kind: "caCreate" } & CaFields)
   | AclCommand
   | RestoreCommand
   | BarrierCommand;

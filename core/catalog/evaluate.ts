@@ -22,6 +22,7 @@ import { checksSince } from "./since.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { readTxn } from "./txn-read.ts";
+import { caRoots } from "./connect-ca.ts";
 import { usage } from "./usage.ts";
 import { idKey } from "./uuid.ts";
 import { topics } from "./watch.ts";
@@ -91,6 +92,8 @@ function evaluateAny(tables: Tables, query: Query, sight?: Sight): Evaluation<An
       return coordinate(tables, query.node, sight);
     case "txnRead":
       return readTxn(tables, query.ops);
+    case "caRoots":
+      return caRoots(tables);
     case "usage":
       return usage(tables);
     case "byAddress":

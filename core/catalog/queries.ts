@@ -17,6 +17,7 @@ import type {
   KvRecord,
   NodeInfo,
   NodeRecord,
+  CaRoot,
   ServiceInstance,
   ServiceRecord,
   SessionRecord,
@@ -78,6 +79,7 @@ export type Query =
   | { readonly kind: "txnRead"; readonly ops: readonly TxnOp[] }
   /** How much there is in the catalog. */
   | { readonly kind: "usage" }
+  | { readonly kind: "caRoots" }
   /** For DNS PTR: the nodes and service instances at this IP address. */
   | { readonly kind: "byAddress"; readonly address: string };
 
@@ -138,6 +140,8 @@ export interface Answers extends AclAnswers {
     /** The instances of the mesh by their kind. */
     readonly mesh: Readonly<Record<string, number>>;
   };
+  /** `activeId` names the root that signs, or is "". */
+  readonly caRoots: { readonly roots: readonly CaRoot[]; readonly activeId: string };
   readonly byAddress: { readonly nodes: readonly NodeRecord[]; readonly services: readonly ServiceInstance[] };
 }
 

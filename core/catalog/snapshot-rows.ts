@@ -145,6 +145,7 @@ const objects: Readonly<Record<string, Shape>> = {
   sessions: { ...session, ...indexed },
   coordinates: coordinate,
   autopilot: { ...autopilot, ...indexed },
+  ca: { root: shaped({ id: text, keyId: text, clusterId: text, cert: text }), key: text, ...indexed },
   policies: { ...described, hash: text, name: text, rules: text, datacenters: texts },
   roles: { ...described, ...ruleSources, hash: text, name: text },
   authMethods: { ...described, type: text, displayName: text, tokenTtlMax: number, tokenLocality: text, config: object },

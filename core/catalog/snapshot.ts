@@ -24,7 +24,7 @@ import type { ChangeLogHead } from "./change-log.ts";
 import type { LoggedChange } from "./change-queue.ts";
 import type { Effect } from "./changes.ts";
 import type { CoordinateEntry } from "./queries.ts";
-import type { AutopilotRecord, CheckRecord, KvRecord, NodeRecord, ServiceRecord, SessionRecord } from "./records.ts";
+import type { AutopilotRecord, CaRecord, CheckRecord, KvRecord, NodeRecord, ServiceRecord, SessionRecord } from "./records.ts";
 import { checksOf } from "./sessions.ts";
 import { sizeOf } from "./size.ts";
 import { faultOf } from "./snapshot-rows.ts";
@@ -109,6 +109,7 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
     ["sessions", tables.sessions.freeze()],
     ["coordinates", tables.coordinates.freeze()],
     ["autopilot", tables.autopilot.freeze()],
+    ["ca", tables.ca.freeze()],
     ["invites", extras.isForArchive === true ? [] : tables.invites.freeze()],
     ...aclTableNames.map((name) => [name, tables.acl[name].freeze()] as const),
   ] as const;
@@ -331,6 +332,9 @@ export class SnapshotReader {
         return;
       case "autopilot":
         for (const row of value as AutopilotRecord[]) tables.autopilot.put(row);
+        return;
+      case "ca":
+        for (const row of value as CaRecord[]) tables.ca.put(row);
         return;
       case "invites":
         if (this.#trusted) for (const row of value as Invite[]) tables.invites.put(row);

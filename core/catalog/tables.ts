@@ -16,7 +16,7 @@ import { KvHistory } from "./kv-history.ts";
 import { KvTable } from "./kv-table.ts";
 import { LockDelays } from "./lock-delays.ts";
 import type { CoordinateEntry, Topic } from "./queries.ts";
-import type { AutopilotRecord, CheckRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "./records.ts";
+import type { AutopilotRecord, CaRecord, CheckRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "./records.ts";
 import { foldedKey, Table } from "./table.ts";
 import { idKey } from "./uuid.ts";
 import { type DeletedKeys, topics, type Watches } from "./watch.ts";
@@ -60,6 +60,8 @@ export class Tables {
   readonly coordinates = new Table<CoordinateEntry>(this.journal, (entry) => foldedKey(entry.node, entry.segment), {});
   /** At most one row. */
   readonly autopilot = new Table<AutopilotRecord>(this.journal, () => "", {});
+  /** At most one row. */
+  readonly ca = new Table<CaRecord>(this.journal, () => "", {});
   readonly invites = new Table<Invite>(this.journal, (invite) => invite.id, {});
   readonly acl = createAclTables(this.journal);
   readonly kv = new KvTable(this.journal);

@@ -31,6 +31,7 @@ export const topics = {
   sessions: "sessions",
   coordinates: "coordinates",
   kv: "kv",
+  ca: "ca",
   acl: (table: AclTable): Topic => `acl:${table}`,
   /** Its index is the reset index of the ACLs' bootstrap. */
   aclBootstrap: "acl-bootstrap",

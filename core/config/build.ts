@@ -176,7 +176,8 @@ function recursorStrategy(values: Values): DnsConfig["recursorStrategy"] {
 function allowList(values: Values, key: Parameters<Values["list"]>[0], form: RegExp, example: string): readonly string[] {
   const entries = values.list(key).map((entry) => entry.toLowerCase());
   for (const entry of entries)
-    if (entry !== "*" && !form.test(entry)) values.problems.push(`${key}: ${goQuote(entry)} must be "*" or look like "${example}"`);
+    if (entry !== "*" && !form.test(entry))
+      values.problems.push(`${key}: ${goQuote(entry)} must be "*" or look like "${example}"`);
   return entries;
 }
 

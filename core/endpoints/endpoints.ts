@@ -30,6 +30,7 @@ import type { Clock, Logger } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import { aclHandlers } from "./acl.ts";
 import type { GrantsSource } from "./acl-resolve.ts";
+import { autoEncryptHandlers, type Signer } from "./auto-encrypt.ts";
 import { autopilotHandlers } from "./autopilot.ts";
 import { catalogHandlers } from "./catalog.ts";
 import { changes, kvHistory } from "./changes.ts";
@@ -59,6 +60,8 @@ export interface RpcEndpointsOptions extends SessionServer, StatusServer, Intern
   readonly keyring?: KeyringApi;
   /** Absent if join codes are not served. */
   readonly invites?: InvitesApi & Redeemer;
+  /** Absent without `auto_encrypt.allow_tls`. */
+  readonly signer?: Signer | undefined;
   /** Absent if repairs are not served. */
   readonly onRepair?: RoleOptions["onRepair"];
   readonly clock: Clock;
@@ -87,6 +90,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...operatorHandlers(cluster),
     ...readHandlers(options, usage, changes, kvHistory),
     ...statusHandlers(options),
+    ...autoEncryptHandlers(options, options.signer),
     ...(autopilot === undefined ? [] : autopilotHandlers(autopilot)),
     ...(keyring === undefined ? [] : keyringHandlers(keyring)),
     ...(options.invites === undefined ? [] : inviteHandlers(options.invites)),

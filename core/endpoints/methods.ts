@@ -2,6 +2,7 @@ import type { Command, CommandResult } from "../catalog/commands.ts";
 import type { QueryKind } from "../catalog/queries.ts";
 import { AgentError } from "../types/errors.ts";
 import { aclReadMethods } from "./acl-reads.ts";
+import { caRoots } from "./auto-encrypt.ts";
 import { deregisterCall, nodes, nodeServices, registerCall, serviceInstances, services } from "./catalog.ts";
 import { changes, kvHistory } from "./changes.ts";
 import { coordinate, coordinateCall, coordinates } from "./coordinate.ts";
@@ -45,6 +46,7 @@ export const readMethods: {
   coordinate,
   txnRead,
   usage,
+  caRoots,
 };
 
 /** Throws `not-supported` for a query that has no method. */

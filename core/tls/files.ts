@@ -1,5 +1,6 @@
 /** Reads and checks the files that the configuration names. The errors begin with Consul's texts. */
 import { splitCertificates } from "../codec/pem.ts";
+import { filesBelow } from "../config/ca-path.ts";
 import type { SurfaceTls, TlsConfig } from "../config/tls.ts";
 import { refuse } from "../config/values.ts";
 import type { Host, Runtime, Tls } from "../ports/mod.ts";
@@ -32,8 +33,6 @@ export interface Loaded {
 export const noFiles: SurfaceFiles = { authorities: [], identity: undefined };
 
 const fileBytesMax = 1024 * 1024;
-/** Files and directories below `ca_path`. The bound also ends a circle of links. */
-const entriesMax = 4096;
 
 /** Rejects with `config-invalid`, also if a file is lacking that a `verify_*` key needs. */
 export async function loadFiles(runtime: Runtime, config: TlsConfig, isAutoEncrypted: boolean): Promise<Loaded> {
@@ -82,17 +81,6 @@ function certificatesIn(tls: Tls, content: string): readonly Certificate[] {
   const found = splitCertificates(content);
   if (found.length === 0) throw refuse("Couldn't parse PEM: the file holds no certificate");
   return found.map((pem) => ({ pem: `${pem}\n`, expiresAt: tls.expiryOf(pem) }));
-}
-
-async function filesBelow(host: Host, directory: string): Promise<readonly string[]> {
-  const [entries, files]: [string[], string[]] = [[directory], []];
-  for (const path of entries) {
-    if (entries.length > entriesMax) throw refuse(`${directory} has more than ${entriesMax} entries`);
-    if ((await host.stat(path))?.kind !== "directory") files.push(path);
-    else for (const name of await host.readDirectory(path)) entries.push(`${path}/${name}`);
-  }
-  if (files.length === 0) throw refuse("no CAs found");
-  return files;
 }
 
 async function read(host: Host, path: string): Promise<string> {

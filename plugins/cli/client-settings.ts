@@ -2,6 +2,7 @@
  * Determines how to reach the agent. Flags take precedence over environment variables, and these
  * over defaults. As in Consul's API client, an empty flag counts as not given.
  */
+import { splitCertificates } from "../../core/codec/pem.ts";
 import type { TlsOptions } from "../../core/ports/streams.ts";
 import { text, toBase64, utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
@@ -117,13 +118,17 @@ async function tlsSettings(
   if ((certificate === "") !== (key === "")) fail("both client cert and client key must be provided");
 
   const caPem: string[] = [];
-  if (caFile !== "") caPem.push(await readText(context, caFile, (reason) => fail(`Error loading CA File: ${reason}`)));
-  else if (caPath !== "") {
-    const there = await context.host.stat(caPath);
-    if (there === undefined) fail(`lstat ${caPath}: no such file or directory`);
-    const names =
-      there?.kind === "directory" ? (await context.host.readDirectory(caPath)).map((name) => `${caPath}/${name}`) : [caPath];
-    for (const name of names) caPem.push(await readText(context, name, (reason) => fail(`Error loading CA File: ${reason}`)));
+  const unusable = (reason: string): never => fail(`Error loading CA ${caFile === "" ? "Path" : "File"}: ${reason}`);
+  let files: readonly string[] = caFile === "" ? [] : [caFile];
+  if (caFile === "" && caPath !== "") {
+    if ((await context.host.stat(caPath)) === undefined) fail(`lstat ${caPath}: no such file or directory`);
+    const { filesBelow } = await import("../../core/config/ca-path.ts");
+    files = await filesBelow(context.host, caPath).catch((error: unknown) => unusable(messageOf(error)));
+  }
+  for (const file of files) {
+    const content = await readText(context, file, unusable);
+    // An empty list would stand for the machine's authorities, which the user has not asked for.
+    caPem.push(splitCertificates(content).length > 0 ? content : unusable(`Couldn't parse PEM in: ${file}`));
   }
   return {
     skipVerify: !booleanVariable(context, "CONSUL_HTTP_SSL_VERIFY", true),

@@ -59,7 +59,10 @@ function hostName(host: string): string {
 /** Other names in the agent's domain do not count, because any service can point its own here. */
 function isOwnName({ http, nodeName, datacenter, domain }: AgentConfig, name: string): boolean {
   if (parseIp(name) !== undefined) return true;
-  const inDomain = ["consul.service", `${nodeName}.node`].flatMap((own) => [`${own}.${domain}`, `${own}.${datacenter}.${domain}`]);
+  const inDomain = ["consul.service", `${nodeName}.node`].flatMap((own) => [
+    `${own}.${domain}`,
+    `${own}.${datacenter}.${domain}`,
+  ]);
   if ([nodeName, ...inDomain].map(hostName).includes(name)) return true;
   return ["localhost", "*.localhost", ...http.allowedHosts].some((allowed) =>
     allowed.startsWith("*") ? name.endsWith(allowed.slice(1)) : name === allowed,

@@ -9,7 +9,7 @@
  * into JSON. The core decides what is allowed and what it means. Reads are shared (shared.ts): all
  * clients that ask the same question between two changes get the same bytes, which are made once.
  * Texts, statuses, the order of fields and the form of empty fields are those of Consul 1.8.7.
- * tests/cases/http has recordings of them.
+ * tests/cases/http has recordings of them. origin.ts keeps foreign web pages away.
  *
  * Limits: bodies (`jsonBodyBytesMax`, `kv_max_value_size`, `txn_max_req_len`), headers
  * (`headerBytesMax`), connections per client (`http_max_conns_per_client`) and remembered targets
@@ -27,6 +27,7 @@ import { DirectApi } from "./direct.ts";
 import { httpRoutes, innerApi, type Route } from "./extension.ts";
 import { HotReads } from "./hot-reads.ts";
 import { redact } from "./log.ts";
+import { refuseForeignPage } from "./origin.ts";
 import { apiRoutes } from "./routes/all.ts";
 
 /**
@@ -92,7 +93,8 @@ class HttpSurface implements Lifecycle {
       ...(surface === "https" && { tls }),
       socketAccess: agent.config.unixSockets,
       fetch: (request, from) => app.fetch(request as Request, from),
-      direct: (request) => direct.handle(request),
+      // `direct` sees every request from a socket first, and none from inside the process.
+      direct: (request) => refuseForeignPage(agent.config, request, surface) ?? direct.handle(request),
       limits: { headerBytesMax, connectionsPerClientMax: () => connectionsMax(agent.config.limits.httpMaxConnsPerClient) },
     });
     this.#listeners.push(listener);

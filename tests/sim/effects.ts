@@ -130,6 +130,7 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   ],
   tombstonesReap: () => [[{ kind: "tombstonesReap", index: 1_000_000 }]],
   autopilot: () => [[{ kind: "autopilot", settings: autopilot, index: undefined }]],
+  caCreate: () => [[{ kind: "caCreate", key: "k", root: { id: "i", keyId: "k", clusterId: "c", cert: "c" } }]],
   inviteCreate: () => [[invite]],
   inviteUse: () => [[invite, { kind: "inviteUse", id: "i", use: { claim: "c", node: "n" }, now: 0 }]],
   inviteRevoke: () => [[invite, { kind: "inviteRevoke", id: "i" }]],

@@ -106,6 +106,7 @@ export interface StartOptions {
   readonly args?: readonly string[];
   readonly command?: string;
   readonly env?: Record<string, string>;
+  readonly cwd?: string;
   readonly ports?: Ports;
   /**
    * A loopback address for this agent alone. It then uses Consul's default ports there, like an
@@ -179,7 +180,7 @@ export class RunningAgent {
           ]
         : [`-bind=${address}`, `-client=${address}`];
     const child = spawn(options.command ?? consulPath, ["agent", ...(options.args ?? ["-dev"]), ...flags], {
-      cwd: tmpdir(),
+      cwd: options.cwd ?? tmpdir(),
       env: { ...process.env, ...options.env },
       stdio: ["ignore", "pipe", "pipe"],
     });

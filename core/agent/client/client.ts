@@ -21,6 +21,7 @@ import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
 import { Members } from "../members/members.ts";
 import { clientAcl, clientAclAdmin } from "./acl.ts";
+import { type AutoEncrypt, autoEncryptOf } from "./auto-encrypt.ts";
 import { ClientCluster } from "./cluster.ts";
 import { fromBindAddress } from "./source-address.ts";
 import { ClientServers } from "./servers.ts";
@@ -43,6 +44,7 @@ export class Client implements Role {
   readonly #logger: Logger;
   readonly #members: Members;
   readonly #servers: ClientServers;
+  readonly #autoEncrypt: AutoEncrypt | undefined;
 
   constructor(options: RoleOptions) {
     const { runtime, config, currentConfig } = options;
@@ -53,8 +55,11 @@ export class Client implements Role {
       });
     const logger = options.logger.child("client");
     const members = new Members({ ...options, logger, agentLogger: options.logger });
+    const plain = fromBindAddress(streams, config.bindAddr);
+    const secured = options.tls.secured(plain, { datacenter: config.datacenter });
+    this.#autoEncrypt = autoEncryptOf(options, plain, members);
     const servers = new ClientServers({
-      streams: options.tls.secured(fromBindAddress(streams, config.bindAddr), { datacenter: config.datacenter }),
+      streams: this.#autoEncrypt?.holding(secured) ?? secured,
       clock,
       random: random.fork("client"),
       logger,
@@ -96,9 +101,10 @@ export class Client implements Role {
     return this.#servers.store.repair(repair, where);
   }
 
-  start(): Promise<void> {
+  async start(): Promise<void> {
     const { onMember, onUserEvent, onLeaderChanged, onCatalogDoubtful } = this.#options;
-    return this.cluster.start({ onMember, onUserEvent, onLeader: onLeaderChanged, onNewLeader: onCatalogDoubtful });
+    await this.cluster.start({ onMember, onUserEvent, onLeader: onLeaderChanged, onNewLeader: onCatalogDoubtful });
+    void this.#autoEncrypt?.run(this.#servers.store);
   }
 
   /** Returns undefined, because nothing depends on a client. */
@@ -116,6 +122,7 @@ export class Client implements Role {
   }
 
   quiesce(): void {
+    this.#autoEncrypt?.stop();
     this.#servers.store.stop();
   }
 

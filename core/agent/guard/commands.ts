@@ -49,6 +49,7 @@ export function needsOfCommand(
     case "aclDelete":
     case "aclBootstrap":
     case "autopilot":
+    case "caCreate":
     case "inviteCreate":
     case "inviteUse":
     case "inviteRevoke":

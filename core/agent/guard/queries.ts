@@ -62,6 +62,8 @@ export function termsOf(query: Query, demandsKeyList: boolean): Terms {
       return { rows: ofSessions };
     case "nodeSessions":
       return { rows: ofSessions, about: ["session", query.node] };
+    case "caRoots":
+      return { rows: none };
     case "usage":
       return { demands: { resource: "operator", action: "read" }, rows: none };
     case "aclPolicy":

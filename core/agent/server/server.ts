@@ -43,6 +43,7 @@ import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import { AutopilotOperations } from "./autopilot.ts";
+import { Ca } from "./ca.ts";
 import { Cluster } from "./cluster.ts";
 import { Datacenters } from "./datacenters.ts";
 import { serverGauges } from "./gauges.ts";
@@ -243,6 +244,7 @@ export class Server implements Role {
     this.#established = duties.establish(() => {
       this.#parts.store.onLeader();
       archives.onLeading();
+      void this.#parts.ca?.onLeading();
       this.#options.onLeaderChanged(formatAddress(members.serverAddress()));
     });
   }
@@ -338,6 +340,7 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
   const keyring = new KeyringOperations({ config, members, datacenters });
   const invites = new Invites({ ...given, ...parts });
   const aclAdmin = new AclAdmin({ ...given, ...parts });
+  const ca = config.autoEncrypt.allowTls ? new Ca({ ...given, ...parts }) : undefined;
   const archives = new Archives({ ...given, ...parts, raft: group, onRestored: onCatalogDoubtful });
   const { compression } = runtime;
   const snapshots = compression && new RoutedArchives({ config, here: new ArchiveFiles(archives, compression), datacenters });
@@ -352,11 +355,12 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
     keyring,
     invites,
     aclAdmin,
+    signer: ca,
     raftStats: () => raftStatsOf(group),
     fireEvent: (name, payload) => members.fireEvent(name, payload),
   });
   const listener = sockets ? createListener({ ...given, ...parts, endpoints, snapshots }) : undefined;
-  return { cluster, autopilotOperations, keyring, invites, archives, snapshots, endpoints, listener, aclAdmin };
+  return { cluster, autopilotOperations, keyring, invites, ca, archives, snapshots, endpoints, listener, aclAdmin };
 }
 
 /** Reads "ip:port", as {@link formatAddress} writes it. */

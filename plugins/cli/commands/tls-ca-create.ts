@@ -1,6 +1,14 @@
 /** `consul tls ca create`: makes the authority that signs the certificates of agents. */
 import { createAgentAuthority } from "../../../core/connect/manual.ts";
-import { authorityDays, certificateFlags, certificatesOf, demandDnsNames, saveCredential, takenFile, validityOf } from "../certificate-files.ts";
+import {
+  authorityDays,
+  certificateFlags,
+  certificatesOf,
+  demandDnsNames,
+  saveCredential,
+  takenFile,
+  validityOf,
+} from "../certificate-files.ts";
 import { type Call, CommandError, defineCommand } from "../command.ts";
 
 const flags = {
@@ -33,6 +41,10 @@ async function run(call: Call<typeof flags>): Promise<number> {
   if (taken !== undefined) throw new CommandError(`${taken} already exists.`);
   const permittedDomains = flags["name-constraint"] ? [...additional, domain, "localhost"] : [];
   const ports = { certificates: certificatesOf(context), crypto: context.crypto };
-  await saveCredential(context, stem, await createAgentAuthority(ports, { ...validityOf(context, flags.days), permittedDomains }));
+  await saveCredential(
+    context,
+    stem,
+    await createAgentAuthority(ports, { ...validityOf(context, flags.days), permittedDomains }),
+  );
   return 0;
 }

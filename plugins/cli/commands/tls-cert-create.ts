@@ -45,7 +45,12 @@ async function run(call: Call<typeof flags>): Promise<number> {
   if (node !== "" && role !== "server") throw new CommandError("-node requires -server");
   const dnsNames = filled(flags["additional-dnsname"]);
   const ipAddresses = filled(flags["additional-ipaddress"]);
-  demandDnsNames({ dc: [datacenter], domain: [domain], node: node === "*" ? [] : filled([node]), "additional-dnsname": dnsNames });
+  demandDnsNames({
+    dc: [datacenter],
+    domain: [domain],
+    node: node === "*" ? [] : filled([node]),
+    "additional-dnsname": dnsNames,
+  });
   for (const address of ipAddresses)
     if (parseIp(address) === undefined) throw new CommandError(`-additional-ipaddress: "${address}" is not an IP address`);
   if (node !== "") dnsNames.push(`${node}.server.${datacenter}.${domain}`);
@@ -58,7 +63,11 @@ async function run(call: Call<typeof flags>): Promise<number> {
   const key = text(await orFail("Error reading CA key", context.host.readFile(keyFile)));
   if (role === "server") say(context, serverWarning);
   say(context, `==> Using ${caFile} and ${keyFile}`);
-  await saveCredential(context, stem, await orFail("Error using the CA", issueForRole(certificatesOf(context), { cert, key }, fields)));
+  await saveCredential(
+    context,
+    stem,
+    await orFail("Error using the CA", issueForRole(certificatesOf(context), { cert, key }, fields)),
+  );
   return 0;
 }
 

@@ -2,14 +2,29 @@
 import { isDnsName } from "../../../core/connect/connect.ts";
 import { createAgentAuthority, issueForRole, type RoleFields } from "../../../core/connect/manual.ts";
 import { parseIp } from "../../../core/go/ip.ts";
-import { authorityDays, certificateFlags, certificatesOf, demandDnsNames, publicMode, save, saveCredential, secretMode, validityOf } from "../certificate-files.ts";
+import {
+  authorityDays,
+  certificateFlags,
+  certificatesOf,
+  demandDnsNames,
+  publicMode,
+  save,
+  saveCredential,
+  secretMode,
+  validityOf,
+} from "../certificate-files.ts";
 import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
 import { newGossipKey } from "./keygen.ts";
 
 const flags = {
   ...certificateFlags,
   out: { kind: "string", initial: "consul-tls", placeholder: "path", help: "Folder to make. It must not exist yet." },
-  "config-dir": { kind: "string", initial: "/etc/consul.d", placeholder: "path", help: "Folder that will hold the files on each machine." },
+  "config-dir": {
+    kind: "string",
+    initial: "/etc/consul.d",
+    placeholder: "path",
+    help: "Folder that will hold the files on each machine.",
+  },
 } as const;
 const usage = "consul tls init [options] [NAME=]ADDRESS...";
 
@@ -73,7 +88,12 @@ async function run(call: Call<typeof flags>): Promise<number> {
     const path = `${out}/${folder}`;
     await makeFolder(path);
     await save(context, { path: `${path}/ca.pem`, content: authority.cert, mode: publicMode });
-    const issued = await issueForRole(certificates, authority, { ...fields, ...validity, datacenter, domain: domain.replace(/\.$/, "") });
+    const issued = await issueForRole(certificates, authority, {
+      ...fields,
+      ...validity,
+      datacenter,
+      domain: domain.replace(/\.$/, ""),
+    });
     await saveCredential(context, `${path}/${role}`, issued);
     if (own === undefined) return;
     const settings = { ...own, ...common, cert_file: `${home}/${role}.pem`, key_file: `${home}/${role}-key.pem` };

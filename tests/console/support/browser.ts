@@ -43,7 +43,11 @@ export async function closeBrowser(): Promise<void> {
 
 /** A browser profile without any guard. The caller closes it. */
 export async function newProfile({ language = "en", theme = "light", screen = "desktop" }: Visitor): Promise<BrowserContext> {
-  launched ??= chromium.launch({ executablePath, args: ["--disable-gpu"], timeout: patience });
+  launched ??= chromium.launch({
+    executablePath,
+    args: ["--disable-gpu", "--host-resolver-rules=MAP *.test 127.0.0.1", "--no-proxy-server"],
+    timeout: patience,
+  });
   const profile = await (await launched).newContext({
     locale: language === "zh" ? "zh-CN" : "en-GB",
     timezoneId: "UTC",

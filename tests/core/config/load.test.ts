@@ -474,7 +474,15 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
     soa: { refresh: 3600, retry: 600, expire: 86400, minTtl: 0 },
   },
   translateWanAddrs: false,
-  http: { blockEndpoints: [], allowWriteHttpFrom: [], allowedHosts: [], allowedOrigins: [], responseHeaders: {}, useCache: true, unprintableCharFilter: true },
+  http: {
+    blockEndpoints: [],
+    allowWriteHttpFrom: [],
+    allowedHosts: [],
+    allowedOrigins: [],
+    responseHeaders: {},
+    useCache: true,
+    unprintableCharFilter: true,
+  },
   limits: {
     httpMaxConnsPerClient: 200,
     kvMaxValueSize: 524288,

@@ -49,7 +49,8 @@ export async function request(method: string, path: string, options: RequestOpti
   const raw = body === null || typeof body === "string" || body instanceof Blob || body instanceof Uint8Array;
   const response = await fetch(apiUrl(path, options.query), {
     method,
-    headers: token === "" ? {} : { "X-Consul-Token": token },
+    // Behind a proxy without TLS, only this header tells the agent that the page is its own.
+    headers: { "X-Requested-With": "console", ...(token !== "" && { "X-Consul-Token": token }) },
     body: raw ? (body as BodyInit | null) : JSON.stringify(body),
     cache: "no-store",
     signal,

@@ -1,0 +1,172 @@
+/**
+ * Gets a client's certificate from the servers, and keeps it valid. The key stays in memory.
+ *
+ *   asking ──signed──► holding ──60 to 90 % of its life, another root, or no answer──► asking
+ *     ▲ └──► waiting ─┐
+ *     └───────────────┘
+ *
+ * Gossip names the servers, so every way to join works. Renewals take the way of the first request,
+ * which needs no certificate. So a client recovers even after its own has expired.
+ */
+import type { RoleOptions } from "../../api/role.ts";
+import type { StoreApi } from "../../api/store.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import { agentFields, unknownCluster } from "../../connect/automatic.ts";
+import { type Enrolment, enrolCall } from "../../endpoints/auto-encrypt.ts";
+import { argsOf, type Call } from "../../endpoints/method.ts";
+import type { Certificates } from "../../ports/certificates.ts";
+import { pause } from "../../ports/clock.ts";
+import {
+  type Address,
+  below,
+  between,
+  type Clock,
+  formatAddress,
+  type Logger,
+  type Random,
+  type Streams,
+} from "../../ports/mod.ts";
+import { callOnce } from "../../rpc/client.ts";
+import { CancelSource } from "../../time/cancel-source.ts";
+import type { AgentTls } from "../../tls/tls.ts";
+import { AgentError, messageOf } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+import type { Members } from "../members/members.ts";
+
+/** How often a client that knows no server looks for one. */
+const glance: Millis = 100;
+const timeout: Millis = 10_000;
+const retryMin: Millis = 500;
+const retryMax: Millis = 30_000;
+/** How often a client compares the servers' root with that of its certificate. */
+const rootsInterval: Millis = 60_000;
+
+interface AutoEncryptOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly certificates: Certificates;
+  readonly config: Pick<AgentConfig, "datacenter" | "nodeName" | "autoEncrypt">;
+  readonly tls: Pick<AgentTls, "adopt" | "trustAlso">;
+  /** The server ports of the servers that are alive. */
+  readonly servers: () => readonly Address[];
+  /** Calls a server without a certificate, and with the agent's token. */
+  readonly ask: (server: Address, call: Call<Enrolment>) => Promise<Enrolment>;
+  /** Called after each new certificate. Calls may have failed for the lack of it. */
+  readonly onAdopted: () => void;
+}
+
+interface Held {
+  readonly rootId: string;
+  /** Wall time, because certificates also age while a machine sleeps. */
+  readonly renewAt: Millis;
+}
+
+export class AutoEncrypt {
+  readonly #options: AutoEncryptOptions;
+  readonly #stopping = new CancelSource();
+  /** Aborted at the first certificate, and at the end. */
+  readonly #waiting = new CancelSource();
+  #problem = "no server has answered";
+
+  constructor(options: AutoEncryptOptions) {
+    this.#options = options;
+  }
+
+  /** Returns streams whose connections wait for the first certificate. */
+  holding(streams: Streams): Streams {
+    return {
+      ...streams,
+      connect: async (to, options) => {
+        await pause(this.#options.clock, options.timeout, this.#waiting);
+        if (this.#waiting.aborted && !this.#stopping.aborted) return streams.connect(to, options);
+        throw new AgentError("connection-refused", { message: `auto_encrypt has no certificate yet: ${this.#problem}` });
+      },
+    };
+  }
+
+  /** Resolves after {@link stop}. Never rejects. */
+  async run(store: Pick<StoreApi, "read">): Promise<void> {
+    const { clock, random, logger, servers } = this.#options;
+    let retry = retryMin;
+    while (!this.#stopping.aborted) {
+      const known = servers();
+      if (known.length === 0) {
+        await pause(clock, glance, this.#stopping);
+        continue;
+      }
+      const server = known[below(random, known.length)] as Address;
+      try {
+        await this.#hold(await this.#enrol(server), store);
+        retry = retryMin;
+      } catch (error) {
+        if (this.#stopping.aborted) return;
+        this.#problem = messageOf(error);
+        logger.log("error", "AutoEncrypt.Sign RPC failed", { addr: formatAddress(server), error: this.#problem });
+        await pause(clock, between(random, retry / 2, retry), this.#stopping);
+        retry = Math.min(2 * retry, retryMax);
+      }
+    }
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+    this.#waiting.abort();
+  }
+
+  async #enrol(server: Address): Promise<Held> {
+    const { certificates, config, clock, random, tls, logger, ask, onAdopted } = this.#options;
+    const { dnsSan, ipSan } = config.autoEncrypt;
+    const id = { clusterId: unknownCluster, datacenter: config.datacenter, node: config.nodeName };
+    const names = { dnsNames: ["localhost", ...dnsSan], ipAddresses: ["127.0.0.1", "::1", ...ipSan] };
+    const keys = await certificates.createKeys();
+    const request = await certificates.createRequest(keys, agentFields(id, names, clock.wall()));
+    const { cert, roots, manualRoots, verifyServerHostname } = await ask(server, enrolCall(request));
+    const { notBefore, notAfter } = await certificates.describe(cert);
+    if (this.#stopping.aborted) throw new AgentError("closed", { message: "The agent has stopped" });
+    tls.adopt({ cert, key: keys.privateKey, roots: manualRoots, verifyServerHostname });
+    tls.trustAlso(roots.roots.map((root) => root.cert));
+    logger.log("info", this.#waiting.aborted ? "renewed the certificate" : "automatically upgraded to TLS");
+    this.#waiting.abort();
+    onAdopted();
+    // Counts from now, because this machine's clock may differ from the signer's.
+    return { rootId: roots.activeId, renewAt: clock.wall() + ((notAfter - notBefore) * between(random, 600, 900)) / 1000 };
+  }
+
+  /** Resolves when a new certificate is due. Servers that got another root refuse this one. */
+  async #hold({ rootId, renewAt }: Held, store: Pick<StoreApi, "read">): Promise<void> {
+    const { clock, random } = this.#options;
+    const cancel = this.#stopping;
+    for (;;) {
+      await pause(clock, between(random, rootsInterval / 2, rootsInterval), cancel);
+      if (cancel.aborted || clock.wall() >= renewAt) return;
+      const read = await store.read<"caRoots">({ kind: "caRoots" }, { consistency: "stale", cancel }).catch(() => undefined);
+      if (read?.answer.activeId !== rootId) return;
+    }
+  }
+}
+
+/** Undefined without `auto_encrypt.tls`. `plain` are streams without TLS. */
+export function autoEncryptOf(options: RoleOptions, plain: Streams, members: Members): AutoEncrypt | undefined {
+  const { config, tls, tokens } = options;
+  const { clock, random, certificates, name } = options.runtime;
+  const { datacenter } = config;
+  if (!config.autoEncrypt.tls) return undefined;
+  if (certificates === undefined)
+    throw new AgentError("config-invalid", { message: `The runtime "${name}" cannot make keys: remove auto_encrypt.tls` });
+  const streams = tls.secured(plain, { datacenter, isStranger: true });
+  return new AutoEncrypt({
+    clock,
+    certificates,
+    config,
+    tls,
+    random: random.fork("auto-encrypt"),
+    logger: options.logger.child("auto_encrypt"),
+    servers: () => members.servers().flatMap(({ alive, address }) => (alive ? [address] : [])),
+    async ask(server, call) {
+      const args = argsOf(call, { datacenter, token: tokens.get("agent") });
+      return call.result(await callOnce(await streams.connect(server, { timeout }), { clock, timeout }, call.method, args));
+    },
+    onAdopted: options.onCatalogDoubtful,
+  });
+}

@@ -1,0 +1,24 @@
+/** The servers' own certificate authority: one record, whose key no query can read. */
+import type { LogIndex } from "../types/ids.ts";
+import { atLeastOne } from "./at-least-one.ts";
+import type { Answers, Evaluation } from "./queries.ts";
+import type { CaFields } from "./records.ts";
+import type { Tables } from "./tables.ts";
+import { topics } from "./watch.ts";
+
+/** False if there is one already. Of several servers that try at once, the first in the log wins. */
+export function createCa(tables: Tables, index: LogIndex, { root, key }: CaFields): boolean {
+  if (tables.ca.size > 0) return false;
+  tables.ca.put({ root, key, createIndex: index, modifyIndex: index });
+  tables.bump(topics.ca, index);
+  return true;
+}
+
+export function caRoots(tables: Tables): Evaluation<Answers["caRoots"]> {
+  return {
+    index: atLeastOne(tables.maxIndex(topics.ca)),
+    answer: { roots: tables.ca.rows().map(({ root }) => root), activeId: tables.ca.get("")?.root.id ?? "" },
+    wakes: [topics.ca],
+    stales: [],
+  };
+}

@@ -1,0 +1,40 @@
+/** `auto_encrypt` between the real Consul and Proconsul, in both directions. */
+import { autoEncryptConfigs } from "../support/auto-encrypt.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { ownGround } from "../support/own-ground.ts";
+import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { findPeer } from "./peers.ts";
+
+const peer = findPeer("consul");
+const realPath = "path" in peer ? peer.path : "";
+
+describe("auto_encrypt", { skip: "missing" in peer && peer.missing }, () => {
+  for (const [title, serverPath, clientPath, subnet] of [
+    ["a real client gets its certificate from our server", consulPath, realPath, 1],
+    ["our client gets its certificate from a real server", realPath, consulPath, 2],
+  ] as const)
+    it(title, async () => {
+      const configs = await autoEncryptConfigs();
+      const { network } = await ownGround();
+      const start = (command: string, host: number, config: object, mode: string) => {
+        const args = [mode, `-config-file=${configs.file(`${host}.json`, JSON.stringify(config))}`];
+        return RunningAgent.start({ command, args, address: `${network}.${subnet}.${host}`, ready: /Synced node info/ });
+      };
+      const server = await start(serverPath, 1, configs.server, "-dev");
+      const client = await start(
+        clientPath,
+        2,
+        { ...configs.client, retry_join: [server.address] },
+        `-data-dir=${temporaryFolder()}`,
+      );
+      try {
+        assert.match(client.output, /automatically upgraded to TLS/);
+        await client.insist(["kv", "put", "a", "through TLS"]);
+        assert.equal((await server.request("GET", "/v1/kv/a?raw")).body, "through TLS");
+        if (clientPath === realPath)
+          assert.match((await client.request("GET", "/v1/connect/ca/roots")).body, /BEGIN CERTIFICATE/);
+      } finally {
+        await Promise.all([client.stop(), server.stop()]);
+      }
+    });
+});

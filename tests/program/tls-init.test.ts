@@ -1,0 +1,66 @@
+/** `consul tls init`, and the README's production cluster from its files alone. */
+import { cpSync, readdirSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { assert, describe, it } from "../support/harness.ts";
+import { ownGround } from "../support/own-ground.ts";
+import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
+
+describe("consul tls init", () => {
+  it("makes the files of a cluster that only holders of a certificate can use", async () => {
+    const cwd = temporaryFolder();
+    const { network } = await ownGround();
+    const [first, second, third] = [`${network}.0.1`, `${network}.0.2`, `${network}.0.3`];
+    const consul = (line: string, env = {}) => run(consulPath, line.split(" "), { cwd, env });
+    const init = `tls init -config-dir . s1=${first} s2=${second}`;
+    assert.equal((await consul(init)).stderr, "");
+    assert.match((await consul(init)).stderr, /^consul-tls already exists/);
+    for (const secret of ["consul-agent-ca-key.pem", "s1/server-key.pem", "s1/tls.hcl"])
+      assert.equal(statSync(join(cwd, "consul-tls", secret)).mode & 0o777, 0o600, secret);
+
+    const start = (folder: string, address: string) => {
+      // The agents share a machine, so they cannot all have the same address for plain HTTP.
+      const here = [`-hcl=addresses { http = "${address}" }`, "-hcl=performance { raft_multiplier = 1 }"];
+      const args = ["-config-dir=.", `-data-dir=${temporaryFolder()}`, ...here];
+      return RunningAgent.start({ address, args, cwd: join(cwd, "consul-tls", folder), ready: /Synced node info/ });
+    };
+    const agents = await Promise.all([start("s1", first), start("s2", second), start("client", third)]);
+    try {
+      for (const agent of agents) assert.match(agent.output, /Gossip: true, TLS-Outgoing: true, TLS-Incoming: true/);
+      await agents[2].insist(["kv", "put", "a", "secret"]);
+
+      cpSync(join(cwd, "consul-tls/cli/ca.pem"), join(cwd, "trusted/below/ca.pem"));
+      const env = {
+        CONSUL_HTTP_ADDR: `https://${first}:8501`,
+        CONSUL_CACERT: "consul-tls/cli/ca.pem",
+        CONSUL_CLIENT_CERT: "consul-tls/cli/cli.pem",
+        CONSUL_CLIENT_KEY: "consul-tls/cli/cli-key.pem",
+      };
+      for (const [change, expected] of [
+        [{}, /^secret\n$/],
+        [{ CONSUL_CACERT: "", CONSUL_CAPATH: "trusted", CONSUL_TLS_SERVER_NAME: "server.dc1.consul" }, /^secret\n$/],
+        [{ CONSUL_CACERT: "", CONSUL_HTTP_SSL_VERIFY: "false" }, /^secret\n$/],
+        [{ CONSUL_CACERT: "" }, /x509: certificate signed by unknown authority/],
+        [{ CONSUL_CACERT: env.CONSUL_CLIENT_KEY }, /Error loading CA File: Couldn't parse PEM in: /],
+        [{ CONSUL_TLS_SERVER_NAME: "zz" }, /handshake failed.*\bzz\b/],
+        [{ CONSUL_CLIENT_CERT: "", CONSUL_CLIENT_KEY: "" }, /^Error querying Consul agent/],
+      ] as const) {
+        const { stdout, stderr } = await consul("kv get a", { ...env, ...change });
+        assert.match(stdout + stderr, expected, `${JSON.stringify(change)}: ${stdout}${stderr}`);
+      }
+    } finally {
+      await Promise.all(agents.map((agent) => agent.stop()));
+    }
+  });
+
+  it("writes nothing if an argument is wrong", async () => {
+    const cwd = temporaryFolder();
+    for (const [line, expected] of [
+      ["init", /^Name each server/],
+      ["init ../a=10.0.0.1", /is not \[NAME=\]ADDRESS/],
+      ["init a=10.0.0.1 A=10.0.0.2", /its own name and address/],
+      ["init -days=0 a", /^-days must be between/],
+    ] as const)
+      assert.match((await run(consulPath, ["tls", ...line.split(" ")], { cwd })).stderr, expected);
+    assert.deepEqual(readdirSync(cwd), []);
+  });
+});

@@ -1,0 +1,41 @@
+/** The port `Certificates`. The runtime's own X.509 reader is the judge. */
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { certificates } from "../../adapters/shared/certificates.ts";
+import { assert, describe, it } from "../support/harness.ts";
+
+// From 2050 on, a time has another encoding.
+const validity = { notBefore: Date.UTC(2020, 0), notAfter: Date.UTC(2060, 0) };
+const names = { dnsNames: ["a.test"], ipAddresses: ["10.0.0.1", "::1"], uris: ["spiffe://a/b"] };
+const leaf = { ...validity, ...names, commonName: "leaf", usages: [] };
+const newAuthority = () => certificates.createAuthority({ ...validity, commonName: "root" });
+
+describe("certificates", () => {
+  it("a request becomes a certificate for its key, which only the signer's key verifies", async () => {
+    const [authority, other, keys] = await Promise.all([newAuthority(), newAuthority(), certificates.createKeys()]);
+    const request = await certificates.readRequest(await certificates.createRequest(keys, leaf));
+    assert.deepEqual(request, { ...names, publicKey: keys.publicKey });
+    const cert = await certificates.issue(authority, request.publicKey, leaf);
+    const judged = new X509Certificate(cert);
+    assert.deepEqual(
+      [authority, other].map((signer) => judged.verify(new X509Certificate(signer.cert).publicKey)),
+      [true, false],
+    );
+    assert.deepEqual([judged.ca, judged.checkPrivateKey(createPrivateKey(keys.privateKey))], [false, true]);
+    const { serial: _serial, keyId: _keyId, ...facts } = await certificates.describe(keys.privateKey + cert + authority.cert);
+    assert.deepEqual(facts, { ...names, ...validity, fingerprint: judged.fingerprint.replaceAll(":", "").toLowerCase() });
+  });
+
+  it("nothing is signed with a foreign key, a leaf or swapped files, and no error quotes a key", async () => {
+    const [authority, keys] = await Promise.all([newAuthority(), certificates.createKeys()]);
+    const signers = [
+      [{ ...authority, key: keys.privateKey }, /does not belong/],
+      [{ cert: await certificates.issue(authority, keys.publicKey, leaf), key: keys.privateKey }, /not a CA's/],
+      [
+        { cert: authority.key, key: authority.cert },
+        /^Cannot sign the certificate: no PEM block of the type CERTIFICATE was found$/,
+      ],
+    ] as const;
+    for (const [signer, message] of signers)
+      await assert.rejects(certificates.issue(signer, keys.publicKey, leaf), { code: "rejected", message });
+  });
+});
