@@ -29,7 +29,10 @@ export async function buildLauncher(folder) {
     ...asScript,
     entryPoints: ["adapters/node/main.ts"],
     // launcher.sh sends the commands that need these files to the whole program.
-    external: ["run-agent", "plugins", "discover"].map((name) => `./adapters/compose/${name}.ts`),
+    external: [
+      ...["compose/run-agent", "compose/plugins", "compose/discover", "shared/x509"].map((name) => `./adapters/${name}.ts`),
+      "reflect-metadata",
+    ],
     minify: true,
     legalComments: "none",
     write: false,

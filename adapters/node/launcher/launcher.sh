@@ -6,10 +6,10 @@ on_bun() { exec bun --no-env-file --no-install --config=/dev/null --tsconfig-ove
 case $PATH in *bun-node-*) on_bun "$@" ;; esac
 command -v node >/dev/null || ! command -v bun >/dev/null || on_bun "$@"
 
-# These commands run long or may load plugins. A small young generation is no slower, and 5,000
-# waiting clients need a third less memory. Any such flag slows the start of Node, though.
+# These commands run long or load plugins or libraries. A small young generation is no slower, and
+# 5,000 waiting clients need a third less memory. Any such flag slows the start of Node, though.
 case $* in
-  agent* | console* | rendezvous* | validate* | discover* | plugin* | join*" "[!-]*=* | [!a-z]*)
+  agent* | console* | rendezvous* | validate* | discover* | plugin* | tls* | join*" "[!-]*=* | [!a-z]*)
     exec node --max-semi-space-size=4 "$0" "$@" ;;
 esac
 
