@@ -7,6 +7,7 @@
  *   cluster.ts   members, joining, leaving, the leader
  *   acl.ts       the rights of callers, and the agent's own tokens
  *   acl-admin.ts changes of tokens, policies, roles and auth methods
+ *   admit.ts · local-access.ts · elsewhere.ts   the checks of tokens outside the store
  *   changes.ts   the stream of changes
  *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts
  *   role.ts      a server or a client, as the agent uses it

@@ -35,8 +35,8 @@ export interface SnapshotServerOptions {
   readonly clock: Clock;
   /** Returns the snapshots of a datacenter. Throws `no-datacenter`. */
   readonly snapshots: (datacenter: string) => SnapshotApi;
-  /** Rejects unless the request may be served. Called before any byte of a file is kept. */
-  readonly admit: (request: Omit<SnapshotRequest, "stale"> & { readonly isRestore: boolean }) => Promise<void>;
+  /** Returns the token to go on with, or refuses the request before any of its file is kept. */
+  readonly admit: (request: Omit<SnapshotRequest, "stale"> & { readonly isRestore: boolean }) => Promise<string>;
   /** The largest file that is accepted for a restore. */
   readonly fileBytesMax: number;
 }
@@ -79,8 +79,8 @@ async function serve(
   try {
     const request = new Fields(head);
     const datacenter = request.text("Datacenter");
-    const token = request.text("Token");
-    await options.admit({ datacenter, token, isRestore: request.unsigned("Op") === operation.restore });
+    const isRestore = request.unsigned("Op") === operation.restore;
+    const token = await options.admit({ datacenter, token: request.text("Token"), isRestore });
     const snapshots = options.snapshots(datacenter);
     switch (request.unsigned("Op")) {
       case operation.save:

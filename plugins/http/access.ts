@@ -22,7 +22,7 @@ export function callerOf(agent: AgentApi, request: HttpRequest): Promise<Caller>
 
 /** The header that tells a caller with a token that rows were left out. */
 export function narrowedHeaders(caller: Caller, isNarrowed: boolean): readonly string[] {
-  return isNarrowed && caller.accessor !== anonymous.accessor ? ["X-Consul-Results-Filtered-By-ACLs", "true"] : [];
+  return isNarrowed && caller.accessor !== anonymous.accessor ? ["X-Consul-Results-Filtered-By-Acls", "true"] : [];
 }
 
 /** `id` must name one of the agent's own checks. */

@@ -12,7 +12,7 @@
  *
  *   resolver.ts, catalog-resolver.ts, callers.ts, secret-map.ts   from a secret to a caller
  *   caller-watches.ts   revocation while a request waits      writes.ts   the checks of commands
- *   acl.ts, token-store.ts   the agent's own tokens           elsewhere.ts   other datacenters
+ *   acl.ts, token-store.ts   the agent's own tokens
  */
 import type { Caller } from "../../acl/acl.ts";
 import type {
@@ -34,7 +34,7 @@ import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { FreshCatalog } from "./catalog-resolver.ts";
 import { onlyForServers } from "./commands.ts";
-import { tokenForElsewhere } from "./elsewhere.ts";
+import { tokenForElsewhere } from "../../api/elsewhere.ts";
 import { mayAsk, seesAll, type Terms, termsOf } from "./queries.ts";
 import { type Resolver, secretOrAnonymous } from "./resolver.ts";
 import { Views, type ViewsOptions } from "./view.ts";

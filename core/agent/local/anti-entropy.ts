@@ -240,7 +240,14 @@ export class AntiEntropy {
       }
     };
     // Sends the current state, even if it changed since the round began.
-    for (const id of [...removedServices.keys()]) if (removedServices.has(id)) await attempt(() => this.#remove("service", id));
+    const gone = new Set<string | undefined>();
+    for (const id of [...removedServices.keys()]) {
+      if (!removedServices.has(id)) continue;
+      await attempt(() => this.#remove("service", id));
+      gone.add(id);
+    }
+    // The catalog removes checks with their service, whose token could not name them afterwards.
+    for (const [id, entry] of removedChecks) if (gone.has(entry?.check.serviceId)) removedChecks.delete(id);
     for (const id of [...removedChecks.keys()]) if (removedChecks.has(id)) await attempt(() => this.#remove("check", id));
     for (const id of [...owedServices]) {
       const entry = services.get(id);

@@ -7,7 +7,7 @@
  * file only holds data. It never waits and has no timers.
  */
 import type { CheckFields, ServiceFields } from "../../catalog/records.ts";
-import type { LocalCheck, LocalService, Registrant } from "../../api/local.ts";
+import type { LocalCheck, LocalService } from "../../api/local.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { EpochMillis } from "../../types/ids.ts";
 
@@ -22,9 +22,9 @@ export class LocalState {
    */
   readonly #owedServices = new Set<string>();
   readonly #owedChecks = new Set<string>();
-  /** Services that were deleted here, and may still be in the catalog. Strays have no registrant. */
-  readonly removedServices = new Map<string, Registrant | undefined>();
-  readonly removedChecks = new Map<string, Registrant | undefined>();
+  /** Services that were deleted here, and may still be in the catalog. Strays have no entry. */
+  readonly removedServices = new Map<string, LocalService | undefined>();
+  readonly removedChecks = new Map<string, LocalCheck | undefined>();
   /** Checks of which only the output has changed. Sending it may wait (check_update_interval). */
   readonly deferredOutputs = new Set<string>();
   #version = 0;

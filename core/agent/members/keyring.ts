@@ -10,6 +10,8 @@
  * and is among the answers like the others, because the other members have changed. Every operation
  * can be repeated without harm.
  */
+import type { AclApi } from "../../api/acl.ts";
+import { tokenForElsewhere } from "../../api/elsewhere.ts";
 import type { KeyringAnswer, KeyringApi, KeyringRequest } from "../../api/keyring.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { KeySummary } from "../../serf/keys.ts";
@@ -19,6 +21,7 @@ import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Members } from "./members.ts";
 
 export interface KeyringOptions {
+  readonly acl: AclApi;
   readonly config: Pick<AgentConfig, "datacenter">;
   readonly members: Pick<Members, "lan" | "wan">;
   readonly datacenters: {
@@ -49,11 +52,12 @@ export class KeyringOperations implements KeyringApi {
       throw new AgentError("rejected", { message: "keyring operations need gossip, and this agent runs without sockets" });
     if (request.localOnly || request.forwarded === true || wan === undefined)
       return [await inPool(lan, false, datacenter, request)];
+    const token = await tokenForElsewhere(this.#options.acl, request.token);
     const everyone = await inPool(wan, true, datacenter, request);
     const others = datacenters.names().filter((name) => name !== datacenter);
     const answers = await Promise.all([
       inPool(lan, false, datacenter, request).then((answer) => [answer]),
-      ...others.map((other) => datacenters.keyring(other, { ...request, forwarded: true })),
+      ...others.map((other) => datacenters.keyring(other, { ...request, token, forwarded: true })),
     ]);
     return [everyone, ...answers.flat()];
   }

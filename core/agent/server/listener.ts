@@ -22,7 +22,7 @@ import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Datacenters } from "./datacenters.ts";
 import { Fields } from "../../codec/fields.ts";
-import { tokenForElsewhere } from "../guard/elsewhere.ts";
+import { tokenForElsewhere } from "../../api/elsewhere.ts";
 import type { Resolver } from "../guard/resolver.ts";
 
 /** A caller of these methods has no certificate yet, and proves its right in another way. */
@@ -60,8 +60,10 @@ export function createListener(options: ListenerOptions): RpcServer {
     fileBytesMax: archiveBytesMax,
     snapshots: (of) => snapshotsOf(of, options),
     async admit({ datacenter: of, token, isRestore }) {
+      const isHere = of === "" || of === datacenter;
       // A file for another datacenter passes through this server's memory, too.
-      if (isRestore || of === "" || of === datacenter) await demandAll(options.acl, token, permissionsTo.archive);
+      if (isRestore || isHere) await demandAll(options.acl, token, permissionsTo.archive);
+      return isHere ? token : tokenForElsewhere(options.acl, token);
     },
   });
   if (config.acl.isEnabled && !(config.tls.rpc.verifyIncoming && config.tls.verifyServerHostname))

@@ -13,6 +13,7 @@ import { fromBindAddress } from "../client/source-address.ts";
 import { type AclApi, withoutAcls } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { Member } from "../../api/cluster.ts";
+import { tokenForElsewhere } from "../../api/elsewhere.ts";
 import type { Repair, Repaired } from "../../api/repair.ts";
 import type { Role, RoleOptions } from "../../api/role.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
@@ -144,7 +145,8 @@ export class Server implements Role {
   }
 
   async forwardRepair(repair: Repair, where: WriteOptions & { readonly datacenter: string }): Promise<Repaired> {
-    return this.#parts.datacenters.store(where.datacenter).repair(repair, where);
+    const token = await tokenForElsewhere(this.acl, where.token);
+    return this.#parts.datacenters.store(where.datacenter).repair(repair, { ...where, token });
   }
 
   /** Resolves when the catalog accepts writes, and the leader's first duties are done. */
@@ -337,7 +339,7 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
   const { members, datacenters, group } = parts;
   const cluster = new Cluster({ ...given, ...parts });
   const autopilotOperations = new AutopilotOperations({ ...given, ...parts });
-  const keyring = new KeyringOperations({ config, members, datacenters });
+  const keyring = new KeyringOperations({ ...parts, config });
   const invites = new Invites({ ...given, ...parts });
   const aclAdmin = new AclAdmin({ ...given, ...parts });
   const ca = config.autoEncrypt.allowTls ? new Ca({ ...given, ...parts }) : undefined;

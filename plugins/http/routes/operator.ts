@@ -1,6 +1,6 @@
 /** /v1/operator/raft/: lists the servers of the Raft group, removes one, and lets another lead. */
 import { permissionsTo } from "../../../core/acl/operations.ts";
-import { admit } from "../../../core/api/admit.ts";
+import { admit, demandAll } from "../../../core/api/admit.ts";
 import type { Member, RaftPeer } from "../../../core/api/cluster.ts";
 import type { ReadOptions } from "../../../core/api/store.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
@@ -52,6 +52,8 @@ async function removePeer({ agent }: ApiContext, request: HttpRequest): Promise<
     byId ? server.id === query.get("id") : server.address === query.get("address"),
   );
   if (peer === undefined || agent.cluster.removeRaftServer === undefined) {
+    // No server is asked to remove anything, so none would check the token.
+    await demandAll(agent.acl, where.token, permissionsTo.operate);
     const asked = byId ? `id ${goQuote(query.get("id"))}` : `address ${goQuote(query.get("address"))}`;
     // Consul adds this prefix once for each server that passes the refusal on.
     const prefix = passedOn.repeat((agent.config.server ? 0 : 1) + (where.datacenter === undefined ? 0 : 1));

@@ -35,7 +35,7 @@ async function through<Result>(snapshots: SnapshotApi, act: (stream: ByteStream)
   const world = new VirtualWorld();
   const leader = { host: "10.0.0.1", port: 8300 };
   const follower = { host: "10.0.0.2", port: 8300 };
-  const serve = snapshotServer({ admit: async () => {}, clock: world.clock, snapshots: () => snapshots, fileBytesMax: 1000 });
+  const serve = snapshotServer({ admit: async () => "", clock: world.clock, snapshots: () => snapshots, fileBytesMax: 1000 });
   await world.streams(leader.host).listen(leader, (stream) => void serve(stream));
   await world.streams(follower.host).listen(follower, (stream) => {
     void world
@@ -89,7 +89,7 @@ describe("a server that is sent snapshots to restore", () => {
 
   async function listening(world: VirtualWorld, snapshots: () => SnapshotApi): Promise<() => Promise<ByteStream>> {
     const { clock } = world;
-    const serve = snapshotServer({ admit: async () => {}, clock, snapshots, fileBytesMax: 1_000_000 });
+    const serve = snapshotServer({ admit: async () => "", clock, snapshots, fileBytesMax: 1_000_000 });
     await world.streams(at.host).listen(at, (stream) => {
       void readFirstByte(stream, { clock, timeout: 1000 })
         .then(({ rest }) => serve(rest))

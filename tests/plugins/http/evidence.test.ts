@@ -1,4 +1,5 @@
 /** Tests /v1/agent/evidence, which Consul does not have. */
+import { withoutAcls } from "../../../core/api/acl.ts";
 import type { Evidence } from "../../../core/api/cluster.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { type AgentUnderTest, createAgentUnderTest } from "./agent-under-test.ts";
@@ -57,6 +58,17 @@ describe("the evidence behind failures", () => {
         '"Confirmations":[{"By":"node-c","Time":"2026-01-02T03:04:05.778Z"}],"Outcome":"dead","Settled":"2026-01-02T03:04:09.678Z",' +
         '"SettledBy":"node-a","Returned":null}],"Stalls":[{"Time":"2026-01-02T03:04:05.678Z","LateMillis":1201}]}',
     );
+  });
+
+  it("names only the members that the token may read", async () => {
+    const agent = await agentThatSays([]);
+    const seenBy = async (node: string) => {
+      const access = { allows: (_resource: string, _action: string, name: string) => name === node };
+      Object.assign(agent.agent, { acl: { ...withoutAcls, resolve: async () => ({ access }) } });
+      return (await ask(agent, { target: "/v1/agent/evidence" })).text();
+    };
+    assert.match(await seenBy("node-a"), /"Accusations":\[\]/);
+    assert.deepEqual((await seenBy('a "b"')).match(/node-.|hidden/g), ["hidden", "hidden", "hidden", "hidden"]);
   });
 
   it("is asked of one member, and of the other pool", async () => {

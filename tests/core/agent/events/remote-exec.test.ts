@@ -23,12 +23,14 @@ function createExec(job: object | string | undefined) {
   const state = { gone: false };
   const store = {
     now: () => 0,
-    async read({ key }: { readonly key: string }, { consistency }: { readonly consistency: string }) {
+    async read({ key }: { readonly key: string }, { consistency, token }: Record<string, string>) {
+      assert.equal(token, "agent");
       reads.push(`${consistency} ${key}`);
       const value = job === undefined ? undefined : utf8(typeof job === "string" ? job : JSON.stringify(job));
       return { meta: { index: 1, knownLeader: true, lastContact: 0 }, answer: value && { value } };
     },
-    async write(command: Command) {
+    async write(command: Command, { token }: Record<string, string>) {
+      assert.equal(token, "agent");
       const op = (command as { readonly op: Extract<KvOp, { op: "acquire" }> }).op;
       if (!state.gone) written.push(`${op.key}=${text(op.value)}`);
       assert.equal(op.session, "s1");
@@ -47,7 +49,7 @@ function createExec(job: object | string | undefined) {
   };
   const logger = { log: (level: string, message: string) => lines.push(`${level} ${message}`) } as unknown as Logger;
   const exec = new RemoteExec({
-    tokens: { get: () => "" },
+    tokens: { get: (kind) => kind },
     store,
     processes,
     host,

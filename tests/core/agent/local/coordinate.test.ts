@@ -14,14 +14,15 @@ function sender(clusterSize: number, write: (command: Command) => Promise<undefi
   const log: string[] = [];
   const logger: Logger = { log: (level, text) => void log.push(`${level} ${text}`), enabled: () => true, child: () => logger };
   const subject = new CoordinateSender({
-    tokens: { get: () => "" },
+    tokens: { get: (kind) => kind },
     clock,
     random: createRandom(seedOf("coordinates")),
     logger,
     config: { nodeName: "n1" },
     cluster: { members: () => new Array(clusterSize), coordinate: () => origin },
     store: {
-      write: (command) => {
+      write: (command, options) => {
+        assert.equal(options?.token, "agent");
         sent.push(command);
         return write(command) as never;
       },

@@ -22,6 +22,7 @@ import { AgentError, messageOf } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { VirtualWorld } from "../../../support/virtual.ts";
 import { platformCrypto } from "../../swim/support.ts";
+import { withoutAcls } from "../../../../core/api/acl.ts";
 
 const key = (fill: number): string => toBase64(new Uint8Array(32).fill(fill));
 const silent = { log() {}, enabled: () => false, child: () => silent };
@@ -78,6 +79,7 @@ class Federation {
 
   server(datacenter: string, lan: Pool, wan: Pool | undefined): KeyringOperations {
     const keyring: KeyringOperations = new KeyringOperations({
+      acl: withoutAcls,
       config: { datacenter },
       members: { lan, wan },
       datacenters: {
@@ -204,6 +206,7 @@ describe("the keys of all pools", () => {
     const { pool } = await all.pool("lan", "s1", [new Uint8Array(16)]);
     assert.deepEqual((await all.world.settle(all.server("dc1", pool, undefined).run(list))).map(brief), ["dc1 1/1"]);
     const none = new KeyringOperations({
+      acl: withoutAcls,
       config: { datacenter: "dc1" },
       members: { lan: undefined, wan: undefined },
       datacenters: { names: () => ["dc1"], keyring: () => assert.fail() },

@@ -1,13 +1,19 @@
 /** The token that goes with a request to another datacenter. */
-import { unknownToken } from "../../acl/denial.ts";
-import { messageOf } from "../../types/errors.ts";
-import type { Resolver } from "./resolver.ts";
+import type { Caller } from "../acl/acl.ts";
+import { unknownToken } from "../acl/denial.ts";
+import { messageOf } from "../types/errors.ts";
+
+/** An `AclApi`, or the resolver of a server, which takes a consistency. */
+interface Resolving {
+  resolve(secret: string, cancel: undefined, consistency: "stale"): Promise<Caller>;
+  resolveNow(secret: string, consistency: "stale"): Caller | undefined;
+}
 
 /**
  * Returns "" for a local token, whose secret must not leave its datacenter (CVE-2020-13170). A secret
  * that is unknown here is passed on: it may be local there. Rejects if the token cannot be checked.
  */
-export async function tokenForElsewhere(resolver: Pick<Resolver, "resolve" | "resolveNow">, secret = ""): Promise<string> {
+export async function tokenForElsewhere(resolver: Resolving, secret = ""): Promise<string> {
   if (secret === "") return "";
   try {
     const { grants } = resolver.resolveNow(secret, "stale") ?? (await resolver.resolve(secret, undefined, "stale"));

@@ -1,0 +1,142 @@
+/** Tokens between agents: at the server port, on the way to the leader, and in repairs. */
+import { after, before } from "node:test";
+import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
+import { fetchSnapshot, pushSnapshot } from "../../../../core/archive/stream.ts";
+import { needsOf } from "../../../../core/endpoints/needs.ts";
+import { unbuiltHandlers } from "../../../../core/endpoints/unbuilt.ts";
+import { type Address, formatAddress } from "../../../../core/ports/net.ts";
+import { RpcClient } from "../../../../core/rpc/client.ts";
+import { realPorts } from "../../../interop/ports.ts";
+import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts";
+import { createAgent, createCluster } from "../../../support/embedded.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { patience } from "../../../support/patience.ts";
+import { servedCatalog } from "../../endpoints/rpc-pair.ts";
+
+const encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+const denied = { code: "permission-denied" };
+const ports = realPorts("operations");
+/** Handlers that a server has beyond those of `servedCatalog`. */
+const further = [
+  ...["Create", "List", "Revoke"].map((name) => `Invite.${name}`),
+  ...["AutopilotGetConfiguration", "AutopilotSetConfiguration", "ServerHealth"].map((name) => `Operator.${name}`),
+  "Internal.EventFire",
+  "Internal.KeyringOperation",
+];
+
+async function builtMethods(): Promise<readonly string[]> {
+  const unbuilt = new Map(unbuiltHandlers({} as never));
+  return [...[...(await servedCatalog()).handlers.keys()].filter((method) => !unbuilt.has(method)), ...further];
+}
+
+describe("a server whose default token may do everything", () => {
+  const rpc = new RpcClient(ports);
+  let server: AgentHandle;
+  let client: AgentHandle;
+  const port = () => server.api.addresses("server")[0] as Address;
+
+  before(async () => {
+    server = await createAgent({ config: { ...aclConfig, encrypt, node_name: "server" } });
+    await server.api.tokens.set("default", managementSecret);
+    client = await createAgent({
+      config: { ...aclConfig, encrypt, node_name: "client", server: false, retry_join: [server.joinAddress] },
+    });
+  });
+  after(() => Promise.all([rpc.close(), client.stop(), server.stop()]));
+
+  it("states the needs of each method, and serves an unknown token on the open ones alone", async () => {
+    const served: string[] = [];
+    for (const method of await builtMethods()) {
+      assert.notEqual(needsOf(method), undefined, method);
+      const args = {
+        Datacenter: "dc1",
+        Token: "unknown",
+        Node: "server",
+        ServiceName: "consul",
+        Key: "a",
+        TokenIDType: "accessor",
+        TokenID: "00000000-0000-0000-0000-000000000002",
+        State: "any",
+        Operation: "list",
+      };
+      if (
+        await rpc.call(port(), method, args).then(
+          () => true,
+          () => false,
+        )
+      )
+        served.push(method);
+    }
+    assert.deepEqual(
+      served.filter((method) => needsOf(method) !== "open"),
+      [],
+    );
+    assert.ok(served.includes("Status.Leader"));
+  });
+
+  it("lends that token to no caller of its port", async () => {
+    for (const method of (await builtMethods()).filter((name) => name.startsWith("Operator.") || further.includes(name)))
+      await assert.rejects(rpc.call(port(), method, { Datacenter: "dc1" }), /anonymous token lacks/, method);
+    const connect = () => ports.streams.connect(port(), { timeout: patience });
+    const request = { datacenter: "", stale: true, token: "" };
+    await assert.rejects(fetchSnapshot(await connect(), request), denied);
+    await assert.rejects(pushSnapshot(await connect(), request, new Uint8Array(9)), denied);
+  });
+
+  it("lends it to no repair, and sends it with its own", async () => {
+    await assert.rejects(client.on("server").setMaintenance(true), /anonymous token lacks permission 'node:write'/);
+    const token = await tokenWith(server.fetch, 'node "server" { policy = "write" }');
+    await client.on("server", { token }).setMaintenance(true);
+    assert.equal(server.api.local.checks.get("_node_maintenance")?.token, token);
+    await assert.rejects(server.on("client", { token }).setMaintenance(true), denied);
+    await server.on("client").setMaintenance(true);
+  });
+});
+
+describe("a follower without a gossip key", () => {
+  it("passes an operator's token to the leader, but not into gossip", async () => {
+    const cluster = await createCluster({ servers: 2, config: aclConfig });
+    try {
+      const leader = await cluster.leader();
+      const follower = cluster.servers.find((server) => server !== leader) as AgentHandle;
+      const token = await tokenWith(leader.fetch, 'operator = "write"');
+      await follower.api.autopilot?.health({ token });
+      await assert.rejects(async () => follower.cluster.transferLeadership?.("none", { token }), { code: "rejected" });
+      await assert.rejects(follower.on(leader.name, { token }).setMaintenance(true), /would carry the token unencrypted/);
+    } finally {
+      await cluster.stop();
+    }
+  });
+});
+
+describe("an operator's request for another datacenter", () => {
+  it("takes a global token along, and leaves a local one behind (CVE-2020-13170)", async () => {
+    // Each datacenter is its own primary, so the other one would not find a secret that leaked.
+    const start = (datacenter: string) => createAgent({ config: { ...aclConfig, encrypt, datacenter, node_name: "s" } });
+    const [here, there] = await Promise.all([start("dc1"), start("dc2")]);
+    const client = await createAgent({ config: { ...aclConfig, encrypt, server: false, retry_join: [here.joinAddress] } });
+    try {
+      await here.cluster.join([formatAddress(there.api.addresses("serf_wan")[0] as Address)], "wan");
+      const body = JSON.stringify({ Local: true, Policies: [{ Name: "global-management" }] });
+      const made = await here.fetch(`/v1/acl/token?token=${managementSecret}`, { method: "PUT", body });
+      const { SecretID: local } = (await made.json()) as { SecretID: string };
+      const lines = [
+        "GET snapshot",
+        "GET operator/raft/configuration",
+        "GET operator/autopilot/configuration",
+        "PUT event/fire/a",
+        "PUT agent/on/s/maintenance",
+      ];
+      for (const at of [here, client]) {
+        for (const line of at === here ? [...lines, "GET operator/keyring"] : lines) {
+          const [method = "", path] = line.split(" ");
+          const ask = (token: string) => at.fetch(`/v1/${path}?dc=dc2&enable=false&token=${token}`, { method });
+          assert.equal((await ask(managementSecret)).status, 200, line);
+          assert.match(await (await ask(local)).text(), /anonymous token lacks/, line);
+        }
+      }
+    } finally {
+      await Promise.all([client.stop(), here.stop(), there.stop()]);
+    }
+  });
+});

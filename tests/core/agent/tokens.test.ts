@@ -1,0 +1,32 @@
+import { AgentTokens } from "../../../core/agent/tokens.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { recordingLogger, testConfig } from "../endpoints/rpc-pair.ts";
+
+async function tokensWith(persistsTokens: boolean, put = async () => {}) {
+  let acl = { ...(await testConfig()).acl, persistsTokens };
+  const files = { get: async () => undefined, put };
+  const tokens = new AgentTokens({ config: () => acl, files, logger: recordingLogger([]), onSet() {} });
+  const reload = (agent: string): string => {
+    const before = acl;
+    acl = { ...acl, tokens: { ...acl.tokens, agent } };
+    tokens.onReloaded(before);
+    return tokens.get("agent");
+  };
+  return { tokens, reload };
+}
+
+describe("a token that was set at run time", () => {
+  it("gives way to a reload that changes it, unless it is persisted", async () => {
+    for (const isPersisted of [false, true]) {
+      const { tokens, reload } = await tokensWith(isPersisted);
+      await tokens.set("agent", "set");
+      assert.deepEqual([reload(""), reload("new")], ["set", isPersisted ? "set" : "new"]);
+    }
+  });
+
+  it("is not used if the disk refuses it", async () => {
+    const { tokens } = await tokensWith(true, () => Promise.reject(new Error("full")));
+    await assert.rejects(tokens.set("agent", "set"), /full/);
+    assert.equal(tokens.get("agent"), "");
+  });
+});
