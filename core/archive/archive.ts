@@ -182,7 +182,7 @@ export class Archives {
       // The archive was not kept after it was verified, so it is read and its hashes are checked
       // again.
       const { result: length } = await readState(this.#options.crypto, archive, (source) =>
-        this.#send(id, state.kind === "ours" ? allOf(source) : translateConsulState(source, state.survey)),
+        this.#send(id, state.kind === "ours" ? allOf(source) : translateConsulState(source, state.survey, this.#options.crypto)),
       );
       await this.#write({ kind: "restoreEnd", id, length });
     } catch (error) {

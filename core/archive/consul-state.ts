@@ -8,6 +8,8 @@
  * and counts the records that Proconsul does not keep. The second pass translates row by row, so
  * that a large state is never in memory as a whole.
  */
+import { hashSecret } from "../acl/secrets.ts";
+import type { AclTable, TokenRecord } from "../catalog/acl-records.ts";
 import type { Topic } from "../catalog/queries.ts";
 import type { AutopilotRecord } from "../catalog/records.ts";
 import { SnapshotWriter } from "../catalog/snapshot-writer.ts";
@@ -15,9 +17,11 @@ import { topics } from "../catalog/watch.ts";
 import { Fields } from "../codec/fields.ts";
 import { Malformed, type Value } from "../codec/msgpack.ts";
 import { type ByteSource, ValueReader } from "../codec/value-stream.ts";
+import { decodeAclRecord, isLegacyToken } from "../endpoints/acl-wire.ts";
 import { decodeAutopilot } from "../endpoints/autopilot.ts";
 import { indexField, stringMapField } from "../endpoints/wire-values.ts";
 import { decodeCheck, decodeCoordinateEntry, decodeKv, decodeServiceRecord, decodeSession } from "../endpoints/wire-records.ts";
+import type { Crypto } from "../ports/crypto.ts";
 import { type Bytes, concat, utf8 } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
@@ -28,6 +32,24 @@ const recordBytesMax = 64 * 1024 * 1024;
 const rowBytes = 256;
 
 const recordType = { register: 0, kv: 2, session: 3, tombstone: 5, coordinates: 6, autopilot: 9, index: 16 } as const;
+const aclTypes: ReadonlyMap<number, AclTable> = new Map([
+  [17, "tokens"],
+  [19, "policies"],
+  [23, "roles"],
+  [25, "bindingRules"],
+  [27, "authMethods"],
+]);
+const legacyTokenType = 4;
+
+const aclTopics: ReadonlyMap<string, Topic> = new Map([
+  ["acl-tokens", topics.acl("tokens")],
+  ["acl-policies", topics.acl("policies")],
+  ["acl-roles", topics.acl("roles")],
+  ["acl-binding-rules", topics.acl("bindingRules")],
+  ["acl-auth-methods", topics.acl("authMethods")],
+  // Without this index, anybody could bootstrap the restored cluster.
+  ["acl-token-bootstrap", topics.aclBootstrap],
+]);
 
 /**
  * Types of records that are dropped silently, because Proconsul keeps the data elsewhere, creates
@@ -36,23 +58,20 @@ const recordType = { register: 0, kv: 2, session: 3, tombstone: 5, coordinates: 
 const makesAnew: ReadonlySet<number> = new Set([13, 14, 15, 21, 29, 30]);
 /** Types of records that users created and would miss. */
 const missed: ReadonlyMap<number, string> = new Map([
-  [4, "ACL tokens"],
+  [legacyTokenType, "legacy ACL tokens"],
   [7, "prepared queries"],
   [10, "network areas"],
-  [11, "ACL bootstrap state"],
+  [11, "legacy ACL bootstrap state"],
   [12, "intentions"],
-  [17, "ACL tokens"],
-  [19, "ACL policies"],
   [22, "config entries"],
-  [23, "ACL roles"],
-  [25, "ACL binding rules"],
-  [27, "ACL auth methods"],
 ]);
 
 export interface ConsulStateSurvey {
   readonly lastIndex: LogIndex;
   readonly kvIndex: LogIndex;
   readonly indexes: readonly (readonly [Topic, LogIndex])[];
+  /** Consul writes them after their tokens and binding rules, but the catalog needs them first. */
+  readonly authMethods: readonly SizedRow[];
   /**
    * Records that Proconsul does not keep: their name, for example "prepared queries", and their
    * number.
@@ -74,10 +93,12 @@ export async function surveyConsulState(source: ByteSource): Promise<ConsulState
   let lastIndex = await readHead(reader);
   let kvIndex = 0;
   const indexes: [Topic, LogIndex][] = [];
+  const authMethods: SizedRow[] = [];
   const leftBehind = new Map<string, number>();
   for await (const { type, value } of records(reader)) {
     // Throws for a malformed record now, before the restore begins.
     const rows = rowsOf(type, value);
+    if (aclTypes.get(type) === "authMethods") authMethods.push(...rows);
     // Consul's own last index does not cover autopilot records.
     for (const [table, row] of rows)
       if (table === "autopilot") lastIndex = Math.max(lastIndex, (row as AutopilotRecord).modifyIndex);
@@ -88,21 +109,28 @@ export async function surveyConsulState(source: ByteSource): Promise<ConsulState
       const topic = topicOf(key);
       if (topic !== undefined) indexes.push([topic, index]);
     }
-    const name = missed.get(type);
+    const name = missed.get(aclTypes.has(type) && rows.length === 0 ? legacyTokenType : type);
     if (name !== undefined) leftBehind.set(name, (leftBehind.get(name) ?? 0) + 1);
   }
-  return { lastIndex, kvIndex, indexes, leftBehind };
+  return { lastIndex, kvIndex, indexes, authMethods, leftBehind };
 }
 
 /** Reads the same state again and yields it as frames of a catalog snapshot. */
-export async function* translateConsulState(source: ByteSource, survey: ConsulStateSurvey): AsyncGenerator<Bytes> {
+export async function* translateConsulState(
+  source: ByteSource,
+  survey: ConsulStateSurvey,
+  crypto: Crypto,
+): AsyncGenerator<Bytes> {
   const reader = new ValueReader(source);
   await readHead(reader);
   const writer = new SnapshotWriter();
   yield writer.begin(survey);
   for (const index of survey.indexes) yield* writer.row("indexes", index, rowBytes);
+  for (const method of survey.authMethods) yield* writer.row(...method);
+  const findable = (token: TokenRecord): TokenRecord => ({ ...token, secretHash: hashSecret(crypto, token.secret) });
   for await (const { type, value } of records(reader))
-    for (const [table, row, bytes] of rowsOf(type, value)) yield* writer.row(table, row, bytes);
+    for (const [table, row, bytes] of rowsOf(type, value))
+      if (table !== "authMethods") yield* writer.row(table, table === "tokens" ? findable(row as TokenRecord) : row, bytes);
   yield* writer.end();
 }
 
@@ -111,6 +139,8 @@ type SizedRow = readonly [table: string, row: unknown, bytes: number];
 /** Turns one record into table rows. Throws `rejected` if the record is malformed. */
 function rowsOf(type: number, value: Value): readonly SizedRow[] {
   try {
+    const aclTable = aclTypes.get(type);
+    if (aclTable !== undefined) return aclRows(aclTable, new Fields(value));
     switch (type) {
       case recordType.register:
         return [[...registered(new Fields(value)), rowBytes]];
@@ -139,6 +169,13 @@ function rowsOf(type: number, value: Value): readonly SizedRow[] {
   } catch (error) {
     throw error instanceof Malformed ? malformed(error.message) : error;
   }
+}
+
+/** Empty for a legacy token. */
+function aclRows(table: AclTable, fields: Fields): readonly SizedRow[] {
+  if (table === "tokens" && isLegacyToken(fields)) return [];
+  const record = decodeAclRecord(table, fields);
+  return [[table, record, JSON.stringify(record).length]];
 }
 
 /**
@@ -188,7 +225,7 @@ function topicOf(key: string): Topic | undefined {
     case "service_last_extinction":
       return topics.extinctions;
     default:
-      return key.startsWith("service.") ? topics.service(key.slice("service.".length)) : undefined;
+      return key.startsWith("service.") ? topics.service(key.slice("service.".length)) : aclTopics.get(key);
   }
 }
 
@@ -213,7 +250,12 @@ async function* records(reader: ValueReader): AsyncGenerator<{ readonly type: nu
 }
 
 function isKnown(type: number): boolean {
-  return makesAnew.has(type) || missed.has(type) || (Object.values(recordType) as readonly number[]).includes(type);
+  return (
+    makesAnew.has(type) ||
+    aclTypes.has(type) ||
+    missed.has(type) ||
+    (Object.values(recordType) as readonly number[]).includes(type)
+  );
 }
 
 async function orRejected<Result>(act: () => Promise<Result>): Promise<Result> {

@@ -45,3 +45,9 @@ export function expiryPrefix(isLocal: boolean): string {
 export function putAclRecord<Name extends AclTable>(acl: AclTables, table: Name, record: AclRecords[Name]): void {
   acl[table].put(record);
 }
+
+/** Takes O(1), because the tables share their rows until one changes. */
+export function copyAclTables(from: AclTables, to: AclTables): void {
+  const copy = <Name extends AclTable>(table: Name): void => to[table].copy(from[table]);
+  for (const table of aclTableNames) copy(table);
+}

@@ -1,12 +1,16 @@
 /** Evaluates the queries of ACLs. The answers hold secrets and expired tokens. */
 import { unreachable } from "../types/errors.ts";
-import type { AclAnswers, AclQuery, Grants, Link, RoleRecord, TokenRecord } from "./acl-records.ts";
+import { finish, type Steps } from "../types/steps.ts";
+import type { AclAnswers, AclListKind, AclQuery, Grants, Link, RoleRecord, TokenRecord } from "./acl-records.ts";
 import { type AclTables, expiryPrefix } from "./acl-tables.ts";
 import { atLeastOne } from "./at-least-one.ts";
-import type { Evaluation, QueryOf, Topic } from "./queries.ts";
+import type { Evaluation, QueryOf, Selecting, Topic } from "./queries.ts";
 import { foldedKey, type Table } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
+
+/** Fewer than in other tables, because one record may have half a megabyte. */
+const shortRecordsMax = 32;
 
 const ofPolicies = [topics.acl("policies")];
 const ofRoles = [topics.acl("roles"), ...ofPolicies];
@@ -32,8 +36,12 @@ const topicsOf: Readonly<Record<AclQuery["kind"], readonly Topic[]>> = {
 };
 
 export function evaluateAcl(tables: Tables, query: AclQuery): Evaluation<AclAnswers[AclQuery["kind"]]> {
+  return { ...headOf(tables, query), answer: answerTo(tables, query) };
+}
+
+function headOf(tables: Tables, query: AclQuery) {
   const wakes = topicsOf[query.kind];
-  return { index: atLeastOne(tables.maxIndex(...wakes)), answer: answerTo(tables, query), wakes, stales: [] };
+  return { index: atLeastOne(tables.maxIndex(...wakes)), wakes, stales: [] };
 }
 
 function answerTo(tables: Tables, query: AclQuery): AclAnswers[AclQuery["kind"]] {
@@ -44,28 +52,21 @@ function answerTo(tables: Tables, query: AclQuery): AclAnswers[AclQuery["kind"]]
       return token && linkedToken(acl, token);
     }
     case "aclTokens":
-      return tokens(acl, query);
+    case "aclPolicies":
+    case "aclRoles":
+    case "aclAuthMethods":
+    case "aclBindingRules":
+      return finish(list(acl, query));
     case "aclPolicy":
       return find(acl.policies, query);
-    case "aclPolicies":
-      return acl.policies.rows();
     case "aclRole": {
       const role = find(acl.roles, query);
       return role && linkedRole(acl, role);
     }
-    case "aclRoles":
-      return acl.roles
-        .rows()
-        .map((role) => linkedRole(acl, role))
-        .filter((role) => selects(query.policy, role.policies));
     case "aclAuthMethod":
       return acl.authMethods.get(foldedKey(query.id));
-    case "aclAuthMethods":
-      return acl.authMethods.rows();
     case "aclBindingRule":
       return acl.bindingRules.get(foldedKey(query.id));
-    case "aclBindingRules":
-      return query.authMethod ? acl.bindingRules.by("authMethod", foldedKey(query.authMethod)) : acl.bindingRules.rows();
     case "aclGrants": {
       const token = find(acl.tokens, query);
       return token && grantsOf(acl, token);
@@ -89,11 +90,60 @@ function find<Row, Index extends string>(
   return by === "id" ? table.get(foldedKey(value)) : table.by(by, foldedKey(value))[0];
 }
 
-function tokens(acl: AclTables, { policy, role, authMethod, isLocal }: QueryOf<"aclTokens">): readonly TokenRecord[] {
-  return (authMethod ? acl.tokens.by("authMethod", foldedKey(authMethod)) : acl.tokens.rows())
-    .filter((token) => isLocal === undefined || token.isLocal === isLocal)
-    .map((token) => linkedToken(acl, token))
-    .filter((token) => selects(policy, token.policies) && selects(role, token.roles));
+/** A long list is made and rendered in turns. */
+export function isAclListLong({ acl }: Tables, { kind }: QueryOf<AclListKind>): boolean {
+  const lists = {
+    aclTokens: acl.tokens,
+    aclPolicies: acl.policies,
+    aclRoles: acl.roles,
+    aclAuthMethods: acl.authMethods,
+    aclBindingRules: acl.bindingRules,
+  };
+  return lists[kind].size > shortRecordsMax;
+}
+
+/** `tables` must be frozen. */
+export function longAclList(tables: Tables, query: QueryOf<AclListKind>): Selecting<AclAnswers[AclListKind]> {
+  return { ...headOf(tables, query), answer: list(tables.acl, query) };
+}
+
+function* list(acl: AclTables, query: QueryOf<AclListKind>): Steps<AclAnswers[AclListKind]> {
+  switch (query.kind) {
+    case "aclTokens": {
+      const { policy, role, authMethod, isLocal } = query;
+      const rows = authMethod ? acl.tokens.by("authMethod", foldedKey(authMethod)) : acl.tokens.rows();
+      return yield* linkedRows(
+        rows,
+        (token) => linkedToken(acl, token),
+        (token) => token.isLocal === (isLocal ?? token.isLocal) && selects(policy, token.policies) && selects(role, token.roles),
+      );
+    }
+    case "aclRoles":
+      return yield* linkedRows(
+        acl.roles.rows(),
+        (role) => linkedRole(acl, role),
+        (role) => selects(query.policy, role.policies),
+      );
+    case "aclPolicies":
+      return acl.policies.rows();
+    case "aclAuthMethods":
+      return acl.authMethods.rows();
+    case "aclBindingRules":
+      return query.authMethod ? acl.bindingRules.by("authMethod", foldedKey(query.authMethod)) : acl.bindingRules.rows();
+    default:
+      return unreachable(query);
+  }
+}
+
+/** Pauses after each row, which may have a thousand links. */
+function* linkedRows<Row>(rows: readonly Row[], link: (row: Row) => Row, matches: (row: Row) => boolean): Steps<Row[]> {
+  const found: Row[] = [];
+  for (const row of rows) {
+    const linked = link(row);
+    if (matches(linked)) found.push(linked);
+    yield;
+  }
+  return found;
 }
 
 function selects(wanted: string | undefined, links: readonly Link[]): boolean {

@@ -9,6 +9,7 @@ import type { Steps } from "../types/steps.ts";
 import { atLeastOne } from "./at-least-one.ts";
 import { type Dump, dump, nodeInfo } from "./dumps.ts";
 import { evaluate, keyGroups } from "./evaluate.ts";
+import { isAclListLong, longAclList } from "./evaluate-acl.ts";
 import { checksInState, findNode, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./evaluate-catalog.ts";
 import { areChangesLong, kvHistory, longChanges } from "./evaluate-changes.ts";
 import { checkedInstances, serviceInstances } from "./evaluate-instances.ts";
@@ -73,6 +74,12 @@ export function isLong(tables: Tables, query: Query): boolean {
       return tables.services.exceeds(shortRowsMax, query.through === "connect" ? "connect" : "name", foldedKey(query.service));
     case "txnRead":
       return isLongTxn(tables, query.ops);
+    case "aclTokens":
+    case "aclPolicies":
+    case "aclRoles":
+    case "aclAuthMethods":
+    case "aclBindingRules":
+      return isAclListLong(tables, query);
     default:
       return false;
   }
@@ -119,6 +126,12 @@ export function evaluateLong(tables: Tables, query: Query, sight?: Sight): LongE
       const { answer, ...evaluation } = evaluate<"kvHistory" | "sessions">(tables, query, sight);
       return selecting({ ...evaluation, answer: done(answer) });
     }
+    case "aclTokens":
+    case "aclPolicies":
+    case "aclRoles":
+    case "aclAuthMethods":
+    case "aclBindingRules":
+      return selecting(longAclList(tables.frozen(), query));
     default:
       return undefined;
   }

@@ -8,7 +8,7 @@ import type { Invite } from "../invites/invites.ts";
 import { OrderedMap } from "../structures/ordered-map.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { listedTreesMax, type TreeLimits } from "../types/work-limits.ts";
-import { createAclTables } from "./acl-tables.ts";
+import { copyAclTables, createAclTables } from "./acl-tables.ts";
 import { ChangeLog } from "./change-log.ts";
 import type { Effect } from "./changes.ts";
 import { Journal } from "./journal.ts";
@@ -180,8 +180,8 @@ export class Tables {
   }
 
   /**
-   * The nodes, services, checks and coordinates as they are now, for a read that takes several
-   * turns. O(1). Must not be written to.
+   * The nodes, services, checks, coordinates and ACLs as they are now, for a read that takes
+   * several turns. O(1). Must not be written to.
    */
   frozen(): Tables {
     const copy = new Tables(this.#watches);
@@ -189,6 +189,7 @@ export class Tables {
     copy.services.copy(this.services);
     copy.checks.copy(this.checks);
     copy.coordinates.copy(this.coordinates);
+    copyAclTables(this.acl, copy.acl);
     copy.#indexes = this.#indexes.clone();
     copy.#kvIndex = this.#kvIndex;
     copy.#isFrozen = true;

@@ -1,7 +1,15 @@
 /** The records of ACLs in msgpack, and the names under which Consul's methods carry them. */
-import { readStruct, type StructReader, type StructWriter, writeStruct } from "../acl/structs.ts";
+import {
+  type AclDraft,
+  readDraft,
+  writeDraft,
+  readStruct,
+  type StructReader,
+  type StructWriter,
+  writeStruct,
+} from "../acl/structs.ts";
 import type { AclRecords, AclTable } from "../catalog/acl-records.ts";
-import type { Fields } from "../codec/fields.ts";
+import { Fields } from "../codec/fields.ts";
 import type { Encodable } from "../codec/msgpack.ts";
 import { emptyBytes, fromBase64, toBase64 } from "../types/bytes.ts";
 import type { JsonObject } from "../types/json.ts";
@@ -37,6 +45,20 @@ export function decodeAclRecord<Table extends AclTable>(table: Table, fields: Fi
 }
 
 /**
+ * Clients repeat the expiry of a token that they update. Consul's servers compare it to the
+ * nanosecond, which our records lack. So it travels in a field that only our servers compare.
+ */
+export function encodeDraft(draft: AclDraft): Struct {
+  const { ExpirationTime: expiry = null, ...struct } = writeDraft(draft, wireWriter);
+  return { ...struct, [draft.isNew === true || draft.record.id === "" ? "ExpirationTime" : "KeptExpirationTime"]: expiry };
+}
+
+export function decodeDraft(table: AclTable, fields: Fields): AclDraft {
+  const expiry = fields.value("ExpirationTime") ?? fields.value("KeptExpirationTime");
+  return readDraft(table, wireReader(new Fields(new Map(fields.map).set("ExpirationTime", expiry))));
+}
+
+/**
  * Whether a token is of the kind from before Consul 1.4. It must not be used without its rules,
  * because they may deny what the default policy allows.
  */
@@ -44,7 +66,7 @@ export function isLegacyToken(token: Fields): boolean {
   return token.text("Rules") !== "" || token.text("AccessorID") === "";
 }
 
-export const wireWriter: StructWriter<Encodable> = {
+const wireWriter: StructWriter<Encodable> = {
   time: encodeTime,
   duration: nanoseconds,
   json: encodeJsonObject,
@@ -54,7 +76,7 @@ export const wireWriter: StructWriter<Encodable> = {
   },
 };
 
-export function wireReader(fields: Fields): StructReader {
+function wireReader(fields: Fields): StructReader {
   return {
     text: (name) => fields.text(name),
     texts: (name) => fields.texts(name),

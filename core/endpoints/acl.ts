@@ -1,10 +1,3 @@
-/**
- * The service ACL. This file has the requests of core/api/acl-admin.ts.
- *
- *   acl-reads.ts   queries      acl-resolve.ts   the rights behind a secret      acl-wire.ts   records
- *   acl-questions.ts   authorize, explain, suggest
- */
-import { readDraft, writeDraft } from "../acl/structs.ts";
 import { type AclAdminApi, type AclReplication, type AclRequest, type AclResults, writeReplication } from "../api/acl-admin.ts";
 import { aclTableNames } from "../catalog/acl-tables.ts";
 import { Fields } from "../codec/fields.ts";
@@ -14,7 +7,7 @@ import { unreachable } from "../types/errors.ts";
 import { questionCall, questionHandlers } from "./acl-questions.ts";
 import { aclReadHandlers } from "./acl-reads.ts";
 import { type GrantsSource, ownTokenCall, ownTokenHandler, resolveHandler } from "./acl-resolve.ts";
-import { decodeAclRecord, encodeAclRecord, wireNames, wireReader, wireWriter } from "./acl-wire.ts";
+import { decodeAclRecord, decodeDraft, encodeDraft, encodeAclRecord, wireNames } from "./acl-wire.ts";
 import { type Call, type NamedHandler, readCall, refusing, type Served, writeCall } from "./method.ts";
 import { decodeQueryOptions } from "./query-options.ts";
 import { encodeMap, encodeTime, indexField, timeField } from "./wire-values.ts";
@@ -29,7 +22,7 @@ export function aclCall(request: AclRequest, secret = ""): Call<unknown> {
   switch (request.kind) {
     case "put": {
       const { one, draft } = wireNames[request.table];
-      const args = { [draft]: writeDraft(request, wireWriter), Create: request.isNew === true };
+      const args = { [draft]: encodeDraft(request), Create: request.isNew === true };
       return writeCall(`ACL.${one}Set`, args, (reply) => decodeAclRecord(request.table, new Fields(reply)));
     }
     case "delete": {
@@ -107,14 +100,14 @@ function requestHandlers(admin: AclAdminApi): readonly NamedHandler[] {
       return [
         handler(
           `${one}Set`,
-          (args) => ({ kind: "put", ...readDraft(table, wireReader(args.fields(draft))), isNew: args.flag("Create") }),
+          (args) => ({ kind: "put", ...decodeDraft(table, args.fields(draft)), isNew: args.flag("Create") }),
           (record) => encodeAclRecord(table, record),
         ),
-        // Consul's agents expect a text or a flag, and ignore it. Nil fits both.
+        // Consul's agents expect a text or a flag, and ignore it.
         handler(
           `${one}Delete`,
           (args) => ({ kind: "delete", table, id: args.text(id) }),
-          () => null,
+          () => (table === "authMethods" || table === "bindingRules" ? true : ""),
         ),
       ];
     }),

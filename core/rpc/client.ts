@@ -294,6 +294,7 @@ const codes: readonly (readonly [text: string, code: ErrorCode])[] = [
   ["No cluster leader", "no-leader"],
   ["No path to datacenter", "no-datacenter"],
   ["Permission denied", "permission-denied"],
+  ["ACL bootstrap no longer allowed", "permission-denied"],
   ["ACL not found", "permission-denied"],
   ["RPC rate limit exceeded", "rate-limited"],
   ["too many unfinished messages", "rate-limited"],

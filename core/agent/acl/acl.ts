@@ -13,6 +13,7 @@
  */
 import { anonymous, type Caller } from "../../acl/acl.ts";
 import { unknownToken } from "../../acl/denial.ts";
+import type { AclApi } from "../../api/acl.ts";
 import type { AclAdminApi, AclReplication, AclRequest, AclRequestOf, AclResults } from "../../api/acl-admin.ts";
 import type { Consistency, ReadOptions, StoreApi } from "../../api/store.ts";
 import type { AclCommand, AclFields, AclRecords, AclTable, Grants, TokenRecord } from "../../catalog/acl-records.ts";
@@ -22,6 +23,7 @@ import { aclCall } from "../../endpoints/acl.ts";
 import { type Call, refused } from "../../endpoints/method.ts";
 import type { Runtime } from "../../ports/mod.ts";
 import { AgentError, messageOf, unreachable } from "../../types/errors.ts";
+import { tokenForElsewhere } from "../guard/elsewhere.ts";
 import type { Logins } from "../login/login.ts";
 import { bootstrap, type BootstrapGround } from "./bootstrap.ts";
 import { checkedDraft, type DraftGround } from "./drafts.ts";
@@ -31,6 +33,7 @@ import { find, findBySecret, globalManagement } from "./records.ts";
 import { clonedToken } from "./tokens.ts";
 
 export interface AclAdminOptions extends Omit<DraftGround, "logins">, BootstrapGround, QuestionGround {
+  readonly acl: AclApi;
   readonly runtime: Runtime;
   /** The store without its guard. */
   readonly store: Pick<StoreApi, "write"> & { fresh(consistency: Consistency): Promise<void> };
@@ -139,10 +142,8 @@ export class AclAdmin implements AclAdminApi {
     return table !== undefined;
   }
 
-  /** The secret of a local token never leaves its datacenter (CVE-2020-13170). */
-  #forward(datacenter: string, request: AclRequest, options: Partial<ReadOptions>): Promise<unknown> {
-    const { token: given = "" } = options;
-    const token = findBySecret(this.#options, given)?.isLocal === true ? "" : given;
+  async #forward(datacenter: string, request: AclRequest, options: Partial<ReadOptions>): Promise<unknown> {
+    const token = await tokenForElsewhere(this.#options.acl, options.token);
     return this.#options.datacenters.store(datacenter).call(aclCall(request, token), { ...options, datacenter, token });
   }
 

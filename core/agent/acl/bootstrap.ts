@@ -10,6 +10,7 @@ import { checkChosenId } from "./tokens.ts";
 
 export interface BootstrapGround extends Ground {
   readonly storage: Pick<Storage, "files">;
+  readonly aclDuties: { initialise(): Promise<void> };
   readonly logger: Logger;
 }
 
@@ -23,11 +24,13 @@ export async function bootstrap(
   write: (command: AclCommand) => Promise<unknown>,
 ): Promise<string> {
   const { catalog, storage, logger } = ground;
+  // A stranger must not overtake the management token of the configuration at a new leader.
+  await ground.aclDuties.initialise();
   const resetIndex = catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" }).answer;
   if (resetIndex !== 0) {
     const given = Number.parseInt(text((await storage.files.get(resetFile)) ?? emptyBytes), 10) || 0;
     const fault = bootstrapFault(given, resetIndex);
-    if (given === 0) throw new AgentError("permission-denied", { message: `Permission denied: ${fault}` });
+    if (given === 0) throw new AgentError("permission-denied", { message: fault });
     if (given !== resetIndex) throw refused(fault);
   }
   checkChosenId(ground, "SecretID", secret);

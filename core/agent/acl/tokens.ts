@@ -8,6 +8,7 @@ import { refused } from "../../endpoints/method.ts";
 import { formatDuration } from "../../go/duration.ts";
 import { goQuote } from "../../go/text.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
+import { hasExpired } from "../guard/callers.ts";
 import { find, findBySecret, type Ground, hashed, newToken, reservedPrefix } from "./records.ts";
 import { checkedLinks, checkedSources } from "./sources.ts";
 
@@ -91,5 +92,5 @@ function rightsOf(ground: Ground, token: Token) {
 
 function findValid(ground: Ground, id: string): TokenRecord | undefined {
   const token = find(ground, "tokens", id);
-  return token?.expires !== undefined && token.expires <= ground.clock.wall() ? undefined : token;
+  return hasExpired(token, ground.clock) ? undefined : token;
 }

@@ -8,6 +8,7 @@ import type { Logger, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { find, findBySecret, globalManagement, type Ground, hashed, managementToken, newToken } from "../acl/records.ts";
+import { hasExpired } from "../guard/callers.ts";
 import type { AclReplicator } from "./acl-replication.ts";
 import type { LedGroup } from "./led-group.ts";
 
@@ -40,7 +41,7 @@ export class AclDuties {
     const ground = this.#options;
     const { config, catalog, crypto, group, logger } = ground;
     if (!config.acl.isEnabled || !isPrimary(config)) return;
-    // All are proposed in one turn, so that they enter the log before any request to this leader.
+    // All are proposed in one turn, so that no request comes between them.
     const writes: Promise<unknown>[] = [];
     if (find(ground, "policies", globalManagement.id) === undefined)
       writes.push(group.write({ kind: "aclPut", table: "policies", index: 0, record: hashed(crypto, globalManagement) }));
@@ -91,7 +92,7 @@ export class AclDuties {
     const { clock, group, logger } = this.#options;
     this.#timer = undefined;
     this.#isReaping = true;
-    const expired = this.#expiring(reapedMax).filter(({ expires }) => expires !== undefined && expires <= clock.wall());
+    const expired = this.#expiring(reapedMax).filter((token) => hasExpired(token, clock));
     if (expired.length > 0) logger.log("info", "deleting expired ACL tokens", { amount: expired.length });
     try {
       await Promise.all(expired.map(({ id }) => group.write({ kind: "aclDelete", table: "tokens", id })));

@@ -330,7 +330,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   state.onApplied((command, result) => duties.onApplied(command, result));
 
   const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard };
-  return { ...core, shared, sessions, store, autopilot, health, duties, replication };
+  return { ...core, shared, sessions, store, autopilot, health, duties, aclDuties, replication };
 }
 
 /** Builds what others use: plugins, operators, and callers on the server port. */

@@ -24,6 +24,7 @@ import type { EpochMillis } from "../../../core/types/ids.ts";
 import type { Json, JsonObject } from "../../../core/types/json.ts";
 import { fields, flag, list, number, text, texts } from "../bodies.ts";
 import { Refusal } from "../reply.ts";
+import { timeJson, zeroTime } from "../times.ts";
 
 export function recordJson<Table extends AclTable>(table: Table, record: AclRecords[Table]): JsonObject {
   return writeStruct(table, record, jsonWriter);
@@ -34,13 +35,6 @@ export function listedJson(table: AclTable, record: AclRecords[AclTable]): JsonO
   const { Rules: _rules, Config: _config, ...listed } = recordJson(table, record);
   if (!("rules" in record)) return listed;
   return { ID: record.id, Name: record.name, Description: record.description, Datacenters: null, ...listed };
-}
-
-const zeroTime = "0001-01-01T00:00:00Z";
-
-/** RFC 3339 as Go writes it. */
-export function timeJson(time: EpochMillis | undefined): string {
-  return time === undefined ? zeroTime : new Date(time).toISOString().replace(/\.?0*Z$/, "Z");
 }
 
 const jsonWriter: StructWriter<Json> = {

@@ -4,14 +4,16 @@ import { type AclDraft, readDraft } from "../../../core/acl/structs.ts";
 import { type AclRequest, writeReplication } from "../../../core/api/acl-admin.ts";
 import type { AclTable } from "../../../core/catalog/acl-records.ts";
 import { jsonInOrder } from "../../../core/go/json-write.ts";
+import { AgentError } from "../../../core/types/errors.ts";
 import type { Json, StringMap } from "../../../core/types/json.ts";
 import { jsonBodyBytesMax } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Method, Route } from "../extension.ts";
 import { isPretty, readParameters, refuseNamespace, writeOptions } from "../query.ts";
-import { jsonReply, textReply } from "../reply.ts";
+import { jsonReply, Refusal, textReply } from "../reply.ts";
 import { metaHeaders } from "../shared.ts";
-import { badRequest, bootstrapBody, decodeBody, loginBody, recordBodies, recordJson, timeJson } from "./acl-json.ts";
+import { timeJson } from "../times.ts";
+import { badRequest, bootstrapBody, decodeBody, loginBody, recordBodies, recordJson } from "./acl-json.ts";
 import { readExpanded, readList, readRecord } from "./acl-reads.ts";
 
 /** A table with its paths, and with the words that Consul's errors have for it. */
@@ -146,7 +148,11 @@ async function self(context: ApiContext, request: HttpRequest): Promise<HttpRepl
 async function bootstrap(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const body = await request.body(jsonBodyBytesMax);
   const secret = body.length === 0 ? "" : decodeBody(body, bootstrapBody, "Request decoding failed").text("BootstrapSecret");
-  const token = await perform(context, request, { kind: "bootstrap", secret });
+  const token = await perform(context, request, { kind: "bootstrap", secret }).catch((error: unknown) => {
+    // In Consul, the agent adds these words, and not the server.
+    const isUsedUp = error instanceof AgentError && error.code === "permission-denied";
+    throw isUsedUp ? new Refusal(403, `Permission denied: ${error.message}`) : error;
+  });
   return reply(context, request, { ID: token.secret, ...recordJson("tokens", token) });
 }
 

@@ -25,6 +25,7 @@ import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import { isPretty, readParameters, writeOptions } from "../query.ts";
 import { booleanReply, jsonBody, jsonReply, Refusal, textReply } from "../reply.ts";
+import { timeJson } from "../times.ts";
 import { notSupported } from "./unbuilt.ts";
 
 export function autopilotRoutes(context: ApiContext): readonly Route[] {
@@ -186,6 +187,5 @@ function stateJson(server: ServerHealth, meta: StringMap): string {
 
 /** Writes a time in whole seconds, or Go's zero time for undefined. */
 function timeOf(time: number | undefined): string {
-  if (time === undefined) return "0001-01-01T00:00:00Z";
-  return new Date(Math.round(time / 1000) * 1000).toISOString().replace(".000Z", "Z");
+  return timeJson(time && Math.round(time / 1000) * 1000);
 }

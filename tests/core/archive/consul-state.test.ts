@@ -29,7 +29,7 @@ async function captured(): Promise<Bytes> {
 async function translated(state: Bytes): Promise<Bytes> {
   const survey = await surveyConsulState(sourceOf(state));
   const frames: Bytes[] = [];
-  for await (const frame of translateConsulState(sourceOf(state), survey)) frames.push(frame);
+  for await (const frame of translateConsulState(sourceOf(state), survey, createCrypto())) frames.push(frame);
   return concat(frames);
 }
 

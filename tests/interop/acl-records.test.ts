@@ -1,0 +1,101 @@
+/** The records of ACLs beside Consul 1.8.7: the same answers, mixed pools, and its archives. */
+import { after } from "node:test";
+import { type Fetch, managementSecret } from "../support/acl.ts";
+import { type AclJson, aclApi, checkEveryRecord, trustedLogin } from "../support/acl-api.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { askBoth } from "./differential/ask-both.ts";
+import { eventually, findPeer } from "./peers.ts";
+
+const found = findPeer("consul");
+const skip = "missing" in found ? found.missing : false;
+if (skip !== false) console.log(`SKIPPED: ${skip}`);
+const consul = "path" in found ? found.path : "";
+
+const aclFlag = (...kinds: readonly string[]): string =>
+  `-hcl=primary_datacenter = "dc1" acl { enabled = true default_policy = "deny" enable_token_replication = true
+    tokens { ${kinds.map((kind) => `${kind} = "${managementSecret}"`).join(" ")} } }`;
+const fetchOf =
+  (agent: RunningAgent): Fetch =>
+  (path, init) =>
+    fetch(`http://127.0.0.1:${agent.ports.http}${path}`, init);
+const apiOf = (agent: RunningAgent) => aclApi(fetchOf(agent));
+
+describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () => {
+  const servers = askBoth({
+    consul,
+    cases: "acl/records.txt",
+    flags: [aclFlag("master", "default"), "-hcl=connect { enabled = false }"],
+    ignored: /(?<="Hash": ?")[\w+/]{43}=|^(X-Consul-Default-Acl-Policy|Content-Length):.*\n/gim,
+  });
+  const theirs = () => servers()[0] as RunningAgent;
+  const ours = () => servers()[1] as RunningAgent;
+  const others: RunningAgent[] = [];
+  after(() => Promise.all(others.map((agent) => agent.stop())));
+
+  async function start(command: string, args: readonly string[]): Promise<RunningAgent> {
+    const common = ["-bind=127.0.0.1", "-grpc-port=-1", "-hcl=disable_update_check = true", aclFlag("agent", "replication")];
+    const agent = await RunningAgent.start({ command, args: [...common, ...args], ready: /running/ });
+    others.push(agent);
+    await eventually(
+      "it knows tokens",
+      () => apiOf(agent)("GET token/self").then(() => true),
+      () => agent.output,
+    );
+    return agent;
+  }
+
+  for (const [title, command, server] of [
+    ["its client under our server", consul, ours],
+    ["our client under its server", consulPath, theirs],
+  ] as const)
+    it(`${title} manages all records, and resolves a token through its role`, async () => {
+      const client = await start(command, [
+        "-node=client",
+        `-data-dir=${temporaryFolder()}`,
+        `-join=127.0.0.1:${server().ports.serfLan}`,
+      ]);
+      const call = apiOf(client);
+      await checkEveryRecord(call, "mixed");
+      await call("PUT policy", { Name: "agent", Rules: 'agent "client" { policy = "read" }' });
+      await call("PUT role", { Name: "agent", Policies: [{ Name: "agent" }] });
+      const { SecretID } = await call("PUT token", { Roles: [{ Name: "agent" }] });
+      const status = async (secret: string) => (await client.request("GET", `/v1/agent/self?token=${secret}`)).status;
+      assert.deepEqual([await status(SecretID), await status(""), await status("unknown")], [200, 403, 403]);
+    });
+
+  it("its secondary datacenter follows our primary one, and sends its writes there", async () => {
+    const flags = ["-dev", "-datacenter=dc2", "-hcl=connect { enabled = false }", `-join-wan=127.0.0.1:${ours().ports.serfWan}`];
+    const secondary = await start(consul, flags);
+    const [there, here] = [apiOf(secondary), apiOf(ours())];
+    const arrives = (path: string) =>
+      eventually(
+        `${path} arrives`,
+        async () => (await there(`GET ${path}`))["Hash"] === (await here(`GET ${path}`))["Hash"],
+        () => secondary.output,
+      );
+    const { ID } = await there("PUT policy", { Name: "far", Rules: 'operator = "read"' });
+    const token = await there("PUT token", { Policies: [{ ID }] });
+    await Promise.all([arrives(`policy/${ID}`), arrives(`token/${token.AccessorID}`)]);
+    await here(`PUT token/${token.AccessorID}`, {});
+    await arrives(`token/${token.AccessorID}`);
+    assert.equal((await there("GET token/self", undefined, token.SecretID))["Policies"], undefined);
+  });
+
+  it("its archive brings all records, names legacy tokens, and keeps the bootstrap used up", async () => {
+    const [from, to] = [apiOf(theirs()), apiOf(ours())];
+    const login = await trustedLogin(from, "moved");
+    const token = await from("POST login", login);
+    await from("PUT create", { ID: "old", Type: "client", Rules: 'key "" { policy = "deny" }' });
+    const file = `${temporaryFolder()}/archive`;
+    assert.equal((await theirs().consul(["snapshot", "save", file])).code, 0);
+    assert.match((await ours().consul(["snapshot", "restore", file])).stderr, /legacy ACL tokens/);
+    assert.equal((await ours().consul(["snapshot", "restore", "-partial", file])).stderr, "");
+    for (const path of ["policies", "roles", "binding-rules", "auth-method/moved"])
+      assert.deepEqual(await to<AclJson[]>(`GET ${path}`), await from(`GET ${path}`));
+    assert.equal((await to("GET token/self", undefined, token.SecretID)).AccessorID, token.AccessorID);
+    assert.deepEqual((await to("POST login", login))["ServiceIdentities"], [{ ServiceName: "web" }]);
+    await assert.rejects(to("GET token/self", undefined, "old"), /403/);
+    await assert.rejects(to("PUT bootstrap"), /403 .*no longer allowed/);
+  });
+});

@@ -1,0 +1,167 @@
+/** Managing ACLs through embedded agents. tests/interop/acl-records.test.ts has Consul's texts. */
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type Address, formatAddress } from "../../core/ports/mod.ts";
+import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
+import { type AclCall, type AclJson, aclApi, checkEveryRecord, trustedLogin } from "../support/acl-api.ts";
+import { createAgent, createCluster } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+
+type Agent = Awaited<ReturnType<typeof createAgent>>;
+
+async function withAgent(
+  act: (call: AclCall, agent: Agent) => Promise<void>,
+  options: Parameters<typeof createAgent>[0] = {},
+): Promise<void> {
+  const agent = await createAgent({ listen: "none", config: aclConfig, ...options });
+  try {
+    await act(aclApi(agent.fetch), agent);
+  } finally {
+    await agent.stop();
+  }
+}
+
+describe("the records of ACLs", () => {
+  it("are managed through every member, and an update never brings a deleted token back", async () => {
+    const cluster = await createCluster({ servers: 2, clients: 1, config: aclConfig });
+    try {
+      const leader = aclApi((await cluster.leader()).fetch);
+      for (const member of [...cluster.servers, ...cluster.clients]) {
+        const call = aclApi(member.fetch);
+        await checkEveryRecord(call, member.name);
+        const path = `token/${(await call("PUT token", {})).AccessorID}`;
+        await assert.rejects(call(`PUT ${path}`, { ExpirationTime: "2099-01-01T00:00:00Z" }), /Cannot change expiration/);
+        const updates = () => ["a", "b", "c"].map((text) => call(`PUT ${path}`, { Description: text }));
+        await Promise.all(updates());
+        await Promise.allSettled([leader(`DELETE ${path}`), ...updates()]);
+        await assert.rejects(call(`GET ${path}`), /404 Requested token does not exist: ACL not found/);
+      }
+    } finally {
+      await cluster.stop();
+    }
+  });
+
+  it("stay in the primary datacenter if a secondary one does not replicate tokens", () =>
+    withAgent(
+      (atPrimary, primary) =>
+        withAgent(
+          async (call, secondary) => {
+            await secondary.cluster.join([formatAddress(primary.api.addresses("serf_wan")[0] as Address)], "wan");
+            const token = await call("PUT token", {});
+            assert.deepEqual(await atPrimary(`GET token/${token.AccessorID}`), token);
+            assert.deepEqual(await call("GET tokens"), await atPrimary("GET tokens"));
+            assert.deepEqual(await atPrimary(`GET token/${token.AccessorID}?dc=dc2`), token);
+            assert.deepEqual(await call("GET token/self", undefined, token.SecretID), token);
+            await assert.rejects(call("PUT token", { Local: true }), /Local tokens are disabled/);
+            await assert.rejects(call("POST login", { AuthMethod: "m" }), /Token replication is required/);
+            await assert.rejects(call("PUT bootstrap"), /bootstrap in the primary datacenter/);
+            await call(`DELETE token/${token.AccessorID}`);
+            await assert.rejects(atPrimary(`GET token/${token.AccessorID}`), /404/);
+          },
+          {
+            listen: "random",
+            config: { acl: { enabled: true, default_policy: "deny" }, datacenter: "dc2", primary_datacenter: "dc1" },
+          },
+        ),
+      { listen: "random" },
+    ));
+
+  it("are bootstrapped once, and again with the reset index in the data directory", async () => {
+    const dataDir = mkdtempSync(join(tmpdir(), "bootstrap-"));
+    const file = join(dataDir, "acl-bootstrap-reset");
+    await withAgent(
+      async (call) => {
+        await assert.rejects(call("PUT bootstrap", { BootstrapSecret: "weak" }), /not a valid UUID/);
+        const first = await call("PUT bootstrap", { BootstrapSecret: managementSecret });
+        assert.deepEqual([first.ID, first.SecretID], [managementSecret, managementSecret]);
+        // A refusal must not tell whether a guessed secret exists.
+        await assert.rejects(
+          call("PUT bootstrap", { BootstrapSecret: managementSecret }),
+          new RegExp(`403 .*reset index: ${first["CreateIndex"]}`),
+        );
+        writeFileSync(file, "999");
+        await assert.rejects(call("PUT bootstrap"), /500 Invalid bootstrap reset index \(specified 999/);
+        writeFileSync(file, `${first["CreateIndex"]}\n`);
+        const rivals = await Promise.allSettled([call("PUT bootstrap"), call("PUT bootstrap")]);
+        assert.deepEqual(rivals.map(({ status }) => status).sort(), ["fulfilled", "rejected"]);
+        assert.equal(existsSync(file), false);
+        assert.equal((await call<unknown[]>("GET tokens")).length, 3);
+      },
+      { dataDir, config: { acl: { enabled: true } } },
+    ).finally(() => rmSync(dataDir, { recursive: true }));
+  });
+
+  it("show a token with its roles and all their policies", () =>
+    withAgent(async (call) => {
+      const policy = await call("PUT policy", { Name: "p", Rules: 'acl = "read"' });
+      const templated = [{ TemplateName: "builtin/service", TemplateVariables: { Name: "web" } }];
+      const role = await call("PUT role", { Name: "r", Policies: [{ Name: "p" }], TemplatedPolicies: templated });
+      assert.deepEqual(role["TemplatedPolicies"], templated);
+      const token = await call("PUT token", { Roles: [{ Name: "r" }], Policies: [{ Name: "p" }] });
+      const shown = await call(`GET token/${token.AccessorID}?expanded=true`, undefined, token.SecretID);
+      assert.deepEqual([shown["ExpandedPolicies"], shown["ExpandedRoles"], shown.SecretID], [[policy], [role], "<hidden>"]);
+    }));
+
+  it("hide the secrets in a long list, and the placeholder is no secret (CVE-2019-8336)", () =>
+    withAgent(async (call, agent) => {
+      const reader = await tokenWith(agent.fetch, 'acl = "read"');
+      const clone = { kind: "clone", id: (await call("PUT token", {})).AccessorID, description: "" } as const;
+      await Promise.all(Array.from({ length: 300 }, () => agent.api.aclAdmin.perform(clone, { token: managementSecret })));
+      const secrets = async (secret: string) =>
+        new Set((await call<AclJson[]>("GET tokens", undefined, secret)).map((token) => token.SecretID));
+      assert.equal((await secrets(managementSecret)).size, 304);
+      assert.deepEqual([...(await secrets(reader))], ["<hidden>"]);
+      await assert.rejects(call("PUT token", { SecretID: "<hidden>" }), /not a valid UUID/);
+      await assert.rejects(call("GET token/self", undefined, "<hidden>"), /403 ACL not found/);
+    }));
+
+  it("have another hash after each change (CVE-2020-12797), and the same index without one", () =>
+    withAgent(async (call) => {
+      await call("PUT role", { Name: "r" });
+      const path = `PUT token/${(await call("PUT token", {})).AccessorID}`;
+      const bodies = [
+        {},
+        { Description: "d" },
+        { Policies: [{ Name: "global-management" }] },
+        { Roles: [{ Name: "r" }] },
+        { ServiceIdentities: [{ ServiceName: "ab" }] },
+        { ServiceIdentities: [{ ServiceName: "a", Datacenters: ["b"] }] },
+        { NodeIdentities: [{ NodeName: "a", Datacenter: "b" }] },
+        { TemplatedPolicies: [{ TemplateName: "builtin/dns" }] },
+      ];
+      const hashes = new Set();
+      for (const body of bodies) {
+        const changed = await call(path, body);
+        assert.deepEqual(await call(path, changed), changed);
+        hashes.add(changed["Hash"]);
+      }
+      assert.equal(hashes.size, bodies.length);
+    }));
+
+  it("are refused if they are too large, would publish a secret, or would give a login nothing", () =>
+    withAgent(async (call) => {
+      const id = crypto.randomUUID();
+      const login = await trustedLogin(call, "m", { BindType: "role", BindName: "missing" });
+      const refusals = [
+        ["PUT token", { Description: "x".repeat(600_000) }, /413 /],
+        ["PUT token", { ServiceIdentities: Array(1001).fill({ ServiceName: "a" }) }, /the limit is 1000/],
+        ["PUT token", { AccessorID: id, SecretID: id }, /must differ/],
+        ["PUT token", { ExpirationTime: "tomorrow" }, /400 .*RFC 3339/],
+        ["PUT token", { ExpirationTTL: 1e300 }, /400 /],
+        ["PUT create", {}, /410 .*removed/],
+        ["POST login", { ...login, Meta: { a: "x".repeat(5000) } }, /at most 4096/],
+        ["POST login", login, /403 Permission denied/],
+      ] as const;
+      for (const [line, body, refusal] of refusals) await assert.rejects(call(line, body), refusal);
+    }));
+
+  it("use the agent's default token, but no stranger can log it out", () =>
+    withAgent(async (call, agent) => {
+      await assert.rejects(call("GET token/self", undefined, ""), /403 ACL not found/);
+      const token = await call("POST login", await trustedLogin(call, "m"));
+      await agent.api.tokens.set("default", token.SecretID);
+      await assert.rejects(call("POST logout", undefined, ""), /403 ACL not found/);
+      assert.deepEqual(await call("GET token/self", undefined, ""), token);
+    }));
+});
