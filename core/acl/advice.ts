@@ -3,7 +3,7 @@ import type { Steps } from "../types/steps.ts";
 import type { Permission, Rule } from "./access.ts";
 import type { Caller } from "./acl.ts";
 import { mergeRules, subjectOf, withImpliedIntentions } from "./compile.ts";
-import { countsIn, type Source, sourcesOf } from "./grants.ts";
+import { countsIn, rulesOf, type Source, sourcesOf } from "./grants.ts";
 import { type Explanation, questionOf, type Suggestion } from "./questions.ts";
 import { permits } from "./rule-index.ts";
 import { rulesText } from "./rule-text.ts";
@@ -25,7 +25,7 @@ export class Advice {
     this.#subject = subject;
     this.#counting = sources.filter((source) => countsIn(source, datacenter));
     this.#elsewhere = sources.filter((source) => !countsIn(source, datacenter));
-    const merged = mergeRules(this.#counting.flatMap(({ rules }) => rules ?? []));
+    const merged = mergeRules(subject.grants === undefined ? [] : rulesOf(subject.grants, datacenter));
     this.#written = new Map(merged.map((rule) => [subjectOf(rule), rule]));
     this.#effective = [...merged.filter(({ resource }) => resource !== "intention"), ...withImpliedIntentions(merged)];
   }
@@ -65,7 +65,8 @@ export class Advice {
     const isImplied = (rule: Rule): boolean =>
       this.#asWritten(rule) === undefined && trees.some((tree) => tree !== rule && covers(tree, rule));
     const rules = merged.filter((rule) => !isImplied(rule));
-    const Notes = [...this.#unreadable(), ...this.#obstacles(rules)];
+    const unreadable = this.#unreadable();
+    const Notes = unreadable.length > 0 ? unreadable : this.#obstacles(rules);
     if (rules.some(({ resource, level }) => resource === "acl" && level === "write")) {
       Notes.push('With acl = "write", the token can give itself every other right.');
     }

@@ -47,6 +47,7 @@ function verbsOf<Verb extends string>(module: () => Promise<{ readonly commands:
   return (verb: Verb) => async () => (await module()).commands[verb];
 }
 
+const advice = verbsOf(() => import("./commands/acl-advice.ts"));
 const authMethod = verbsOf(() => import("./commands/acl-auth-method.ts"));
 const bindingRule = verbsOf(() => import("./commands/acl-binding-rule.ts"));
 const policy = verbsOf(() => import("./commands/acl-policy.ts"));
@@ -69,6 +70,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["do
   ["acl binding-rule read", "Show a binding rule", bindingRule("read")],
   ["acl binding-rule update", "Change a binding rule", bindingRule("update")],
   ["acl bootstrap", "Make the first management token", () => load(import("./commands/acl-bootstrap.ts"))],
+  ["acl explain", "Tell why a token may, or may not, do something", advice("explain")],
   ["acl policy", "Sets of rules", "group"],
   ["acl policy create", "Create a policy", policy("create")],
   ["acl policy delete", "Delete a policy", policy("delete")],
@@ -82,6 +84,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["do
   ["acl role read", "Show a role", role("read")],
   ["acl role update", "Change a role", role("update")],
   ["acl set-agent-token", "Give the agent a token for its own work", () => load(import("./commands/acl-set-agent-token.ts"))],
+  ["acl suggest", "Draft a policy from the latest denials of a token", advice("suggest")],
   ["acl templated-policy", "Built-in policies that take a name", "group"],
   ["acl templated-policy list", "List templated policies", templatedPolicy("list")],
   ["acl templated-policy preview", "Show the rules that a templated policy stands for", templatedPolicy("preview")],

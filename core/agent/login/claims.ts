@@ -22,7 +22,8 @@ export function checkClaims(claims: JsonObject, expected: Expectations, now: Epo
   const end = timeOf(claims, "exp");
   if (issued === 0 && start === 0 && end === 0) refuse("no issue time, notbefore, or expiration time encoded in token");
   const audiences = listOf(valueAt(claims, "aud"));
-  if (audiences.length > 0 && expected.audiences.length === 0) refuse("audience claim found in JWT but no audiences are bound");
+  if (audiences.length > 0 && expected.audiences.length === 0)
+    refuse("error validating claims: audience claim found in JWT but no audiences are bound");
   if (expected.issuers.some((issuer) => issuer !== valueAt(claims, "iss"))) invalid("invalid issuer claim (iss)");
   if (now + expected.clockSkew < (start || issued || end - expected.notBeforeLeeway)) invalid("token not valid yet (nbf)");
   if (now - expected.clockSkew > (end || Math.max(issued, start) + expected.expirationLeeway)) invalid("token is expired (exp)");

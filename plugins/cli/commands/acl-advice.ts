@@ -1,0 +1,93 @@
+/** `consul acl explain` and `consul acl suggest`, which Consul does not have. */
+import { type Fields, fieldsOf, listOf, textFlag, textOf } from "../acl/acl.ts";
+import { block, labelled, printer, printFlags } from "../acl/print.ts";
+import { openApi } from "../api/api.ts";
+import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
+import { type Call, CommandError, defineCommand, orFail, refuseArguments } from "../command.ts";
+
+const flags = {
+  "accessor-id": textFlag("Ask about this token instead of your own. Needs acl:read.", "id"),
+  format: printFlags.format,
+  ...clientFlags,
+  datacenter: clientAndServerFlags.datacenter,
+} as const;
+
+const explain = defineCommand({
+  usage: "consul acl explain [options] RESOURCE:ACCESS [NAME]",
+  description:
+    "Tells whether a token has a permission, which rule of which policy decided, and which rule would allow it. " +
+    "Give the permission as a denial names it.\n\nThe exit code is 0 if the token has the permission, and 2 if it does not.",
+  examples: [
+    { purpose: "Find out why a key cannot be written", line: "consul acl explain key:write app/config" },
+    { purpose: "Ask about another token", line: "consul acl explain -accessor-id=$ACCESSOR service:write web" },
+  ],
+  flags,
+  flagsAnywhere: true,
+  async run(call) {
+    const [permission = "", segment = ""] = call.args;
+    const [, resource, access] = /^([^:]+):(.+)$/.exec(permission) ?? [];
+    if (resource === undefined || access === undefined || call.args.length > 2) {
+      throw new CommandError("Name one permission, such as `key:write app/config` or `operator:read`.");
+    }
+    const { Allow } = await report(call, "explain", { resource, access, segment }, explanationLines);
+    return Allow === true ? 0 : 2;
+  },
+});
+
+const suggest = defineCommand({
+  usage: "consul acl suggest [options]",
+  description:
+    "Prints the smallest policy that allows what this agent and the servers have denied to a token in the last hour.\n\n" +
+    "Read it before you apply it: the holder of the token chose what to ask for.",
+  examples: [{ purpose: "Draft a policy for a token", line: "consul acl suggest -accessor-id=$ACCESSOR > missing.hcl" }],
+  flags,
+  async run(call) {
+    refuseArguments(call.args);
+    await report(call, "suggest", {}, suggestionLines);
+    return 0;
+  },
+});
+
+export const commands = { explain, suggest };
+
+async function report(
+  call: Call<typeof flags>,
+  verb: string,
+  query: Record<string, string>,
+  show: (answer: Fields) => readonly string[],
+): Promise<Fields> {
+  const print = printer({ ...call, flags: { ...call.flags, meta: false } });
+  const asked = (await openApi(call)).getJson(`/v1/acl/${verb}`, { ...query, accessor: call.flags["accessor-id"] });
+  const answer = fieldsOf(await orFail(`Failed to ${verb}`, asked));
+  print(answer, show);
+  return answer;
+}
+
+const labelWidth = 13;
+
+function explanationLines({ AccessorID, Allow, Reason, Rule, Sources, WouldAllow, Notes }: Fields): readonly string[] {
+  const sources = listOf(Sources).map(({ Kind, Name, Role }) => `${Kind} "${Name}"${Role ? ` of role "${Role}"` : ""}`);
+  return [
+    ...labelled(labelWidth, {
+      Decision: Allow === true ? "allowed" : "denied",
+      AccessorID,
+      Reason,
+      Rule: Rule || undefined,
+      From: sources.length > 0 ? sources : undefined,
+    }),
+    ...block("This would allow it", linesOf(WouldAllow)),
+    ...block("Notes", linesOf(Notes)),
+  ];
+}
+
+/** The whole output is a valid policy. */
+function suggestionLines({ AccessorID, Rules, Notes }: Fields): readonly string[] {
+  const title = Rules
+    ? `Rules that the token ${AccessorID} lacked in the last hour.`
+    : `No denial of the last hour still applies to the token ${AccessorID}.`;
+  return [...[title, ...linesOf(Notes)].map((line) => `# ${line}`), ...linesOf(Rules)];
+}
+
+function linesOf(texts: Fields[string] | undefined): readonly string[] {
+  return (Array.isArray(texts) ? texts : [texts]).flatMap((text) => (text ? textOf(text).split("\n") : []));
+}

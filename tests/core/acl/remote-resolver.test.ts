@@ -1,0 +1,134 @@
+import { webCrypto } from "../../../adapters/web/crypto.ts";
+import { RemoteResolver } from "../../../core/agent/guard/remote-resolver.ts";
+import type { Grants } from "../../../core/catalog/acl-records.ts";
+import type { AclConfig } from "../../../core/config/acl.ts";
+import { AgentError, type ErrorCode } from "../../../core/types/errors.ts";
+import { grantsWith } from "../../support/acl-grants.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { settle, VirtualClock } from "../../support/virtual-clock.ts";
+
+const secret = "secret-t";
+const ttl = 30_000;
+
+function resolving(more: Partial<AclConfig> = {}) {
+  const clock = new VirtualClock();
+  const servers = {
+    grants: grantsWith(['operator = "read"']) as Grants | undefined,
+    failure: undefined as ErrorCode | "silence" | undefined,
+    asked: 0,
+  };
+  const acl = {
+    defaultPolicy: "deny",
+    downPolicy: "extend-cache",
+    tokenTtl: ttl,
+    policyTtl: ttl,
+    roleTtl: ttl,
+    ...more,
+  } as AclConfig;
+  const fetch = async (given: string) => {
+    servers.asked++;
+    if (servers.failure === "silence") return new Promise<never>(() => {});
+    if (servers.failure !== undefined) throw new AgentError(servers.failure, { message: "down" });
+    return given === secret ? structuredClone(servers.grants) : undefined;
+  };
+  const resolver = new RemoteResolver({ clock, crypto: webCrypto, config: { acl, datacenter: "dc1" }, fetch });
+  /** The caller's level for "operator", or the code of the error. */
+  const level = (given = secret) =>
+    resolver.resolve(given).then(
+      ({ access }) => (["write", "read"] as const).find((action) => access.allows("operator", action)),
+      (error: AgentError) => error.code,
+    );
+  return { clock, servers, resolver, level };
+}
+
+describe("an agent that asks servers about tokens", () => {
+  it("asks once for many requests, and again after the shortest TTL that applies", async () => {
+    const { clock, servers, resolver, level } = resolving({ policyTtl: 5000, roleTtl: 1 });
+    await Promise.all([level(), level(), level()]);
+    servers.grants = grantsWith(['operator = "write"']);
+    await clock.advance(4999);
+    assert.deepEqual([await level(), servers.asked], ["read", 1]);
+    await clock.advance(1);
+    assert.deepEqual([resolver.resolveNow(secret), await level()], [undefined, "write"]);
+  });
+
+  it("does not compile unchanged policies again", async () => {
+    const { resolver } = resolving({ tokenTtl: 0 });
+    assert.equal((await resolver.resolve(secret)).access, (await resolver.resolve(secret)).access);
+  });
+
+  it("gives the old answer once more with async-cache", async () => {
+    const { clock, servers, level } = resolving({ downPolicy: "async-cache" });
+    await level();
+    servers.grants = undefined;
+    await clock.advance(ttl);
+    assert.equal(await level(), "read");
+    await settle();
+    assert.equal(await level(), "permission-denied");
+  });
+
+  for (const [downPolicy, cached, stranger] of [
+    ["extend-cache", "read", "permission-denied"],
+    ["async-cache", "read", "permission-denied"],
+    ["deny", "permission-denied", "permission-denied"],
+    ["allow", "write", "write"],
+  ] as const) {
+    for (const failure of ["connection-refused", "silence"] as const) {
+      it(`with ${downPolicy} and ${failure}, answers ${cached} if cached and else ${stranger}`, async () => {
+        const { clock, servers, level } = resolving({ downPolicy, defaultPolicy: "allow" });
+        await level();
+        servers.failure = failure;
+        for (let round = 0; round < 2; round++) {
+          await clock.advance(ttl);
+          const levels = Promise.all([level(), level("guess"), level("anonymous")]);
+          await clock.advance(10_000);
+          assert.deepEqual(await levels, [cached, stranger, stranger]);
+        }
+      });
+    }
+  }
+
+  it("never extends a token that has expired or was revoked", async () => {
+    for (const end of ["expired", "revoked"]) {
+      const { clock, servers, level } = resolving();
+      servers.grants = grantsWith(['operator = "read"'], end === "expired" ? { expires: clock.wall() + ttl + 2000 } : {});
+      assert.equal(await level(), "read");
+      if (end === "revoked") servers.grants = undefined;
+      await clock.advance(ttl);
+      await level();
+      servers.failure = "connection-refused";
+      await clock.advance(2000);
+      assert.equal(await level(), "permission-denied", end);
+    }
+  });
+
+  it("takes no failure that a caller can cause for an outage, and never allows acl", async () => {
+    const { servers, resolver, level } = resolving({ downPolicy: "allow" });
+    for (const failure of ["rate-limited", "exhausted", "permission-denied"] as const) {
+      servers.failure = failure;
+      assert.equal(await level(), "permission-denied", failure);
+    }
+    servers.failure = "connection-closed";
+    assert.equal(await level("x".repeat(100_000)), "permission-denied");
+    assert.equal((await resolver.resolve("guess")).access.allows("acl", "read"), false);
+  });
+
+  it("refreshes a known token during a flood of guesses", async () => {
+    const { clock, level } = resolving();
+    await level();
+    await clock.advance(ttl);
+    const levels = await Promise.all([...Array.from({ length: 600 }, (_, at) => level(`guess-${at}`)), level()]);
+    assert.deepEqual(levels.slice(-2), ["rate-limited", "read"]);
+  });
+
+  it("tells a waiting request of a revocation within the TTL, and then comes to rest", async () => {
+    const { clock, servers, resolver } = resolving();
+    let changes = 0;
+    resolver.watch(await resolver.resolve(secret), () => changes++);
+    await clock.advance(2 * ttl);
+    assert.deepEqual([changes, servers.asked], [0, 3]);
+    servers.grants = undefined;
+    await clock.advance(ttl + 1000);
+    assert.deepEqual([changes, clock.pending], [1, 0]);
+  });
+});

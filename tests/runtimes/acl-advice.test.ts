@@ -1,0 +1,137 @@
+/** Explain, suggest and the resolving of tokens, across whole agents. */
+import { after, before } from "node:test";
+import type { ClusterHandle } from "../../adapters/compose/cluster/cluster.ts";
+import type { AgentHandle } from "../../adapters/compose/embed.ts";
+import { aclConfig, managementSecret } from "../support/acl.ts";
+import { createAgent, createCluster } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist } from "../support/patience.ts";
+import { typeHere } from "../support/type-here.ts";
+
+async function send(agent: AgentHandle, token: string, request: string, body?: object) {
+  const [method = "", path = ""] = request.split(" ");
+  const response = await agent.fetch(path, {
+    method,
+    headers: { "X-Consul-Token": token },
+    ...(body && { body: JSON.stringify(body) }),
+  });
+  const text = await response.text();
+  return { status: response.status, text, json: () => JSON.parse(text) };
+}
+const make = async (agent: AgentHandle, kind: string, body: object) =>
+  (await send(agent, managementSecret, `PUT /v1/acl/${kind}`, body)).json();
+
+describe("a client with two servers", () => {
+  let cluster: ClusterHandle;
+  let client: AgentHandle;
+  let token: { readonly AccessorID: string; readonly SecretID: string };
+  const type = (secret: string, line: string) =>
+    typeHere(["acl", ...line.split(" "), `-http-addr=${client.url}`, `-token=${secret}`], {});
+
+  before(async () => {
+    cluster = await createCluster({ servers: 2, clients: 1, config: { acl: { ...aclConfig.acl, token_ttl: "0s" } } });
+    client = cluster.clients[0] as AgentHandle;
+    await make(client, "policy", { Name: "readers", Rules: 'key_prefix "app/" { policy = "read" }' });
+    await make(client, "role", { Name: "team", Policies: [{ Name: "readers" }] });
+    token = await make(client, "token", { Roles: [{ Name: "team" }] });
+  });
+  after(() => cluster?.stop());
+
+  it("explains a decision to the holder of the token, and to readers of ACLs", async () => {
+    const own = await type(token.SecretID, "explain key:write app/x");
+    assert.deepEqual(own.stdout.split("\n"), [
+      "Decision:    denied",
+      `AccessorID:  ${token.AccessorID}`,
+      'Reason:      The rule with the longest matching prefix gives only "read".',
+      'Rule:        key_prefix "app/" { policy = "read" }',
+      'From:        policy "readers" of role "team"',
+      "This would allow it:",
+      '   key "app/x" { policy = "write" }',
+      "",
+    ]);
+    assert.deepEqual(await type(managementSecret, `explain -accessor-id=${token.AccessorID} key:write app/x`), {
+      ...own,
+      code: 2,
+    });
+    assert.equal((await type(token.SecretID, "explain key:read app/x")).code, 0);
+    assert.match((await type(token.SecretID, "explain kv:read")).stderr, /400.*"kv". The resource is one of agent/);
+  });
+
+  it("tells strangers nothing about a token, not even that it exists", async () => {
+    for (const request of ["GET /v1/acl/explain?resource=acl&access=read&", "GET /v1/acl/suggest?"]) {
+      const known = await send(client, "", `${request}accessor=${token.AccessorID}`);
+      assert.deepEqual([known.status, known.text], [403, (await send(client, "", `${request}accessor=none`)).text]);
+      const confused = await send(client, managementSecret, `${request}accessor=${token.SecretID}`);
+      assert.deepEqual([confused.status, confused.text.includes(token.SecretID)], [404, false]);
+    }
+  });
+
+  it("suggests a policy that ends the denials of the client and of each server", async () => {
+    const { AccessorID, SecretID } = await make(client, "token", {});
+    const work = async () => {
+      const writes = cluster.servers.map((server) => send(server, SecretID, `PUT /v1/kv/${server.name}`));
+      return (await Promise.all([send(client, SecretID, "GET /v1/agent/self"), ...writes])).map(({ status }) => status);
+    };
+    assert.deepEqual(await work(), [403, 403, 403]);
+    const { stdout } = await type(SecretID, "suggest");
+    assert.deepEqual(stdout.trim().split("\n").slice(1), [
+      'agent "client-1" { policy = "read" }',
+      'key "server-1" { policy = "write" }',
+      'key "server-2" { policy = "write" }',
+    ]);
+    assert.equal((await type(managementSecret, `suggest -accessor-id=${AccessorID}`)).stdout, stdout);
+    await make(client, "policy", { Name: "suggested", Rules: stdout });
+    await make(client, `token/${AccessorID}`, { Policies: [{ Name: "suggested" }] });
+    assert.deepEqual(await work(), [200, 200, 200]);
+    assert.match((await type(SecretID, "suggest")).stdout, /^# No denial.*\n$/);
+  });
+
+  it("shows templated policies to readers of ACLs", async () => {
+    const preview = (name: string) =>
+      send(client, managementSecret, "POST /v1/acl/templated-policy/preview/builtin/node", { name });
+    assert.equal((await preview("n1")).json().Rules, 'node "n1" { policy = "write" }\nservice_prefix "" { policy = "read" }');
+    assert.equal((await preview('"')).status, 400);
+    assert.match((await type(managementSecret, "templated-policy list")).stdout, /builtin\/dns/);
+    assert.equal((await send(client, token.SecretID, "GET /v1/acl/templated-policies")).status, 403);
+  });
+});
+
+describe("a datacenter without a copy of the tokens", () => {
+  it("asks the primary, refuses its local tokens, and outlives it with the tokens that it knows", async () => {
+    const acl = { ...aclConfig.acl, token_ttl: "0s", tokens: { ...aclConfig.acl.tokens, replication: managementSecret } };
+    const primary = await createAgent({ config: aclConfig });
+    const wan = primary.cluster.members("wan").map(({ address, port }) => `${address}:${port}`);
+    const config = {
+      acl,
+      datacenter: "dc2",
+      primary_datacenter: "dc1",
+      retry_join_wan: wan,
+      performance: { rpc_hold_timeout: "100ms" },
+    };
+    const secondary = await createAgent({ config });
+    try {
+      const grant = (more: object) => make(primary, "token", { ServiceIdentities: [{ ServiceName: "web" }], ...more });
+      const [global, unused, local] = [await grant({}), await grant({}), await grant({ Local: true })];
+      const question = { Resource: "service", Segment: "web", Access: "write" };
+      const authorize = (secret: string, query = "") =>
+        send(secondary, secret, `POST /v1/internal/acl/authorize${query}`, [question]);
+      const allowed = JSON.stringify([{ ...question, Allow: true }]);
+      await insist(
+        () => authorize(global.SecretID),
+        ({ status }) => status === 200,
+      );
+      assert.equal(JSON.stringify((await authorize(global.SecretID, "?dc=dc1")).json()), allowed);
+      assert.equal((await authorize(local.SecretID)).text, "ACL not found");
+      const explain = `GET /v1/acl/explain?resource=node&access=read&accessor=${unused.AccessorID}`;
+      assert.deepEqual((await send(secondary, managementSecret, explain)).json().Sources, [
+        { Kind: "service-identity", Name: "web", Role: "" },
+      ]);
+
+      await primary.stop();
+      assert.equal(JSON.stringify((await authorize(global.SecretID)).json()), allowed);
+      assert.match((await authorize(unused.SecretID)).text, /^Permission denied: cannot check the token/);
+    } finally {
+      await Promise.all([primary.stop(), secondary.stop()]);
+    }
+  });
+});
