@@ -103,7 +103,12 @@ function snapshotsOf(datacenter: string, { config, datacenters, snapshots }: Lis
 
 /** Takes a local token out of a call for another datacenter. */
 async function leaving(args: Fields, { resolver }: ListenerOptions): Promise<Fields> {
-  const given = args.text("Token");
-  if (resolver === undefined || (await tokenForElsewhere(resolver, given)) === given) return args;
-  return new Fields(new Map([...args.map, ["Token", null]]));
+  if (resolver === undefined) return args;
+  const kept = new Map(args.map);
+  // ACL.TokenRead has the secret twice.
+  for (const field of args.text("TokenIDType") === "secret" ? ["Token", "TokenID"] : ["Token"]) {
+    const given = args.text(field);
+    if ((await tokenForElsewhere(resolver, given)) !== given) kept.set(field, null);
+  }
+  return new Fields(kept);
 }

@@ -8,6 +8,7 @@ import { type Address, formatAddress } from "../../../../core/ports/net.ts";
 import { RpcClient } from "../../../../core/rpc/client.ts";
 import { realPorts } from "../../../interop/ports.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts";
+import { aclApi } from "../../../support/acl-api.ts";
 import { createAgent, createCluster } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { patience } from "../../../support/patience.ts";
@@ -135,6 +136,11 @@ describe("an operator's request for another datacenter", () => {
           assert.match(await (await ask(local)).text(), /anonymous token lacks/, line);
         }
       }
+      // From here on, the other datacenter would answer to the secret if it arrived.
+      await aclApi(there.fetch)("PUT token", { SecretID: local });
+      for (const at of [here, client])
+        for (const path of ["token/self", "token/none"])
+          await assert.rejects(aclApi(at.fetch)(`GET ${path}?dc=dc2`, undefined, local), /403 .*(ACL not found|anonymous)/);
     } finally {
       await Promise.all([client.stop(), here.stop(), there.stop()]);
     }

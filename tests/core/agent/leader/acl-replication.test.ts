@@ -82,7 +82,7 @@ function twoDatacenters(replicatesTokens = true) {
 }
 
 describe("ACL replication", () => {
-  it("keeps links alive, writes the anonymous token last, and writes nothing twice", async () => {
+  it("keeps links alive, writes the anonymous token last, and writes nothing twice (CVE-2020-25201)", async () => {
     const { change, primary } = twoDatacenters();
     const first = [
       putToken(anonymous.accessor),
