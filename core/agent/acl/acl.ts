@@ -23,7 +23,7 @@ import { aclCall } from "../../endpoints/acl.ts";
 import { type Call, refused } from "../../endpoints/method.ts";
 import type { Runtime } from "../../ports/mod.ts";
 import { AgentError, messageOf, unreachable } from "../../types/errors.ts";
-import { tokenForElsewhere } from "../guard/elsewhere.ts";
+import { tokenForElsewhere } from "../../api/elsewhere.ts";
 import type { Logins } from "../login/login.ts";
 import { bootstrap, type BootstrapGround } from "./bootstrap.ts";
 import { checkedDraft, type DraftGround } from "./drafts.ts";
