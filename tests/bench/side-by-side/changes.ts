@@ -4,19 +4,17 @@
  *
  * BENCH_BASELINE=path/to/scripts/consul takes the second server from another checkout instead.
  */
-import { setTimeout as sleep } from "node:timers/promises";
 import { consulPath, type RunningAgent, temporaryFolder } from "../../support/program.ts";
+import { alternating } from "./alternating.ts";
 import { type Figure, meanOf } from "./figures.ts";
 import { load } from "./load.ts";
-import { memoryOf, processorOf } from "./process.ts";
+import { memoryOf } from "./process.ts";
 import { startServer, type Terms } from "./terms.ts";
 
 const keepsNothing = "changes { max_count = 0 } kv_history { max_versions = 0 }";
 /** Long enough to fill both memories, so that each write also forgets something. */
 const fillSeconds = 12;
 const pairs = 12;
-/** Milliseconds for which one server runs while the other is stopped. */
-const slice = 40;
 
 export async function* changes(terms: Terms): AsyncGenerator<Figure> {
   if (terms.command !== consulPath) return;
@@ -54,30 +52,7 @@ function* withError(name: string, measured: readonly Pair[]): Generator<Figure> 
   yield { name: `${name}, standard error`, unit: "%", value: standardError };
 }
 
-/**
- * Loads both servers, but lets only one run at a time. The machine drifts by more than the
- * difference from one second to the next, and servers that ran together would slow each other.
- */
-async function inTurns(ours: RunningAgent, baseline: RunningAgent, connections: number, seconds: number) {
-  const own = { pid: ours.pid, ran: 0 };
-  const other = { pid: baseline.pid, ran: 0 };
-  const alternate = async (): Promise<void> => {
-    const end = performance.now() + 1000 * seconds;
-    // The first turn is poorer, because the load is still starting.
-    const order: [typeof own, typeof own] = Math.random() < 0.5 ? [own, other] : [other, own];
-    for (let [running, stopped] = order; performance.now() < end; [running, stopped] = [stopped, running]) {
-      process.kill(stopped.pid, "SIGSTOP");
-      const began = performance.now();
-      process.kill(running.pid, "SIGCONT");
-      await sleep(Math.min(slice, Math.max(0, end - began)));
-      running.ran += performance.now() - began;
-    }
-    for (const { pid } of [own, other]) process.kill(pid, "SIGCONT");
-  };
-  const puts = async ({ pid, ports }: RunningAgent, turns: { readonly ran: number }) => {
-    const before = processorOf(pid);
-    const { requests } = await load({ port: ports.http, send: "put", connections, seconds });
-    return { rate: requests / turns.ran, processor: (processorOf(pid) - before) / requests };
-  };
-  return Promise.all([puts(ours, own), puts(baseline, other), alternate()]);
+function inTurns(ours: RunningAgent, baseline: RunningAgent, connections: number, seconds: number) {
+  const puts = async ({ ports }: RunningAgent) => (await load({ port: ports.http, send: "put", connections, seconds })).requests;
+  return alternating([ours, baseline], seconds, puts);
 }

@@ -24,6 +24,7 @@ export interface Requests {
   /** Each connection sends one request after the other. Default: 64. */
   readonly connections?: number;
   readonly seconds: number;
+  readonly token?: string;
 }
 
 async function output(command: string, args: readonly string[]): Promise<string> {
@@ -33,10 +34,11 @@ async function output(command: string, args: readonly string[]): Promise<string>
 }
 
 /** Rejects if any request fails, because a rate that includes failures cannot be compared. */
-export async function load({ port, send, connections = 64, seconds }: Requests): Promise<Answered> {
+export async function load({ port, send, connections = 64, seconds, token }: Requests): Promise<Answered> {
   const url = `http://127.0.0.1:${port}${send.startsWith("/") ? send : ""}`;
   const script = join(root, "tests/bench/side-by-side/requests.lua");
   const how = ["--threads=1", `--connections=${connections}`, `--duration=${seconds}s`, "--timeout=10s", `--script=${script}`];
+  if (token !== undefined) how.push(`--header=X-Consul-Token: ${token}`);
   const said = await output("wrk", [...how, url, "--", send]);
   const { failed, ...answered } = JSON.parse(said.trim().split("\n").at(-1) as string) as Answered & { readonly failed: number };
   if (failed > 0) throw new Error(`${failed} requests failed (${send}), ${answered.requests} were answered`);
@@ -61,14 +63,23 @@ const lostShareMax = 0.01;
 
 /** Asks the same question repeatedly, and returns the number of answers per second. */
 export async function questions(port: number, question: string, seconds: number): Promise<number> {
+  await dnsperf(port, question, warmUpSeconds);
+  return (await answers(port, question, seconds)).perSecond;
+}
+
+function dnsperf(port: number, question: string, seconds: number): Promise<string> {
   const file = join(temporaryFolder(), "questions");
   writeFileSync(file, `${question}\n`);
   const how = ["-s", "127.0.0.1", "-p", String(port), "-d", file, "-c", "8", "-q", String(outstandingMax)];
-  await output("dnsperf", [...how, "-l", String(warmUpSeconds)]);
-  const said = await output("dnsperf", [...how, "-l", String(seconds)]);
+  return output("dnsperf", [...how, "-l", String(seconds)]);
+}
+
+/** Like {@link questions}, without warming up. */
+export async function answers(port: number, question: string, seconds: number) {
+  const said = await dnsperf(port, question, seconds);
   const number = (pattern: RegExp): number => Number(pattern.exec(said)?.[1]);
   const sent = number(/Queries sent:\s+(\d+)/);
   const right = number(/Response codes:.*NOERROR (\d+)/);
   if (!(right >= sent * (1 - lostShareMax))) throw new Error(`${question}: ${sent} questions, ${right} answers`);
-  return number(/Queries per second:\s+([\d.]+)/);
+  return { count: right, perSecond: number(/Queries per second:\s+([\d.]+)/) };
 }

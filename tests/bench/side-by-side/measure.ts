@@ -5,6 +5,7 @@
  *
  * usage: measure.mjs FAMILY COMMAND SECONDS      COMMAND: scripts/consul, or the real Consul
  */
+import { acl } from "./acl.ts";
 import { catalog } from "./catalog.ts";
 import { changes } from "./changes.ts";
 import { cluster } from "./cluster.ts";
@@ -30,6 +31,7 @@ const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Fig
   startup,
   memory,
   changes,
+  acl,
   fairness,
   cluster,
 };

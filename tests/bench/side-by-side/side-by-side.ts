@@ -25,6 +25,7 @@ const families = [
   "startup",
   "memory",
   "changes",
+  "acl",
   "fairness",
   "cluster",
 ] as const;
