@@ -192,6 +192,7 @@ export class Catalog {
     const tables = this.#tables;
     switch (command.kind) {
       case "kv":
+        tables.author = command.author;
         // A refused operation has changed nothing, so it needs no journal.
         return applyKv(tables, index, command.op, command.now) ? took : tookNot;
       case "register":
@@ -207,6 +208,7 @@ export class Catalog {
       case "sessionDestroy":
         return endSession(tables, index, command.id, command.now, command.locksMax) ? done : tookNot;
       case "txn": {
+        tables.author = command.author;
         tables.journal.begin();
         const outcome = runTxn(
           tables,

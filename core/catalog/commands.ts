@@ -34,14 +34,15 @@ export const commandDepthMax = 64;
 export type Command =
   | RegisterCommand
   | DeregisterCommand
-  | { readonly kind: "kv"; readonly op: KvOp; readonly now: LeaderTime }
+  /** The guard sets `author`, here and in a transaction (see {@link KvRecord}). */
+  | { readonly kind: "kv"; readonly op: KvOp; readonly now: LeaderTime; readonly author?: string }
   | { readonly kind: "sessionCreate"; readonly session: NewSession; readonly now: LeaderTime }
   /**
    * If the session holds more than `locksMax` locks, releases so many of them, and the session goes
    * on ending (prelude.ts). The result is then `took` without effect.
    */
   | { readonly kind: "sessionDestroy"; readonly id: string; readonly now: LeaderTime; readonly locksMax?: number }
-  | { readonly kind: "txn"; readonly ops: readonly TxnOp[]; readonly now: LeaderTime }
+  | { readonly kind: "txn"; readonly ops: readonly TxnOp[]; readonly now: LeaderTime; readonly author?: string }
   | {
       readonly kind: "coordinates";
       readonly updates: readonly { readonly node: string; readonly segment: string; readonly coordinate: Coordinate }[];

@@ -5,6 +5,7 @@
 import { hasOwnSlab, PackedRows, type RowId } from "../structures/packed-rows.ts";
 import { emptyBytes } from "../types/bytes.ts";
 import type { KvRecord } from "./records.ts";
+import { Authors, signed } from "./authors.ts";
 
 /** Reads the records of one moment, also those that were removed since. Must be released. */
 export interface FrozenKeys {
@@ -14,6 +15,7 @@ export interface FrozenKeys {
 
 export class KeptKeys {
   readonly #rows = new PackedRows();
+  readonly #authors = new Authors();
   readonly #keys: string[] = [];
   /** The fields that few records have. */
   readonly #extras = new Map<RowId, Partial<KvRecord>>();
@@ -25,6 +27,7 @@ export class KeptKeys {
     const isShared = hasOwnSlab(value.length);
     const id = this.#rows.insert(record.createIndex, record.modifyIndex, record.time ?? 0, isShared ? emptyBytes : value);
     this.#keys[id] = key;
+    this.#authors.set(id, record.author);
     if (isShared) this.#extras.set(id, { flags, lockIndex, session, value });
     else if (flags !== 0 || lockIndex !== 0 || session !== undefined) this.#extras.set(id, { flags, lockIndex, session });
     return id;
@@ -32,7 +35,7 @@ export class KeptKeys {
 
   read(id: RowId): KvRecord {
     const rows = this.#rows;
-    const record: KvRecord = {
+    const record = signed(this.#authors.of(id), {
       key: this.#keys[id] as string,
       value: rows.bytesOf(id),
       flags: 0,
@@ -41,7 +44,7 @@ export class KeptKeys {
       createIndex: rows.firstOf(id),
       modifyIndex: rows.secondOf(id),
       time: rows.thirdOf(id),
-    };
+    });
     const extras = this.#extras.get(id);
     return extras === undefined ? record : { ...record, ...extras };
   }

@@ -20,6 +20,7 @@ import { PackedRows, type RowId } from "../structures/packed-rows.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { Journal } from "./journal.ts";
 import type { KvRecord } from "./records.ts";
+import { Authors, signed } from "./authors.ts";
 
 /** The records at one moment. Must be released. */
 export interface FrozenKv {
@@ -60,6 +61,7 @@ export class KvTable {
   readonly #journal: Journal;
   #ids = new OrderedMap<RowId>();
   readonly #rows = new PackedRows();
+  readonly #authors = new Authors();
   readonly #extras = new Map<RowId, Extras>();
   /**
    * The last key that was looked up, and its row. A caller that puts a key has just looked at it,
@@ -290,7 +292,7 @@ export class KvTable {
 
   #read(key: string, id: RowId): KvRecord {
     const { flags, lockIndex, session } = this.#extras.get(id) ?? noExtras;
-    return {
+    return signed(this.#authors.of(id), {
       key,
       value: this.#rows.bytesOf(id),
       flags,
@@ -299,7 +301,7 @@ export class KvTable {
       createIndex: this.#rows.firstOf(id),
       modifyIndex: this.#rows.secondOf(id),
       time: this.#rows.thirdOf(id),
-    };
+    });
   }
 
   #replace(key: string, before: KvRecord | undefined, after: KvRecord | undefined): void {
@@ -325,6 +327,7 @@ export class KvTable {
       this.#lastId = this.#rows.insert(createIndex, modifyIndex, time, value);
       this.#ids.set(key, this.#lastId);
     } else this.#rows.replace(id, createIndex, modifyIndex, time, value);
+    this.#authors.set(this.#lastId as RowId, record.author);
     if (flags !== 0 || lockIndex !== 0 || session !== undefined) {
       this.#extras.set(this.#lastId as RowId, { flags, lockIndex, session });
     } else if (id !== undefined && this.#extras.size > 0) this.#extras.delete(id);

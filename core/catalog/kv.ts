@@ -19,6 +19,7 @@ import { Refusal } from "./refusal.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
 import { idKey, idLookupFault } from "./uuid.ts";
+import { signed } from "./authors.ts";
 
 export type KvWrite = { readonly key: string; readonly value: Bytes; readonly flags: number | bigint };
 
@@ -182,7 +183,7 @@ function store(
   ) {
     return before;
   }
-  const record: KvRecord = {
+  const record = signed(tables.author, {
     key: write.key,
     value: write.value,
     flags: write.flags,
@@ -191,7 +192,7 @@ function store(
     createIndex: before?.createIndex ?? index,
     modifyIndex: index,
     time: tables.now,
-  };
+  });
   tables.kv.put(record, before);
   // A large value is kept without a copy. So it must be the table's, and not a part of the log.
   tables.note({ kind: "key", before, after: hasOwnSlab(write.value.length) ? tables.kv.get(write.key) : record });

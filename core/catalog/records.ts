@@ -114,6 +114,8 @@ export interface KvRecord extends Indexed {
   readonly session: string | undefined;
   /** When it was written. 0 or absent if unknown: Consul's wire and archives have no such field. */
   readonly time?: LeaderTime;
+  /** The description of the token that wrote it, or else its accessor. Absent without ACLs. */
+  readonly author?: string;
 }
 
 export interface SessionRecord extends Indexed {

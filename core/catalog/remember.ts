@@ -4,6 +4,7 @@ import type { Effect } from "./changes.ts";
 import type { BarrierCommand } from "./commands.ts";
 import { deletion, versionsMaxOf } from "./kv-history.ts";
 import type { Tables } from "./tables.ts";
+import { signed } from "./authors.ts";
 
 /** Called after each command. A command that was undone has left no effects. */
 export function remember(tables: Tables): void {
@@ -29,7 +30,8 @@ function keepVersion(tables: Tables, { before, after }: Effect<"key">, isOnlyEff
   const versionsMax = versionsMaxOf(retention, before.key);
   const sharedKey = history.add(before, versionsMax - 1, retention.versionsBytesMax);
   const current = isOnlyEffect ? after : tables.kv.get(before.key);
-  if (current === undefined) history.add(deletion(before.key, lastIndex, now), versionsMax, retention.versionsBytesMax);
+  if (current === undefined)
+    history.add(signed(tables.author, deletion(before.key, lastIndex, now)), versionsMax, retention.versionsBytesMax);
   return sharedKey;
 }
 

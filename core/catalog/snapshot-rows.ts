@@ -164,7 +164,7 @@ const objects: Readonly<Record<string, Shape>> = {
   },
 };
 
-const key: readonly Test[] = [text, bytes, wide, whole, optional(text), whole, whole, optional(time)];
+const key: readonly Test[] = [text, bytes, wide, whole, optional(text), whole, whole, optional(time), optional(text)];
 
 /** For each table whose rows are lists, the type of each item. */
 const lists: Readonly<Record<string, readonly Test[]>> = {

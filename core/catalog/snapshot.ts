@@ -29,6 +29,7 @@ import { checksOf } from "./sessions.ts";
 import { sizeOf } from "./size.ts";
 import { faultOf } from "./snapshot-rows.ts";
 import type { Tables } from "./tables.ts";
+import { signed } from "./authors.ts";
 
 /** The first word of every snapshot. It identifies the content of an archive. */
 export const snapshotFormat = "proconsul-catalog";
@@ -70,6 +71,7 @@ type KvRow = readonly [
   create: LogIndex,
   modify: LogIndex,
   time?: number,
+  author?: string,
 ];
 type ChangeRow = readonly [
   index: LogIndex,
@@ -154,7 +156,8 @@ function* kvRows(records: Iterable<KvRecord>): Generator<KvRow> {
   for (const record of records) yield kvRow(record);
 }
 
-function kvRow({ key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0 }: KvRecord): KvRow {
+function kvRow({ key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0, author }: KvRecord): KvRow {
+  if (author !== undefined) return [key, value, flags, lockIndex, session, createIndex, modifyIndex, time, author];
   return [key, value, flags, lockIndex, session, createIndex, modifyIndex, time];
 }
 
@@ -378,9 +381,9 @@ export class SnapshotReader {
   }
 }
 
-function kvRecord([key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0]: KvRow): KvRecord {
+function kvRecord([key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0, author]: KvRow): KvRecord {
   if (typeof key !== "string" || !(value instanceof Uint8Array)) throw corrupt("a key is malformed");
-  return {
+  return signed(author, {
     key,
     value,
     flags,
@@ -389,7 +392,7 @@ function kvRecord([key, value, flags, lockIndex, session, createIndex, modifyInd
     createIndex: wholeNumber(createIndex),
     modifyIndex: wholeNumber(modifyIndex),
     time,
-  };
+  });
 }
 
 /** Copies a value that kept-keys.ts would share, because the frame's bytes may be reused. */

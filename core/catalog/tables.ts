@@ -72,6 +72,8 @@ export class Tables {
   lastIndex: LogIndex = 0;
   /** The time of that command. */
   now: LeaderTime = 0;
+  /** The author of the keys that it writes. */
+  author: string | undefined;
   /** The records that the command has changed so far. */
   effects: Effect[] = [];
   /** How many more keys of deleted trees the command may list among its effects. */
@@ -94,6 +96,7 @@ export class Tables {
   advance(index: LogIndex, now: LeaderTime): void {
     this.lastIndex = index;
     this.now = now;
+    this.author = undefined;
     this.roomForTrees = listedTreesMax;
     this.#watches.touch(topics.applied);
   }

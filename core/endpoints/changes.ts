@@ -17,6 +17,7 @@ import {
   encodeSession,
 } from "./wire-records.ts";
 import { exactText, pointer, type Struct } from "./wire-values.ts";
+import { signed } from "../catalog/authors.ts";
 
 export const changes: ReadMethod<"changes"> = {
   method: "Internal.Changes",
@@ -67,11 +68,15 @@ function unsigned(fields: Fields, name: string): number {
 }
 
 function encodeVersion(record: KvRecord): Struct {
-  return { ...encodeKv(record), Time: Math.floor(record.time ?? 0) };
+  return {
+    ...encodeKv(record),
+    Time: Math.floor(record.time ?? 0),
+    ...(record.author !== undefined && { Author: record.author }),
+  };
 }
 
 function decodeVersion(fields: Fields): KvRecord {
-  return { ...decodeKv(fields), time: fields.unsigned("Time") };
+  return signed(fields.text("Author") || undefined, { ...decodeKv(fields), time: fields.unsigned("Time") });
 }
 
 type Codec<Record> = readonly [encode: (record: Record) => Struct, decode: (fields: Fields) => Record | undefined];

@@ -29,7 +29,8 @@ export function changeJson({ id, index, time, kind, isState, before, after }: Ch
 
 /** A version has all fields of a key, so that existing clients can decode it. */
 export function versionJson(record: KvRecord): string {
-  return `{"Version":${record.modifyIndex},"Time":${timeJson(record.time)},"Deleted":${isDeletion(record)},${kvJson(record).slice(1)}`;
+  const author = record.author === undefined ? "" : `"Author":${jsonString(record.author)},`;
+  return `{"Version":${record.modifyIndex},"Time":${timeJson(record.time)},${author}"Deleted":${isDeletion(record)},${kvJson(record).slice(1)}`;
 }
 
 function timeJson(time: LeaderTime = 0): string {

@@ -11,6 +11,9 @@ import { messageOf } from "../../types/errors.ts";
 import { type Need, needsOfCommand, needsOfGet, needsOfOps, needsOfSession } from "./commands.ts";
 import type { Views } from "./view.ts";
 
+/** Each write carries its author through the log. */
+const authorLengthMax = 128;
+
 type Txn = Extract<Command, { readonly kind: "txn" }>;
 
 export interface GuardedWritesOptions {
@@ -30,7 +33,9 @@ export class GuardedWrites {
   /** Throws `permission-denied`. A transaction has its denials among its errors instead. */
   write(caller: Caller, command: Command, options: WriteOptions): CommandResult | Promise<CommandResult> {
     if (command.kind === "txn") return this.#transact(caller, command, options);
-    return this.check(caller, command) ?? this.#options.store.write(command, options);
+    const signed =
+      command.kind === "kv" ? { kind: command.kind, op: command.op, now: command.now, author: authorOf(caller) } : command;
+    return this.check(caller, command) ?? this.#options.store.write(signed, options);
   }
 
   /** Throws `permission-denied`. Returns a result if the command must not be written. */
@@ -64,7 +69,7 @@ export class GuardedWrites {
   async #transact(caller: Caller, command: Txn, options: WriteOptions): Promise<CommandResult> {
     const errors = this.denialsOf(caller, command.ops, needsOfGet);
     if (errors.length > 0) return { kind: "txn", results: [], errors };
-    const result = await this.#options.store.write(command, options);
+    const result = await this.#options.store.write({ ...command, author: authorOf(caller) }, options);
     const sight = new Sight(this.#options.views.of(caller));
     return result.kind === "txn" ? { ...result, results: result.results.filter((found) => sight.result(found)) } : result;
   }
@@ -77,4 +82,10 @@ export class GuardedWrites {
       this.#options.acl.demand(caller, { resource, action, name });
     }
   }
+}
+
+function authorOf({ accessor, grants }: Caller): string {
+  const author = grants?.token.description || accessor;
+  // Half a surrogate pair would not survive the log, and the servers would differ.
+  return author.length <= authorLengthMax ? author : author.slice(0, authorLengthMax).replace(/\p{Cs}$/u, "");
 }

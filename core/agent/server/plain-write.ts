@@ -4,18 +4,23 @@
  * the same CBOR, which the general codec and earlier versions can read.
  *
  *   {kind:"kv", op:{op:"set", key: │ KEY │ value: │ VALUE │ flags:0}, now: │ 8 bytes }
+ *
+ * With ACLs, a fourth field follows: the author.
  */
 import type { Command } from "../../catalog/commands.ts";
 import { type Bytes, text } from "../../types/bytes.ts";
 
 const template = (characters: string): Bytes => Uint8Array.from(characters, (character) => character.charCodeAt(0));
 /** Each part ends with the head of what follows: text, bytes, a float. Lengths have fixed widths. */
-const beforeKey = template("\xa3\x64kind\x62kv\x62op\xa4\x62op\x63set\x63key\x78");
+const beforeKey = template("\x64kind\x62kv\x62op\xa4\x62op\x63set\x63key\x78");
 const beforeValue = template("\x65value\x59");
 const beforeNow = template("\x65flags\x00\x63now\xfb");
-const fixedBytes = beforeKey.length + 1 + beforeValue.length + 2 + beforeNow.length + 8;
+const beforeAuthor = template("\x66author\x78");
+/** The first byte: a map of three fields, or of four. */
+const [withoutAuthor, withAuthor] = [0xa3, 0xa4];
+const fixedBytes = 1 + beforeKey.length + 1 + beforeValue.length + 2 + beforeNow.length + 8 + beforeAuthor.length + 1;
 
-const plainKey = /^[ -~]{0,255}$/;
+const plainText = /^[ -~]{0,255}$/;
 const valueBytesMax = 4096;
 /** Commands share buffers of this size, no part of which is written twice. */
 const sharedBytes = 64 * 1024;
@@ -29,12 +34,14 @@ export function encodePlainWrite(command: Command): Bytes | undefined {
   if (command.kind !== "kv" || command.op.op !== "set") return undefined;
   const { key, value, flags } = command.op;
   if (typeof key !== "string" || !(value instanceof Uint8Array) || typeof command.now !== "number") return undefined;
-  if (flags !== 0 || value.length > valueBytesMax || !plainKey.test(key)) return undefined;
-  if (used + fixedBytes + key.length + value.length > shared.length) [shared, used] = [new Uint8Array(sharedBytes), 0];
+  if (flags !== 0 || value.length > valueBytesMax || !plainText.test(key)) return undefined;
+  const { author } = command;
+  if (author !== undefined && (typeof author !== "string" || !plainText.test(author))) return undefined;
+  if (used + fixedBytes + key.length + value.length + (author?.length ?? 0) > shared.length)
+    [shared, used] = [new Uint8Array(sharedBytes), 0];
   const start = used;
-  append(beforeKey);
-  shared[used++] = key.length;
-  for (let at = 0; at < key.length; at++) shared[used++] = key.charCodeAt(at);
+  shared[used++] = author === undefined ? withoutAuthor : withAuthor;
+  appendText(beforeKey, key);
   append(beforeValue);
   shared[used++] = value.length >> 8;
   shared[used++] = value.length & 255;
@@ -42,7 +49,14 @@ export function encodePlainWrite(command: Command): Bytes | undefined {
   append(beforeNow);
   float.setFloat64(0, command.now);
   append(floatBytes);
+  if (author !== undefined) appendText(beforeAuthor, author);
   return shared.subarray(start, used);
+}
+
+function appendText(before: Bytes, characters: string): void {
+  append(before);
+  shared[used++] = characters.length;
+  for (let at = 0; at < characters.length; at++) shared[used++] = characters.charCodeAt(at);
 }
 
 function append(bytes: Bytes): void {
@@ -52,17 +66,29 @@ function append(bytes: Bytes): void {
 
 /** Undefined unless the bytes fit the template. The value is a view of them. */
 export function decodePlainWrite(bytes: Bytes): Command | undefined {
-  if (!hasAt(bytes, 0, beforeKey)) return undefined;
-  const keyEnd = beforeKey.length + 1 + (bytes[beforeKey.length] ?? 0);
+  const key = textAt(bytes, 1, beforeKey);
+  if (key === undefined) return undefined;
+  const keyEnd = 1 + beforeKey.length + 1 + key.length;
   const valueStart = keyEnd + beforeValue.length + 2;
   const valueEnd = valueStart + 256 * (bytes[valueStart - 2] ?? 0) + (bytes[valueStart - 1] ?? 0);
-  const nowStart = valueEnd + beforeNow.length;
-  if (nowStart + 8 !== bytes.length || !hasAt(bytes, keyEnd, beforeValue) || !hasAt(bytes, valueEnd, beforeNow)) return undefined;
-  const keyBytes = bytes.subarray(beforeKey.length + 1, keyEnd);
-  const key = text(keyBytes);
-  if (key.length !== keyBytes.length || !plainKey.test(key)) return undefined;
-  for (let at = 0; at < 8; at++) floatBytes[at] = bytes[nowStart + at] as number;
-  return { kind: "kv", op: { op: "set", key, value: bytes.subarray(valueStart, valueEnd), flags: 0 }, now: float.getFloat64(0) };
+  const nowEnd = valueEnd + beforeNow.length + 8;
+  if (!hasAt(bytes, keyEnd, beforeValue) || !hasAt(bytes, valueEnd, beforeNow)) return undefined;
+  for (let at = 0; at < 8; at++) floatBytes[at] = bytes[nowEnd - 8 + at] as number;
+  const op = { op: "set", key, value: bytes.subarray(valueStart, valueEnd), flags: 0 } as const;
+  const now = float.getFloat64(0);
+  if (bytes[0] === withoutAuthor) return nowEnd === bytes.length ? { kind: "kv", op, now } : undefined;
+  const author = bytes[0] === withAuthor ? textAt(bytes, nowEnd, beforeAuthor) : undefined;
+  if (author === undefined || nowEnd + beforeAuthor.length + 1 + author.length !== bytes.length) return undefined;
+  return { kind: "kv", op, now, author };
+}
+
+/** Reads what {@link appendText} wrote. */
+function textAt(bytes: Bytes, start: number, before: Bytes): string | undefined {
+  if (!hasAt(bytes, start, before)) return undefined;
+  const first = start + before.length + 1;
+  const length = bytes[first - 1] ?? 0;
+  const characters = text(bytes.subarray(first, first + length));
+  return characters.length === length && plainText.test(characters) ? characters : undefined;
 }
 
 function hasAt(bytes: Bytes, start: number, part: Bytes): boolean {

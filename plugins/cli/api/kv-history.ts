@@ -8,6 +8,8 @@ import { type KvPair, pairOf } from "./kv.ts";
 export interface KvVersion extends KvPair {
   /** In RFC 3339. "" if it is unknown. */
   readonly time: string;
+  /** "" if it was written without ACLs. */
+  readonly author: string;
   readonly isDeletion: boolean;
   /** As the agent sent it. */
   readonly json: ExactJson;
@@ -34,7 +36,13 @@ export async function readVersions(api: Api, key: string): Promise<KvVersions> {
 function versionOf(json: ExactJson): KvVersion {
   // Consul ignores the parameter, and answers with the current value.
   if (!isObject(json) || json["Version"] === undefined) throw new CommandError(keepsNone);
-  return { ...pairOf(json), time: String(json["Time"] ?? ""), isDeletion: json["Deleted"] === true, json };
+  return {
+    ...pairOf(json),
+    time: String(json["Time"] ?? ""),
+    author: String(json["Author"] ?? ""),
+    isDeletion: json["Deleted"] === true,
+    json,
+  };
 }
 
 /** Throws a `CommandError` that lists the versions if this one is not among them. */

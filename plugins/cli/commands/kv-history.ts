@@ -37,16 +37,23 @@ async function run(call: Call<typeof flags>): Promise<number> {
   const versions = await readVersions(await openApi(call), keyArgument(args));
   const chosen = given.has("version") ? findVersion(versions, String(flags.version)) : undefined;
   if (flags.format === "json") say(context, indentJson(jsonInOrder(chosen?.json ?? versions.map(({ json }) => json))));
-  else if (chosen === undefined) say(context, table([["Version", "Time", "Bytes", "Value"], ...versions.map(row)]));
+  else if (chosen === undefined) say(context, listing(versions));
   else if (chosen.isDeletion) throw new CommandError(`Error! Version ${flags.version} has no value: it deleted ${chosen.key}`);
   else context.host.stdout(concat([chosen.value, utf8("\n")]));
   return 0;
 }
 
-function row({ modifyIndex, time, value, isDeletion }: KvVersion): readonly string[] {
+function listing(versions: readonly KvVersion[]): string {
+  const hasAuthors = versions.some(({ author }) => author !== "");
+  const head = ["Version", "Time", ...(hasAuthors ? ["Author"] : []), "Bytes", "Value"];
+  return table([head, ...versions.map((version) => row(version, hasAuthors))]);
+}
+
+function row({ modifyIndex, time, author, value, isDeletion }: KvVersion, hasAuthors: boolean): readonly string[] {
   return [
     String(modifyIndex),
     time || "-",
+    ...(hasAuthors ? [preview(author) || "-"] : []),
     ...(isDeletion ? ["-", "(deleted)"] : [String(value.length), preview(strictText(value))]),
   ];
 }

@@ -29,6 +29,8 @@ export interface Version extends Pair {
   readonly Version: number;
   readonly CreateIndex: number;
   readonly Time: string | null;
+  /** Absent if the version was written without ACLs. */
+  readonly Author?: string;
   readonly Deleted: boolean;
 }
 

@@ -56,6 +56,7 @@ export function History({ entry, versions }: HistoryProps) {
               )}
             </div>
             <Change version={version} previous={versions[at + 1]} />
+            {version.Author && <div class="small dim">{visible(version.Author)}</div>}
           </li>
         ))}
       </ol>
