@@ -1,0 +1,216 @@
+/** Guarded reads and writes against a model that decides and filters row by row. */
+import { isDeepStrictEqual } from "node:util";
+import type { Change, Horizon } from "../../../../core/catalog/changes.ts";
+import type { Answers, Query, QueryKind } from "../../../../core/catalog/queries.ts";
+import type { NodeInfo } from "../../../../core/catalog/records.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { fc } from "../../../support/property.ts";
+import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
+import { settle } from "../../../support/virtual-clock.ts";
+import { fillCatalog } from "../../catalog/long-catalog.ts";
+import { anyCommand, sessionIds } from "../../catalog/random-commands.ts";
+import { kvOp, Rig, set, waitMillis } from "./rig.ts";
+
+const nodeNames = ["", "n", "n1", "n2", "N2"];
+const names = { key: ["", "a", "a/", "a/b", "b"], node: nodeNames, session: nodeNames, service: ["", "w", "web", "db", "proxy"] };
+const subjects = Object.entries(names).flatMap(([kind, all]) =>
+  all.flatMap((name) => [`${kind}:${name}`, `${kind}_prefix:${name}`]),
+);
+const anyRights = fc.record({
+  defaultPolicy: fc.constantFrom("allow", "deny"),
+  levels: fc.dictionary(fc.constantFrom(...subjects), fc.constantFrom("deny", "read", "write"), { minKeys: 4, maxKeys: 20 }),
+});
+interface Rights {
+  readonly defaultPolicy: "allow" | "deny";
+  readonly levels: Readonly<Record<string, string>>;
+}
+
+function levelOf({ levels, defaultPolicy }: Rights, kind: string, name: string): string {
+  let level = levels[`${kind}:${name}`];
+  for (let length = name.length; length >= 0; length--) level ??= levels[`${kind}_prefix:${name.slice(0, length)}`];
+  return level ?? (defaultPolicy === "allow" ? "write" : "deny");
+}
+
+function rigWith({ levels, defaultPolicy }: Rights): Rig {
+  const rig = new Rig({ defaultPolicy });
+  rig.grant(
+    "t",
+    Object.entries(levels)
+      .map((rule) => rule.join(":"))
+      .join(" "),
+  );
+  return rig;
+}
+
+const queries: readonly Query[] = [
+  ...["", "a/"].flatMap((prefix): Query[] => [
+    { kind: "kvList", prefix },
+    { kind: "kvKeys", prefix, separator: "/" },
+    { kind: "txnRead", ops: [kvOp("get-tree", prefix || "a")] },
+  ]),
+  ...(["nodes", "services", "nodeDump", "serviceDump", "sessions", "coordinates", "changes"] as const).map((kind) => ({ kind })),
+  ...["n1", "n2"].flatMap((node) =>
+    (["nodeServices", "nodeChecks", "nodeInfo", "nodeSessions"] as const).map((kind) => ({ kind, node })),
+  ),
+  ...["web", "DB"].flatMap((service): Query[] => [
+    { kind: "serviceInstances", service, tags: ["x"] },
+    { kind: "serviceInstances", service, through: "connect" },
+    { kind: "checkedInstances", service, passingOnly: false },
+    { kind: "serviceChecks", service },
+  ]),
+  { kind: "changes", resets: true },
+  { kind: "nodes", filter: 'Meta.rack == "r1"' },
+  { kind: "checksInState", state: "any", nodeMeta: { rack: "r1" } },
+  { kind: "checksSince", node: "", service: "" },
+  { kind: "byAddress", address: "10.0.0.1" },
+  { kind: "session", id: sessionIds[0] as string },
+];
+
+/** Tells the kind of a row by its fields, so that it shares nothing with the guard's tables. */
+function isVisible(rights: Rights, given: unknown): boolean {
+  const row = given as Readonly<Record<string, unknown>>;
+  const may = (kind: string, field: string) => !row[field] || levelOf(rights, kind, row[field] as string) !== "deny";
+  if (typeof row["node"] === "object")
+    return isVisible(rights, row["node"]) && isVisible(rights, { ...(row["service"] as object), node: "" });
+  return (
+    may("key", "key") &&
+    may("behavior" in row ? "session" : "node", "node") &&
+    may("service", "service") &&
+    may("service", "serviceName")
+  );
+}
+
+function expected(rig: Rig, rights: Rights, query: Query): unknown {
+  const whole = <Kind extends QueryKind>(asked: Query & { kind: Kind }) =>
+    rig.catalog.evaluate<QueryKind>(asked).answer as Answers[Kind];
+  const kept = <Row>(rows: readonly Row[]) => rows.filter((row) => row !== undefined && isVisible(rights, row));
+  const keptServices = (all: NodeInfo["services"]) => all.filter(({ service }) => isVisible(rights, { service }));
+  const inner = (info?: Partial<NodeInfo>) =>
+    info && { ...info, services: keptServices(info.services ?? []), ...(info.checks && { checks: kept(info.checks) }) };
+  switch (query.kind) {
+    case "kvKeys": {
+      const keys = kept(whole({ kind: "kvList", prefix: query.prefix })).map(({ key }) => key);
+      return [...new Set(keys.map((key) => key.slice(0, key.indexOf("/", query.prefix.length) + 1 || undefined)))];
+    }
+    case "txnRead":
+      return { errors: [], results: whole<"txnRead">(query).results.filter(({ record }) => isVisible(rights, record)) };
+    case "changes":
+      return whole<"changes">(query).flatMap((change): (Change | Horizon)[] => {
+        if (change.kind === "horizon" || change.kind === "reset" || change.kind === "ready") return [change];
+        const [[before], [after]] = [kept([change.before]), kept([change.after])];
+        return before || after ? [{ ...change, before, after } as Change] : [];
+      });
+    case "nodeDump":
+      return kept(whole<"nodeDump">(query)).map(inner);
+    case "nodeInfo":
+    case "nodeServices":
+      return inner(kept([whole<"nodeInfo" | "nodeServices">(query)])[0]);
+    case "session":
+      return kept([whole(query)])[0];
+    case "byAddress":
+      return { nodes: kept(whole<"byAddress">(query).nodes), services: kept(whole<"byAddress">(query).services) };
+    default:
+      return "through" in query && !isVisible(rights, { service: query.service }) ? [] : kept(whole(query) as readonly unknown[]);
+  }
+}
+
+const anyPast = fc.array(anyCommand, { minLength: 15, maxLength: 40 });
+/** The answers of these show every visible row that they look at. */
+const plain = queries.filter((query) => !/changes|txnRead|kvKeys|"services"|tags|filter|nodeMeta/.test(JSON.stringify(query)));
+
+describe("for random rights and catalogs, the guard", () => {
+  it("answers with the unguarded answer, filtered row by row", async () => {
+    await fc.assert(
+      fc.asyncProperty(anyRights, anyPast, async (rights, past) => {
+        const rig = rigWith(rights);
+        rig.grant("all", "key_prefix::read node_prefix::read service_prefix::read session_prefix::read");
+        rig.apply(...past);
+        for (const query of queries) {
+          const wanted = expected(rig, rights, query);
+          await rig.read("all", query);
+          const early = rig.guard.sharedNow<{ answer: unknown }>(rig.keyOf(query), "default", "t");
+          if (early !== undefined) assert.deepEqual(early.rendered.answer, wanted);
+          assert.deepEqual((await rig.read("t", query)).rendered.answer, wanted);
+          assert.deepEqual((await rig.guard.read<QueryKind>(query, { consistency: "stale", token: "t" })).answer, wanted);
+          if (!rig.catalog.isLong(query)) assert.deepEqual(rig.guard.readNow<QueryKind>(query, "default", "t")?.answer, wanted);
+        }
+      }),
+      { numRuns: 60 },
+    );
+  });
+
+  it("wakes a reader, and moves its index, exactly when its answer changes", async () => {
+    await fc.assert(
+      fc.asyncProperty(anyRights, anyPast, anyCommand, async (given, past, next) => {
+        // A reader from whom nothing can be hidden has the indexes of an agent without ACLs.
+        const rights = { ...given, levels: { ...given.levels, "key:a/z": "deny", "node:z": "deny", "session:z": "deny" } };
+        const rig = rigWith(rights);
+        rig.apply(...past);
+        const before = await Promise.all(plain.map(async (query) => ({ query, ...(await rig.read("t", query)) })));
+        const waiting = before.map(async ({ query, meta, rendered }) => {
+          const after = await rig.read("t", query, meta.index);
+          const isNews = !isDeepStrictEqual(after.rendered.answer, rendered.answer);
+          const seen = { query, isWoken: rig.clock.monotonic() === 0, hasMoved: after.meta.index !== meta.index };
+          return [seen, { query, isWoken: isNews, hasMoved: isNews }];
+        });
+        await settle();
+        rig.apply(next);
+        await settle();
+        await rig.clock.advance(waitMillis);
+        for (const [seen, wanted] of await Promise.all(waiting)) assert.deepEqual(seen, wanted);
+      }),
+      { numRuns: 150 },
+    );
+  });
+
+  it("lets a command write only rows that the token may write", async () => {
+    await fc.assert(
+      fc.asyncProperty(anyRights, anyPast, anyPast, async (rights, past, tried) => {
+        const rig = rigWith(rights);
+        // The end of a session releases keys, whoever causes it.
+        rig.apply(...past.filter(({ kind }) => kind !== "sessionCreate"));
+        const after = { index: rig.catalog.lastIndex };
+        await Promise.allSettled(
+          tried.filter(({ kind }) => kind !== "sessionCreate").map((command) => rig.guard.write(command, { token: "t" })),
+        );
+        const may = (kind: string, name: string) => levelOf(rights, kind, name) === "write";
+        for (const change of rig.catalog.evaluate({ kind: "changes", after }).answer) {
+          if (change.kind === "key") assert.ok([change.before, change.after].every((row) => !row || may("key", row.key)));
+          if (change.kind === "node") assert.ok([change.before, change.after].every((row) => !row || may("node", row.node)));
+          if (change.kind === "service" && change.after) assert.ok(may("service", change.after.service));
+          if (change.kind !== "check" || change.after === undefined) continue;
+          for (const { node, serviceName } of [change.before ?? change.after, change.after])
+            assert.ok(serviceName === "" ? may("node", change.after.node) : may("service", serviceName), node);
+        }
+      }),
+    );
+  });
+});
+
+describe("a long answer", () => {
+  it("is narrowed like a short one, and looks like one if all is hidden", async () => {
+    const levels = { "key_prefix:app/1/n00": "read", "node_prefix:n000": "read", "node:n1": "read", "service:web": "read" };
+    const rights = { defaultPolicy: "deny", levels } as const;
+    const rig = rigWith(rights);
+    rig.grant("blind", "");
+    fillCatalog((command) => rig.apply(command));
+    for (let at = 0; at <= 2000; at++)
+      rig.apply(
+        registration("n1", { service: serviceFields(`s${at}`), checks: [checkFields(`c${at}`, { serviceId: `s${at}` })] }),
+      );
+    const long = queries.filter((query) => rig.catalog.isLong(query));
+    assert.ok(long.length >= 15);
+    for (const query of long) {
+      assert.deepEqual((await rig.read("t", query)).rendered.answer, expected(rig, rights, query));
+      assert.equal((await rig.read("blind", query)).rendered.isLong, query.kind === "changes");
+    }
+    const list = { kind: "kvList", prefix: "" } as const;
+    const { meta } = await rig.read("t", list);
+    const waiting = rig.read("t", list, meta.index);
+    for (const key of ["hidden", "app/1/n00"]) {
+      await settle();
+      rig.apply(set(key));
+    }
+    assert.deepEqual((await waiting).meta, { ...meta, index: rig.catalog.lastIndex, isNarrowed: true });
+  });
+});

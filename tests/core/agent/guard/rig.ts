@@ -1,0 +1,110 @@
+/** A guard with the real store, shared reads and catalog. Commands are applied at once, without Raft. */
+import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
+import { Denials } from "../../../../core/acl/denials.ts";
+import { hashSecret } from "../../../../core/acl/secrets.ts";
+import { roleAcl } from "../../../../core/agent/guard/acl.ts";
+import { CatalogResolver } from "../../../../core/agent/guard/catalog-resolver.ts";
+import { GuardedStore } from "../../../../core/agent/guard/guard.ts";
+import { SharedReads } from "../../../../core/agent/server/shared-reads.ts";
+import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
+import { StoreMetrics } from "../../../../core/agent/server/store-metrics.ts";
+import { readKey } from "../../../../core/api/read-key.ts";
+import type { WriteOptions } from "../../../../core/api/store.ts";
+import type { AclFields } from "../../../../core/catalog/acl-records.ts";
+import { Catalog } from "../../../../core/catalog/catalog.ts";
+import type { Command, TxnKvVerb, TxnOp } from "../../../../core/catalog/commands.ts";
+import { answerOf, type Query, type QueryKind } from "../../../../core/catalog/queries.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
+import { noMetrics } from "../../../../core/ports/telemetry.ts";
+import { utf8 } from "../../../../core/types/bytes.ts";
+import { linksTo, putPolicy, putToken } from "../../../support/acl-records.ts";
+import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
+
+const crypto = createCrypto();
+export const waitMillis = 1000;
+
+export const set = (key: string, value = "v"): Command => ({
+  kind: "kv",
+  op: { op: "set", key, value: utf8(value), flags: 0 },
+  now: 0,
+});
+export const kvOp = (verb: TxnKvVerb, key: string): TxnOp => ({
+  on: "kv",
+  verb,
+  key,
+  value: utf8("t"),
+  flags: 0,
+  index: 0,
+  session: "",
+});
+/** "key_prefix:a/:read node:n1:write" as HCL. */
+export const hcl = (short: string): string => short.replace(/(\w+):(\S*):(\w+)/g, '$1 "$2" { policy = "$3" }\n');
+
+export class Rig {
+  readonly clock = new VirtualClock();
+  readonly catalog = new Catalog();
+  readonly shared: SharedReads;
+  readonly guard: GuardedStore;
+  /** The tokens of the writes that went to another datacenter. */
+  readonly sent: (string | undefined)[] = [];
+
+  constructor(acl: Partial<AclConfig> = {}) {
+    const { clock, catalog } = this;
+    const config = { datacenter: "dc1", acl: { defaultPolicy: "deny", ...acl } as AclConfig };
+    const limits = { defaultWait: waitMillis, maxWait: waitMillis };
+    this.shared = new SharedReads({ catalog, clock, limits, random: constantRandom(), meta: (index) => store.meta(index) });
+    const leading = { isLeader: () => true, leaseValid: () => true, leader: () => "me", lastContact: () => 0 };
+    const store = new ServerStore({
+      clock,
+      catalog,
+      shared: this.shared,
+      currentConfig: () => config,
+      metrics: new StoreMetrics(noMetrics),
+      group: { ...leading, appliedIndex: 0, commitIndex: 0, write: async (command: Command) => this.apply(command) },
+      sessions: { renew: () => true },
+      datacenters: { store: () => ({ write: (_: Command, { token }: WriteOptions) => this.sent.push(token) }) },
+    } as unknown as ServerStoreOptions);
+    const parts = { clock, crypto, catalog, config, store };
+    const resolver = new CatalogResolver(parts);
+    this.guard = new GuardedStore({ ...parts, resolver, acl: roleAcl(resolver, new Denials(clock)) });
+  }
+
+  /** Applies one batch behind the guard's back. Returns the last result. */
+  apply(...commands: readonly Command[]) {
+    const results = commands.map((command) => this.catalog.apply(this.catalog.lastIndex + 1, command));
+    this.catalog.watches.flush();
+    return results.at(-1);
+  }
+
+  /** Makes or changes the token with this secret. Its accessor is "id-" and the secret. */
+  grant(secret: string, rules: string, more: Partial<AclFields<"tokens">> = {}): void {
+    const token = { secret, secretHash: hashSecret(crypto, secret), policies: linksTo(secret), ...more };
+    this.apply(putPolicy(secret, { rules: hcl(rules) }), putToken(`id-${secret}`, token));
+  }
+
+  keyOf(query: Query): string {
+    return readKey(query, { consistency: "default" }, ["test"]);
+  }
+
+  read(token: string, query: Query, minIndex = 0) {
+    return this.guard.readShared<QueryKind, { readonly answer: unknown; readonly isLong: boolean }>(
+      {
+        key: this.keyOf(query),
+        query,
+        options: { consistency: "default", token },
+        render: (answer) => ({ answer, isLong: false }),
+        *renderLong(items) {
+          yield;
+          return {
+            answer: answerOf(
+              query.kind,
+              [...items].filter((item) => item !== undefined),
+            ),
+            isLong: true,
+          };
+        },
+      },
+      { minIndex, wait: 0 },
+    );
+  }
+}
