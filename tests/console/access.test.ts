@@ -110,6 +110,10 @@ describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } :
       await page.getByRole("link", { name: "Locks" }).click();
       for (const name of ["Release", "Release the lock"]) await button(page, name).click();
       await sees(page, "0 held · 0 waiting");
+      for (const name of ["Access", "night-shift"]) await page.getByRole("link", { name }).click();
+      await page.getByLabel("Description").fill("day-shift");
+      await button(page, "Save").click();
+      await sees(page, "Saved day-shift");
     }).finally(lending.stop);
     assert.equal(await ask("GET", "kv/leader?raw"), "me");
   });
