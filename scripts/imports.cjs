@@ -81,12 +81,11 @@ module.exports = {
     rule("plugins meet at extensions", { path: "^plugins/([^/]+)/" }, { path: "^plugins/(?!$1/)(?!.*/extension\\.ts$)" }),
     rule(
       "plugins see no internals",
-      // The console checks the syntax of HCL values with the agent's own parser.
-      { path: "^plugins/", pathNot: `${page}kv/text/mistakes[.]ts` },
+      { path: "^plugins/" },
       {
         path: "^core/",
         pathNot:
-          "^core/(acl|api|plugin|catalog|config|connect|definitions|watch|invites|go|codec|dns|ports|types|time|archive/format\\.ts|version\\.ts)",
+          "^core/(acl|api|plugin|catalog|config|connect|definitions|watch|invites|go|hcl|codec|dns|ports|types|time|archive/format\\.ts|version\\.ts)",
       },
     ),
     rule(

@@ -17,7 +17,7 @@ export function Editor({ kind, saved }: { kind: Exclude<Kind, "auth-methods">; s
   const record = { ...saved, ...draft?.changes };
   const change = (more: AclRecord) => setDraft({ base: draft?.base ?? saved, changes: { ...draft?.changes, ...more } });
   const save = async () => {
-    // The API replaces a whole record, so an old copy would give back rights that others have taken.
+    // The API replaces a whole record, so an old copy would give revoked rights back.
     const current = id ? await call<AclRecord>("GET", pathOf(kind, id)) : {};
     const fields = Object.keys(draft?.changes ?? {}) as (keyof AclRecord)[];
     if (fields.some((field) => JSON.stringify(current[field]) !== JSON.stringify(draft?.base[field])))
