@@ -1,0 +1,47 @@
+/** Our agents and real ones, with every check of TLS switched on. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { testAuthority } from "../support/certificates.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { consulPath, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { tlsFiles, verifyAll } from "../support/tls-files.ts";
+import { findPeer, freePort } from "./peers.ts";
+
+const found = findPeer("consul");
+const real = "path" in found ? found.path : "";
+const skip = "missing" in found ? found.missing : false;
+if (skip !== false) console.log(`SKIPPED: ${skip}`);
+
+const pairs = [
+  ["a real client under our server", { server: consulPath, client: real }],
+  ["our client under a real server", { server: real, client: consulPath }],
+] as const;
+
+describe("TLS with Consul", { skip, concurrency: true }, () => {
+  for (const [name, programs] of pairs)
+    it(`${name} writes and saves a snapshot, for the other's command line over HTTPS`, async (test) => {
+      const [folder, authority, https] = [temporaryFolder(), await testAuthority(), await freePort()];
+      const start = async (role: "server" | "client", args: readonly string[], ready: RegExp): Promise<RunningAgent> => {
+        const file = join(folder, `${role}.json`);
+        writeFileSync(file, JSON.stringify({ ...verifyAll, ...(await tlsFiles(folder, authority, { role })), ports: { grpc: -1 } }));
+        const common = [`-node=${role}`, "-bind=127.0.0.1", `-config-file=${file}`, `-data-dir=${join(folder, role)}`];
+        const agent = await RunningAgent.start({ command: programs[role], args: [...common, ...args], ready });
+        test.after(() => agent.stop());
+        return agent;
+      };
+      const server = await start("server", ["-dev"], /New leader elected/);
+      await start("client", [`-join=127.0.0.1:${server.ports.serfLan}`, `-https-port=${https}`], /Join completed/);
+      const cli = await tlsFiles(folder, authority, { role: "cli" });
+      const env = {
+        CONSUL_HTTP_ADDR: `https://127.0.0.1:${https}`,
+        CONSUL_CACERT: cli.ca_file,
+        CONSUL_CLIENT_CERT: cli.cert_file,
+        CONSUL_CLIENT_KEY: cli.key_file,
+      };
+      for (const line of ["kv put a sealed", "snapshot save saved.snap"]) {
+        const { code, stderr } = await run(programs.server, line.split(" "), { env, cwd: folder });
+        assert.equal(code, 0, `${line}: ${stderr}\n${server.output}`);
+      }
+      assert.equal((await server.request("GET", "/v1/kv/a?raw")).body, "sealed");
+    });
+});

@@ -1,0 +1,283 @@
+/** Agents with certificates, on the runtime's own TLS, against honest and hostile callers. */
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/embed.ts";
+import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
+import type { Agent } from "../../core/agent/agent.ts";
+import { emptySources, loadConfig } from "../../core/config/load.ts";
+import { readFrame, writeFrame } from "../../core/dns/frames.ts";
+import { encodeFrame, FrameReader, frameType } from "../../core/peers/frames.ts";
+import { encodeHello, protocolVersion } from "../../core/peers/greeting.ts";
+import type { Credential } from "../../core/ports/certificates.ts";
+import { type Address, type ByteStream, formatAddress, type TlsOptions } from "../../core/ports/mod.ts";
+import { callOnce } from "../../core/rpc/client.ts";
+import { firstByte } from "../../core/rpc/first-byte.ts";
+import { AgentTls } from "../../core/tls/tls.ts";
+import { text, utf8 } from "../../core/types/bytes.ts";
+import { readAll } from "../contract/streams.ts";
+import { testAuthority } from "../support/certificates.ts";
+import { createAgent } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist, patience } from "../support/patience.ts";
+import { tlsFiles, verifyAll } from "../support/tls-files.ts";
+
+const runtime = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
+const limits = { clock: runtime.clock, timeout: patience };
+/** `mesh` stands for the authority of auto_encrypt. */
+const [ours, foreign, mesh] = [await testAuthority(), await testAuthority(), await testAuthority()];
+const client = await ours.issue({ role: "client" });
+
+interface Scene {
+  readonly folder: string;
+  /** A server's files. */
+  readonly files: Awaited<ReturnType<typeof tlsFiles>>;
+  /** Starts an agent with `files`, unless `config` names others. */
+  start(config: object, options?: CreateAgentOptions): Promise<AgentHandle>;
+  logged(pattern: RegExp): Promise<unknown>;
+}
+
+function scene(name: string, play: (scene: Scene) => Promise<void>): void {
+  it(name, async () => {
+    const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
+    const files = await tlsFiles(folder, ours, { role: "server" });
+    const [agents, lines]: [AgentHandle[], string[]] = [[], []];
+    const start: Scene["start"] = async (config, options) => {
+      const all = { node_name: `n${agents.length}`, ...files, ...config };
+      const agent = await createAgent({ config: all, log: (line) => lines.push(line), ...options });
+      agents.push(agent);
+      return agent;
+    };
+    try {
+      await play({ folder, files, start, logged: (pattern) => insist(async () => lines.join("\n"), (log) => pattern.test(log)) });
+    } finally {
+      await Promise.all(agents.map((agent) => agent.stop()));
+      rmSync(folder, { recursive: true });
+    }
+  });
+}
+
+const at = (agent: AgentHandle, surface: string) => agent.api.addresses(surface)[0] as Address;
+const connect = (agent: AgentHandle, surface: string) => runtime.streams.connect(at(agent, surface), limits);
+const succeeds = (work: Promise<unknown>): Promise<boolean> => work.then(() => true, () => false);
+
+function showing(own?: Credential): TlsOptions {
+  return { caPem: [ours.ca], verifyPeer: true, timeout: patience, ...(own && { certificatePem: own.cert, keyPem: own.key }) };
+}
+
+function https(agent: AgentHandle, path: string, tls = showing(), body?: Uint8Array) {
+  const url = `https://${formatAddress(at(agent, "https"))}${path}`;
+  return runtime.httpClient.request({ method: body ? "PUT" : "GET", url, tls, closeAfter: true, ...(body && { body }) });
+}
+
+/** Opens the server port; without options, in plain text. */
+async function enter(agent: AgentHandle, tls: TlsOptions | undefined, byte: number = firstByte.tls): Promise<ByteStream> {
+  const stream = await connect(agent, "server");
+  if (tls === undefined) return stream;
+  stream.write(Uint8Array.of(byte));
+  return runtime.tls.wrap(stream, "client", tls);
+}
+
+function ping(stream: ByteStream): Promise<unknown> {
+  stream.write(Uint8Array.of(firstByte.consul));
+  return callOnce(stream, limits, "Status.Ping", {});
+}
+
+async function greetAsServer(agent: AgentHandle, stream: ByteStream): Promise<void> {
+  const hello = { version: protocolVersion, datacenter: "dc1", from: "intruder", to: agent.nodeId, life: "1" };
+  stream.write(Uint8Array.of(firstByte.ownRaft));
+  stream.write(encodeFrame(frameType.hello, encodeHello(hello)));
+  assert.equal((await new FrameReader(stream).read())?.type, frameType.hello);
+}
+
+describe("the server port", () => {
+  scene("lets only a server's certificate speak Raft (CVE-2021-37219)", async ({ start }) => {
+    const agent = await start(verifyAll);
+    (agent.api as Agent).tls.trustAlso([mesh.ca]);
+    const posing = await mesh.issue({ role: "server" });
+    const server = await ours.issue({ role: "server" });
+    // biome-ignore format: a table
+    const table = [
+      ["plain text", undefined, { calls: false, raft: false }],
+      ["no certificate", showing(), { calls: false, raft: false }],
+      ["another authority's server", showing(await foreign.issue({ role: "server" })), { calls: false, raft: false }],
+      ["an expired server", showing(await ours.issue({ role: "server", days: -1 })), { calls: false, raft: false }],
+      ["a client", showing(client), { calls: true, raft: false }],
+      ["a client that appends a server's", showing({ ...client, cert: client.cert + server.cert }), { calls: true, raft: false }],
+      ["the command line", showing(await ours.issue({ role: "cli" })), { calls: true, raft: false }],
+      ["a server of dc2", showing(await ours.issue({ role: "server", datacenter: "dc2" })), { calls: true, raft: false }],
+      ["auto_encrypt with a server's name", showing(posing), { calls: true, raft: false }],
+      ["the same, with our authority appended", showing({ ...posing, cert: posing.cert + ours.ca }), { calls: true, raft: false }],
+      ["a server", showing(server), { calls: true, raft: true }],
+    ] as const;
+    for (const [who, tls, expected] of table) {
+      const calls = await succeeds(enter(agent, tls).then(ping));
+      const raft = await succeeds(enter(agent, tls).then((stream) => greetAsServer(agent, stream).finally(() => stream.abort(new Error("done")))));
+      assert.deepEqual({ who, calls, raft }, { who, ...expected });
+    }
+  });
+
+  scene("shows a stranger no ordinary method, and refuses TLS inside TLS", async ({ start, logged }) => {
+    const agent = await start(verifyAll);
+    const stranger = await enter(agent, showing(), firstByte.tlsInsecure);
+    await assert.rejects(callOnce(stranger, limits, "KVS.Get", { Key: "a" }), /can't find service KVS.Get/);
+    const outer = await enter(agent, showing(client));
+    outer.write(Uint8Array.of(firstByte.tls));
+    await assert.rejects(runtime.tls.wrap(outer, "client", showing(client)));
+    await logged(/attempting to establish inner TLS/);
+  });
+
+  scene("ends the connections that stricter settings refuse, and keeps the others", async ({ start, logged }) => {
+    const agent = await start({});
+    const callers = [undefined, showing(), showing(client), showing(await ours.issue({ role: "server" }))];
+    const streams = await Promise.all(callers.map((tls) => enter(agent, tls)));
+    for (const stream of streams) await greetAsServer(agent, stream);
+    const [{ tls }, before] = [agent.api as Agent, agent.config.tls];
+    tls.use(await tls.load({ ...before, verifyServerHostname: true, rpc: { ...before.rpc, verifyIncoming: true } }));
+    for (const reason of [/Non-TLS connection/, /not from ca_file/, /not valid for server.dc1.consul/]) await logged(reason);
+    const answers = streams.map(async (stream) => {
+      stream.write(encodeFrame(frameType.ping, new Uint8Array(0)));
+      const answer = await stream.read().catch(() => undefined);
+      stream.abort(new Error("done"));
+      return answer !== undefined;
+    });
+    assert.deepEqual(await Promise.all(answers), [false, false, false, true]);
+  });
+
+  scene("redeems a join code under verify_incoming", async ({ start, folder }) => {
+    const { code } = await (await start(verifyAll)).api.invites.create();
+    const newcomer = await start({ ...verifyAll, ...(await tlsFiles(folder, ours, { role: "client" })) }, { joinCode: code });
+    assert.equal(await (await newcomer.fetch("/v1/kv/a", { method: "PUT", body: "1" })).json(), true);
+  });
+});
+
+describe("an agent that calls a server", () => {
+  scene("believes only a server's certificate, and never plain text (CVE-2018-19653, CVE-2019-9764)", async (given) => {
+    const { start, folder, files } = given;
+    const reaches = async (server: AgentHandle, key: string): Promise<boolean> => {
+      const fragments = [JSON.stringify({ ca_file: files.ca_file, [key]: true, data_dir: folder, bind_addr: "127.0.0.1" })];
+      const tls = new AgentTls(runtime, await loadConfig({ ...emptySources, fragments }, runtime.host), runtime.logger);
+      await tls.start();
+      tls.trustAlso([mesh.ca]);
+      const streams = tls.secured(runtime.streams, { datacenter: "dc1" });
+      return succeeds(streams.connect(at(server, "server"), limits).then(ping)).finally(() => tls.stop());
+    };
+    const table = [
+      ["no TLS", { cert_file: "", key_file: "" }, [false, false]],
+      ["auto_encrypt's authority", await tlsFiles(folder, mesh, { role: "server" }), [false, false]],
+      ["expired", await tlsFiles(folder, ours, { role: "server", days: -1 }), [false, false]],
+      ["a client", await tlsFiles(folder, ours, { role: "client" }), [true, false]],
+      ["a server of dc2", await tlsFiles(folder, ours, { role: "server", datacenter: "dc2" }), [true, false]],
+      ["a server", files, [true, true]],
+    ] as const;
+    for (const [who, config, expected] of table) {
+      const server = await start(config);
+      assert.deepEqual([who, await reaches(server, "verify_outgoing"), await reaches(server, "verify_server_hostname")], [who, ...expected]);
+    }
+  });
+
+  scene("expects the name of the other datacenter there", async ({ start, folder }) => {
+    const near = await start(verifyAll);
+    const files = await tlsFiles(folder, ours, { role: "server", datacenter: "dc2" });
+    const far = await start({ ...verifyAll, ...files, datacenter: "dc2", start_join_wan: [formatAddress(at(near, "serf_wan"))] });
+    assert.equal(await (await far.fetch("/v1/kv/a?dc=dc1", { method: "PUT", body: "far" })).json(), true);
+    assert.equal(await (await near.fetch("/v1/kv/a?raw")).text(), "far");
+  });
+});
+
+describe("HTTPS", () => {
+  const ports = { https: 0 };
+
+  scene("carries large bodies for clients with a certificate, and turns others away", async ({ start }) => {
+    const agent = await start({ ports, tls: { https: { verify_incoming: true } } });
+    const value = "0123456789".repeat(50_000);
+    await https(agent, "/v1/kv/a", showing(client), utf8(value));
+    assert.ok(text((await https(agent, "/v1/kv/a?raw", showing(client))).body) === value);
+    await assert.rejects(https(agent, "/v1/kv/a"));
+    await assert.rejects(https(agent, "/v1/kv/a", showing(await foreign.issue({ role: "cli" }))));
+    const plain = await connect(agent, "https");
+    plain.write(utf8("GET /v1/kv/a HTTP/1.1\r\nHost: localhost\r\n\r\n"));
+    assert.match(text(await readAll(plain)), /^HTTP\/1.0 400 .*Client sent an HTTP request to an HTTPS server/s);
+  });
+
+  scene("counts an unfinished handshake against its client's limit (CVE-2020-7219)", async ({ start }) => {
+    const agent = await start({ ports, limits: { http_max_conns_per_client: 1, https_handshake_timeout: "1h" } });
+    const stalled = await connect(agent, "https");
+    stalled.write(Uint8Array.of(22, 3));
+    await assert.rejects(https(agent, "/v1/status/leader"));
+    stalled.abort(new Error("done"));
+    for (let round = 0; round < 2; round++) await insist(() => succeeds(https(agent, "/v1/status/leader")), Boolean);
+  });
+
+  scene("ends a handshake that stands still", async ({ start }) => {
+    const agent = await start({ ports, limits: { https_handshake_timeout: "50ms" } });
+    for (const sent of [[], [22, 3]]) {
+      const stream = await connect(agent, "https");
+      stream.write(Uint8Array.from(sent));
+      assert.equal(await stream.read().catch(() => undefined), undefined);
+    }
+  });
+
+  scene("keeps its certificate while the files are broken, and shows the new one by itself", async (given) => {
+    const { start, folder, files, logged } = given;
+    const agent = await start({ ports });
+    const next = await tlsFiles(folder, ours, { role: "server", days: 10, dnsNames: ["next.example"] });
+    const showsNext = () => succeeds(https(agent, "/v1/status/leader", { ...showing(), serverName: "next.example" }));
+    copyFileSync(next.cert_file, files.cert_file);
+    await assert.rejects(agent.api.reload(), /Failed reloading tls configuration: .* private key does not match public key/);
+    assert.deepEqual([(await https(agent, "/v1/status/leader")).status, await showsNext()], [200, false]);
+    copyFileSync(next.key_file, files.key_file);
+    await logged(/A certificate expires soon.*in 9 days/);
+    assert.ok(await showsNext());
+    assert.match(await (await agent.fetch("/v1/agent/metrics")).text(), /consul.agent.tls.cert.expiry/);
+  });
+
+  scene("passes the checks of an agent that lends them its certificate", async ({ start }) => {
+    const target = formatAddress(at(await start({ ports, verify_incoming: true }), "https"));
+    for (const lends of [true, false]) {
+      const common = { interval: "1h", timeout: "1m" };
+      const checks = [
+        { ...common, name: "http", http: `https://${target}/v1/status/leader` },
+        { ...common, name: "tcp", tcp: target, tcp_use_tls: true },
+      ];
+      const agent = await start({ checks, enable_agent_tls_for_checks: lends, server_name: "server.dc1.consul" });
+      for (const { name } of checks) {
+        const run = await agent.on(agent.config.nodeName).runCheck(name);
+        assert.equal(run.status, lends ? "passing" : "critical", JSON.stringify(run));
+      }
+    }
+  });
+});
+
+describe("an agent's certificates", () => {
+  scene("serve DNS over TLS, to clients that have none", async ({ start }) => {
+    const agent = await start({ ...verifyAll, ports: { dns_tls: 0 } });
+    const stream = await runtime.tls.wrap(await connect(agent, "dns_tls"), "client", { ...showing(), protocols: ["dot"] });
+    await writeFrame(stream, utf8("id\0\0\0\x01\0\0\0\0\0\0\x06consul\x07service\x06consul\0\0\x01\0\x01"));
+    const answer = await readFrame({ stream, held: new Uint8Array(0) });
+    stream.abort(new Error("done"));
+    assert.match([...(answer ?? [])].join(), /,0,4,127,0,0,1\b/);
+  });
+
+  scene("are found at any depth of ca_path", async ({ start, folder }) => {
+    mkdirSync(join(folder, "cas/deep"), { recursive: true });
+    writeFileSync(join(folder, "cas/deep/two.pem"), foreign.ca + ours.ca);
+    const agent = await start({ ...verifyAll, ca_file: "", ca_path: join(folder, "cas") });
+    assert.ok(await succeeds(enter(agent, showing(client)).then(ping)));
+  });
+
+  scene("prevent the start if they cannot do what is asked", async ({ start, folder, files }) => {
+    mkdirSync(join(folder, "empty"));
+    const table = [
+      [{ ca_file: "", verify_incoming_https: true }, /^VerifyIncoming set but no CA certificates/],
+      [{ key_file: "", verify_incoming_rpc: true }, /^VerifyIncoming requires either a Cert and Key pair/],
+      [{ ca_file: "", verify_server_hostname: true }, /^VerifyOutgoing set, and no CA certificate provided!/],
+      [{ key_file: "/nope" }, /^Failed to load cert\/key pair: open \/nope: no such file/],
+      [{ key_file: files.cert_file }, /^Failed to load cert\/key pair: /],
+      [{ ca_file: files.key_file }, /^Error loading from \S+: Couldn't parse PEM: the file holds no certificate$/],
+      [{ ca_file: "/dev/zero" }, /is not a plain file/],
+      [{ ca_file: "", ca_path: join(folder, "empty") }, /^Error loading from CAPath: no CAs found/],
+    ] as const;
+    for (const [config, message] of table) await assert.rejects(start(config), { code: "config-invalid", message });
+  });
+});
