@@ -453,8 +453,8 @@ const laterRows: readonly Row[] = [
     [`tls.${surface}.tls_min_version`, "string", "", "yes", status],
     [`tls.${surface}.use_auto_cert`, "bool", false, "yes", "idle"],
     [`tls.${surface}.verify_incoming`, "bool", none, "yes", status],
-    [`tls.${surface}.verify_outgoing`, "bool", none, "yes", status],
-    [`tls.${surface}.verify_server_hostname`, "bool", none, "yes", status],
+    [`tls.${surface}.verify_outgoing`, "bool", none, "yes", surface === "https" ? "idle" : status],
+    [`tls.${surface}.verify_server_hostname`, "bool", none, "yes", surface === "https" ? "idle" : status],
   ]),
 ];
 

@@ -20,8 +20,8 @@ interface Lifetime {
 }
 
 interface ExpiryPorts {
-  readonly clock: Clock;
-  readonly logger: Logger;
+  readonly clock: Pick<Clock, "wall">;
+  readonly logger: Pick<Logger, "log">;
   readonly metrics: Metrics;
 }
 

@@ -6,9 +6,13 @@ const read = (name: string): string => readFileSync(join(process.env.TEST_ROOT!,
 
 /**
  * Certificates that were made for the tests and are valid for a hundred years. "server" and
- * "client" are signed by "ca", "stranger" is signed by "other-ca".
+ * "client" are signed by "ca", "stranger" is signed by "other-ca". "chained" comes with an
+ * intermediate authority of "chained-ca", and trusts only that root.
  */
-export function tlsOptions(who: "server" | "client" | "stranger" | "nobody", options: Partial<TlsOptions> = {}): TlsOptions {
+export function tlsOptions(
+  who: "server" | "client" | "stranger" | "chained" | "nobody",
+  options: Partial<TlsOptions> = {},
+): TlsOptions {
   const own = who === "nobody" ? {} : { certificatePem: read(`${who}.pem`), keyPem: read(`${who}.key.pem`) };
-  return { caPem: [read("ca.pem")], ...own, verifyPeer: true, ...options };
+  return { caPem: [read(who === "chained" ? "chained-ca.pem" : "ca.pem")], ...own, verifyPeer: true, ...options };
 }

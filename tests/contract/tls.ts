@@ -101,6 +101,17 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
       },
     );
 
+    claim(subject, "a certificate leads through an intermediate authority to its own root, and to no other", async () => {
+      const chained = tlsOptions("chained");
+      const { near, far, close } = await secured(chained, chained);
+      for (const { peer } of [near, far])
+        assert.deepEqual(
+          [chained, tlsOptions("nobody")].map(({ caPem = [] }) => peer?.isFrom(caPem)),
+          [true, false],
+        );
+      await close();
+    });
+
     claim(subject, "a server that does not verify serves a client without a certificate", async () => {
       const { near, far, close } = await secured(tlsOptions("nobody"), tlsOptions("server", { verifyPeer: false }));
       assert.equal(far.peer?.isFrom(tlsOptions("nobody").caPem ?? []), false);

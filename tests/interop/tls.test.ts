@@ -23,7 +23,10 @@ describe("TLS with Consul", { skip, concurrency: true }, () => {
       const [folder, authority, https] = [temporaryFolder(), await testAuthority(), await freePort()];
       const start = async (role: "server" | "client", args: readonly string[], ready: RegExp): Promise<RunningAgent> => {
         const file = join(folder, `${role}.json`);
-        writeFileSync(file, JSON.stringify({ ...verifyAll, ...(await tlsFiles(folder, authority, { role })), ports: { grpc: -1 } }));
+        writeFileSync(
+          file,
+          JSON.stringify({ ...verifyAll, ...(await tlsFiles(folder, authority, { role })), ports: { grpc: -1 } }),
+        );
         const common = [`-node=${role}`, "-bind=127.0.0.1", `-config-file=${file}`, `-data-dir=${join(folder, role)}`];
         const agent = await RunningAgent.start({ command: programs[role], args: [...common, ...args], ready });
         test.after(() => agent.stop());

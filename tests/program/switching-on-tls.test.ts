@@ -33,12 +33,22 @@ describe("a running cluster without TLS", () => {
     const starting = roles.map((role, at) => {
       configure(at, {});
       const args = [
-        ...[`-node=n${at}`, "-bind=127.0.0.1", `-data-dir=${join(folder, `n${at}`)}`, `-config-file=${join(folder, `${at}.json`)}`],
+        ...[
+          `-node=n${at}`,
+          "-bind=127.0.0.1",
+          `-data-dir=${join(folder, `n${at}`)}`,
+          `-config-file=${join(folder, `${at}.json`)}`,
+        ],
         ...(role === "server" ? ["-server", "-bootstrap-expect=2"] : []),
         ...(at === 0 ? [`-https-port=${httpsPort}`] : [`-retry-join=127.0.0.1:${serfLan}`, "-retry-interval=100ms"]),
       ];
       const env = { SSL_CERT_FILE: firstFiles.ca_file, SSL_CERT_DIR: "/nonexistent" };
-      return RunningAgent.start({ args, env, ready: /Synced node info/, ...(at === 0 && { ports: { http, dns, server, serfLan, serfWan } }) });
+      return RunningAgent.start({
+        args,
+        env,
+        ready: /Synced node info/,
+        ...(at === 0 && { ports: { http, dns, server, serfLan, serfWan } }),
+      });
     });
     agents = await Promise.all(starting);
   });
@@ -59,7 +69,10 @@ describe("a running cluster without TLS", () => {
       for (const round of [{}, { verify_outgoing: true, verify_server_hostname: true }, verifyAll]) {
         for (const at of roles.keys()) await reload(at, round);
         const before = [...counts];
-        await insist(async () => counts, (now) => now.every((count, at) => count > (before[at] ?? 0) + 10));
+        await insist(
+          async () => counts,
+          (now) => now.every((count, at) => count > (before[at] ?? 0) + 10),
+        );
       }
     } finally {
       isDone = true;
@@ -68,14 +81,21 @@ describe("a running cluster without TLS", () => {
     assert.deepEqual(failures, []);
     for (const server of agents.slice(0, 2)) {
       const refused = server.said(/Non-TLS connection attempted with VerifyIncoming set/, server.output.length);
-      connect(server.ports.server, "127.0.0.1").on("error", () => {}).end(Uint8Array.of(0));
+      connect(server.ports.server, "127.0.0.1")
+        .on("error", () => {})
+        .end(Uint8Array.of(0));
       await refused;
     }
   });
 
   it("then tells `consul info` over HTTPS how long the certificate lives", async () => {
     const { ca_file, cert_file, key_file } = await tlsFiles(folder, authority, { role: "cli" });
-    const flags = [`-http-addr=https://localhost:${httpsPort}`, `-ca-file=${ca_file}`, `-client-cert=${cert_file}`, `-client-key=${key_file}`];
+    const flags = [
+      `-http-addr=https://localhost:${httpsPort}`,
+      `-ca-file=${ca_file}`,
+      `-client-cert=${cert_file}`,
+      `-client-key=${key_file}`,
+    ];
     const info = await agents[0]?.consul(["info", ...flags]);
     assert.match(`${info?.stdout}${info?.stderr}`, /\tcert_expires = \S+ \(in 364 days\)\n/);
   });
@@ -85,7 +105,10 @@ describe("a running cluster without TLS", () => {
       new Promise<boolean>((resolve) => {
         const socket = tls.connect({ host: "127.0.0.1", port: httpsPort, ca: authority.ca, maxVersion: "TLSv1.2", ciphers });
         socket.write("GET /v1/status/leader HTTP/1.0\r\n\r\n");
-        socket.on("data", () => resolve(true)).on("error", () => {}).on("close", () => resolve(false));
+        socket
+          .on("data", () => resolve(true))
+          .on("error", () => {})
+          .on("close", () => resolve(false));
       });
     const table = [
       [{}, [true, true]],
@@ -94,13 +117,18 @@ describe("a running cluster without TLS", () => {
     ] as const;
     for (const [keys, expected] of table) {
       await reload(0, { ...verifyAll, tls: { https: { ...keys, verify_incoming: false } } });
-      assert.deepEqual([await isServed("ECDHE-ECDSA-AES128-GCM-SHA256"), await isServed("ECDHE-ECDSA-AES256-GCM-SHA384")], expected);
+      assert.deepEqual(
+        [await isServed("ECDHE-ECDSA-AES128-GCM-SHA256"), await isServed("ECDHE-ECDSA-AES256-GCM-SHA384")],
+        expected,
+      );
     }
   });
 
   it("calls a watch's handler at an https URL", async () => {
     const handler = https.createServer({ cert: readFileSync(firstFiles.cert_file), key: readFileSync(firstFiles.key_file) });
-    const called = new Promise((resolve) => handler.on("request", (request, response) => response.end(() => resolve(request.url))));
+    const called = new Promise((resolve) =>
+      handler.on("request", (request, response) => response.end(() => resolve(request.url))),
+    );
     await new Promise<void>((resolve) => handler.listen(0, "127.0.0.1", resolve));
     const path = `https://127.0.0.1:${(handler.address() as AddressInfo).port}/changed`;
     await reload(2, { ...verifyAll, watches: [{ type: "nodes", handler_type: "http", http_handler_config: { path } }] });

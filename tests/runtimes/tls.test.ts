@@ -49,7 +49,16 @@ function scene(name: string, play: (scene: Scene) => Promise<void>): void {
       return agent;
     };
     try {
-      await play({ folder, files, start, logged: (pattern) => insist(async () => lines.join("\n"), (log) => pattern.test(log)) });
+      await play({
+        folder,
+        files,
+        start,
+        logged: (pattern) =>
+          insist(
+            async () => lines.join("\n"),
+            (log) => pattern.test(log),
+          ),
+      });
     } finally {
       await Promise.all(agents.map((agent) => agent.stop()));
       rmSync(folder, { recursive: true });
@@ -59,7 +68,11 @@ function scene(name: string, play: (scene: Scene) => Promise<void>): void {
 
 const at = (agent: AgentHandle, surface: string) => agent.api.addresses(surface)[0] as Address;
 const connect = (agent: AgentHandle, surface: string) => runtime.streams.connect(at(agent, surface), limits);
-const succeeds = (work: Promise<unknown>): Promise<boolean> => work.then(() => true, () => false);
+const succeeds = (work: Promise<unknown>): Promise<boolean> =>
+  work.then(
+    () => true,
+    () => false,
+  );
 
 function showing(own?: Credential): TlsOptions {
   return { caPem: [ours.ca], verifyPeer: true, timeout: patience, ...(own && { certificatePem: own.cert, keyPem: own.key }) };
@@ -112,7 +125,9 @@ describe("the server port", () => {
     ] as const;
     for (const [who, tls, expected] of table) {
       const calls = await succeeds(enter(agent, tls).then(ping));
-      const raft = await succeeds(enter(agent, tls).then((stream) => greetAsServer(agent, stream).finally(() => stream.abort(new Error("done")))));
+      const raft = await succeeds(
+        enter(agent, tls).then((stream) => greetAsServer(agent, stream).finally(() => stream.abort(new Error("done")))),
+      );
       assert.deepEqual({ who, calls, raft }, { who, ...expected });
     }
   });
@@ -172,7 +187,10 @@ describe("an agent that calls a server", () => {
     ] as const;
     for (const [who, config, expected] of table) {
       const server = await start(config);
-      assert.deepEqual([who, await reaches(server, "verify_outgoing"), await reaches(server, "verify_server_hostname")], [who, ...expected]);
+      assert.deepEqual(
+        [who, await reaches(server, "verify_outgoing"), await reaches(server, "verify_server_hostname")],
+        [who, ...expected],
+      );
     }
   });
 

@@ -57,11 +57,19 @@ const samples: Readonly<Record<string, string>> = {
   syslog_facility: '"user"',
   watches: '[{ type = "nodes" args = ["x"] }]',
   reported_version: '"1.20.0"',
+  "addresses.dns_tls": '"10.0.0.9" } ports { dns_tls = 853',
+  "addresses.https": '"10.0.0.9" } ports { https = 8501',
+  "auto_encrypt.allow_tls": "true } server = true auto_encrypt {",
+  "auto_encrypt.ip_san": '["10.0.0.9"]',
+  "ports.dns_tls": "853",
+  "ports.https": "8501",
+  tls_cipher_suites: '"TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"',
+  tls_min_version: '"tls13"',
 };
 
 /** An HCL value other than the default. */
 function sampleOf({ key, type, default: fallback }: KeyRow): string {
-  const own = samples[key];
+  const own = samples[key.replace(/^tls\.\w+\./, "")];
   if (own !== undefined) return own;
   switch (type) {
     case "bool":

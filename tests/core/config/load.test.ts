@@ -420,6 +420,16 @@ describe("services of one file", () => {
   });
 });
 
+const noTls = {
+  caFile: "",
+  caPath: "",
+  certFile: "",
+  keyFile: "",
+  verifyIncoming: false,
+  versionMin: "TLSv1.2",
+  cipherSuites: [],
+} as const;
+
 const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "sections"> = {
   devMode: true,
   server: true,
@@ -441,6 +451,9 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   clientAddrs: ["127.0.0.1"],
   httpAddrs: [{ host: "127.0.0.1", port: 8500 }],
   httpsAddrs: [],
+  dnsTlsAddrs: [],
+  tls: { rpc: noTls, https: noTls, verifyOutgoing: false, verifyServerHostname: false, isForChecks: false, serverName: "" },
+  autoEncrypt: { tls: false, allowTls: false, dnsSan: [], ipSan: [] },
   dnsAddrs: [{ host: "127.0.0.1", port: 8600 }],
   ports: {
     dns: 8600,
