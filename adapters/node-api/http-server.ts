@@ -134,7 +134,9 @@ class Connections implements ConnectionOwner {
       this.#logger.log("debug", "TLS handshake error", { from, error: messageOf(error) }),
     );
     if (this.#shakingHands.delete(socket) && secure && !secure.destroyed) {
-      secure.on("error", ignored).once("close", () => socket.destroy());
+      secure.on("error", ignored);
+      // A paused layer reads nothing, so it would not learn of a reset.
+      socket.once("error", () => secure.destroy());
       this.#serve(secure, client);
       secure.resume();
     } else {

@@ -10,8 +10,8 @@ import { goText } from "./go-errors.ts";
 import { addsToItsOwn, type Authorities, MachineTrust } from "./machine-trust.ts";
 import { inspection, peerOf } from "./peer-certificate.ts";
 import { SocketStream } from "./socket-stream.ts";
+import { duplexOver, endWithoutAlert } from "./tls-ground.ts";
 
-const nodeStream = builtin<typeof import("node:stream")>("node:stream");
 const tls = builtin<typeof import("node:tls")>("node:tls");
 const net = builtin<typeof import("node:net")>("node:net");
 
@@ -50,7 +50,11 @@ export async function handshake(
   options: TlsOptions,
   trusted?: Authorities,
 ): Promise<TLSSocket> {
-  const ground = stream instanceof SocketStream && handsSocketsOver ? stream.takeSocket() : duplexOver(stream);
+  let secured: TLSSocket | undefined;
+  const ground =
+    stream instanceof SocketStream && handsSocketsOver && !options.endsWithoutAlert
+      ? stream.takeSocket()
+      : duplexOver(stream, () => secured);
   // A peer that closes its side during the handshake has given up. After the handshake it may do
   // so.
   ground.allowHalfOpen = false;
@@ -69,6 +73,9 @@ export async function handshake(
     ground.allowHalfOpen = true;
     socket.allowHalfOpen = true;
     socket.pause();
+    secured = socket;
+    socket.once("close", () => ground.destroy());
+    if (options.endsWithoutAlert) endWithoutAlert(socket, ground);
     return socket;
   } catch (error) {
     ground.destroy();
@@ -146,31 +153,4 @@ function serverHandshake(ground: Duplex, options: TlsOptions): Promise<TLSSocket
     ground.once("close", () => reject(new Error("EOF")));
     server.emit("connection", ground);
   });
-}
-
-/**
- * Makes any byte stream usable for TLS, for example one with bytes put back in front, or a stream
- * of a multiplexer.
- */
-function duplexOver(stream: ByteStream): Duplex {
-  const duplex: Duplex = new (nodeStream().Duplex)({
-    read() {
-      stream.read().then(
-        (chunk) => duplex.push(chunk ?? null),
-        (error) => duplex.destroy(error as Error),
-      );
-    },
-    write(chunk: Uint8Array, _encoding, done) {
-      if (stream.write(chunk)) done();
-      else stream.drained().then(() => done(), done);
-    },
-    final(done) {
-      stream.closeWrite().then(() => done(), done);
-    },
-    destroy(error, done) {
-      stream.abort(error ?? new AgentError("closed", { message: "use of closed network connection" }));
-      done(error);
-    },
-  });
-  return duplex;
 }

@@ -72,6 +72,11 @@ export interface TlsOptions {
   readonly verifyPeer: boolean;
   /** A server asks for a certificate even without `verifyPeer`, and takes any or none. */
   readonly asksPeer?: boolean;
+  /**
+   * `closeWrite` sends no closing alert, as with Consul's agents. Their servers leave it unread
+   * after a request for a snapshot, so their system resets the connection and the answer is cut.
+   */
+  readonly endsWithoutAlert?: boolean;
   /** Default: 1.2. */
   readonly versionMin?: TlsVersion;
   /** The only suites for TLS 1.2, by IANA's names. Missing or empty: the runtime's choice. */

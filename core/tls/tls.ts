@@ -147,6 +147,7 @@ export class AgentTls {
     const secure = await this.#port.wrap(stream, "client", {
       ...dialing,
       verifyPeer: true,
+      endsWithoutAlert: true,
       ...(verifyServerHostname && { serverName }),
     });
     // Some runtimes are content with the name in the subject. The server port is not.

@@ -19,21 +19,22 @@ const pairs = [
 
 describe("TLS with Consul", { skip, concurrency: true }, () => {
   for (const [name, programs] of pairs)
-    it(`${name} writes and saves a snapshot, for the other's command line over HTTPS`, async (test) => {
+    it(`${name} writes, saves and restores, for the other's command line over HTTPS`, async (test) => {
       const [folder, authority, https] = [temporaryFolder(), await testAuthority(), await freePort()];
       const start = async (role: "server" | "client", args: readonly string[], ready: RegExp): Promise<RunningAgent> => {
         const file = join(folder, `${role}.json`);
-        writeFileSync(
-          file,
-          JSON.stringify({ ...verifyAll, ...(await tlsFiles(folder, authority, { role })), ports: { grpc: -1 } }),
-        );
+        writeFileSync(file, JSON.stringify({ ...verifyAll, ...(await tlsFiles(folder, authority, { role })) }));
         const common = [`-node=${role}`, "-bind=127.0.0.1", `-config-file=${file}`, `-data-dir=${join(folder, role)}`];
         const agent = await RunningAgent.start({ command: programs[role], args: [...common, ...args], ready });
         test.after(() => agent.stop());
         return agent;
       };
-      const server = await start("server", ["-dev"], /New leader elected/);
-      await start("client", [`-join=127.0.0.1:${server.ports.serfLan}`, `-https-port=${https}`], /Join completed/);
+      const server = await start(
+        "server",
+        ["-server", "-bootstrap", "-hcl=performance { raft_multiplier = 1 }"],
+        /New leader elected/,
+      );
+      await start("client", [`-join=127.0.0.1:${server.ports.serfLan}`, `-https-port=${https}`], /adding server/);
       const cli = await tlsFiles(folder, authority, { role: "cli" });
       const env = {
         CONSUL_HTTP_ADDR: `https://127.0.0.1:${https}`,
@@ -41,7 +42,7 @@ describe("TLS with Consul", { skip, concurrency: true }, () => {
         CONSUL_CLIENT_CERT: cli.cert_file,
         CONSUL_CLIENT_KEY: cli.key_file,
       };
-      for (const line of ["kv put a sealed", "snapshot save saved.snap"]) {
+      for (const line of ["kv put a sealed", "snapshot save saved.snap", "snapshot restore saved.snap"]) {
         const { code, stderr } = await run(programs.server, line.split(" "), { env, cwd: folder });
         assert.equal(code, 0, `${line}: ${stderr}\n${server.output}`);
       }

@@ -1,4 +1,5 @@
 /** Agents with certificates, on the runtime's own TLS, against honest and hostile callers. */
+import { randomBytes } from "node:crypto";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -159,10 +160,14 @@ describe("the server port", () => {
     assert.deepEqual(await Promise.all(answers), [false, false, false, true]);
   });
 
-  scene("redeems a join code under verify_incoming", async ({ start, folder }) => {
+  scene("redeems a join code under verify_incoming, and passes that client's snapshots", async ({ start, folder }) => {
     const { code } = await (await start(verifyAll)).api.invites.create();
     const newcomer = await start({ ...verifyAll, ...(await tlsFiles(folder, ours, { role: "client" })) }, { joinCode: code });
     assert.equal(await (await newcomer.fetch("/v1/kv/a", { method: "PUT", body: "1" })).json(), true);
+    await newcomer.fetch("/v1/kv/b", { method: "PUT", body: randomBytes(500_000) });
+    const body = await (await newcomer.fetch("/v1/snapshot")).arrayBuffer();
+    const restored = await newcomer.fetch("/v1/snapshot", { method: "PUT", body });
+    assert.equal(restored.status, 200, await restored.text());
   });
 });
 
