@@ -15,8 +15,9 @@ export async function httpsHandshake(clock: Clock, socket: Socket, options: TlsO
   const stream = new SocketStream(socket);
   const timer = clock.after(handshakeTimeoutOf(options), () => stream.abort(new Error("i/o timeout")));
   try {
-    const first = await stream.peek();
+    const first = await stream.read();
     if (first === undefined) throw new Error("EOF");
+    stream.unread(first);
     if (first[0] === handshakeRecord) return await handshake(clock, stream, "server", { ...options, protocols: ["http/1.1"] });
     stream.write(utf8(plainRefusal));
     await stream.closeWrite();

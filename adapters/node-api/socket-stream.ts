@@ -67,13 +67,9 @@ export class SocketStream implements SecureStream {
     });
   }
 
-  /** Like `read`, but leaves the bytes in the stream. */
-  async peek(): Promise<Bytes | undefined> {
-    const chunk = await this.read();
-    if (chunk === undefined) return undefined;
-    this.#chunks.unshift(chunk);
+  unread(chunk: Bytes): void {
+    if (chunk.length > 0 && this.#failed === undefined) this.#chunks.unshift(chunk);
     this.#readAheadBytes += chunk.length;
-    return chunk;
   }
 
   write(chunk: Bytes): boolean {

@@ -25,7 +25,8 @@ export function handshakeTimeoutOf(options: TlsOptions): Millis {
 /**
  * Whether TLS can take over the socket of a stream. Deno continues to read from such a socket, and
  * swallows the beginning of the handshake. So on Deno, TLS runs on top of the stream instead, as it
- * does everywhere if the stream has no socket.
+ * does everywhere if the stream has no socket. Bun needs the socket to answer a peer that has
+ * closed its side.
  */
 const handsSocketsOver = !("Deno" in globalThis);
 

@@ -51,6 +51,8 @@ export interface ByteStream {
    * slows the sender down (backpressure). Rejects after an abort.
    */
   read(): Promise<Bytes | undefined>;
+  /** Puts bytes back for the next `read`. A wrapper that did so would hide the socket from TLS. */
+  unread?(chunk: Bytes): void;
   /** Takes ownership of `chunk`. If this returns false, wait for `drained` before writing more. */
   write(chunk: Bytes): boolean;
   /** Resolves when there is room again. Rejects when the stream is gone. */
@@ -73,8 +75,8 @@ export interface TlsOptions {
   /** A server asks for a certificate even without `verifyPeer`, and takes any or none. */
   readonly asksPeer?: boolean;
   /**
-   * `closeWrite` sends no closing alert, as with Consul's agents. Their servers leave it unread
-   * after a request for a snapshot, so their system resets the connection and the answer is cut.
+   * A client's `closeWrite` sends no closing alert. A server of Consul may leave the alert unread
+   * after a request for a snapshot, so its system resets the connection and the answer is cut.
    */
   readonly endsWithoutAlert?: boolean;
   /** Default: 1.2. */

@@ -42,11 +42,17 @@ export async function readFirstByte(
     for (;;) {
       const chunk = await stream.read();
       if (chunk === undefined) throw new AgentError("connection-closed", { message: "EOF" });
-      if (chunk.length > 0) return { type: chunk[0] as number, rest: new PrefixedStream(stream, chunk.subarray(1)) };
+      if (chunk.length > 0) return { type: chunk[0] as number, rest: withPrefix(stream, chunk.subarray(1)) };
     }
   } finally {
     timer.cancel();
   }
+}
+
+function withPrefix(stream: ByteStream, prefix: Bytes): ByteStream {
+  if (stream.unread === undefined) return new PrefixedStream(stream, prefix);
+  stream.unread(prefix);
+  return stream;
 }
 
 /** A stream that first returns bytes that were already read from the connection. */

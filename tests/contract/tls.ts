@@ -101,27 +101,34 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
       },
     );
 
-    for (const length of [10, 4_000_000])
-      claim(subject, `${length} bytes that end without an alert arrive whole, and can be answered`, async () => {
-        const quiet = { endsWithoutAlert: true };
-        const { near, far, close } = await secured(tlsOptions("client", quiet), tlsOptions("server", quiet));
-        for (const [from, to] of [
-          [near, far],
-          [far, near],
-        ] as const) {
-          from.write(new Uint8Array(length));
-          const ended = from.closeWrite();
-          let read = 0;
-          for (let chunk = await to.read(); chunk !== undefined; chunk = await to.read()) {
-            read += chunk.length;
-            // A slow reader makes every layer pause.
-            await new Promise((resolve) => setImmediate(resolve));
+    for (const [length, endsWithoutAlert] of [
+      [10, false],
+      [10, true],
+      [4_000_000, true],
+    ] as const)
+      claim(
+        subject,
+        `${length} bytes that end ${endsWithoutAlert ? "without" : "with"} an alert arrive whole, and can be answered`,
+        async () => {
+          const { near, far, close } = await secured(tlsOptions("client", { endsWithoutAlert }), tlsOptions("server"));
+          for (const [from, to] of [
+            [near, far],
+            [far, near],
+          ] as const) {
+            from.write(new Uint8Array(length));
+            const ended = from.closeWrite();
+            let read = 0;
+            for (let chunk = await to.read(); chunk !== undefined; chunk = await to.read()) {
+              read += chunk.length;
+              // A slow reader makes every layer pause.
+              await new Promise((resolve) => setImmediate(resolve));
+            }
+            assert.equal(read, length);
+            await ended;
           }
-          assert.equal(read, length);
-          await ended;
-        }
-        await close();
-      });
+          await close();
+        },
+      );
 
     claim(subject, "a certificate leads through an intermediate authority to its own root, and to no other", async () => {
       const chained = tlsOptions("chained");
