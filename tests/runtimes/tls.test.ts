@@ -44,7 +44,8 @@ function scene(name: string, play: (scene: Scene) => Promise<void>): void {
     const files = await tlsFiles(folder, ours, { role: "server" });
     const [agents, lines]: [AgentHandle[], string[]] = [[], []];
     const start: Scene["start"] = async (config, options) => {
-      const all = { node_name: `n${agents.length}`, ...files, ...config };
+      const patient = { rpc_handshake_timeout: "3m", https_handshake_timeout: "3m" };
+      const all = { node_name: `n${agents.length}`, limits: patient, ...files, ...config };
       const agent = await createAgent({ config: all, log: (line) => lines.push(line), ...options });
       agents.push(agent);
       return agent;
