@@ -1,5 +1,5 @@
 /**
- * The records of ACLs under the field names of Consul. JSON, RPC and archives have the same structs,
+ * The records of ACLs under Consul's field names. JSON, RPC and archives have the same structs,
  * and differ only in how they write times, durations, hashes and free-form data.
  */
 import type { AclFields, AclRecords, AclRow, AclTable, Link, RuleSources } from "../catalog/acl-records.ts";
@@ -7,7 +7,7 @@ import { AgentError } from "../types/errors.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import { type JsonObject, withoutEmpty } from "../types/json.ts";
 
-/** A record as a user wants it. Its links have an ID or a name, and a new record may lack its ID. */
+/** A record as a user wants it. Its links have an ID or a name. A new record may lack its ID. */
 export type AclDraft = AclRow & {
   /** For tokens: create one with the given ID, instead of replacing it. */
   readonly isNew?: boolean;

@@ -72,7 +72,7 @@ export interface AuthMethodRecord extends Described {
   readonly config: JsonObject;
 }
 
-export interface BindingRuleRecord extends Described {
+interface BindingRuleRecord extends Described {
   readonly authMethod: string;
   readonly selector: string;
   /** "service", "node", "role", "policy" or "templated-policy". */

@@ -68,7 +68,7 @@ export function ownTokenCall(secret: string): Call<TokenRecord | undefined> {
 }
 
 /** Reads records that the token of the call links to. */
-export function resolveCall<Table extends LinkedTable>(table: Table, ids: readonly string[]): Call<readonly AclRecords[Table][]> {
+function resolveCall<Table extends LinkedTable>(table: Table, ids: readonly string[]): Call<readonly AclRecords[Table][]> {
   return { ...batchCall(table, ids), method: `ACL.${wireNames[table].one}Resolve` };
 }
 
