@@ -69,6 +69,8 @@ export async function checkEveryRecord(call: AclCall, name: string): Promise<voi
     ['token created via login: {"k":"v"}', true, 3_600_000],
   );
   assert.equal((await call(`GET auth-method/${name}`))["MaxTokenTTL"], "1h0m0s");
+  for (const list of ["policies", "auth-methods"])
+    assert.ok((await call<AclJson[]>(`GET ${list}`)).some((listed) => listed["Name"] === name));
   const [rule] = await call<AclJson[]>(`GET binding-rules?authmethod=${name}`);
   assert.deepEqual(await call(`GET binding-rule/${rule?.ID}`), rule);
   const second = await call("POST login", login, "");
