@@ -34,6 +34,7 @@ import {
 } from "../../core/go/json-decode.ts";
 import { JsonError, readJson } from "../../core/go/json.ts";
 import { Refusal } from "./reply.ts";
+import type { Bytes } from "../../core/types/bytes.ts";
 
 /** The maximum size of a JSON body. Transactions have their own limit. */
 export const jsonBodyBytesMax = 1 << 20;
@@ -44,7 +45,21 @@ export interface BodyRules {
 
 /** Decodes the body. Throws 400 with the text `Request decode failed: …`. */
 export async function readBody(request: HttpRequest, type: GoType, rules: BodyRules): Promise<DecodedFields> {
-  const body = await request.body(jsonBodyBytesMax);
+  return decodeBody(await request.body(jsonBodyBytesMax), type, rules);
+}
+
+/**
+ * Reads a body that may be missing. Consul ignores it if it is chunked. A request from inside the
+ * process has a body without a Content-Length, so that header cannot decide.
+ */
+export async function optionalBody(request: HttpRequest, bytesMax = jsonBodyBytesMax): Promise<Bytes | undefined> {
+  if (/chunked/i.test(request.header("transfer-encoding") ?? "")) return undefined;
+  const body = await request.body(bytesMax);
+  return body.length === 0 ? undefined : body;
+}
+
+/** Throws {@link Refusal}. */
+export function decodeBody(body: Bytes, type: GoType, rules: BodyRules): DecodedFields {
   return decodeOrRefuse(() => (decode(type, readJson(body), rules) ?? {}) as DecodedFields);
 }
 

@@ -57,7 +57,7 @@ describe("every call with every kind of rule", { concurrency: true }, () => {
     const client = await createAgent({ config: { ...config, server: false, retry_join: [server.joinAddress] } });
     test.after(() => Promise.all([client.stop(), server.stop()]));
     await holds(
-      (path, init) => fetch(`${client.url}${path}`, init),
+      client.fetch,
       readRows().filter(({ request }) => !request.includes("keyring")),
     );
   });

@@ -4,6 +4,7 @@ import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
 import { callerOf, narrowedHeaders, whileRightsLast } from "../access.ts";
+import { optionalBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64 } from "../../../core/go/numbers.ts";
@@ -28,12 +29,10 @@ export function eventRoutes(context: ApiContext): readonly Route[] {
 
 async function fire({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   if (request.rest === "") throw new Refusal(400, "Missing name");
-  // Consul reads the body only if the request has a Content-Length.
-  const announced = Number(request.header("content-length") ?? 0) > 0;
   const event = await agent.events.fire(
     {
       name: request.rest,
-      payload: announced ? await request.body(payloadBytesMax) : undefined,
+      payload: await optionalBody(request, payloadBytesMax),
       nodeFilter: request.query.get("node"),
       serviceFilter: request.query.get("service"),
       tagFilter: request.query.get("tag"),

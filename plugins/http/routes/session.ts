@@ -6,7 +6,7 @@ import { sessionFault } from "../../../core/catalog/validate-session.ts";
 import type { WriteOptions } from "../../../core/api/store.ts";
 import { uuid } from "../../../core/ports/crypto.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { fields, list, readBody, rejected, text, texts } from "../bodies.ts";
+import { decodeBody, fields, list, optionalBody, rejected, text, texts } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { any, custom, type DecodedFields, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
@@ -99,10 +99,8 @@ const sessionBody = custom(
 async function create(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const { agent } = context;
-  // Consul reads the body only if the request has a Content-Length, which chunked bodies do not
-  // have.
-  const length = Number(request.header("content-length") ?? "0");
-  const body = length > 0 ? await readBody(request, sessionBody, { unknownFields: "ignore" }) : {};
+  const given = await optionalBody(request);
+  const body = given ? decodeBody(given, sessionBody, { unknownFields: "ignore" }) : {};
   const where = writeOptions(request, agent);
   const session = newSession(context, body, where.datacenter === undefined);
   const result = await agent.store.write({ kind: "sessionCreate", session, now: agent.store.now() }, where);
