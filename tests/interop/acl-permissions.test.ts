@@ -1,4 +1,4 @@
-/** The table of permissions holds for Consul 1.8.7, for our server, and through our client agent. */
+/** The table of permissions holds for Consul 1.8.7, for our server, and through our client. */
 import { aclConfig, type Fetch, managementSecret } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
