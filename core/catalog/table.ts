@@ -119,9 +119,12 @@ export class Table<Row, Index extends string = never> {
  * that preserves the order.
  */
 function compoundKey(...parts: readonly string[]): string {
-  const joined = parts.join("\0");
-  if (!joined.includes("\u0001") && joined.split("\0").length === parts.length) return joined;
+  if (parts.every(needsNoEscape)) return parts.length === 1 ? (parts[0] as string) : parts.join("\0");
   return parts.map((part) => part.replaceAll("\u0001", "\u0001\u0002").replaceAll("\0", "\u0001\u0001")).join("\0");
+}
+
+function needsNoEscape(part: string): boolean {
+  return !part.includes("\0") && !part.includes("\u0001");
 }
 
 /** Like {@link compoundKey}, in lower case. */

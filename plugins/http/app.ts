@@ -55,6 +55,7 @@ export class HttpApp {
   readonly #routes: ReadonlyMap<string, Route>;
   /** Routes of other kinds than "api" have no metrics. */
   readonly #metrics: ReadonlyMap<Route, RouteMetrics>;
+  #lastHeaders: Readonly<Record<"own" | "extra" | "all", readonly string[]>> | undefined;
 
   constructor(context: ApiContext, routes: readonly Route[]) {
     this.#context = context;
@@ -216,13 +217,21 @@ export class HttpApp {
     const extra = extraHeaders(this.#context.agent.config, kind);
     if (kind === "page") return extra.length === 0 ? reply : { ...reply, headers: [...reply.headers, ...extra] };
     const rendered = (reply as Partial<SharedReply>).rendered;
-    let headers = rendered === undefined ? [...reply.headers, "Vary", "Accept-Encoding"] : reply.headers;
-    if (extra.length > 0) headers = [...headers, ...extra];
+    const own = rendered === undefined ? [...reply.headers, "Vary", "Accept-Encoding"] : reply.headers;
+    const headers = this.withExtra(own, extra);
     if (reply.stream !== undefined) return { ...reply, headers };
     if (reply.body.length === 0 || !acceptsGzip(acceptEncoding)) return { status: reply.status, headers, body: reply.body };
     const zipped = { status: reply.status, headers: [...headers, "Content-Encoding", "gzip"] };
     const body = rendered === undefined ? gzip(reply.body) : gzipRendered(rendered);
     return body instanceof Uint8Array ? { ...zipped, body } : body.then((bytes) => ({ ...zipped, body: bytes }));
+  }
+
+  /** Returns the same list for the same reply in a row, which an adapter then encodes only once. */
+  withExtra(own: readonly string[], extra: readonly string[]): readonly string[] {
+    if (extra.length === 0) return own;
+    if (this.#lastHeaders?.own !== own || this.#lastHeaders.extra !== extra)
+      this.#lastHeaders = { own, extra, all: [...own, ...extra] };
+    return this.#lastHeaders.all;
   }
 }
 

@@ -131,7 +131,7 @@ export class DirectApi {
   #answer(request: DirectRequest, shared: Shared<RenderedBody>): DirectResponse | Promise<DirectResponse> {
     const { status, body } = shared.rendered;
     const current = currentHeaders(shared);
-    const headers = this.#extra.length === 0 ? current : [...current, ...this.#extra];
+    const headers = this.#app.withExtra(current, this.#extra);
     if (body.length === 0 || !acceptsGzip(request.header("accept-encoding"))) return { status, headers, body };
     const compressed = gzipRendered(shared.rendered);
     const zipped = [...headers, "Content-Encoding", "gzip"];

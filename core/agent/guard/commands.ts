@@ -115,10 +115,12 @@ function needsOfKvOp({ verb, key }: Extract<TxnOp, { readonly on: "kv" }>): read
 }
 
 function needsOfRegister(command: RegisterCommand, rows: Rows): readonly Need[] | CommandResult {
-  const { node, service } = command;
+  const { node, service, id, address, datacenter, taggedAddresses, nodeMeta: meta } = command;
   const known = rows.node(node);
-  const keepsNode = known !== undefined && (command.skipNodeUpdate || sameNode(known, { ...command, meta: command.nodeMeta }));
+  const keepsNode =
+    known !== undefined && (command.skipNodeUpdate || sameNode(known, { node, id, address, datacenter, taggedAddresses, meta }));
   const needs = [...(service ? needsOfService(node, service, rows) : []), ...(keepsNode ? [] : needsOfNode(command, rows))];
+  if (command.checks.length === 0) return needs;
   const written = new Set(service && [instanceKey(node, service)]);
   for (const check of command.checks) {
     const more = needsOfCheck(node, check, rows, written);

@@ -12,7 +12,8 @@
  *
  *   resolver.ts, catalog-resolver.ts, callers.ts, secret-map.ts   from a secret to a caller
  *   caller-watches.ts   revocation while a request waits      writes.ts   the checks of commands
- *   acl.ts, token-store.ts   the agent's own tokens
+ *   acl.ts, token-store.ts   the agent's own tokens           admitted.ts   the hot path
+ *   redact.ts   secrets in answers
  */
 import type { Caller } from "../../acl/acl.ts";
 import type {
@@ -32,6 +33,7 @@ import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { Admitted } from "./admitted.ts";
 import type { FreshCatalog } from "./catalog-resolver.ts";
 import { onlyForServers } from "./commands.ts";
 import { tokenForElsewhere } from "../../api/elsewhere.ts";
@@ -49,8 +51,6 @@ type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer:
 export interface OpenStore extends StoreApi, FreshCatalog {
   read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions, view?: CatalogView): Promise<Found<Kind>>;
   viewNow<Kind extends QueryKind>(query: QueryOf<Kind>, consistency: Consistency, view?: CatalogView): Found<Kind> | undefined;
-  /** The query of the shared read with this key, if the store keeps one. */
-  sharedQuery(key: string): Query | undefined;
   meta(index: LogIndex): ReadMeta;
 }
 
@@ -65,6 +65,7 @@ export class GuardedStore implements StoreApi {
   readonly #store: OpenStore;
   readonly #resolver: Resolver;
   readonly #views: Views;
+  readonly #admitted = new Admitted();
   readonly #writes: GuardedWrites;
 
   constructor(options: GuardOptions) {
@@ -104,7 +105,8 @@ export class GuardedStore implements StoreApi {
       const denied = this.#deniedTxn<Kind>(caller, query);
       if (denied !== undefined)
         return Promise.resolve({ meta: denied.meta, rendered: request.render(denied.answer, denied.meta) });
-      const asked = view === undefined ? request : { ...request, key: view.keyPrefix + request.key, view };
+      const key = this.#admitted.add(this.#views.of(caller), request.key, view === undefined);
+      const asked = view === undefined ? request : { ...request, key, view };
       if (blocking === undefined || blocking.minIndex <= 0) return this.#store.readShared(asked, blocking);
       return isFirst ? this.#wait(caller, asked, blocking) : this.#store.readShared(asked, { ...blocking, minIndex: 0 });
     });
@@ -113,12 +115,8 @@ export class GuardedStore implements StoreApi {
   sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined {
     // The store answers only if its catalog has the consistency, which then holds for the token.
     const caller = this.#resolver.resolveNow(secretOrAnonymous(token), "stale");
-    if (caller === undefined) return undefined;
-    const query = this.#store.sharedQuery(key);
-    const terms = query === undefined || query.kind === "txnRead" ? undefined : this.#termsOf(query);
-    const isWhole = terms !== undefined && mayAsk(caller.access, terms) && seesAll(caller.access, terms);
-    // A view has only the answers that its readers were allowed to ask for.
-    return this.#store.sharedNow<Rendered>(isWhole ? key : this.#views.of(caller).keyPrefix + key, consistency);
+    const storeKey = caller && this.#admitted.storeKey(this.#views.of(caller), key);
+    return storeKey === undefined ? undefined : this.#store.sharedNow<Rendered>(storeKey, consistency);
   }
 
   async write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {

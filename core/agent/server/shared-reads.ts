@@ -176,11 +176,6 @@ export class SharedReads {
     this.#long.stop();
   }
 
-  /** The query of the entry with this key. */
-  queryOf(key: string): QueryOf<QueryKind> | undefined {
-    return this.#entries.get(key)?.request.query;
-  }
-
   /**
    * A reader with a higher index than a view's has it from another server. It may have seen a row
    * there that has come and gone since the view last looked, so the catalog's own index must decide.

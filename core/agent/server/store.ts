@@ -194,10 +194,6 @@ export class ServerStore implements StoreApi {
     return this.#freshness.mayAnswerNow(consistency) ? this.#options.shared.now<Rendered>(key) : undefined;
   }
 
-  sharedQuery(key: string): QueryOf<QueryKind> | undefined {
-    return this.#options.shared.queryOf(key);
-  }
-
   async write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.write(command, options);

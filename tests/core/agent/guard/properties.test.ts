@@ -128,9 +128,8 @@ describe("for random rights and catalogs, the guard", () => {
         for (const query of queries) {
           const wanted = expected(rig, rights, query);
           await rig.read("all", query);
-          const early = rig.guard.sharedNow<{ answer: unknown }>(rig.keyOf(query), "default", "t");
-          if (early !== undefined) assert.deepEqual(early.rendered.answer, wanted);
           assert.deepEqual((await rig.read("t", query)).rendered.answer, wanted);
+          assert.deepEqual(rig.guard.sharedNow<{ answer: unknown }>(rig.keyOf(query), "default", "t")?.rendered.answer, wanted);
           assert.deepEqual((await rig.guard.read<QueryKind>(query, { consistency: "stale", token: "t" })).answer, wanted);
           if (!rig.catalog.isLong(query)) assert.deepEqual(rig.guard.readNow<QueryKind>(query, "default", "t")?.answer, wanted);
         }

@@ -20,7 +20,7 @@ import { utf8 } from "../../../../core/types/bytes.ts";
 import { linksTo, putPolicy, putToken } from "../../../support/acl-records.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
 
-const crypto = createCrypto();
+export const crypto = createCrypto();
 export const waitMillis = 1000;
 
 export const set = (key: string, value = "v"): Command => ({
