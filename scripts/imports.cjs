@@ -65,7 +65,7 @@ module.exports = {
     rule(
       "three doors for three libraries",
       { path: "^core/(codec/cbor|structures/ordered-map|agent/login/signatures)\\.ts" },
-      { pathNot: "^core/|node_modules/(cbor-x|sorted-btree|jose)/" },
+      { pathNot: "^core/|^jose/|node_modules/(cbor-x|sorted-btree)/" },
     ),
     rule("the catalog sees no port", { path: "^core/catalog/" }, { path: "^core/(ports|time)/" }),
     rule(
