@@ -18,9 +18,8 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import type { QueryValues } from "./query-string.ts";
 
-export { callerOf } from "./access.ts";
 export { acceptsGzip } from "./gzip.ts";
-export { readToken } from "./query.ts";
+export { readToken } from "./token.ts";
 
 export type Method = "GET" | "PUT" | "POST" | "DELETE" | "PATCH";
 
@@ -66,7 +65,7 @@ export interface HttpReply {
 export type Needs =
   | "open" //     nothing: the token is not looked at
   | "store" //    the route passes `readToken(request)` to the store, which decides
-  | "inside" //   the route checks `callerOf(agent, request)`, or passes the token to an API that does
+  | "inside" //   the route checks the token with `agent.acl`, or passes it to an API that does
   | Permission;
 
 /**

@@ -10,6 +10,9 @@ import type { Millis } from "../../core/types/ids.ts";
 import type { HttpRequest } from "./extension.ts";
 import { parseUint64 } from "../../core/go/numbers.ts";
 import { Refusal } from "./reply.ts";
+import { readToken } from "./token.ts";
+
+export { readToken, headerToken } from "./token.ts";
 
 export interface ReadParameters {
   readonly options: ReadOptions;
@@ -112,22 +115,6 @@ export function parseWait(wait: string): Millis {
 export function readDatacenter(request: HttpRequest, agent: AgentApi): string | undefined {
   const datacenter = request.query.get("dc") || request.query.get("datacenter");
   return datacenter === "" || datacenter === agent.config.datacenter ? undefined : datacenter;
-}
-
-const bearer = /^bearer +(\S+)/i;
-
-/** Looks at `?token` first, then at `X-Consul-Token`, then at `Authorization: Bearer`. */
-export function readToken(
-  request: Pick<HttpRequest, "header"> & { readonly query: { get(name: string): string | null | undefined } },
-): string | undefined {
-  return request.query.get("token") || headerToken(request);
-}
-
-export function headerToken(request: Pick<HttpRequest, "header">): string | undefined {
-  const token = request.header("x-consul-token");
-  if (token) return token;
-  const authorization = request.header("authorization");
-  return authorization === undefined ? undefined : bearer.exec(authorization)?.[1];
 }
 
 /** Reads the datacenter and the token of a write. */
