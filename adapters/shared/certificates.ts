@@ -1,4 +1,4 @@
-/** `Certificates` that load their library at the first use, because most processes never need it. */
+/** `Certificates` that load their library at the first use, because few processes need it. */
 import type { Certificates } from "../../core/ports/certificates.ts";
 
 async function load(): Promise<Certificates> {

@@ -1,4 +1,4 @@
-/** Converts keys between WebCrypto, which knows only PKCS #8, and the PEM forms of Go and OpenSSL. */
+/** Converts keys between WebCrypto, which knows only PKCS #8, and the usual PEM forms. */
 import { ECParameters, ECPrivateKey, id_secp256r1 } from "@peculiar/asn1-ecc";
 import { PrivateKey, PrivateKeyInfo } from "@peculiar/asn1-pkcs8";
 import { AsnConvert } from "@peculiar/asn1-schema";
@@ -43,7 +43,7 @@ export function algorithmOf(key: PublicKey): { name: string; hash: string; named
   throw new Error(`the key must be ECDSA on a NIST curve, or RSA of ${rsaBitsMin} to ${rsaBitsMax} bits`);
 }
 
-/** Finds the first block of one of the `types`. The error never quotes the text: it may be a key. */
+/** Finds the first block of one of the `types`. The text may be a key, so no error quotes it. */
 export function firstBlock(pem: string, types: readonly string[]): { readonly type: string; readonly rawData: ArrayBuffer } {
   const block = PemConverter.decodeWithHeaders(pem).find(({ type }) => types.includes(type));
   if (block === undefined) throw new Error(`no PEM block of the type ${types.join(" or ")} was found`);

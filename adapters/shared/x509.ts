@@ -1,4 +1,4 @@
-/** `Certificates` over @peculiar/x509 and WebCrypto. Extensions stand in the order that Go gives. */
+/** `Certificates` over @peculiar/x509 and WebCrypto. Extensions stand in Go's order. */
 import { AsnConvert } from "@peculiar/asn1-schema";
 import * as asn from "@peculiar/asn1-x509";
 import * as library from "@peculiar/x509";

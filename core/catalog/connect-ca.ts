@@ -6,7 +6,7 @@ import type { CaFields } from "./records.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
 
-/** False if there is one already. Of several servers that try at once, the first in the log wins. */
+/** False if there is one already. Of several servers that try at once, the first wins. */
 export function createCa(tables: Tables, index: LogIndex, { root, key }: CaFields): boolean {
   if (tables.ca.size > 0) return false;
   tables.ca.put({ root, key, createIndex: index, modifyIndex: index });

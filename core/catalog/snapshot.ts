@@ -304,13 +304,17 @@ export class SnapshotReader {
 
   #readRows(table: string, value: unknown): void {
     if (!Array.isArray(value)) throw corrupt("rows are not a list");
-    const tables = this.#tables;
     if (!this.#trusted) {
       for (const row of value) {
-        const fault = faultOf(table, row, this.#lastIndex, tables);
+        const fault = faultOf(table, row, this.#lastIndex, this.#tables);
         if (fault !== undefined) throw corrupt(fault);
       }
     }
+    this.#putRows(table, value);
+  }
+
+  #putRows(table: string, value: unknown[]): void {
+    const tables = this.#tables;
     switch (table) {
       case "indexes":
         for (const [topic, index] of value as [string, LogIndex][]) this.#indexes.push([String(topic), wholeNumber(index)]);
@@ -347,7 +351,7 @@ export class SnapshotReader {
       case "authMethods":
       case "bindingRules":
       case "tokens":
-        for (const row of value) putAclRecord(tables.acl, table, row);
+        for (const row of value as Parameters<typeof putAclRecord>[2][]) putAclRecord(tables.acl, table, row);
         return;
       case "lockDelays":
         for (const [key, until] of value as [string, number][]) tables.lockDelays.set(String(key), Number(until));

@@ -73,7 +73,7 @@ export interface AgentConfig {
   readonly http: {
     readonly blockEndpoints: readonly string[];
     readonly allowWriteHttpFrom: readonly string[];
-    /** Names under which browsers may use the agent, in lower case. "*" stands for any beginning. */
+    /** Names that browsers may use, in lower case. "*" stands for any beginning. */
     readonly allowedHosts: readonly string[];
     /** Origins whose pages may change something, in lower case, or "*". */
     readonly allowedOrigins: readonly string[];

@@ -55,7 +55,7 @@ export function agentFields(
   };
 }
 
-/** Returns the node that a request is for. Throws `rejected` if it must not be signed for anybody. */
+/** Returns the node that a request is for. Throws `rejected` if nobody may have it signed. */
 export function requestedNode({ uris, dnsNames, ipAddresses }: Names, ownDatacenter: string): string {
   // The rights are checked for one identity, so a second one would come for free (CVE-2022-40716).
   if (uris.length !== 1) throw refusal(`CSR SAN contains an invalid number of URIs: ${uris.length}`);
