@@ -10,7 +10,7 @@ const handshakeRecord = 22;
 /** Go's answer. Scripts look for its text. */
 const plainRefusal = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
 
-/** Starts TLS on an accepted connection. Resolves with a paused socket, or rejects in bounded time. */
+/** Starts TLS on an accepted connection, in bounded time. Resolves with a paused socket. */
 export async function httpsHandshake(clock: Clock, socket: Socket, options: TlsOptions): Promise<Socket> {
   const stream = new SocketStream(socket);
   const timer = clock.after(handshakeTimeoutOf(options), () => stream.abort(new Error("i/o timeout")));

@@ -4,10 +4,11 @@
  */
 import type { Host } from "../ports/host.ts";
 import { formatAddress } from "../ports/net.ts";
-import type { ListenAddress } from "./config.ts";
 import { goQuote } from "../go/text.ts";
 import { inNetworks, parseIp, specialNetworks } from "../go/ip.ts";
 import { expandTemplate } from "./sockaddr.ts";
+
+export type ListenAddress = { readonly host: string; readonly port: number } | { readonly path: string };
 
 export type Expander = Pick<Host, "interfaces">;
 

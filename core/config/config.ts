@@ -4,6 +4,7 @@
  * core/config/keys.ts lists all keys. Durations are in milliseconds.
  */
 import type { AclConfig } from "./acl.ts";
+import type { ListenAddress } from "./addresses.ts";
 import type { AutoEncryptConfig, TlsConfig } from "./tls.ts";
 import type { PluginEntry } from "./plugins.ts";
 import type { Retention } from "../catalog/changes.ts";
@@ -228,7 +229,7 @@ export interface AgentConfig {
   readonly sections: Readonly<Record<string, unknown>>;
 }
 
-export type ListenAddress = { readonly host: string; readonly port: number } | { readonly path: string };
+export type { ListenAddress };
 
 export interface DnsConfig {
   readonly allowStale: boolean;

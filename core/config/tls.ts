@@ -1,6 +1,6 @@
 /**
- * The section `tls`, the flat keys of Consul 1.8, and `auto_encrypt`. A key of one surface wins over
- * `tls.defaults`, which wins over the flat key.
+ * The section `tls`, the flat keys of Consul 1.8, and `auto_encrypt`. A key of one surface wins
+ * over `tls.defaults`, which wins over the flat key.
  */
 import { parseIp } from "../go/ip.ts";
 import { goQuote } from "../go/text.ts";

@@ -4,8 +4,8 @@
  *   the feature only adds something      the agent starts, with a warning that names the key and says what is missing
  *   its silence would be unsafe          the agent does not start, and says how to start it without the feature
  *
- * A key counts only when its value asks for the feature: `acl.enabled = false`, `ports.grpc = -1` and
- * the like ask for nothing.
+ * A key counts only when its value asks for the feature: `acl.enabled = false`, `ports.grpc = -1`
+ * and the like ask for nothing.
  */
 import { AgentError } from "../types/errors.ts";
 import type { Setting, Settings } from "./decode.ts";

@@ -170,7 +170,7 @@ class Server implements RpcServer {
     }
   }
 
-  /** Resolves when the connection has ended. `secure` is the TLS on it, which must not hold TLS again. */
+  /** Resolves when the connection has ended. `secure` is the TLS on it, once there is any. */
   async #dispatch(stream: ByteStream, secure?: SecureStream): Promise<void> {
     const { clock, limits, logger, gate, upgrades } = this.#options;
     const { type, rest } = await readFirstByte(secure ?? stream, { clock, timeout: limits.handshakeTimeout });

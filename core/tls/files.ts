@@ -1,4 +1,4 @@
-/** Reads and checks the files that the configuration names. The errors begin with Consul's texts. */
+/** Reads and checks the files that the configuration names. Errors begin with Consul's texts. */
 import { splitCertificates } from "../codec/pem.ts";
 import { filesBelow } from "../config/ca-path.ts";
 import type { SurfaceTls, TlsConfig } from "../config/tls.ts";
@@ -76,7 +76,7 @@ async function loadSurface({ name, host, tls }: Runtime, config: SurfaceTls): Pr
   return { authorities, identity };
 }
 
-/** The error does not quote the text, as Consul's does, because it may be a key in the wrong place. */
+/** Unlike Consul's, the error does not quote the text, which may be a key in the wrong place. */
 function certificatesIn(tls: Tls, content: string): readonly Certificate[] {
   const found = splitCertificates(content);
   if (found.length === 0) throw refuse("Couldn't parse PEM: the file holds no certificate");

@@ -4,7 +4,7 @@ import type { PeerCertificate, TlsOptions } from "../ports/streams.ts";
 import type { Certificate, Identity, Loaded } from "./files.ts";
 
 /** The servers' answer to a client with auto_encrypt. */
-export interface Adopted {
+interface Adopted {
   readonly identity: Identity;
   readonly roots: readonly string[];
   readonly verifyServerHostname: boolean;
@@ -51,8 +51,8 @@ export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Polic
 }
 
 /**
- * Returns the reason why the server port turns a caller away, or undefined. `serverName` is given if
- * the caller wants to speak as a server of the group, which may write anything (CVE-2021-37219).
+ * Returns the reason why the server port turns a caller away, or undefined. `serverName` is given
+ * if the caller speaks as a server of the group, which may write anything (CVE-2021-37219).
  */
 export function refusalOf(policy: Policy, peer: PeerCertificate | undefined, serverName?: string): string | undefined {
   const { verifyPeer, caPem = [] } = policy.serving.rpc;

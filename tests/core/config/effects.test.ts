@@ -59,7 +59,7 @@ const samples: Readonly<Record<string, string>> = {
   reported_version: '"1.20.0"',
   "addresses.dns_tls": '"10.0.0.9" } ports { dns_tls = 853',
   "addresses.https": '"10.0.0.9" } ports { https = 8501',
-  "auto_encrypt.allow_tls": "true } server = true auto_encrypt {",
+  "auto_encrypt.allow_tls": "true } server = true ports {",
   "auto_encrypt.ip_san": '["10.0.0.9"]',
   "ports.dns_tls": "853",
   "ports.https": "8501",

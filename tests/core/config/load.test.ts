@@ -457,9 +457,9 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   dnsAddrs: [{ host: "127.0.0.1", port: 8600 }],
   ports: {
     dns: 8600,
+    dnsTls: -1,
     http: 8500,
     https: -1,
-    dnsTls: -1,
     server: 8300,
     serfLan: 8301,
     serfWan: 8302,

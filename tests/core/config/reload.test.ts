@@ -64,7 +64,12 @@ describe("a reload", () => {
 
   it("applies only fields whose keys are marked so, and all of those that are built", () => {
     const marked = configKeys.filter((row) => row.reloadable && row.status === "built").map((row) => row.key);
-    const sharesItsField = /^(check|service|dns_config\.soa\.(retry|expire|min_ttl)|changes\.max_bytes|kv_history\..*|acl(?!\.tokens\.default).*)$/;
-    assert.deepEqual([...reloadableFields.values()].sort(), marked.filter((key) => !sharesItsField.test(key)).sort());
+    const sharesItsField =
+      /^(check|service|dns_config\.soa\.(retry|expire|min_ttl)|changes\.max_bytes|kv_history\..*|acl(?!\.tokens\.default).*)$/;
+    const sharesTls = /^(tls[._]|verify_|ca_|key_file|server_name|enable_agent_tls)/;
+    assert.deepEqual(
+      [...reloadableFields.values()].sort(),
+      marked.filter((key) => !sharesItsField.test(key) && !sharesTls.test(key)).sort(),
+    );
   });
 });
