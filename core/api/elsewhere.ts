@@ -10,8 +10,9 @@ interface Resolving {
 }
 
 /**
- * Returns "" for a local token, whose secret must not leave its datacenter (CVE-2020-13170). A secret
- * that is unknown here is passed on: it may be local there. Rejects if the token cannot be checked.
+ * Returns "" for a local token, whose secret must not leave its datacenter (CVE-2020-13170). A
+ * secret that is unknown here is passed on: it may be local there. Rejects if the token cannot be
+ * checked.
  */
 export async function tokenForElsewhere(resolver: Resolving, secret = ""): Promise<string> {
   if (secret === "") return "";

@@ -1,4 +1,6 @@
-/** Finds single rows as commands do, so that a guard can tell which rows a command would replace. */
+/**
+ * Finds single rows as commands do, so that a guard can tell which rows a command would replace.
+ */
 import { findNodeById } from "./nodes.ts";
 import type { CheckRecord, NodeRecord, ServiceRecord } from "./records.ts";
 import { foldedKey } from "./table.ts";

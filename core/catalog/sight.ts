@@ -1,6 +1,6 @@
 /**
- * Narrows one evaluation to the rows that its reader may see. That comes before filters, sorting and
- * grouping, because their results would tell about the other rows.
+ * Narrows one evaluation to the rows that its reader may see. That comes before filters, sorting
+ * and grouping, because their results would tell about the other rows.
  */
 import { unreachable } from "../types/errors.ts";
 import type { Effect } from "./changes.ts";

@@ -17,7 +17,9 @@ export interface CoordinateServer extends Served {
   readonly cluster: ClusterApi;
   /** Collects the coordinates that agents of this datacenter send. */
   readonly coordinates: CoordinateBatch;
-  /** With ACLs: checks each coordinate, so that the batch can be written to a store without guard. */
+  /**
+   * With ACLs: checks each coordinate, so that the batch can be written to a store without guard.
+   */
   readonly guard?: (Pick<GuardedStore, "permit"> & Pick<Served, "store">) | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** A guard with the real store, shared reads and catalog. Commands are applied at once, without Raft. */
+/**
+ * A guard with the real store, shared reads and catalog. Commands are applied at once, without
+ * Raft.
+ */
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { Denials } from "../../../../core/acl/denials.ts";
 import { hashSecret } from "../../../../core/acl/secrets.ts";
