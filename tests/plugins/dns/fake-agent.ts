@@ -34,6 +34,7 @@ const baseConfig = {
   recursors: [] as readonly string[],
   translateWanAddrs: false,
   dnsAddrs: [{ host: "127.0.0.1", port: 0 }],
+  dnsTlsAddrs: [],
   dns: dnsDefaults,
 };
 
