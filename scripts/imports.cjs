@@ -23,7 +23,7 @@ const floors = [
   ["adapters/compose/loading"],
   ["adapters/compose"],
   ["adapters/compose/cluster"],
-  ["adapters/node", "adapters/bun", "adapters/deno", "adapters/web"],
+  ["adapters/node", "adapters/node/launcher", "adapters/bun", "adapters/deno", "adapters/web"],
   ["adapters/playground/shell"],
   ["adapters/playground/page"],
   ["adapters/edge", "adapters/playground"],

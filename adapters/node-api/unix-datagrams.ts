@@ -5,7 +5,7 @@
 import { concat, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { builtin } from "./builtin.ts";
-import { cLibrary } from "./c-library/c-library.ts";
+import { cLibrary } from "./c-library.ts";
 
 const util = builtin<typeof import("node:util")>("node:util");
 

@@ -1,6 +1,6 @@
 /** The foreign function interfaces of Bun and Deno. No installed package declares their types. */
-import { builtin } from "../builtin.ts";
-import { type CFunctions, type CLibrary, signatures } from "./signatures.ts";
+import { builtin } from "./builtin.ts";
+import { type CFunctions, type CLibrary, signatures } from "./c-signatures.ts";
 
 /** The name of glibc. musl answers to it, too. */
 const file = "libc.so.6";

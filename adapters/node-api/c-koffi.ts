@@ -1,7 +1,7 @@
 import { createRequire, isBuiltin } from "node:module";
-import { messageOf } from "../../../core/types/errors.ts";
-import { builtin } from "../builtin.ts";
-import { type CLibrary, type CType, signatures } from "./signatures.ts";
+import { messageOf } from "../../core/types/errors.ts";
+import { builtin } from "./builtin.ts";
+import { type CLibrary, type CType, signatures } from "./c-signatures.ts";
 
 type Koffi = Pick<typeof import("koffi"), "load" | "errno">;
 

@@ -1,11 +1,11 @@
 /**
  * Functions of Linux's C library, for the few things that no runtime offers. Bun and Deno call them
- * by their own means (own-ffi.ts), and Node through the library koffi (koffi.ts).
+ * by their own means (c-own-ffi.ts), and Node through the library koffi (c-koffi.ts).
  */
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
-import { openWithKoffi } from "./koffi.ts";
-import { openOnBun, openOnDeno } from "./own-ffi.ts";
-import type { CLibrary } from "./signatures.ts";
+import { AgentError, messageOf } from "../../core/types/errors.ts";
+import { openWithKoffi } from "./c-koffi.ts";
+import { openOnBun, openOnDeno } from "./c-own-ffi.ts";
+import type { CLibrary } from "./c-signatures.ts";
 
 let opened: CLibrary | undefined;
 
