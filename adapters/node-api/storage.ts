@@ -3,6 +3,7 @@
  *
  *   DATA/proconsul.lock             the process that uses the directory: directory-lock.ts
  *   DATA/proconsul.*.alive          a socket that shows that this process is alive: beacon.ts
+ *   DATA/proconsul.version          the format of all the rest: adapters/shared/data-format.ts
  *   DATA/raft/wal/*.wal             the log, the term and the vote: adapters/shared/raft-store.ts
  *   DATA/raft/snapshots/*.snap      the newest two snapshots: adapters/shared/snapshot-files.ts
  *   DATA/raft/peers.json …          an operator's list of the group's members, and other small files: files.ts
@@ -13,6 +14,7 @@ import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError } from "../../core/types/errors.ts";
+import { claimDataFormat, dataFormatFile } from "../shared/data-format.ts";
 import { memoryStorage } from "../shared/memory.ts";
 import { WalRaftStore } from "../shared/raft-store.ts";
 import { SnapshotFiles } from "../shared/snapshot-files.ts";
@@ -35,7 +37,8 @@ export interface OpenStorageOptions {
 }
 
 /**
- * Rejects with `storage-failed` if the directory cannot be used, or if another agent is using it.
+ * Rejects with `storage-failed` if the directory cannot be used, if another agent is using it, or
+ * if it has the format of a later release.
  */
 export async function openStorage(options: OpenStorageOptions): Promise<Storage> {
   const { dataDirectory, clock, crypto, logger } = options;
@@ -55,6 +58,7 @@ export async function openStorage(options: OpenStorageOptions): Promise<Storage>
     },
   });
   try {
+    await claimDataFormat(new NodeFileStore(root, [], fileSystem), root);
     const raft = new WalRaftStore({
       directory: new NodeDirectory(join(root, "raft", "wal"), root, fileSystem),
       clock,
@@ -66,7 +70,7 @@ export async function openStorage(options: OpenStorageOptions): Promise<Storage>
       clock,
       onDamaged: (path, error) => logger.log("error", "passing over a damaged snapshot", { path, error: error.message }),
     });
-    const files = new NodeFileStore(root, ["raft/wal", "raft/snapshots", lockName], fileSystem);
+    const files = new NodeFileStore(root, ["raft/wal", "raft/snapshots", lockName, dataFormatFile], fileSystem);
     await files.sweep();
     return {
       raft,

@@ -1,0 +1,47 @@
+/**
+ * Data directories of other releases. tests/vectors/data-format-N.tar.gz is the directory of a
+ * server with the flags below, written by a release of that format and never again. Its snapshot
+ * has the key "in/snapshot"; the key "in/log" and the service "web" came after that.
+ */
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { dataFormat, dataFormatFile } from "../../adapters/shared/data-format.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { consulPath, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
+
+const address = "127.0.114.1";
+const flags = (folder: string) => ["-server", "-bootstrap", "-node=sample", `-data-dir=${folder}`];
+
+describe("a data directory", () => {
+  for (let format = 0; format <= dataFormat; format++) {
+    it(`of format ${format} is read, and then has the current format`, async () => {
+      const folder = temporaryFolder();
+      const unpacked = await run("tar", ["-xf", join(root, `tests/vectors/data-format-${format}.tar.gz`), "-C", folder]);
+      assert.equal(unpacked.code, 0, unpacked.stderr);
+      const agent = await RunningAgent.start({ address, args: flags(folder) });
+      assert.equal((await agent.insist(["kv", "get", "-recurse"])).stdout, "in/log:later\nin/snapshot:earlier\n");
+      assert.deepEqual(Object.keys((await agent.json("/v1/agent/services")) as object), ["web"]);
+      await agent.stop();
+      assert.ok(readFileSync(join(folder, dataFormatFile), "utf8").startsWith(`format ${dataFormat} by Proconsul `));
+    });
+  }
+
+  for (const [kind, content, sentence] of [
+    [
+      "of a later release",
+      `format ${dataFormat + 1} by Proconsul 99.0.0\nmore\n`,
+      /Proconsul 99.0.0 wrote it in format .* Install 99.0.0 or later/,
+    ],
+    ["with a damaged version", "form", /its file proconsul.version is damaged/],
+  ] as const) {
+    it(`${kind} is refused with a sentence, and left as it is`, async () => {
+      const folder = temporaryFolder();
+      writeFileSync(join(folder, dataFormatFile), content);
+      const { code, stdout } = await run(consulPath, ["agent", `-bind=${address}`, `-client=${address}`, ...flags(folder)]);
+      assert.equal(code, 1);
+      assert.match(stdout, sentence);
+      assert.deepEqual(readdirSync(folder), [dataFormatFile]);
+      assert.equal(readFileSync(join(folder, dataFormatFile), "utf8"), content);
+    });
+  }
+});
