@@ -9,6 +9,9 @@
  * or after 15 s. SIGHUP makes the agent read its configuration again, SIGUSR1 makes it print its
  * metrics.
  *
+ * Under a service manager, a stop by a signal always exits with 0. A unit that accepted 1 instead
+ * could not tell a stop from a dead disk.
+ *
  * If the disk hangs, stopping takes ten seconds (core/agent/agent.ts), or until the next signal.
  * Then the process ends itself by a signal. It cannot exit with a code, because a thread that is
  * stuck in a write would prevent that.
@@ -73,6 +76,7 @@ export async function runAgent(options: RunAgentOptions): Promise<number> {
 
   let running: Agent | undefined;
   const states = new ServiceStates(host, log);
+  states.feedWatchdog(runtime.clock);
   const signals = followSignals(runtime, states, () => running);
   try {
     running = await start({ ...options, plugins }, { sources, config, files, states, onEnd: signals.end });
@@ -88,7 +92,7 @@ export async function runAgent(options: RunAgentOptions): Promise<number> {
   const code = await untilHurried(runtime, async () => {
     await agent.stop();
     if (config.pidFile !== "") await host.removeFile(config.pidFile).catch(() => undefined);
-    return exit(left);
+    return exit(states.isManaged && outcome.kind === "signal" ? 0 : left);
   });
   if (code !== undefined) return code;
   host.endBy(outcome.kind === "signal" ? outcome.signal : "SIGTERM");

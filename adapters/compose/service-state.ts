@@ -1,20 +1,44 @@
+import type { Clock } from "../../core/ports/clock.ts";
 import type { Host, ServiceState } from "../../core/ports/host.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { messageOf } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
+
+/** Signs of life within the watchdog's time, so that one may be lost and the next be late. */
+const signsPerPeriod = 3;
+
+type ManagedHost = Pick<Host, "tellServiceManager" | "env" | "pid">;
 
 /**
  * Tells systemd how far the agent is, for units with `Type=notify`. Such a unit has started when
- * the agent runs and has joined the others that its configuration names.
+ * the agent runs and has joined the others that its configuration names. Signs of life for
+ * `WatchdogSec=` show only that the thread turns: a restart would not mend a missing leader.
  */
 export class ServiceStates {
-  readonly #host: Pick<Host, "tellServiceManager">;
+  readonly #host: ManagedHost;
   readonly #log: Logger;
   #runs = false;
   #hasJoined = false;
 
-  constructor(host: Pick<Host, "tellServiceManager">, log: Logger) {
+  constructor(host: ManagedHost, log: Logger) {
     this.#host = host;
     this.#log = log;
+  }
+
+  /** Whether a service manager has started this process, and listens to it. */
+  get isManaged(): boolean {
+    return (this.#host.env["NOTIFY_SOCKET"] ?? "") !== "";
+  }
+
+  /** Sends signs of life until the process ends, if a watchdog waits for them. */
+  feedWatchdog(clock: Pick<Clock, "after">): void {
+    const period = watchdogPeriod(this.#host);
+    if (period === undefined) return;
+    const feed = (): void => {
+      this.#tell("alive");
+      clock.after(period / signsPerPeriod, feed);
+    };
+    feed();
   }
 
   running(): void {
@@ -52,4 +76,11 @@ export class ServiceStates {
       this.#log.log("warn", "Cannot tell the service manager", { state, error: messageOf(error) });
     }
   }
+}
+
+/** Undefined without a watchdog, or if the variables were meant for a parent process. */
+function watchdogPeriod({ env, pid }: ManagedHost): Millis | undefined {
+  const micros = Number(env["WATCHDOG_USEC"]);
+  const isOurs = Number(env["WATCHDOG_PID"] ?? pid) === pid;
+  return isOurs && Number.isSafeInteger(micros) && micros > 0 ? micros / 1000 : undefined;
 }

@@ -3,6 +3,7 @@ import { monotonicMicros, sendToSocket } from "./unix-datagrams.ts";
 
 const messages: Readonly<Record<ServiceState, () => string>> = {
   ready: () => "READY=1",
+  alive: () => "WATCHDOG=1",
   stopping: () => "STOPPING=1",
   reloading: () => `RELOADING=1\nMONOTONIC_USEC=${monotonicMicros()}`,
 };

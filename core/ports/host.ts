@@ -96,7 +96,8 @@ export interface NetworkAddress {
   readonly hasDefaultRoute: boolean;
 }
 
-export type ServiceState = "ready" | "reloading" | "stopping";
+/** "alive" changes no state: it is the sign of life that a watchdog waits for. */
+export type ServiceState = "ready" | "alive" | "reloading" | "stopping";
 
 /** Values under the names that Consul gives them. Sizes are in bytes. */
 export interface HostReport {

@@ -63,18 +63,28 @@ describe("the process of an agent", () => {
 });
 
 describe("an agent under a service manager", () => {
+  const watchdogOfParent = { WATCHDOG_USEC: "30000", WATCHDOG_PID: String(process.pid) };
+
+  it("sends signs of life to a watchdog, again and again", async () => {
+    const manager = new NotifySocket(`@${temporaryFolder()}`);
+    const agent = await RunningAgent.start({ env: { NOTIFY_SOCKET: manager.path, WATCHDOG_USEC: "300000" } });
+    for (let signs = 0; signs < 3; ) if ((await manager.next()) === "WATCHDOG=1") signs++;
+    await agent.stop();
+    manager.close();
+  });
+
   for (const kind of ["a file", "an abstract name"]) {
     it(`tells it when it is ready, reloads and stops (${kind})`, async () => {
       const folder = temporaryFolder();
       const manager = new NotifySocket(kind === "a file" ? join(folder, "notify") : `@${folder}`);
-      const agent = await RunningAgent.start({ env: { NOTIFY_SOCKET: manager.path } });
+      const agent = await RunningAgent.start({ env: { NOTIFY_SOCKET: manager.path, ...watchdogOfParent } });
       assert.equal(await manager.next(), "READY=1");
       agent.signal("SIGHUP");
       assert.match(await manager.next(), /^RELOADING=1\nMONOTONIC_USEC=\d+$/);
       assert.equal(await manager.next(), "READY=1");
       agent.signal("SIGTERM");
       assert.equal(await manager.next(), "STOPPING=1");
-      assert.equal((await agent.ended()).code, 1);
+      assert.equal((await agent.ended()).code, 0);
       manager.close();
     });
   }
