@@ -65,7 +65,7 @@ module.exports = {
     rule(
       "runtimes know only ports",
       { path: "^adapters/(?!compose/|edge/|playground/|sim/)([^/]+)/(?!main\\.ts|embed\\.ts)" },
-      { path: "^(core/(?!ports/|types/|codec/|time/|go/|dns/)|plugins/|adapters/(?!$1/|shared/|node-api/))" },
+      { path: "^(core/(?!ports/|types/|codec/|time/|go/|dns/|version[.]ts)|plugins/|adapters/(?!$1/|shared/|node-api/))" },
     ),
     rule("the page's base looks down", { path: `${page}base/` }, { path: `${page}(?!base/)` }),
     rule("the page's parts look down", { path: `${page}parts/` }, { path: `${page}(?!base/|parts/)` }),

@@ -2,9 +2,10 @@
 // types of its exports. Prints the path of the package.
 // usage: package.mjs FOLDER
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { licences } from "./licences.mjs";
 
 process.chdir(join(dirname(fileURLToPath(import.meta.url)), ".."));
 const out = `.build/package-${process.pid}`;
@@ -20,26 +21,6 @@ function run(command, ...args) {
   if (status === 0) return stdout;
   process.stderr.write(`${stdout}${stderr}`);
   process.exit(1);
-}
-
-/** Some libraries are published without the text of their licence, and only name it. */
-function licenceOf(path) {
-  const file = readdirSync(path).find((name) => /^licen[cs]e/i.test(name));
-  if (file !== undefined) return readFileSync(join(path, file), "utf8").trim();
-  const { author, license } = JSON.parse(readFileSync(join(path, "package.json"), "utf8"));
-  return `By ${author.name ?? author}, under the licence ${license}: https://spdx.org/licenses/${license}.html`;
-}
-
-/** The text with the licences of all libraries that dist/ contains. */
-function licences() {
-  const { packages } = JSON.parse(readFileSync("package-lock.json", "utf8"));
-  const bundled = Object.entries(packages).filter(
-    ([path, { dev, optional }]) => path !== "" && !dev && !optional && path !== "node_modules/esbuild",
-  );
-  const texts = bundled.map(
-    ([path, { version }]) => `# ${path.slice("node_modules/".length)} ${version}\n\n${licenceOf(path)}\n`,
-  );
-  return `The files in dist/ contain these libraries.\n\n${texts.join("\n")}`;
 }
 
 /**

@@ -11,22 +11,27 @@ export function commandHelp(command: LoadedCommand): string {
   const lines = [`Usage: ${command.usage}`, "", ...paragraphs(command.description), ""];
   if (command.examples.length > 0) lines.push("Examples", "");
   for (const { purpose, line } of command.examples) lines.push(`  ${purpose}:`, "", `      $ ${line}`, "");
-  const groups = [
-    ["Options", undefined],
-    ["Request options", "request"],
-    ["Connection options", "connection"],
-  ] as const;
-  for (const [title, group] of groups) {
-    const flags = Object.entries(command.flags).filter(([, flag]) => flag.group === group);
-    if (flags.length === 0) continue;
+  for (const { title, flags } of flagSections(command)) {
     lines.push(title, "");
     for (const [name, flag] of flags) lines.push(`  ${flagLine(name, flag)}`, ...wrap(flag.help, 6), "");
   }
   return lines.join("\n");
 }
 
+/** The flags of a command under their headings. No section is empty. */
+export function flagSections(command: LoadedCommand): { readonly title: string; readonly flags: [name: string, Flag][] }[] {
+  const groups = [
+    ["Options", undefined],
+    ["Request options", "request"],
+    ["Connection options", "connection"],
+  ] as const;
+  return groups
+    .map(([title, group]) => ({ title, flags: Object.entries(command.flags).filter(([, flag]) => flag.group === group) }))
+    .filter(({ flags }) => flags.length > 0);
+}
+
 /** For example "-http-addr=<address> (default 127.0.0.1:8500, or $CONSUL_HTTP_ADDR)". */
-function flagLine(name: string, flag: Flag): string {
+export function flagLine(name: string, flag: Flag): string {
   const value = flag.kind === "bool" ? "" : `=<${flag.placeholder ?? placeholderOf(flag)}>`;
   const notes = [...initialText(flag), ...(flag.env === undefined ? [] : [`$${flag.env}`])];
   return notes.length === 0 ? `-${name}${value}` : `-${name}${value}   (${notes.join(", or ")})`;

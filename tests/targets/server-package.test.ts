@@ -1,0 +1,151 @@
+/**
+ * The life of a server, as docs/operating.md tells it, with the real dpkg and systemd. Each test
+ * goes on where the one before it has ended.
+ */
+import { statSync } from "node:fs";
+import { join } from "node:path";
+import { after, before } from "node:test";
+import { builtExecutable } from "../support/executable.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { missingProgram, root, run, temporaryFolder } from "../support/program.ts";
+import { bootSystem, missingForSystem, type ThrowawaySystem } from "../support/throwaway-system.ts";
+
+const needed = Object.entries({ dpkg: "dpkg", zsh: "zsh", fish: "fish", mandoc: "mandoc" });
+const skip = missingForSystem() || needed.map(([program, from]) => missingProgram(program, from)).find(Boolean) || false;
+const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(0)} MB`;
+
+/** Resolves with the paths of the tarball and of the Debian package. */
+async function buildPackages(folder: string, revision: number): Promise<string[]> {
+  const args = [`--executable=${await builtExecutable()}`, `--revision=${revision}`, "--uncompressed", folder];
+  const { code, stdout, stderr } = await run(join(root, "scripts/server-package"), args);
+  assert.equal(code, 0, stderr);
+  return stdout.trim().split("\n");
+}
+
+describe("the packages for servers", { skip }, () => {
+  let system: ThrowawaySystem;
+  const unit = (property: string) => system.type(`systemctl show consul --value --property=${property}`);
+  const failsWith = (result: string) => system.insist(`journalctl | grep "consul.service: Failed with result '${result}'"`);
+  const configure = (name: string, text: string) => system.type(`echo '${text}' >/etc/consul.d/${name}.hcl`);
+
+  before(async () => {
+    const folder = temporaryFolder();
+    const [files] = await Promise.all([buildPackages(folder, 1), buildPackages(join(folder, "previous"), 0)]);
+    const [tarball, debian] = files.map((file) => megabytes(statSync(file).size));
+    console.log(`MEASURED: uncompressed, the Debian package has ${debian}, the tarball ${tarball}`);
+    system = await bootSystem(folder);
+  });
+  after(() => system?.end());
+
+  it("install a valid, hardened unit, start nothing, and hide the configuration from others", async () => {
+    assert.match(await system.type("dpkg -i /mnt/previous/*.deb"), /systemctl enable --now consul/);
+    assert.equal(await unit("ActiveState"), "inactive");
+    assert.equal(await system.type("systemd-analyze verify --man=no consul.service 2>&1"), "");
+    await system.type("systemd-analyze security --threshold=20 consul.service");
+    assert.equal(await system.type("stat -c '%a %U:%G' /etc/consul.d /etc/default/consul"), "750 root:consul\n600 root:root");
+  });
+
+  it("have well-formed man pages of the commands that are built", async () => {
+    const page = (name: string) => system.type(`mandoc -T ascii /usr/share/man/man1/${name}.1.gz | sed 's/.\\x08//g'`);
+    await system.type("for page in /usr/share/man/man1/consul*; do mandoc -T lint -W warning $page; done");
+    assert.match(await page("consul"), /consul-kv\(1\)/);
+    assert.match(await page("consul-kv"), /consul-kv-put\(1\)/);
+    assert.match(await page("consul-kv-put"), /OPTIONS.*-cas.*\$CONSUL_HTTP_ADDR.*EXAMPLES.*consul kv put /s);
+  });
+
+  for (const [shell, setUp] of [
+    ["bash --norc", "source /usr/share/bash-completion/completions/consul"],
+    ["zsh -f", "autoload compinit; compinit -u"],
+    ["fish", "true"],
+  ]) {
+    it(`complete commands, flags and files at the Tab key of ${shell}`, async () => {
+      // zsh's zpty is the terminal. The command succeeds only if all three words were completed.
+      // Without the folders, fish would first read all man pages of the system.
+      const shown = await system.type(`TERM=xterm zsh -f <<'END'
+        echo 'data_dir = "/tmp", bind_addr = "127.0.0.1"' >/tmp/completed.hcl
+        mkdir -p ~/{.cache,.local/share}/fish/generated_completions
+        zmodload zsh/zpty
+        zpty terminal '${shell}'
+        zpty -w terminal '${setUp}'
+        zpty -w terminal $'consul vali\\t-qu\\t/tmp/compl\\t && expr 4200 + 42; exit'
+        zpty -r terminal\nEND`);
+      assert.match(shown, /4242/);
+    });
+  }
+
+  it("count a start with a wrong configuration as a failure", async () => {
+    await configure("server", "sever = true");
+    await assert.rejects(system.type("systemctl start consul"));
+    await failsWith("exit-code");
+    await system.type("systemctl stop consul");
+  });
+
+  it("start a server as its own user, with a log file", async () => {
+    await configure("server", 'server = true, bootstrap = true, bind_addr = "127.0.0.1", enable_local_script_checks = true');
+    await system.type("echo GREETING=hello >>/etc/default/consul; systemctl enable consul");
+    const started = performance.now();
+    await system.type("systemctl start consul; consul kv put motto kept");
+    const took = Math.round(performance.now() - started);
+    const [user, kibibytes] = (await system.type(`ps -o user=,rss= ${await unit("MainPID")}`)).split(/ +/);
+    console.log(`MEASURED: the unit takes a write ${took} ms after its start, with ${megabytes(Number(kibibytes) * 1024)}`);
+    assert.equal(user, "consul");
+    await system.insist("grep INFO /var/log/consul/consul-*.log");
+  });
+
+  it("refuse to reload a mistake, and reload a check that runs within the unit's limits", async () => {
+    const pid = await unit("MainPID");
+    await configure("check", "check {");
+    await assert.rejects(system.type("systemctl reload consul"));
+    await configure("check", 'check { name = "c", interval = "1s", args = ["sh", "-c", "touch /var/$GREETING"] }');
+    await system.type("systemctl reload consul");
+    await system.insist("consul watch -type=checks | grep '/var/hello.*Read-only file system'");
+    assert.equal(await unit("MainPID"), pid);
+  });
+
+  it("back up and restore", async () => {
+    await system.type("consul snapshot save /tmp/backup.snap; consul kv delete motto; consul snapshot restore /tmp/backup.snap");
+    assert.equal(await system.type("consul kv get motto"), "kept");
+  });
+
+  it("upgrade under a running server, and keep its configuration and data", async () => {
+    const pid = await unit("MainPID");
+    assert.match(await system.type("dpkg -i /mnt/*.deb"), /still running.*systemctl restart consul/);
+    assert.equal(await unit("MainPID"), pid);
+    await system.type("grep GREETING /etc/default/consul; consul members; systemctl restart consul");
+    assert.equal(await system.type(`readlink /proc/${await unit("MainPID")}/exe`), "/usr/bin/consul");
+    assert.equal(await system.type("consul kv get motto"), "kept");
+  });
+
+  it("do not count a stop as a failure", async () => {
+    await system.type("systemctl stop consul");
+    assert.deepEqual([await unit("ActiveState"), await unit("Result")], ["inactive", "success"]);
+  });
+
+  it("feed the watchdog, which replaces an agent that stands still", async () => {
+    const folder = "/run/systemd/system/consul.service.d";
+    await system.type(`mkdir ${folder}; printf '[Service]\\nWatchdogSec=2\\nRestartSec=0\\n' >${folder}/quick.conf
+      systemctl daemon-reload; systemctl start consul`);
+    const fed = await unit("WatchdogTimestampMonotonic");
+    await system.insist(`[ $(systemctl show consul --value --property=WatchdogTimestampMonotonic) -gt ${fed} ]`);
+    await system.insist("systemctl kill --signal=STOP consul");
+    await failsWith("watchdog");
+    await system.type(`rm -r ${folder}; systemctl daemon-reload`);
+    assert.equal(await system.insist("consul kv get motto"), "kept");
+  });
+
+  it("stop the agent when removed, and leave only the data when purged", async () => {
+    await system.type("dpkg --remove proconsul; test -e /etc/consul.d/consul.hcl; ! pgrep -u consul");
+    await system.type("mv /etc/consul.d/{server,check}.hcl /tmp; dpkg --purge proconsul");
+    const left = "find /etc /usr/bin /usr/lib/systemd /usr/share/man /var/lib /var/log -maxdepth 4 -name 'consul*'";
+    assert.equal(await system.type(left), "/var/lib/consul");
+  });
+
+  it("install, upgrade and remove from the tarball, with the same data", async () => {
+    await system.type(`cd /tmp; tar -xf /mnt/*.tar; proconsul-*/install
+      cat server.hcl >>/etc/consul.d/consul.hcl; systemctl enable --now consul
+      proconsul-*/install; systemctl restart consul`);
+    assert.equal(await system.type("/usr/local/bin/consul kv get motto"), "kept");
+    await system.type("/tmp/proconsul-*/uninstall; ! pgrep -u consul");
+    assert.equal(await system.type("find /usr/local/{bin,share,lib/sys*} /etc/systemd -name '*consul*'"), "");
+  });
+});
