@@ -32,7 +32,7 @@ describe("scripts/executable", () => {
         const figures = [
           `${Math.round(statSync(command).size / 1e6)} MB`,
           `start ${Math.round(performance.now() - started)} ms`,
-          `memory ${Math.round(memoryOf(agent.pid) / 1024)} MiB`,
+          `memory ${Math.round((memoryOf(agent.pid) * 1024) / 1e6)} MB`,
         ];
         console.log(`MEASURED: one file of ${runtime}: ${figures.join(", ")}, \`consul version\` ${version} ms`);
       } finally {
