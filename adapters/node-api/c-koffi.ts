@@ -7,7 +7,8 @@ type Koffi = Pick<typeof import("koffi"), "load" | "errno">;
 
 const fs = builtin<typeof import("node:fs")>("node:fs");
 const os = builtin<typeof import("node:os")>("node:os");
-const sea = builtin<typeof import("node:sea")>("node:sea");
+// Deno has no types for this module.
+const sea = builtin<{ isSea(): boolean; getAsset(name: string): ArrayBuffer }>("node:sea");
 
 const inC: Readonly<Record<CType, string>> = {
   i32: "int",
