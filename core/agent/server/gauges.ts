@@ -4,7 +4,7 @@
  */
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import type { Metrics } from "../../ports/mod.ts";
+import type { Clock, Metrics } from "../../ports/mod.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { Sessions } from "../leader/sessions.ts";
 import type { Members } from "../members/members.ts";
@@ -12,6 +12,7 @@ import type { Group } from "./group.ts";
 import type { SharedReads } from "./shared-reads.ts";
 
 export interface GaugesOptions {
+  readonly clock: Pick<Clock, "monotonic">;
   readonly metrics: Metrics;
   readonly nodeId: NodeId;
   readonly group: Pick<Group, "appliedIndex" | "lastIndex" | "isLeader" | "servers" | "progressOf">;
@@ -27,7 +28,7 @@ const callsBetweenCounts = 10;
 
 /** Returns a function that must be called once a second. */
 export function serverGauges(options: GaugesOptions): () => void {
-  const { metrics, nodeId, group, sessions, shared } = options;
+  const { clock, metrics, nodeId, group, sessions, shared } = options;
   const tellUsage = usageGauges(options);
   const isLeader = metrics.gauge("server.isLeader");
   const appliedIndex = metrics.gauge("raft.applied_index");
@@ -45,7 +46,8 @@ export function serverGauges(options: GaugesOptions): () => void {
     if (!group.isLeader()) return;
     for (const { id, voter } of group.servers()) {
       const progress = voter && id !== nodeId ? group.progressOf(id) : undefined;
-      if (progress !== undefined && Number.isFinite(progress.lastContact)) lastContact.observe(progress.lastContact);
+      if (progress !== undefined && Number.isFinite(progress.lastContact))
+        lastContact.observe(clock.monotonic() - progress.lastContact);
     }
   };
 }

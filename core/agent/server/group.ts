@@ -275,7 +275,10 @@ export class Group {
     return this.#driver?.lastContact() ?? 0;
   }
 
-  /** Returns what the leader knows of another server. Undefined if this server does not lead. */
+  /**
+   * Returns what the leader knows of another server. Undefined if this server does not lead.
+   * `lastContact` is a moment of the monotonic clock, not an age.
+   */
   progressOf(id: NodeId): { readonly match: LogIndex; readonly lastContact: Millis } | undefined {
     return this.#machine?.progressOf(id);
   }

@@ -1,0 +1,25 @@
+import { type GaugesOptions, serverGauges } from "../../../../core/agent/server/gauges.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+
+describe("the gauges of a server", () => {
+  it("tell how long ago each other voter answered the leader", () => {
+    const samples: unknown[] = [];
+    const servers = ["leader", "voter", "learner"].map((id) => ({ id, voter: id !== "learner" }));
+    const tell = serverGauges({
+      clock: { monotonic: () => 30_000 },
+      metrics: {
+        gauge: () => ({ set() {} }),
+        sample: (name: string) => ({ observe: (value: number) => samples.push([name, value]) }),
+      },
+      nodeId: "leader",
+      group: { isLeader: () => true, servers: () => servers, progressOf: () => ({ lastContact: 29_960 }) },
+      sessions: {},
+      shared: { counts: {} },
+      config: {},
+      catalog: { sizes: {}, past: {}, evaluate: () => ({ answer: {} }) },
+      members: { members: () => [] },
+    } as unknown as GaugesOptions);
+    tell();
+    assert.deepEqual(samples, [["raft.leader.lastContact", 40]]);
+  });
+});
