@@ -10,12 +10,15 @@ function licenceOf(path) {
   return `By ${author.name ?? author}, under the licence ${license}: https://spdx.org/licenses/${license}.html`;
 }
 
-/** The text with the licences of all libraries that dist/ contains. */
-export function licences() {
+const isInDist = (path, { dev, optional }) => !dev && !optional && path !== "node_modules/esbuild";
+
+/**
+ * The text with the licences of libraries: by default, of all that dist/ contains. `isBundled` gets
+ * a path such as "node_modules/hono", and its entry in the lock file.
+ */
+export function licences(isBundled = isInDist) {
   const { packages } = JSON.parse(readFileSync("package-lock.json", "utf8"));
-  const bundled = Object.entries(packages).filter(
-    ([path, { dev, optional }]) => path !== "" && !dev && !optional && path !== "node_modules/esbuild",
-  );
+  const bundled = Object.entries(packages).filter(([path, entry]) => path !== "" && isBundled(path, entry));
   const texts = bundled.map(
     ([path, { version }]) => `# ${path.slice("node_modules/".length)} ${version}\n\n${licenceOf(path)}\n`,
   );

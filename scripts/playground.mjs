@@ -6,6 +6,7 @@ import { extname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { page, pageEntries } from "./build-page.mjs";
+import { licences } from "./licences.mjs";
 
 const file = process.argv[2] === undefined ? "docs/playground.html" : resolve(process.argv[2]);
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
@@ -14,9 +15,13 @@ const playground = "adapters/playground";
 const mediaTypes = { ".css": "text/css", ".svg": "image/svg+xml", ".ts": "text/javascript" };
 const common = { bundle: true, minify: true, format: "esm", target: "es2023", write: false, logLevel: "warning" };
 
+/** The paths of all files that went into the page. */
+const sources = [];
+
 async function bundle(entry, options) {
   if (entry.endsWith(".svg")) return readFileSync(entry, "utf8");
-  const { outputFiles } = await build({ ...common, entryPoints: [entry], ...options });
+  const { outputFiles, metafile } = await build({ ...common, entryPoints: [entry], metafile: true, ...options });
+  sources.push(...Object.keys(metafile.inputs));
   return outputFiles[0].text;
 }
 
@@ -56,11 +61,13 @@ const script = await bundle(`${playground}/playground.tsx`, {
   // The usual build tries `eval` once, which the policy reports.
   alias: { "cbor-x/encode": "cbor-x/index-no-eval" },
 });
+const libraries = licences((path) => sources.some((source) => source.includes(`${path}/`)));
+const texts = json("console-html", consoleHtml) + json("licence-text", `${readFileSync("LICENSE", "utf8")}\n${libraries}`);
 // The frame inherits the policy. It lets no request leave the page.
 const policy = `default-src 'none'; script-src ${hashOf(script)} ${hashOf(consoleScript)}; style-src 'unsafe-inline' data:; img-src data:; worker-src data:; form-action 'none'`;
 const html = documentOf({
   head: `<meta http-equiv="Content-Security-Policy" content="${policy}"><style>${await bundle(`${playground}/page/page.css`)}</style>`,
-  body: `<noscript>The playground needs JavaScript.</noscript><div id="playground"></div>${json("console-html", consoleHtml)}`,
+  body: `<noscript>The playground needs JavaScript.</noscript><div id="playground"></div>${texts}`,
   script,
 });
 writeFileSync(file, html);

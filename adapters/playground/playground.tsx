@@ -33,12 +33,14 @@ const agent = await createAgent({ ...options, dataDir }).catch((error: unknown) 
   return createAgent(options);
 });
 
+const embeddedText = (id: string): string => JSON.parse(document.getElementById(id)!.textContent);
+
 const fetchAgent = loopbackFetch(agent);
 const session = new Session({
   host: webHost,
   clock,
   crypto: webCrypto,
-  files: createFiles(lessonFiles),
+  files: createFiles({ ...lessonFiles, LICENSE: embeddedText("licence-text") }),
   httpClient: clientOver(fetchAgent),
   askDns: dns.ask,
 });
@@ -60,7 +62,7 @@ async function startOver(): Promise<void> {
 render(
   <Page
     session={session}
-    consoleHtml={JSON.parse(document.getElementById("console-html")!.textContent)}
+    consoleHtml={embeddedText("console-html")}
     isKept={storageProblem === undefined}
     fetchAgent={fetchAgent}
     startOver={startOver}

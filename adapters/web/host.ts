@@ -1,4 +1,4 @@
-/** A machine without files, signals and network interfaces, whose terminal is the console. */
+/** A machine without files and signals. Its only address is loopback, and its terminal the console. */
 import type { Host } from "../../core/ports/host.ts";
 import { emptyBytes, text } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -15,7 +15,17 @@ export const webHost: Host = {
   env: {},
   pid: 0,
   hostname: () => "web",
-  interfaces: () => [],
+  interfaces: () => [
+    {
+      name: "lo",
+      address: "127.0.0.1",
+      family: 4,
+      internal: true,
+      prefixLength: 8,
+      flags: ["up", "loopback"],
+      hasDefaultRoute: false,
+    },
+  ],
   fileDescriptorsMax: () => undefined,
   memory: () => ({ residentBytes: 0, heapUsedBytes: 0, heapTotalBytes: 0 }),
   readFile: noFiles,

@@ -33,6 +33,7 @@ const lesson = (page: Page, command: string) => click(page, command).then(() => 
 
 async function discoverServices(page: Page): Promise<void> {
   assert.match(await lesson(page, "cat web.hcl"), /web-2/);
+  assert.equal(await answer(page, "consul validate agent.hcl web.hcl"), "Configuration is valid!");
   assert.match(await lesson(page, "services register"), /Registered service: web/);
   await sees(consoleOf(page), /^web$/);
   await accessible(page);
@@ -91,6 +92,7 @@ describe("the playground", () => {
       }
       await page.evaluate(() => history.back());
       await sees(consoleOf(page).locator("[aria-current]"), "Cluster");
+      assert.match(await answer(page, "cat LICENSE"), /^MIT.*# buffer .*# ieee754 .*# preact .*Permission is hereby/s);
     }),
   );
 

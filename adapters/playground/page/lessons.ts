@@ -17,7 +17,10 @@ const instance = (number: number): string => `services {
 }
 `;
 
-export const lessonFiles = { "web.hcl": instance(1) + instance(2) };
+export const lessonFiles = {
+  "web.hcl": instance(1) + instance(2),
+  "agent.hcl": '# An example. Try: consul validate agent.hcl web.hcl\ndata_dir = "/var/lib/consul"\n',
+};
 
 export const lessons: readonly Lesson[] = [
   {
