@@ -56,6 +56,11 @@ try {
   for (const source of sources) copyTypes(source.replace(/\.ts$/, ".d.ts"));
   cpSync("dist", join(out, "dist"), { recursive: true, filter: (file) => !file.includes("/.") });
   for (const file of ["README.md", "LICENSE"]) cpSync(file, join(out, file));
+  // The README links the guides.
+  cpSync("docs", join(out, "docs"), {
+    recursive: true,
+    filter: (file) => !/pictures|playground\.html|node_modules|\/\./.test(file),
+  });
   writeFileSync(join(out, "LICENSES-OF-LIBRARIES.md"), licences());
 
   for (const entry of Object.values(exports)) entry.types = entry.types.replace(/^\.\/(.*)\.ts$/, "./types/$1.d.ts");
@@ -66,7 +71,7 @@ try {
     peerDependencies: optionalDependencies,
     peerDependenciesMeta: Object.fromEntries(Object.keys(optionalDependencies).map((name) => [name, { optional: true }])),
     exports: { ...exports, "./consul": `./${launcher}`, "./package.json": "./package.json" },
-    files: ["dist", "types", "LICENSES-OF-LIBRARIES.md"],
+    files: ["dist", "docs", "types", "LICENSES-OF-LIBRARIES.md"],
   };
   writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
   run("npm", "pack", "--silent", `./${out}`, "--pack-destination", process.argv[2]);

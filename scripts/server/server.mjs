@@ -40,6 +40,9 @@ function readExecutable(path) {
   const executable = readFileSync(path);
   const architecture = executable.toString("latin1", 1, 4) === "ELF" && architectures[executable.readUInt16LE(18)];
   if (!architecture) throw new Error(`${path} is no executable for Linux on x64 or arm64; scripts/executable builds one`);
+  // The name of the dynamic loader follows the headers.
+  if (executable.subarray(0, 4096).includes("/ld-musl-"))
+    throw new Error(`${path} needs musl, but the packages are for glibc; choose a target without "-musl"`);
   return { executable, architecture };
 }
 
