@@ -1,4 +1,4 @@
-/** A machine without files and signals. Its only address is loopback, and its terminal the console. */
+/** A machine without files and signals. It has only loopback, and its terminal is the console. */
 import type { Host } from "../../core/ports/host.ts";
 import { emptyBytes, text } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
