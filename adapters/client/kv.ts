@@ -43,9 +43,11 @@ export interface Kv {
   watchList(prefix: string, options?: ReadOptions): Watch<Entry[]>;
 }
 
-interface Row {
+/** An entry as Consul sends it. */
+export interface Row {
   readonly Key: string;
   readonly Value: string | null;
+  readonly Flags: number;
   readonly ModifyIndex: number;
   readonly Session?: string;
 }
@@ -70,7 +72,7 @@ export function createKv(transport: Transport): Kv {
         if (await kv.put(key, value, { ...options, cas: entry?.index ?? 0 })) return value;
         await backOff(failures, options?.signal);
       }
-      throw new ConsulError("contended", `Others keep changing "${key}". Take a lock`);
+      throw new ConsulError("contended", `Others keep changing "${key}". Lock another key first`);
     },
     watch: (key, options) => watch(transport, keyPath(key), { ...options }, first),
     watchList: (prefix, options) => watch(transport, prefixPath(prefix), { ...options }, all),

@@ -1,6 +1,6 @@
 /** A lock that is held for as long as a function runs. lease.ts says why it is safe. */
 import { ConsulError } from "./errors.ts";
-import { createKv, keyPath, type Value } from "./kv.ts";
+import { createKv, keyPath, type Row, type Value } from "./kv.ts";
 import { createLease, type Lease, sessionWrite } from "./lease.ts";
 import { persist, type Transport } from "./transport.ts";
 import { abortAfter, pause, scope } from "./waiting.ts";
@@ -73,6 +73,7 @@ export async function lock<Result>(
 
   const newLease = () => createLease(transport, key, ttl, waiting.signal);
   try {
+    await refuseData(transport, key, waiting.signal);
     // The first failure goes to the caller, because Consul also answers a wrong TTL with 500.
     for (let lease = await newLease(); ; lease = await persist(transport, waiting.signal, newLease)) {
       const { signal } = scope(waiting.signal, lease.signal);
@@ -92,4 +93,11 @@ export async function lock<Result>(
   } finally {
     waiting.abort();
   }
+}
+
+/** Taking and releasing a lock overwrite the value of its key, so the key must not hold data. */
+async function refuseData(transport: Transport, key: string, signal: AbortSignal): Promise<void> {
+  const [row] = (await transport.send<Row[] | undefined>(keyPath(key), { signal })) ?? [];
+  if (row?.Value && !row.Session && row.Flags !== Number(flags))
+    throw new ConsulError("invalid", `A lock would erase the value of "${key}". Lock "${key}/.lock"`);
 }

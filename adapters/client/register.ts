@@ -25,7 +25,7 @@ export interface RegistrationOptions {
 
 export interface Registration {
   readonly id: string;
-  /** Stops reporting, and removes the instance. */
+  /** Stops reporting, and removes the instance. After a failure, a second call tries again. */
   deregister(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -54,6 +54,7 @@ export async function register(transport: Transport, options: RegistrationOption
     transport.sendTo(agent, `/v1/agent/${path}`, { method: "PUT", body });
   const remove = (agent: string) => put(agent, `service/deregister/${idInPath}`);
   let home = "";
+  let leaving: Promise<void> | undefined;
   let inFlight: Promise<unknown> | undefined;
 
   function announce({ Status }: Health): Promise<void> {
@@ -79,15 +80,17 @@ export async function register(transport: Transport, options: RegistrationOption
       await inFlight;
     }
   }
-  async function deregister(): Promise<void> {
-    if (signal.aborted) return;
+  async function leave(): Promise<void> {
     reporting.abort();
     // A registration that is under way would bring the instance back.
     await inFlight;
     await remove(home).catch((error: ConsulError) => {
-      if (error.status !== 404) throw error;
+      if (error.status === 404) return;
+      leaving = undefined;
+      throw error;
     });
   }
+  const deregister = (): Promise<void> => (leaving ??= leave());
 
   await announce(await healthOf(check));
   void keepReporting();

@@ -78,8 +78,7 @@ export function createTransport(options: ClientOptions): Transport {
   const sendTo: Transport["sendTo"] = async (address, path, request) => {
     // Without the slash, the path could continue the name of the host.
     if (path[0] !== "/") throw new ConsulError("invalid", `The path "${path}" must begin with "/"`);
-    const secret = typeof token === "function" ? await token() : token;
-    return exchange(options.fetch ?? fetch, new URL(address + path), secret, { timeout, ...request });
+    return exchange(options.fetch ?? fetch, new URL(address + path), token, { timeout, ...request });
   };
   const failOver: Transport["failOver"] = async (attempt) => {
     for (let at = current, left = addresses.length; ; ) {
@@ -111,7 +110,7 @@ export function createTransport(options: ClientOptions): Transport {
 async function exchange<Body>(
   fetch: NonNullable<ClientOptions["fetch"]>,
   url: URL,
-  token: string | undefined,
+  token: ClientOptions["token"],
   { method = "GET", query, body, datacenter, consistency, signal, timeout }: RequestOptions & { readonly timeout: number },
 ): Promise<Answer<Body>> {
   signal?.throwIfAborted();
@@ -122,7 +121,6 @@ async function exchange<Body>(
   const init: RequestInit = {
     method,
     body: isRaw ? (body as BodyInit) : JSON.stringify(body),
-    headers: token ? { "X-Consul-Token": token } : {},
     // A redirect would carry the token to another host.
     redirect: "manual",
     // The cache of a browser makes equal requests wait for each other.
@@ -133,11 +131,13 @@ async function exchange<Body>(
   let response: Response;
   let text: string;
   try {
+    const headers = await abortable(headersOf(token), limit.signal);
     // The `fetch` of a binding or of an embedded agent may ignore its signal.
-    response = await abortable(fetch(url.href, { ...init, signal: limit.signal }), limit.signal);
+    response = await abortable(fetch(url.href, { ...init, headers, signal: limit.signal }), limit.signal);
     text = await abortable(response.text(), limit.signal);
   } catch (cause) {
     signal?.throwIfAborted();
+    if (cause instanceof ConsulError) throw cause;
     throw new ConsulError("unavailable", `${subject} failed (${cause}). Does an agent run there?`, { cause });
   } finally {
     limit.abort();
@@ -152,6 +152,14 @@ async function exchange<Body>(
   } catch {
     throw failure("unavailable", "no JSON");
   }
+}
+
+async function headersOf(token: ClientOptions["token"]): Promise<Record<string, string>> {
+  const secret = (typeof token === "function" ? await token() : token)?.trim();
+  if (!secret) return {};
+  // `fetch` would quote such a token in its error, and so put it into logs.
+  if (/[^ -~]/.test(secret)) throw new ConsulError("invalid", "A token must be one line of ASCII");
+  return { "X-Consul-Token": secret };
 }
 
 /** Repeats `attempt` while it fails for temporary reasons, until `signal` aborts. */

@@ -61,6 +61,18 @@ describe("the built client", () => {
     assert.deepEqual(seen, ["https://home secret", "http://other null", "http://a t2", "http://a t3"]);
   });
 
+  it("outlives a source of tokens that hangs, and then fails", async () => {
+    const tokens = [() => silence, () => Promise.reject(new Error("sealed")), () => "good"];
+    const { consul, pass } = stage(() => answer("state"), { token: () => tokens.shift()!() });
+    const [{ value }] = await Promise.all([consul.watch("/").next(), pass(11_000)]);
+    assert.equal(value, "state");
+  });
+
+  it("refuses a malformed token without quoting it", async () => {
+    const { consul } = stage((_, { headers }) => new Response("", { headers: headers! }), { token: "secret\n# comment" });
+    await assert.rejects(consul.request("/"), { code: "invalid", message: /^(?!.*secret)/s });
+  });
+
   it("sends a write once, to an agent that has a leader", async () => {
     const written: string[] = [];
     const script: Script = ({ host }, { method }) => {
@@ -138,6 +150,16 @@ describe("a lock of the client", () => {
     assert.equal(lostAt, 3000 + 12_000);
   });
 
+  it("refuses a key that holds data, but not the value that a lost holder has left", async () => {
+    const lockOver = (Flags: number) => {
+      const before = [answer([{ Value: btoa("data"), Flags }])];
+      const agent = granting(() => silence);
+      return stage((url, init) => (init.method === "GET" && before.pop()) || agent(url, init)).consul.lock("k", () => "held");
+    };
+    await assert.rejects(lockOver(0), /would erase the value of "k"/);
+    assert.equal(await lockOver(Number(0x2ddccbc058a50c18n)), "held");
+  });
+
   it("is lost at the first renewal that is refused", async () => {
     const { consul, pass } = stage(granting(() => status(404)));
     await assert.rejects(
@@ -166,6 +188,15 @@ describe("a lock of the client", () => {
 });
 
 describe("a registration of the client", () => {
+  it("reports its removal only when that has succeeded, and removes once", async () => {
+    const answers = [answer(null), status(500), answer(null)];
+    const { deregister } = await stage(() => answers.shift() ?? status(400)).consul.register({ name: "web" });
+    await Promise.all([assert.rejects(deregister), assert.rejects(deregister)]);
+    await deregister();
+    await deregister();
+    assert.equal(answers.length, 0);
+  });
+
   it("stays with the agent whose address it has, and is not brought back by a late request", async () => {
     const arrived: string[] = [];
     const script: Script = async ({ host, pathname }) => {
