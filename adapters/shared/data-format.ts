@@ -1,6 +1,7 @@
 /**
  * The version of a data directory as a whole. A release reads its own format and all earlier ones,
- * and refuses a later one before it reads or changes any data.
+ * and refuses a later one before it reads or changes any data. The databases of browsers and
+ * Durable Objects have the same version, because they hold the same log and snapshots.
  *
  *   0   has no version file: directories from before format 1, and those of Consul's client agents
  *   1   adds the version file

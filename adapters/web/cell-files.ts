@@ -3,20 +3,20 @@ import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
 import { checkedFileName } from "../shared/file-name.ts";
 import type { Cells } from "./cells.ts";
 
-const folder = "file/";
-const cellOf = (name: string): string => folder + checkedFileName(name);
-
 /** Small files, one in each cell. Calls run one by one, because `append` reads before it writes. */
 export class CellFiles implements FileStore {
   readonly #cells: Cells;
+  readonly #folder: string;
   #latest: Promise<unknown> = Promise.resolve();
 
-  constructor(cells: Cells) {
+  /** The names of all its cells begin with `folder`. */
+  constructor(cells: Cells, folder: string) {
+    this.#folder = folder;
     this.#cells = cells;
   }
 
   get(name: string): Promise<Bytes | undefined> {
-    return this.#inOrder(() => this.#cells.get(cellOf(name)));
+    return this.#inOrder(() => this.#cells.get(this.#cellOf(name)));
   }
 
   put(name: string, content: Bytes): Promise<void> {
@@ -26,7 +26,7 @@ export class CellFiles implements FileStore {
 
   append(name: string, content: Bytes): Promise<void> {
     const copy = content.slice();
-    return this.#inOrder(async () => this.#set(name, concat([(await this.#cells.get(cellOf(name))) ?? emptyBytes, copy])));
+    return this.#inOrder(async () => this.#set(name, concat([(await this.#cells.get(this.#cellOf(name))) ?? emptyBytes, copy])));
   }
 
   delete(name: string): Promise<void> {
@@ -34,8 +34,8 @@ export class CellFiles implements FileStore {
   }
 
   async list(prefix: string): Promise<readonly string[]> {
-    const names = await this.#inOrder(() => this.#cells.names(folder + prefix));
-    return names.map((name) => name.slice(folder.length));
+    const names = await this.#inOrder(() => this.#cells.names(this.#folder + prefix));
+    return names.map((name) => name.slice(this.#folder.length));
   }
 
   /** Resolves when all calls so far have ended. */
@@ -43,8 +43,12 @@ export class CellFiles implements FileStore {
     await this.#latest;
   }
 
+  #cellOf(name: string): string {
+    return this.#folder + checkedFileName(name);
+  }
+
   #set(name: string, content: Bytes | undefined): Promise<void> {
-    return this.#cells.change(new Map([[cellOf(name), content]]));
+    return this.#cells.change(new Map([[this.#cellOf(name), content]]));
   }
 
   #inOrder<Result>(act: () => Promise<Result>): Promise<Result> {

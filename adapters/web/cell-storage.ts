@@ -1,27 +1,25 @@
 /**
  * The agent's three stores in cells.
  *
- *   format            the version of this layout      snapshot/ID    a snapshot's description
+ *   format/…          see shared/data-format.ts       snapshot/ID    a snapshot's description
  *   vote              the term and the vote           piece/ID/N     a piece of its content
  *   log/INDEX         one entry                       file/NAME      a small file
  */
 import type { Storage } from "../../core/ports/storage.ts";
-import { text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
+import { claimDataFormat } from "../shared/data-format.ts";
 import { CellFiles } from "./cell-files.ts";
 import { CellLog } from "./cell-log.ts";
 import { CellSnapshots } from "./cell-snapshots.ts";
 import type { Cells } from "./cells.ts";
 
-const format = "1";
-
 /** Closes the cells with the storage, or if it rejects. A failure of theirs is `storage-failed`. */
-export async function openCellStorage(given: Cells): Promise<Storage> {
+export async function openCellStorage(given: Cells, dataDir: string): Promise<Storage> {
   const cells = withAgentErrors(given);
   try {
-    await checkFormat(cells);
+    await claimDataFormat(new CellFiles(cells, "format/"), dataDir);
     const raft = new CellLog(cells);
-    const files = new CellFiles(cells);
+    const files = new CellFiles(cells, "file/");
     return {
       raft,
       files,
@@ -36,14 +34,6 @@ export async function openCellStorage(given: Cells): Promise<Storage> {
     await cells.close();
     throw error;
   }
-}
-
-async function checkFormat(cells: Cells): Promise<void> {
-  const found = await cells.get("format");
-  if (found === undefined) return cells.change(new Map([["format", utf8(format).slice()]]));
-  if (text(found) === format) return;
-  const message = `The data have format ${text(found)}, and this Proconsul reads format ${format}. Use the newer Proconsul that wrote them`;
-  throw new AgentError("storage-failed", { message });
 }
 
 function withAgentErrors(cells: Cells): Cells {

@@ -49,7 +49,7 @@ export function createRuntime({ logSink, logLevel, openCells }: WebRuntimeOption
     compression,
     async openStorage(name) {
       if (name === undefined) return memoryStorage();
-      if (openCells !== undefined) return openCellStorage(await openCells(name));
+      if (openCells !== undefined) return openCellStorage(await openCells(name), name);
       const message = `Cannot keep data in "${name}": this platform has no storage. Give openCells, or use proconsul/edge`;
       throw new AgentError("config-invalid", { message });
     },

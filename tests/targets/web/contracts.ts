@@ -41,7 +41,7 @@ export function runWebContracts(name: string, openCells: OpenCells): Promise<rea
 }
 
 function cellsContract(name: string, openCells: () => ReturnType<OpenCells>): void {
-  const open = async () => openCellStorage(await openCells());
+  const open = async () => openCellStorage(await openCells(), name);
   const remove = async (prefix: string): Promise<void> => {
     const cells = await openCells();
     await cells.change(removalOf(await cells.names(prefix)));
@@ -75,8 +75,8 @@ function cellsContract(name: string, openCells: () => ReturnType<OpenCells>): vo
 
   it("data of a newer format are refused", async () => {
     const cells = await openCells();
-    await cells.change(new Map([["format", utf8("2").slice()]]));
-    await assert.rejects(openCellStorage(cells), /Use the newer Proconsul/);
+    await cells.change(new Map([["format/proconsul.version", utf8("format 999 by Proconsul 9.0.0\n").slice()]]));
+    await assert.rejects(openCellStorage(cells, name), /Install 9.0.0 or later/);
     await remove("");
   });
 }
