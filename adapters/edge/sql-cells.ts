@@ -13,7 +13,8 @@ const lastCharacter = "\u{10ffff}";
  */
 export function sqlCells(storage: SqlStorage): Cells {
   const { sql } = storage;
-  sql.exec("CREATE TABLE IF NOT EXISTS cells (name TEXT, start INTEGER, bytes BLOB, PRIMARY KEY (name, start)) WITHOUT ROWID");
+  // In a table WITHOUT ROWID, each search would read the whole of every large row that it passes.
+  sql.exec("CREATE TABLE IF NOT EXISTS cells (name TEXT, start INTEGER, bytes BLOB, PRIMARY KEY (name, start))");
 
   function read(name: string, ending: string): readonly Bytes[] {
     const query = "SELECT start, bytes FROM cells WHERE name BETWEEN ? AND ? ORDER BY name, start";
