@@ -1,5 +1,5 @@
 /** The way of the short commands on Node (adapters/node/launcher). */
-import { copyFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { copyFileSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -29,6 +29,14 @@ describe("a short command on Node", () => {
     writeFileSync(cache, "of another V8".repeat(10));
     assert.deepEqual(await consul(["version"]), first);
     assert.notEqual(statSync(cache).ino, written);
+  });
+
+  it("runs although a block of its compiled code is lost", async () => {
+    const { consul, caches } = install();
+    const first = await consul(["version"]);
+    const cache = caches()[0] as string;
+    writeFileSync(cache, readFileSync(cache).fill(0, 12_288, 16_384));
+    assert.deepEqual(await consul(["version"]), first);
   });
 
   it("loads none of Node's large modules that it does not use", async () => {

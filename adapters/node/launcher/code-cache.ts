@@ -21,19 +21,30 @@ export function runCached({ file, purpose, require }: CachedScript): void {
   const source = readFileSync(file, "latin1");
   // V8 compares only the length of the source, and would take the cache of another build.
   const cache = `${dirname(file)}/.cache-${source.slice(-hashLength)}-${process.version}-${purpose}`;
-  const cachedData = attempt(() => readFileSync(cache));
+  const cachedData = attempt(() => load(cache));
   const script = new Script(source, { filename: file, cachedData });
   // A mistyped command fails, so there are at most as many caches as commands.
   if (script.cachedDataRejected !== false) process.once("exit", (code) => code === 0 && attempt(() => save(script, cache)));
   script.runInThisContext()(require, file);
 }
 
-/** V8 trusts a cache, so it gets its name only when it is wholly on the disk. */
+/**
+ * V8 crashes on a damaged cache. So the file holds the code twice, and the halves must be equal. A
+ * checksum would need node:zlib or node:crypto, which take milliseconds to load.
+ */
+function load(cache: string): Buffer | undefined {
+  const content = readFileSync(cache);
+  const code = content.subarray(0, content.length / 2);
+  return code.equals(content.subarray(code.length)) ? code : undefined;
+}
+
+/** The cache gets its name only when it is wholly on the disk. */
 function save(script: Script, cache: string): void {
   accessSync(dirname(cache), constants.W_OK);
   const draft = `${cache}.${process.pid}`;
   try {
-    writeFileSync(draft, script.createCachedData(), { flag: "wx", mode: 0o644, flush: true });
+    const code = script.createCachedData();
+    writeFileSync(draft, Buffer.concat([code, code]), { flag: "wx", mode: 0o644, flush: true });
     renameSync(draft, cache);
   } finally {
     rmSync(draft, { force: true });
