@@ -9,14 +9,14 @@
 //   install  uninstall  Dockerfile    only in the tarball
 //
 // In these files, @NAME@ stands for a value that is filled in here.
-import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
-import { licences } from "../licences.mjs";
+import { run } from "../executables/run.mjs";
+import { executableLicences } from "../licences.mjs";
 
 const here = dirname(fileURLToPath(import.meta.url));
 const root = join(here, "../..");
@@ -27,8 +27,6 @@ const seconds = Number(process.env.SOURCE_DATE_EPOCH ?? Math.floor(Date.now() / 
 /** Debian's names for the processors, by their numbers in the header of an ELF file. */
 const architectures = { 62: "amd64", 183: "arm64" };
 
-const run = (command, args, cwd) =>
-  execFileSync(command, args, { cwd, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] }).trim();
 const source = (name, values) => readFileSync(join(here, name), "utf8").replace(/@([A-Z_]+)@/g, (_, key) => values[key]);
 
 function write(path, content, mode = 0o644) {
@@ -62,7 +60,7 @@ async function manual() {
 }
 
 /** Writes the files of both packages: the configuration below `top`, the rest below `usr`. */
-function layOut({ executable, pages }, { top, usr, prefix, zshFolder }) {
+function layOut({ executable, pages, licences }, { top, usr, prefix, zshFolder }) {
   write(`${top}/etc/consul.d/consul.hcl`, source("consul.hcl"));
   write(`${top}/etc/default/consul`, source("consul.env"), 0o600);
   write(`${usr}/bin/consul`, executable, 0o755);
@@ -74,7 +72,7 @@ function layOut({ executable, pages }, { top, usr, prefix, zshFolder }) {
   for (const [name, page] of pages) write(`${usr}/share/man/man1/${name}.1.gz`, gzipSync(page, { level: 9 }));
   for (const name of readdirSync("docs").filter((file) => file.endsWith(".md")))
     write(`${usr}/share/doc/proconsul/${name}`, readFileSync(`docs/${name}`));
-  write(`${usr}/share/doc/proconsul/copyright`, `${readFileSync("LICENSE", "utf8")}\n${licences()}`);
+  write(`${usr}/share/doc/proconsul/copyright`, `${readFileSync("LICENSE", "utf8")}\n${licences}`);
 }
 
 function debianPackage(content, { folder, revision, uncompressed }) {
@@ -104,7 +102,9 @@ function tarball(content, { folder, uncompressed }) {
   for (const name of ["install", "uninstall"]) write(`${top}/${name}`, source(name, values), 0o755);
   write(`${top}/Dockerfile`, source("Dockerfile"));
   const file = join(folder, `proconsul-${version}-linux-${content.architecture}.tar${uncompressed ? "" : ".gz"}`);
-  run("tar", ["--sort=name", "--owner=root:0", "--group=root:0", `--mtime=@${seconds}`, "-caf", file, basename(top)], work);
+  run("tar", ["--sort=name", "--owner=root:0", "--group=root:0", `--mtime=@${seconds}`, "-caf", file, basename(top)], {
+    cwd: work,
+  });
   return file;
 }
 
@@ -114,11 +114,11 @@ try {
     options: { executable: { type: "string" }, revision: { type: "string", default: "1" }, uncompressed: { type: "boolean" } },
   });
   const options = { ...values, folder: resolve(positionals[0] ?? ".") };
-  const program = readExecutable(values.executable ?? run(join(root, "scripts/executable"), ["bun"]));
+  const program = readExecutable(values.executable ?? run(join(root, "scripts/executable"), ["bun"]).trim());
   process.chdir(root);
   process.umask(0o022);
   mkdirSync(options.folder, { recursive: true });
-  const content = { ...program, pages: await manual() };
+  const content = { ...program, pages: await manual(), licences: executableLicences(program.executable) };
   // The tarball comes first, so that a system without dpkg still gets it.
   console.log(tarball(content, options));
   console.log(debianPackage(content, options));

@@ -45,6 +45,11 @@ describe("the packages for servers", { skip }, () => {
     assert.equal(await system.type("stat -c '%a %U:%G' /etc/consul.d /etc/default/consul"), "750 root:consul\n600 root:root");
   });
 
+  it("name the licences of the runtime and of the libraries", async () => {
+    const copyright = await system.type("tar -xOf /mnt/*.tar --wildcards '*/copyright'");
+    assert.match(copyright, /runtime Bun \d[\d.]+, under the licence MIT.*JavaScriptCore.*LGPL.*# hono/s);
+  });
+
   it("have well-formed man pages of the commands that are built", async () => {
     const page = (name: string) => system.type(`mandoc -T ascii /usr/share/man/man1/${name}.1.gz | sed 's/.\\x08//g'`);
     await system.type("for page in /usr/share/man/man1/consul*; do mandoc -T lint -W warning $page; done");
@@ -135,16 +140,29 @@ describe("the packages for servers", { skip }, () => {
 
   it("stop the agent when removed, and leave only the data when purged", async () => {
     await system.type("dpkg --remove proconsul; test -e /etc/consul.d/consul.hcl; ! pgrep -u consul");
+    await system.type("cp /var/lib/dpkg/info/proconsul.postrm /tmp");
     await system.type("mv /etc/consul.d/{server,check}.hcl /tmp; dpkg --purge proconsul");
     const left = "find /etc /usr/bin /usr/lib/systemd /usr/share/man /var/lib /var/log -maxdepth 4 -name 'consul*'";
     assert.equal(await system.type(left), "/var/lib/consul");
   });
 
-  it("install, upgrade and remove from the tarball, with the same data", async () => {
+  it("install and upgrade from the tarball, with the same data", async () => {
     await system.type(`cd /tmp; tar -xf /mnt/*.tar; proconsul-*/install
       cat server.hcl >>/etc/consul.d/consul.hcl; systemctl enable --now consul
       proconsul-*/install; systemctl restart consul`);
     assert.equal(await system.type("/usr/local/bin/consul kv get motto"), "kept");
+  });
+
+  it("keep the previous executable if the new one does not fit", async () => {
+    await assert.rejects(system.type("ulimit -c 0 -f 1000; /tmp/proconsul-*/install"));
+    assert.equal(await system.type("/usr/local/bin/consul kv get motto"), "kept");
+  });
+
+  it("leave a successor enabled, with its logs, when they are purged late", async () => {
+    await system.type("/tmp/proconsul.postrm purge && systemctl is-enabled consul && test -d /var/log/consul");
+  });
+
+  it("remove all that the tarball has installed", async () => {
     await system.type("/tmp/proconsul-*/uninstall; ! pgrep -u consul");
     assert.equal(await system.type("find /usr/local/{bin,share,lib/sys*} /etc/systemd -name '*consul*'"), "");
   });
