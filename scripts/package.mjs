@@ -2,9 +2,10 @@
 // types of its exports. Prints the path of the package.
 // usage: package.mjs FOLDER
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { licences } from "./licences.mjs";
 
 process.chdir(join(dirname(fileURLToPath(import.meta.url)), ".."));
 const out = `.build/package-${process.pid}`;
@@ -20,26 +21,6 @@ function run(command, ...args) {
   if (status === 0) return stdout;
   process.stderr.write(`${stdout}${stderr}`);
   process.exit(1);
-}
-
-/** Some libraries are published without the text of their licence, and only name it. */
-function licenceOf(path) {
-  const file = readdirSync(path).find((name) => /^licen[cs]e/i.test(name));
-  if (file !== undefined) return readFileSync(join(path, file), "utf8").trim();
-  const { author, license } = JSON.parse(readFileSync(join(path, "package.json"), "utf8"));
-  return `By ${author.name ?? author}, under the licence ${license}: https://spdx.org/licenses/${license}.html`;
-}
-
-/** The text with the licences of all libraries that dist/ contains. */
-function licences() {
-  const { packages } = JSON.parse(readFileSync("package-lock.json", "utf8"));
-  const bundled = Object.entries(packages).filter(
-    ([path, { dev, optional }]) => path !== "" && !dev && !optional && path !== "node_modules/esbuild",
-  );
-  const texts = bundled.map(
-    ([path, { version }]) => `# ${path.slice("node_modules/".length)} ${version}\n\n${licenceOf(path)}\n`,
-  );
-  return `The files in dist/ contain these libraries.\n\n${texts.join("\n")}`;
 }
 
 /**
@@ -75,6 +56,11 @@ try {
   for (const source of sources) copyTypes(source.replace(/\.ts$/, ".d.ts"));
   cpSync("dist", join(out, "dist"), { recursive: true, filter: (file) => !file.includes("/.") });
   for (const file of ["README.md", "LICENSE"]) cpSync(file, join(out, file));
+  // The README links the guides.
+  cpSync("docs", join(out, "docs"), {
+    recursive: true,
+    filter: (file) => !/pictures|playground\.html|node_modules|\/\./.test(file),
+  });
   writeFileSync(join(out, "LICENSES-OF-LIBRARIES.md"), licences());
 
   for (const entry of Object.values(exports)) entry.types = entry.types.replace(/^\.\/(.*)\.ts$/, "./types/$1.d.ts");
@@ -85,7 +71,7 @@ try {
     peerDependencies: optionalDependencies,
     peerDependenciesMeta: Object.fromEntries(Object.keys(optionalDependencies).map((name) => [name, { optional: true }])),
     exports: { ...exports, "./consul": `./${launcher}`, "./package.json": "./package.json" },
-    files: ["dist", "types", "LICENSES-OF-LIBRARIES.md"],
+    files: ["dist", "docs", "types", "LICENSES-OF-LIBRARIES.md"],
   };
   writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
   run("npm", "pack", "--silent", `./${out}`, "--pack-destination", process.argv[2]);

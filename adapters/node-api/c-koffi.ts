@@ -1,13 +1,14 @@
 import { createRequire, isBuiltin } from "node:module";
-import { messageOf } from "../../../core/types/errors.ts";
-import { builtin } from "../builtin.ts";
-import { type CLibrary, type CType, signatures } from "./signatures.ts";
+import { messageOf } from "../../core/types/errors.ts";
+import { builtin } from "./builtin.ts";
+import { type CLibrary, type CType, signatures } from "./c-signatures.ts";
 
 type Koffi = Pick<typeof import("koffi"), "load" | "errno">;
 
 const fs = builtin<typeof import("node:fs")>("node:fs");
 const os = builtin<typeof import("node:os")>("node:os");
-const sea = builtin<typeof import("node:sea")>("node:sea");
+// Deno has no types for this module.
+const sea = builtin<{ isSea(): boolean; getAsset(name: string): ArrayBuffer }>("node:sea");
 
 const inC: Readonly<Record<CType, string>> = {
   i32: "int",
