@@ -12,7 +12,7 @@ export const templateFlags = {
     "name",
   ),
   "templated-policy-file": textFlag(
-    'A file in HCL or JSON with blocks such as: TemplatedPolicy "builtin/service" { Name = "web" }',
+    'A file in HCL or JSON with blocks such as: TemplatedPolicy "builtin/service" { Name = "web" }.',
     "path",
   ),
   var: listFlag("The variable of the templated policy.", "name:value"),
