@@ -20,7 +20,7 @@ export interface Need extends Permission {
 type Guarded = Pick<Catalog, "rows" | "evaluate">;
 
 /**
- * Returns the needs of a command, or its result if it is about a row that does not exist. Throws
+ * Returns the needs of a command, or its result if it must not be written. Throws
  * `permission-denied` for the commands of servers.
  */
 export function needsOfCommand(
@@ -33,7 +33,7 @@ export function needsOfCommand(
     case "kv":
       return [command.op.op === "deleteTree" ? toDeleteTree(command.op.prefix) : toWrite("key", command.op.key)];
     case "register":
-      return needsOfRegister(command, rows);
+      return needsOfRegister(command, rows, access);
     case "deregister":
       return needsOfDeregister(command, rows, access);
     case "sessionCreate":
@@ -114,13 +114,19 @@ function needsOfKvOp({ verb, key }: Extract<TxnOp, { readonly on: "kv" }>): read
   return [verb === "delete-tree" ? toDeleteTree(key) : toWrite("key", key)];
 }
 
-function needsOfRegister(command: RegisterCommand, rows: Rows): readonly Need[] | CommandResult {
+/**
+ * An earlier entry of the log may remove the known node, and the command then creates it. So a
+ * foreign ID always counts, and a command that would need no right stays out of the log.
+ */
+function needsOfRegister(command: RegisterCommand, rows: Rows, access: Access): readonly Need[] | CommandResult {
   const { node, service, id, address, datacenter, taggedAddresses, nodeMeta: meta } = command;
   const known = rows.node(node);
   const keepsNode =
     known !== undefined && (command.skipNodeUpdate || sameNode(known, { node, id, address, datacenter, taggedAddresses, meta }));
   const needs = [...(service ? needsOfService(node, service, rows) : []), ...(keepsNode ? [] : needsOfNode(command, rows))];
-  if (command.checks.length === 0) return needs;
+  const holder = rows.nodeById(id)?.node;
+  if (keepsNode && holder !== known.node) needs.push(...stored("node", holder));
+  if (command.checks.length === 0) return needs.length > 0 || mayWriteNode(node, rows, access) ? needs : { kind: "done" };
   const written = new Set(service && [instanceKey(node, service)]);
   for (const check of command.checks) {
     const more = needsOfCheck(node, check, rows, written);
@@ -135,7 +141,7 @@ function needsOfRegister(command: RegisterCommand, rows: Rows): readonly Need[] 
 function needsOfDeregister(command: DeregisterCommand, rows: Rows, access: Access): readonly Need[] | CommandResult {
   const { node, serviceId, checkId } = command;
   const ofNode = onNode("node", node, rows);
-  if (ofNode.every(({ name }) => access.allows("node", "write", name))) return ofNode;
+  if (mayWriteNode(node, rows, access)) return ofNode;
   if (serviceId) {
     const service = rows.service(node, serviceId);
     return service ? stored("service", service.service) : { kind: "rejected", message: `Unknown service '${serviceId}'` };
@@ -171,6 +177,10 @@ function ownerOf({ serviceId, serviceName }: CheckRecord, node: string, rows: Ro
 
 function instanceKey(node: string, { id, service }: ServiceFields): string {
   return foldedKey(node, id || service);
+}
+
+function mayWriteNode(node: string, rows: Rows, access: Access): boolean {
+  return onNode("node", node, rows).every(({ name }) => access.allows("node", "write", name));
 }
 
 function onNode(resource: "node" | "session", node: string, rows: Rows): readonly Need[] {
