@@ -31,6 +31,7 @@ import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { AclAdmin } from "../acl/acl.ts";
 import { Founding } from "../founding/founding.ts";
+import { payloadNamed } from "../events/payload.ts";
 import { roleAcl } from "../guard/acl.ts";
 import { serverResolver } from "../guard/secondary-resolver.ts";
 import { AclDuties } from "../leader/acl.ts";
@@ -359,7 +360,7 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
     aclAdmin,
     signer: ca,
     raftStats: () => raftStatsOf(group),
-    fireEvent: (name, payload) => members.fireEvent(name, payload),
+    fireEvent: (name, payload) => members.fireEvent(name, payloadNamed(name, payload)),
   });
   const listener = sockets ? createListener({ ...given, ...parts, endpoints, snapshots }) : undefined;
   return { cluster, autopilotOperations, keyring, invites, ca, archives, snapshots, endpoints, listener, aclAdmin };

@@ -1,6 +1,7 @@
 /** Tokens between agents: at the server port, on the way to the leader, and in repairs. */
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
+import { encodeUserEvent } from "../../../../core/agent/events/payload.ts";
 import { fetchSnapshot, pushSnapshot } from "../../../../core/archive/stream.ts";
 import { needsOf } from "../../../../core/endpoints/needs.ts";
 import { unbuiltHandlers } from "../../../../core/endpoints/unbuilt.ts";
@@ -82,6 +83,26 @@ describe("a server whose default token may do everything", () => {
     const request = { datacenter: "", stale: true, token: "" };
     await assert.rejects(fetchSnapshot(await connect(), request), denied);
     await assert.rejects(pushSnapshot(await connect(), request, new Uint8Array(9)), denied);
+  });
+
+  it("fires no event whose payload has another name than the allowed one", async () => {
+    const Token = await tokenWith(server.fetch, 'event "deploy" { policy = "write" }');
+    const event = await server.api.events.fire({
+      name: "a",
+      payload: undefined,
+      nodeFilter: "",
+      serviceFilter: "",
+      tagFilter: "",
+    });
+    const fire = (name: string) =>
+      rpc.call(port(), "Internal.EventFire", {
+        Datacenter: "dc1",
+        Token,
+        Name: "deploy",
+        Payload: encodeUserEvent({ ...event, name }),
+      });
+    await fire("deploy");
+    await assert.rejects(fire("_rexec"), /another name/);
   });
 
   it("lends it to no repair, and sends it with its own", async () => {
