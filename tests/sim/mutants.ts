@@ -247,7 +247,7 @@ export const mutations: readonly Mutation[] = [
   one(
     "a renewal is confirmed and forgotten",
     "core/agent/leader/sessions.ts",
-    "deadline.at = this.#options.clock.monotonic() + deadline.ttl * ttlMultiplier;",
+    "deadline.at = this.#endAfter(id, deadline.ttl * ttlMultiplier);",
     "",
   ),
   one("renew a session whose end is on its way", "core/agent/leader/sessions.ts", "if (deadline.attempts > 0) return false;", ""),
