@@ -25,25 +25,25 @@ const since = (started) => `${((Date.now() - started) / 1000).toFixed(1)} s`;
 
 /**
  * The time limit for one file or one test, in milliseconds. It is so long that it only ends tests
- * that hang, even on a slow machine.
+ * that hang, even on a slow machine. Tests in the background also wait for the processor.
  */
-const patience = 1_800_000;
+const patience = { foreground: 900_000, background: 1_800_000 };
 
 const runners = {
-  node: (files, atOnce) => [
+  node: (files, timeLimit, atOnce) => [
     process.execPath,
     [
       "--enable-source-maps",
       "--test",
       `--test-concurrency=${atOnce}`,
-      `--test-timeout=${patience}`,
+      `--test-timeout=${timeLimit}`,
       "--test-reporter=tap",
       ...files,
     ],
   ],
-  bun: (files) => [
+  bun: (files, timeLimit) => [
     ".toolchain/bun/node_modules/.bin/bun",
-    ["test", "--timeout", String(patience), ...files.map((file) => `./${file}`)],
+    ["test", "--timeout", String(timeLimit), ...files.map((file) => `./${file}`)],
   ],
   deno: (files) => [".toolchain/deno/node_modules/.bin/deno", ["test", "--allow-all", "--no-check", "--reporter=tap", ...files]],
 };
@@ -67,7 +67,7 @@ function finished(command, args, env) {
 async function run(title, runtime, files, { env = {}, atOnce = 1, inBackground = false } = {}) {
   if (files.length === 0) return;
   const started = Date.now();
-  const [command, args] = runners[runtime](files, atOnce);
+  const [command, args] = runners[runtime](files, inBackground ? patience.background : patience.foreground, atOnce);
   const { status, output } = await (inBackground ? finished("nice", [command, ...args], env) : finished(command, args, env));
   const counted = count(runtime, output);
   if (status !== 0 && counted.failed === 0) counted.failed = 1;
