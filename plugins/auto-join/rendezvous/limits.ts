@@ -1,5 +1,6 @@
 /** The bounds of a meeting point. docs/rendezvous.md explains each. */
 import { parseUnmappedIp } from "../../../core/go/ip.ts";
+import { BoundedMap } from "../../../core/structures/bounded-map.ts";
 import { RateLimit } from "../../../core/time/rate-limit.ts";
 import { toHex } from "../../../core/types/bytes.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
@@ -23,7 +24,7 @@ const ipv6NetworkBytes = 8;
 
 /** Returns a function that counts a client's request, and throws 429 beyond the rate. */
 export function rateLimiter(limits: Limits, now: () => EpochMillis): (from: string) => void {
-  const clients = new Map<string, RateLimit>();
+  const clients = new BoundedMap<string, RateLimit>(clientsMax);
   let [before, elapsed] = [now(), 0];
   return (from) => {
     // A wall clock that is set back must not lock everybody out.
@@ -34,9 +35,7 @@ export function rateLimiter(limits: Limits, now: () => EpochMillis): (from: stri
     const ip = parseUnmappedIp(from);
     const client = ip === undefined ? from : toHex(ip.subarray(0, ipv6NetworkBytes));
     const rate = clients.get(client) ?? new RateLimit(limits.requestBurst, elapsed);
-    clients.delete(client);
     clients.set(client, rate);
-    if (clients.size > clientsMax) clients.delete(clients.keys().next().value as string);
     if (!rate.take(elapsed, limits.requestsPerSecond, limits.requestBurst))
       throw refusal(429, "Too many requests from your address. Try again in a second.");
   };
