@@ -39,6 +39,7 @@ describe("consul tls init", () => {
         [{}, /^secret\n$/],
         [{ CONSUL_CACERT: "", CONSUL_CAPATH: "trusted", CONSUL_TLS_SERVER_NAME: "server.dc1.consul" }, /^secret\n$/],
         [{ CONSUL_CACERT: "", CONSUL_HTTP_SSL_VERIFY: "false" }, /^secret\n$/],
+        [{ CONSUL_HTTP_ADDR: `https://${third}:8501`, CONSUL_TLS_SERVER_NAME: "client.dc1.consul" }, /^secret\n$/],
         [{ CONSUL_CACERT: "" }, /x509: certificate signed by unknown authority/],
         [{ CONSUL_CACERT: env.CONSUL_CLIENT_KEY }, /Error loading CA File: Couldn't parse PEM in: /],
         [{ CONSUL_TLS_SERVER_NAME: "zz" }, /handshake failed.*\bzz\b/],
@@ -58,6 +59,7 @@ describe("consul tls init", () => {
       ["init", /^Name each server/],
       ["init ../a=10.0.0.1", /is not \[NAME=\]ADDRESS/],
       ["init a=10.0.0.1 A=10.0.0.2", /its own name and address/],
+      ["cert create -client -additional-dnsname=*.DC2.consul", /a client could pose as a server/],
       ["init -days=0 a", /^-days must be between/],
     ] as const)
       assert.match((await run(consulPath, ["tls", ...line.split(" ")], { cwd })).stderr, expected);

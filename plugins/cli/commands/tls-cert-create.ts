@@ -53,6 +53,11 @@ async function run(call: Call<typeof flags>): Promise<number> {
   });
   for (const address of ipAddresses)
     if (parseIp(address) === undefined) throw new CommandError(`-additional-ipaddress: "${address}" is not an IP address`);
+  const posing = role === "client" ? dnsNames.find((name) => coversServers(name, domain)) : undefined;
+  if (posing !== undefined)
+    throw new CommandError(
+      `-additional-dnsname: with "${posing}" a client could pose as a server. Leave it out, or use -server.`,
+    );
   if (node !== "") dnsNames.push(`${node}.server.${datacenter}.${domain}`);
   const fields = { role, datacenter, domain, dnsNames, ipAddresses, ...validityOf(context, flags.days) };
 
@@ -69,6 +74,13 @@ async function run(call: Call<typeof flags>): Promise<number> {
     await orFail("Error using the CA", issueForRole(certificatesOf(context), { cert, key }, fields)),
   );
   return 0;
+}
+
+/** Whether a certificate for `name` is valid for the servers of some datacenter. */
+function coversServers(name: string, domain: string): boolean {
+  // "*.service.consul" and "*.node.consul" are usual names of clients, and name no datacenter.
+  const [, rest] = /^(?:server|\*)\.(?!service\.|node\.)[^.]+\.(.+?)\.?$/.exec(name.toLowerCase()) ?? [];
+  return rest === domain.toLowerCase().replace(/\.$/, "");
 }
 
 /** Scripts pass empty values, which Consul skips. */
