@@ -8,7 +8,8 @@
  * answer or a crash costs no use. The settings replace it, and later starts ask nobody.
  */
 import type { Setting, Settings } from "../../config/decode.ts";
-import { refuse } from "../../config/values.ts";
+import { tlsOf } from "../../config/tls.ts";
+import { refuse, Values } from "../../config/values.ts";
 import { createKeyPair, type KeyPair } from "../../invites/ciphers.ts";
 import type { JoinCode } from "../../invites/code.ts";
 import { type Grant, keysOf } from "../../invites/exchange.ts";
@@ -58,7 +59,9 @@ async function keptOrRedeemed(code: JoinCode, files: FileStore, name: string, op
   await keep(record);
   const place = await placement(code.issuer, given, runtime);
   const node = String(given.get("node_name") ?? place["node_name"] ?? runtime.host.hostname());
-  const grant = await redeem({ ...code, pair: record.pair, node }, runtime, tell);
+  const { tls, autoEncrypt } = tlsOf(new Values(given, runtime.host), []);
+  const lacksTls = !autoEncrypt.tls && !(tls.verifyOutgoing && tls.rpc.certFile !== "");
+  const grant = await redeem({ ...code, pair: record.pair, node, lacksTls }, runtime, tell);
   const settings = { ...place, ...settingsOf(grant, code) };
   await keep({ settings });
   tell(`The join code admits this agent to the datacenter "${grant.datacenter}"`);

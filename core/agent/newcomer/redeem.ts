@@ -28,11 +28,21 @@ const denials: Readonly<Record<Denial, string>> = {
   "used-up": "is used up",
 };
 
-/** Rejects with `config-invalid` if the issuer denies the code, or never answers. */
-export async function redeem(newcomer: Newcomer, runtime: NewcomerRuntime, tell: (sentence: string) => void): Promise<Grant> {
+interface Applicant extends Newcomer {
+  /** This agent will show no certificate, so a server with `verify_incoming` would not serve it. */
+  readonly lacksTls?: boolean;
+}
+
+const tlsDemanded =
+  "The cluster demands TLS, and a join code brings no certificate. Give this agent ca_file and verify_server_hostname, " +
+  "with cert_file and key_file or with auto_encrypt.tls. Then start it again with the same code";
+
+/** Rejects with `config-invalid` if the issuer denies the code, demands TLS, or never answers. */
+export async function redeem(newcomer: Applicant, runtime: NewcomerRuntime, tell: (sentence: string) => void): Promise<Grant> {
   const { issuer } = newcomer;
   for (let attempt = 0; ; attempt++) {
     const outcome = await ask(newcomer, runtime).catch((error: unknown) => ({ problem: messageOf(error) }));
+    if (outcome === "needs-tls") throw refuse(tlsDemanded);
     if (typeof outcome === "string") {
       const command = issuer.kind === "server" ? "consul invite" : "consul rendezvous invite";
       throw refuse(`The join code ${denials[outcome]}. \`${command}\` makes a new one`);
@@ -51,18 +61,25 @@ export async function redeem(newcomer: Newcomer, runtime: NewcomerRuntime, tell:
   }
 }
 
-async function ask(newcomer: Newcomer, runtime: NewcomerRuntime): Promise<Grant | Denial> {
+async function ask(newcomer: Applicant, runtime: NewcomerRuntime): Promise<Grant | Denial | "needs-tls"> {
   const { issuer } = newcomer;
   const web = runtime.crypto.web();
   const request = await sealRequest(web, newcomer);
-  const asked =
-    issuer.kind === "server" ? askServer(issuer.address, request, runtime) : askRendezvous(issuer.url, request, runtime);
-  const outcome = await openAnswer(web, newcomer, await asked);
+  const answer = await (issuer.kind === "server"
+    ? askServer(issuer.address, request, runtime, newcomer)
+    : askRendezvous(issuer.url, request, runtime));
+  if (answer === "needs-tls") return answer;
+  const outcome = await openAnswer(web, newcomer, answer);
   if (outcome === undefined) throw refuse("the answer does not come from the code's issuer");
   return outcome;
 }
 
-async function askServer(address: Address, request: RedeemRequest, runtime: NewcomerRuntime): Promise<JsonObject> {
+async function askServer(
+  address: Address,
+  request: RedeemRequest,
+  runtime: NewcomerRuntime,
+  { lacksTls }: Applicant,
+): Promise<JsonObject | "needs-tls"> {
   const client = new RpcClient(runtime);
   const { method, args, result } = redeemCall(request);
   try {
@@ -75,7 +92,9 @@ async function askServer(address: Address, request: RedeemRequest, runtime: Newc
     const stream = await streams.connect(address, { timeout });
     stream.write(Uint8Array.of(firstByte.tlsInsecure));
     const secure = await tls.wrap(stream, "client", { verifyPeer: false }).catch(() => Promise.reject(error));
-    return result(await callOnce(secure, { clock, timeout }, method, args));
+    if (!lacksTls) return result(await callOnce(secure, { clock, timeout }, method, args));
+    secure.abort(error);
+    return "needs-tls";
   }
 }
 
