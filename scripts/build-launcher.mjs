@@ -32,6 +32,8 @@ export async function buildLauncher(folder) {
     external: [
       ...["compose/run-agent", "compose/plugins", "compose/discover", "shared/x509"].map((name) => `./adapters/${name}.ts`),
       "reflect-metadata",
+      // Only Deno loads this one.
+      "./adapters/shared/x509-form.ts",
     ],
     minify: true,
     legalComments: "none",

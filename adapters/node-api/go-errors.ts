@@ -1,11 +1,12 @@
 import { type ErrorCode, messageOf } from "../../core/types/errors.ts";
 
+export const unknownAuthority = "x509: certificate signed by unknown authority";
+export const badTime = "x509: certificate has expired or is not yet valid";
+
 /**
  * Go's texts for the platform's errors. They appear in the output of checks, on the command line
  * and in log lines, where people and scripts look for them.
  */
-const unknownAuthority = "x509: certificate signed by unknown authority";
-const badTime = "x509: certificate has expired or is not yet valid";
 const texts: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: badTime,
   CERT_NOT_YET_VALID: badTime,

@@ -18,7 +18,8 @@ export async function httpsHandshake(clock: Clock, socket: Socket, options: TlsO
     const first = await stream.read();
     if (first === undefined) throw new Error("EOF");
     stream.unread(first);
-    if (first[0] === handshakeRecord) return await handshake(clock, stream, "server", { ...options, protocols: ["http/1.1"] });
+    if (first[0] === handshakeRecord)
+      return (await handshake(clock, stream, "server", { ...options, protocols: ["http/1.1"] })).socket;
     stream.write(utf8(plainRefusal));
     await stream.closeWrite();
     throw new Error("the client does not speak TLS");

@@ -3,14 +3,13 @@
  * adds its own authority to the machine's store, and expects every program to know it.
  *
  *   SSL_CERT_FILE, or the first of `bundles` that exists ─┐
- *   SSL_CERT_DIR, or `directories` ───────────────────────┼──► one context for all connections
+ *   SSL_CERT_DIR, or `directories` ───────────────────────┼──► one list for all connections
  *   NODE_EXTRA_CA_CERTS ──────────────────────────────────┘
  *
  * If none of them exists, as in a small container, the runtime's own list is used.
  */
 import { readdir, readFile, readlink, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { SecureContext } from "node:tls";
 import { splitCertificates } from "../../core/codec/pem.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -38,12 +37,13 @@ const checkInterval: Millis = 60_000;
  * Deno trusts its own list as well, whatever else is given. It reads the given certificates anew
  * for each connection, so it gets only those that its list lacks.
  */
-export const addsToItsOwn = "Deno" in globalThis;
+const addsToItsOwn = "Deno" in globalThis;
 
 export interface Authorities {
-  readonly certificates: string[];
-  /** For connections without a certificate of their own. Making a context takes some 20 ms. */
-  readonly context: SecureContext;
+  /** For the handshake. Empty: the runtime's own list. */
+  readonly given: readonly string[];
+  /** Every authority that the handshake then trusts. */
+  readonly all: readonly string[];
 }
 
 interface Sources {
@@ -57,7 +57,7 @@ export class MachineTrust {
   readonly #sources: Sources;
   #checkedAt: Millis = Number.NEGATIVE_INFINITY;
   #stamp = "";
-  #authorities: Promise<Authorities | undefined> = Promise.resolve(undefined);
+  #authorities: Promise<Authorities> = Promise.resolve({ given: [], all: [] });
 
   constructor(clock: Clock, env: Readonly<Record<string, string | undefined>>) {
     const { SSL_CERT_FILE: file, SSL_CERT_DIR: directory, NODE_EXTRA_CA_CERTS: extra } = env;
@@ -69,8 +69,8 @@ export class MachineTrust {
     };
   }
 
-  /** Undefined if the runtime's own list is to be used. Never rejects. */
-  authorities(): Promise<Authorities | undefined> {
+  /** Never rejects. */
+  authorities(): Promise<Authorities> {
     const now = this.#clock.monotonic();
     if (now - this.#checkedAt >= checkInterval) {
       this.#checkedAt = now;
@@ -79,14 +79,13 @@ export class MachineTrust {
     return this.#authorities;
   }
 
-  async #renewed(before: Promise<Authorities | undefined>): Promise<Authorities | undefined> {
+  async #renewed(before: Promise<Authorities>): Promise<Authorities> {
     const { bundles, directories, extra } = this.#sources;
     const stamp = (await Promise.all([...bundles, ...directories, ...extra].map(stampOf))).join();
     if (stamp === this.#stamp) return before;
     this.#stamp = stamp;
-    const certificates = await trusted(this.#sources);
-    if (certificates.length === 0) return undefined;
-    return { certificates, context: tls().createSecureContext({ ca: certificates, minVersion: "TLSv1.2" }) };
+    const given = await trusted(this.#sources);
+    return { given, all: addsToItsOwn || given.length === 0 ? [...given, ...tls().rootCertificates] : given };
   }
 }
 

@@ -8,13 +8,23 @@ import { builtin } from "./builtin.ts";
 const crypto = builtin<typeof import("node:crypto")>("node:crypto");
 
 const chainLengthMax = 8;
+/** A runtime may load a shorter key, and then fail each handshake. */
+const rsaBitsMin = 2048;
 
 const parse = (certificate: string | Uint8Array): X509Certificate => new (crypto().X509Certificate)(certificate);
 
 export const inspection: Pick<Tls, "expiryOf" | "isPair"> = {
   expiryOf: (pem) => Date.parse(parse(pem).validTo),
-  isPair: ({ certificatePem, keyPem }) => parse(certificatePem).checkPrivateKey(crypto().createPrivateKey(keyPem)),
+  isPair({ certificatePem, keyPem }) {
+    const key = crypto().createPrivateKey(keyPem);
+    if ((key.asymmetricKeyDetails?.modulusLength ?? rsaBitsMin) < rsaBitsMin)
+      throw new Error(`an RSA key needs at least ${rsaBitsMin} bits`);
+    return parse(certificatePem).checkPrivateKey(key);
+  },
 };
+
+/** A peer without a certificate, or with one that the handshake has not verified. */
+export const unverifiedPeer: PeerCertificate = { isFor: () => false, isFrom: () => false };
 
 /** Reads the chain at the first question, because most connections are asked none. */
 export function peerOf(socket: TLSSocket): PeerCertificate {
@@ -29,11 +39,12 @@ export function peerOf(socket: TLSSocket): PeerCertificate {
   };
   return {
     isFor: (name) => holds(([leaf]) => leaf?.checkHost(name, { subject: "never", partialWildcards: false }) !== undefined),
-    isFrom: (authorities) => holds((links) => leadsTo(links, parsedOnce(authorities))),
+    isFrom: (authorities) => holds((links) => pathTo(links, authorities) !== undefined),
   };
 }
 
-function chainOf(socket: TLSSocket): readonly X509Certificate[] {
+/** The certificates that the peer has shown, its own first. */
+export function chainOf(socket: TLSSocket): readonly X509Certificate[] {
   const chain: X509Certificate[] = [];
   for (let link = socket.getPeerCertificate(true); link?.raw && chain.length < chainLengthMax; link = link.issuerCertificate) {
     chain.push(parse(link.raw));
@@ -42,15 +53,22 @@ function chainOf(socket: TLSSocket): readonly X509Certificate[] {
   return chain;
 }
 
-/** Checks every signature, because the peer chose the links and their names. */
-function leadsTo(chain: readonly X509Certificate[], roots: readonly X509Certificate[]): boolean {
-  for (const [at, link] of chain.entries()) {
+/**
+ * Returns the links from the first one up to one of the authorities, if there is such a path.
+ * Checks every signature, because the peer chose the links, their names and their order.
+ */
+export function pathTo(
+  chain: readonly X509Certificate[],
+  authorities: readonly string[],
+): readonly X509Certificate[] | undefined {
+  const path = chain.slice(0, 1);
+  for (const link of path) {
     const hasSigned = (issuer: X509Certificate): boolean => link.checkIssued(issuer) && link.verify(issuer.publicKey);
-    if (roots.some((root) => root.raw.equals(link.raw) || hasSigned(root))) return true;
-    const next = chain[at + 1];
-    if (next === undefined || !next.ca || !hasSigned(next)) break;
+    if (parsedOnce(authorities).some((root) => root.raw.equals(link.raw) || hasSigned(root))) return path;
+    const next = chain.find((other) => !path.includes(other) && other.ca && hasSigned(other));
+    if (next !== undefined) path.push(next);
   }
-  return false;
+  return undefined;
 }
 
 const parsed = new WeakMap<readonly string[], readonly X509Certificate[]>();

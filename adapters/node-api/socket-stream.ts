@@ -32,7 +32,8 @@ export class SocketStream implements SecureStream {
   #failed: Error | undefined;
   #reader: { readonly resolve: (chunk: Bytes | undefined) => void; readonly reject: (error: Error) => void } | undefined;
   #drainWaiters: { readonly resolve: () => void; readonly reject: (error: Error) => void }[] = [];
-  #taken = false;
+  /** Set once another layer has taken the socket. */
+  #above: (() => Socket | undefined) | undefined;
 
   /**
    * `socket` must be connected and paused. `from` replaces its addresses if it is only a layer
@@ -53,7 +54,7 @@ export class SocketStream implements SecureStream {
 
   read(): Promise<Bytes | undefined> {
     assert(this.#reader === undefined, "one read at a time");
-    assert(!this.#taken, "a stream that became the ground of another is not read");
+    assert(this.#above === undefined, "a stream that became the ground of another is not read");
     const chunk = this.#chunks.shift();
     if (chunk !== undefined) {
       this.#readAheadBytes -= chunk.length;
@@ -100,17 +101,19 @@ export class SocketStream implements SecureStream {
   abort(reason: Error): void {
     this.#fail(reason);
     this.#chunks.length = 0;
+    // Bun keeps the descriptor of a half-closed connection until both layers are destroyed.
+    this.#above?.()?.destroy();
     this.#socket.destroy();
   }
 
   /**
    * Gives the socket to another layer, after putting back the bytes that were read ahead. This
-   * stream cannot be used afterwards.
+   * stream can only be aborted afterwards. `above` returns that layer's socket, once it has one.
    */
-  takeSocket(): Socket {
-    assert(this.#reader === undefined && !this.#taken, "no read is pending");
+  takeSocket(above: () => Socket | undefined): Socket {
+    assert(this.#reader === undefined && this.#above === undefined, "no read is pending");
     if (this.#failed !== undefined) throw this.#failed;
-    this.#taken = true;
+    this.#above = above;
     const socket = this.#socket;
     socket.pause();
     socket.off("data", this.#onData);

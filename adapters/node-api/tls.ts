@@ -1,16 +1,18 @@
 import type { Duplex } from "node:stream";
-import type { SecureContextOptions, TLSSocket } from "node:tls";
+import type { TLSSocket } from "node:tls";
 import type { Clock } from "../../core/ports/clock.ts";
-import type { ByteStream, Tls, TlsOptions } from "../../core/ports/streams.ts";
+import type { ByteStream, PeerCertificate, Tls, TlsOptions } from "../../core/ports/streams.ts";
 import { inTime } from "../../core/time/in-time.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { builtin } from "./builtin.ts";
 import { goText } from "./go-errors.ts";
-import { addsToItsOwn, type Authorities, MachineTrust } from "./machine-trust.ts";
-import { inspection, peerOf } from "./peer-certificate.ts";
+import { type Authorities, MachineTrust } from "./machine-trust.ts";
+import { inspection, peerOf, unverifiedPeer } from "./peer-certificate.ts";
 import { SocketStream } from "./socket-stream.ts";
+import { contextFor, openSslName } from "./tls-context.ts";
 import { duplexOver, endWithoutAlert } from "./tls-ground.ts";
+import { checkAgain, needsSecondCheck } from "./tls-second-check.ts";
 
 const tls = builtin<typeof import("node:tls")>("node:tls");
 const net = builtin<typeof import("node:net")>("node:net");
@@ -31,14 +33,20 @@ export function handshakeTimeoutOf(options: TlsOptions): Millis {
 const handsSocketsOver = !("Deno" in globalThis);
 
 /** `Tls` over node:tls. Starts TLS on a connection that is already open. */
-export function createTls(clock: Clock): Tls {
-  const trust = new MachineTrust(clock, process.env);
+export function createTls(clock: Clock, env = process.env): Tls {
+  const trust = new MachineTrust(clock, env);
   return {
     ...inspection,
     async wrap(stream, side, options) {
       const trustsMachine = side === "client" && options.verifyPeer && (options.caPem ?? []).length === 0;
-      const socket = await handshake(clock, stream, side, options, trustsMachine ? await trust.authorities() : undefined);
-      return new SocketStream(socket, { local: stream.local, remote: stream.remote, peer: peerOf(socket) });
+      const { socket, peer } = await handshake(
+        clock,
+        stream,
+        side,
+        options,
+        trustsMachine ? await trust.authorities() : undefined,
+      );
+      return new SocketStream(socket, { local: stream.local, remote: stream.remote, peer });
     },
   };
 }
@@ -50,11 +58,11 @@ export async function handshake(
   side: "client" | "server",
   options: TlsOptions,
   trusted?: Authorities,
-): Promise<TLSSocket> {
+): Promise<{ readonly socket: TLSSocket; readonly peer: PeerCertificate }> {
   let secured: TLSSocket | undefined;
   const ground =
     stream instanceof SocketStream && handsSocketsOver && !options.endsWithoutAlert
-      ? stream.takeSocket()
+      ? stream.takeSocket(() => secured)
       : duplexOver(stream, () => secured);
   // A peer that closes its side during the handshake has given up. After the handshake it may do
   // so.
@@ -66,19 +74,18 @@ export async function handshake(
       side === "client" ? clientHandshake(ground, options, trusted) : serverHandshake(ground, options),
       "i/o timeout",
     );
-    const fault = faultOf(socket, options);
-    if (fault !== undefined) {
-      socket.destroy();
-      throw new Error(fault);
-    }
     ground.allowHalfOpen = true;
     socket.allowHalfOpen = true;
     socket.pause();
     secured = socket;
     socket.once("close", () => ground.destroy());
     if (options.endsWithoutAlert) endWithoutAlert(socket, ground);
-    return socket;
+    demandSuite(socket, options);
+    const peer = await verifiedPeer(clock, socket, options, trusted);
+    if (socket.destroyed) throw new Error("EOF");
+    return { socket, peer };
   } catch (error) {
+    secured?.destroy();
     ground.destroy();
     const code = error instanceof AgentError ? error.code : "connection-closed";
     // All three runtimes read plain text as a record of an unknown version.
@@ -87,38 +94,36 @@ export async function handshake(
   }
 }
 
-/** Checks after a handshake what Deno does not check in it. */
-function faultOf(socket: TLSSocket, { verifyPeer, caPem = [], cipherSuites = [] }: TlsOptions): string | undefined {
-  if (addsToItsOwn && verifyPeer && caPem.length > 0 && !peerOf(socket).isFrom(caPem))
-    return "x509: certificate signed by unknown authority";
-  if (cipherSuites.length === 0 || socket.getProtocol() === "TLSv1.3") return undefined;
+/** Deno ignores the list of suites in the handshake. */
+function demandSuite(socket: TLSSocket, { cipherSuites = [] }: TlsOptions): void {
+  if (cipherSuites.length === 0 || socket.getProtocol() === "TLSv1.3") return;
   const { name } = socket.getCipher();
-  return cipherSuites.map(openSslName).includes(name) ? undefined : `the cipher suite ${name} is not among tls_cipher_suites`;
+  if (!cipherSuites.map(openSslName).includes(name)) throw new Error(`the cipher suite ${name} is not among tls_cipher_suites`);
 }
 
-/** TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA is ECDHE-RSA-AES128-SHA. */
-function openSslName(suite: string): string {
-  return suite.replace(/^TLS_|WITH_|CBC_|(?<=AES)_|(?<=POLY1305)_SHA256/g, "").replaceAll("_", "-");
-}
-
-/** For either side. */
-function secureContextOptions(options: TlsOptions): SecureContextOptions {
-  return {
-    ...(options.caPem === undefined || options.caPem.length === 0 ? {} : { ca: [...options.caPem] }),
-    ...(options.certificatePem === undefined ? {} : { cert: options.certificatePem }),
-    ...(options.keyPem === undefined ? {} : { key: options.keyPem }),
-    ...(options.cipherSuites?.length ? { ciphers: options.cipherSuites.map(openSslName).join(":") } : {}),
-    minVersion: options.versionMin ?? "TLSv1.2",
-  };
+/** Rejects only with `verifyPeer`. Otherwise a bad certificate counts as none. */
+async function verifiedPeer(
+  clock: Clock,
+  socket: TLSSocket,
+  options: TlsOptions,
+  trusted?: Authorities,
+): Promise<PeerCertificate> {
+  const { verifyPeer, asksPeer, caPem = [] } = options;
+  if (!verifyPeer && !(asksPeer && socket.authorized)) return unverifiedPeer;
+  try {
+    if (needsSecondCheck) await checkAgain(socket, trusted?.all ?? caPem, clock.wall());
+    return peerOf(socket);
+  } catch (error) {
+    if (verifyPeer) throw error;
+    return unverifiedPeer;
+  }
 }
 
 function clientHandshake(ground: Duplex, options: TlsOptions, trusted: Authorities | undefined): Promise<TLSSocket> {
-  const { serverName, verifyPeer, certificatePem, protocols, versionMin, cipherSuites } = options;
-  const needsOwnContext = (certificatePem ?? versionMin ?? cipherSuites) !== undefined;
+  const { serverName, verifyPeer, protocols } = options;
   return new Promise((resolve, reject) => {
     const socket = tls().connect({
-      ...secureContextOptions(trusted === undefined ? options : { ...options, caPem: trusted.certificates }),
-      ...(trusted === undefined || needsOwnContext ? {} : { secureContext: trusted.context }),
+      secureContext: contextFor("client", trusted === undefined ? options : { ...options, caPem: trusted.given }),
       socket: ground,
       rejectUnauthorized: verifyPeer,
       ...(protocols === undefined ? {} : { ALPNProtocols: [...protocols] }),
@@ -143,13 +148,16 @@ function serverHandshake(ground: Duplex, options: TlsOptions): Promise<TLSSocket
   return new Promise((resolve, reject) => {
     if (options.certificatePem === undefined) return reject(new Error("no certificates configured"));
     const server = tls().createServer({
-      ...secureContextOptions(options),
+      ca: [],
       requestCert: options.verifyPeer || options.asksPeer === true,
       rejectUnauthorized: options.verifyPeer,
       handshakeTimeout: handshakeTimeoutOf(options),
       ...(options.protocols === undefined ? {} : { ALPNProtocols: [...options.protocols] }),
     });
-    server.once("secureConnection", resolve);
+    // No option gives a server a context. If a runtime renames this field, all handshakes fail.
+    Object.assign(server, { _sharedCreds: contextFor("server", options) });
+    // An error must find a listener while the peer is checked.
+    server.once("secureConnection", (socket) => resolve(socket.on("error", reject)));
     server.on("tlsClientError", reject);
     ground.once("close", () => reject(new Error("EOF")));
     server.emit("connection", ground);

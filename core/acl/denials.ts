@@ -1,6 +1,6 @@
 /** Remembers the permissions that this agent lately denied, for `consul acl suggest`. */
 import type { Clock } from "../ports/clock.ts";
-import { BoundedMap } from "../structures/bounded-map.ts";
+import { BoundedMap } from "../types/bounded-map.ts";
 import type { Millis } from "../types/ids.ts";
 import { hasNames, type Permission } from "./access.ts";
 

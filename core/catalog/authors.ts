@@ -1,5 +1,5 @@
 /** The authors of packed rows of keys. Without ACLs there are none, and they take no memory. */
-import { BoundedMap } from "../structures/bounded-map.ts";
+import { BoundedMap } from "../types/bounded-map.ts";
 import type { RowId } from "../structures/packed-rows.ts";
 import type { KvRecord } from "./records.ts";
 

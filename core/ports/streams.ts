@@ -89,7 +89,7 @@ export interface TlsOptions {
 
 export type TlsVersion = "TLSv1.2" | "TLSv1.3";
 
-/** Narrows what the handshake has verified. Both answers are false if no certificate was shown. */
+/** Narrows what the handshake has verified. Both answers are false if it has verified nothing. */
 export interface PeerCertificate {
   /** Whether one of its alternative names covers this DNS name. */
   isFor(name: string): boolean;
@@ -110,6 +110,6 @@ export interface Tls {
   wrap(stream: ByteStream, side: "client" | "server", options: TlsOptions): Promise<SecureStream>;
   /** The wall time at which a certificate expires. Throws if it cannot be read. */
   expiryOf(certificatePem: string): EpochMillis;
-  /** Whether the key is that of the first certificate. Throws if either cannot be read. */
+  /** Whether the key is that of the first certificate. Throws if either is unreadable or weak. */
   isPair(pair: { readonly certificatePem: string; readonly keyPem: string }): boolean;
 }

@@ -1,5 +1,5 @@
 /** Agents with certificates, on the runtime's own TLS, against honest and hostile callers. */
-import { randomBytes } from "node:crypto";
+import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -146,7 +146,8 @@ describe("the server port", () => {
 
   scene("ends the connections that stricter settings refuse, and keeps the others", async ({ start, logged }) => {
     const agent = await start({});
-    const callers = [undefined, showing(), showing(client), showing(await ours.issue({ role: "server" }))];
+    const expired = await ours.issue({ role: "server", days: -1 });
+    const callers = [undefined, showing(), showing(client), showing(expired), showing(await ours.issue({ role: "server" }))];
     const streams = await Promise.all(callers.map((tls) => enter(agent, tls)));
     for (const stream of streams) await greetAsServer(agent, stream);
     const [{ tls }, before] = [agent.api as Agent, agent.config.tls];
@@ -158,11 +159,12 @@ describe("the server port", () => {
       stream.abort(new Error("done"));
       return answer !== undefined;
     });
-    assert.deepEqual(await Promise.all(answers), [false, false, false, true]);
+    assert.deepEqual(await Promise.all(answers), [false, false, false, false, true]);
   });
 
   scene("redeems a join code under verify_incoming, and passes that client's snapshots", async ({ start, folder }) => {
     const { code } = await (await start(verifyAll)).api.invites.create();
+    await assert.rejects(start({ cert_file: "", key_file: "" }, { joinCode: code }), /The cluster demands TLS/);
     const newcomer = await start({ ...verifyAll, ...(await tlsFiles(folder, ours, { role: "client" })) }, { joinCode: code });
     assert.equal(await (await newcomer.fetch("/v1/kv/a", { method: "PUT", body: "1" })).json(), true);
     await newcomer.fetch("/v1/kv/b", { method: "PUT", body: randomBytes(500_000) });
@@ -292,7 +294,12 @@ describe("an agent's certificates", () => {
 
   scene("prevent the start if they cannot do what is asked", async ({ start, folder, files }) => {
     mkdirSync(join(folder, "empty"));
+    writeFileSync(join(folder, "half"), foreign.ca + ours.ca.slice(0, 200));
+    const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 1024 });
+    writeFileSync(join(folder, "weak"), privateKey.export({ type: "pkcs8", format: "pem" }));
     const table = [
+      [{ ca_file: join(folder, "half") }, /a certificate in the file is cut off$/],
+      [{ key_file: join(folder, "weak") }, /an RSA key needs at least 2048 bits$/],
       [{ ca_file: "", verify_incoming_https: true }, /^VerifyIncoming set but no CA certificates/],
       [{ key_file: "", verify_incoming_rpc: true }, /^VerifyIncoming requires either a Cert and Key pair/],
       [{ ca_file: "", verify_server_hostname: true }, /^VerifyOutgoing set, and no CA certificate provided!/],

@@ -7,7 +7,7 @@ import type { Grants, PolicyRecord, TokenRecord } from "../../catalog/acl-record
 import type { AclConfig } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
-import { BoundedMap } from "../../structures/bounded-map.ts";
+import { BoundedMap } from "../../types/bounded-map.ts";
 
 const compiledMax = 4096;
 

@@ -12,7 +12,7 @@ import { unknownToken } from "../../acl/denial.ts";
 import { hashSecret } from "../../acl/secrets.ts";
 import type { Grants, PolicyRecord } from "../../catalog/acl-records.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import { BoundedMap } from "../../structures/bounded-map.ts";
+import { BoundedMap } from "../../types/bounded-map.ts";
 import { inTime } from "../../time/in-time.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";

@@ -3,7 +3,7 @@
  * time taken depends on a fingerprint with a random seed, and not on how much of a guess is right.
  */
 import type { Crypto } from "../../ports/crypto.ts";
-import { BoundedMap } from "../../structures/bounded-map.ts";
+import { BoundedMap } from "../../types/bounded-map.ts";
 
 /** A cache: secrets with the same fingerprint replace each other. */
 export class SecretMap<Value> {

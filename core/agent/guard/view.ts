@@ -16,7 +16,7 @@ import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } f
 import { Sight, type Subject, type Visibility } from "../../catalog/sight.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
-import { BoundedMap } from "../../structures/bounded-map.ts";
+import { BoundedMap } from "../../types/bounded-map.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { needsOfGet } from "./commands.ts";

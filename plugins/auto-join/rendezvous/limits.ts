@@ -1,6 +1,6 @@
 /** The bounds of a meeting point. docs/rendezvous.md explains each. */
 import { parseUnmappedIp } from "../../../core/go/ip.ts";
-import { BoundedMap } from "../../../core/structures/bounded-map.ts";
+import { BoundedMap } from "../../../core/types/bounded-map.ts";
 import { RateLimit } from "../../../core/time/rate-limit.ts";
 import { toHex } from "../../../core/types/bytes.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";

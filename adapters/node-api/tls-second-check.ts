@@ -1,0 +1,43 @@
+/**
+ * Verifies a peer again, because Deno's node:tls accepts too much:
+ *
+ * - It skips all signatures, the handshake's too, if its strict parser rejects the certificate
+ *   (denoland/deno#36248). A copy of a server's certificate with one more byte passes without a key.
+ * - It resumes a session as verified, even if the first handshake has only tolerated the peer.
+ * - It trusts its own list of authorities beside the given ones.
+ */
+import type { X509Certificate } from "node:crypto";
+import type { TLSSocket } from "node:tls";
+import { BoundedMap } from "../../core/types/bounded-map.ts";
+import type { EpochMillis } from "../../core/types/ids.ts";
+import { builtin } from "./builtin.ts";
+import { badTime, unknownAuthority } from "./go-errors.ts";
+import { chainOf, pathTo } from "./peer-certificate.ts";
+
+const crypto = builtin<typeof import("node:crypto")>("node:crypto");
+
+export const needsSecondCheck = "Deno" in globalThis;
+
+const certificateBytesMax = 32 * 1024;
+const provenMax = 16_384;
+/** Hashes of certificates that passed a full handshake. Deno's sessions span the process too. */
+const proven = new BoundedMap<string, true>(provenMax);
+
+/** For a peer that the runtime has accepted. Rejects with the reason why it is not believed. */
+export async function checkAgain(socket: TLSSocket, authorities: readonly string[], now: EpochMillis): Promise<void> {
+  const isResumed = socket.isSessionReused();
+  const path = pathTo(chainOf(socket), authorities);
+  if (path === undefined) throw new Error(unknownAuthority);
+  if (!path.every((link) => Date.parse(link.validFrom) <= now && now <= Date.parse(link.validTo))) throw new Error(badTime);
+  const fresh = path.filter((link) => proven.get(hashOf(link)) === undefined);
+  if (fresh.length === 0) return;
+  if (isResumed) throw new Error("the resumed session has no verified certificate");
+  const { strictFormOf } = await import("../shared/x509-form.ts");
+  if (!fresh.every(({ raw }) => raw.length <= certificateBytesMax && raw.equals(strictFormOf(raw))))
+    throw new Error("x509: Deno can verify only well-formed certificates of version 3");
+  for (const link of fresh) proven.set(hashOf(link), true);
+}
+
+function hashOf({ raw }: X509Certificate): string {
+  return crypto().createHash("sha256").update(raw).digest("base64");
+}
