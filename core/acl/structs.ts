@@ -20,6 +20,8 @@ export interface StructWriter<Value> {
   duration(duration: Millis): Value;
   hash(base64: string): Value;
   json(object: JsonObject): Value;
+  /** The field for the variable of a template, which Consul spells in lower case only in JSON. */
+  readonly variableField: "Name" | "name";
 }
 
 /** Missing fields are read as empty. */
@@ -76,7 +78,7 @@ const shapes: { readonly [Table in AclTable]: Shape<Table> } = {
       AccessorID: token.id,
       ...withoutEmpty({ SecretID: token.secret }),
       Description: token.description,
-      ...writeSources(token, token.roles),
+      ...writeSources(token, token.roles, to),
       Local: token.isLocal,
       ...withoutEmpty({ AuthMethod: token.authMethod }),
       ...(token.expires !== undefined && { ExpirationTime: to.time(token.expires) }),
@@ -116,7 +118,7 @@ const shapes: { readonly [Table in AclTable]: Shape<Table> } = {
     write: (role, to) => ({
       ...writeLink(role),
       Description: role.description,
-      ...writeSources(role, []),
+      ...writeSources(role, [], to),
       Hash: to.hash(role.hash),
     }),
     read: (from) => ({ ...readHead(from, "ID"), ...readSources(from), name: from.text("Name"), hash: from.hash("Hash") }),
@@ -139,14 +141,14 @@ const shapes: { readonly [Table in AclTable]: Shape<Table> } = {
     }),
   },
   bindingRules: {
-    write: (rule) => ({
+    write: (rule, to) => ({
       ID: rule.id,
       Description: rule.description,
       AuthMethod: rule.authMethod,
       Selector: rule.selector,
       BindType: rule.bindType,
       BindName: rule.bindName,
-      ...withoutEmpty({ BindVars: writeVariables(rule.bindVariable) }),
+      ...withoutEmpty({ BindVars: writeVariables(rule.bindVariable, to) }),
     }),
     read: (from) => ({
       ...readHead(from, "ID"),
@@ -162,9 +164,9 @@ const shapes: { readonly [Table in AclTable]: Shape<Table> } = {
 const readHead = (from: StructReader, idField: string) => ({ id: from.text(idField), description: from.text("Description") });
 const readLink = (from: StructReader): Link => ({ id: from.text("ID"), name: from.text("Name") });
 const writeLink = ({ id, name }: Link): JsonObject => ({ ID: id, Name: name });
-const writeVariables = (name: string): JsonObject => withoutEmpty({ Name: name });
+const writeVariables = (name: string, to: StructWriter<unknown>): JsonObject => withoutEmpty({ [to.variableField]: name });
 
-function writeSources(sources: RuleSources, roles: readonly Link[]): JsonObject {
+function writeSources(sources: RuleSources, roles: readonly Link[], to: StructWriter<unknown>): JsonObject {
   return withoutEmpty({
     Policies: sources.policies.map(writeLink),
     Roles: roles.map(writeLink),
@@ -173,7 +175,7 @@ function writeSources(sources: RuleSources, roles: readonly Link[]): JsonObject 
     ),
     NodeIdentities: sources.nodeIdentities.map(({ node, datacenter }) => ({ NodeName: node, Datacenter: datacenter })),
     TemplatedPolicies: sources.templatedPolicies.map(({ template, name, datacenters }) =>
-      withoutEmpty({ TemplateName: template, TemplateVariables: writeVariables(name), Datacenters: datacenters }),
+      withoutEmpty({ TemplateName: template, TemplateVariables: writeVariables(name, to), Datacenters: datacenters }),
     ),
   });
 }

@@ -5,7 +5,7 @@ import type { AclDraft } from "../acl/structs.ts";
 import type { AclRecords, AclTable, TokenRecord } from "../catalog/acl-records.ts";
 import type { EpochMillis, LogIndex } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
-import type { ReadOptions } from "./store.ts";
+import type { Blocking, ReadOptions } from "./store.ts";
 
 export interface AclAdminApi {
   /**
@@ -28,8 +28,8 @@ export type AclRequest =
   | { readonly kind: "login"; readonly authMethod: string; readonly bearer: string; readonly meta: StringMap }
   /** Deletes the caller's token, if a login made it. */
   | { readonly kind: "logout" }
-  /** Reads the caller's token. */
-  | { readonly kind: "self" }
+  /** Reads the caller's token. With `blocking`, it first waits for a change. */
+  | { readonly kind: "self"; readonly blocking?: Omit<Blocking, "cancel"> }
   | { readonly kind: "replication" }
   | AclQuestion;
 
@@ -51,7 +51,7 @@ export interface AclResults {
   readonly bootstrap: TokenRecord;
   readonly login: TokenRecord;
   readonly logout: undefined;
-  readonly self: TokenRecord | undefined;
+  readonly self: { readonly token: TokenRecord | undefined; readonly index: LogIndex };
   /** Undefined in the primary datacenter. */
   readonly replication: AclReplication | undefined;
   readonly authorize: readonly boolean[];

@@ -141,3 +141,8 @@ export interface Shared<Rendered extends object> {
 export function narrowedIf(isNarrowed: boolean | undefined, meta: ReadMeta): ReadMeta {
   return isNarrowed === true ? { ...meta, isNarrowed } : meta;
 }
+
+/** The time for which a read waits if it asks for `wait`, before any is added at random. */
+export function waitOf(config: { readonly defaultQueryTime: Millis; readonly maxQueryTime: Millis }, wait: Millis): Millis {
+  return Math.min(wait || config.defaultQueryTime, config.maxQueryTime);
+}

@@ -125,7 +125,11 @@ export type AclQuery =
       readonly policy?: string;
       readonly role?: string;
       readonly authMethod?: string;
+      /** The name of a service identity that the token has directly. */
+      readonly service?: string;
       readonly isLocal?: boolean;
+      /** Spares a server's own catalog the look at all other tokens. It does not travel by RPC. */
+      readonly ids?: readonly string[];
     }
   | { readonly kind: "aclPolicy"; readonly by: "id" | "name"; readonly value: string }
   | { readonly kind: "aclPolicies" }

@@ -11,6 +11,8 @@ import { topics } from "./watch.ts";
 
 /** Fewer than in other tables, because one record may have half a megabyte. */
 const shortRecordsMax = 32;
+/** The IDs that are looked up in one turn. */
+const lookedUpMax = 4096;
 
 const ofPolicies = [topics.acl("policies")];
 const ofRoles = [topics.acl("roles"), ...ofPolicies];
@@ -109,15 +111,12 @@ export function longAclList(tables: Tables, query: QueryOf<AclListKind>): Select
 
 function* list(acl: AclTables, query: QueryOf<AclListKind>): Steps<AclAnswers[AclListKind]> {
   switch (query.kind) {
-    case "aclTokens": {
-      const { policy, role, authMethod, isLocal } = query;
-      const rows = authMethod ? acl.tokens.by("authMethod", foldedKey(authMethod)) : acl.tokens.rows();
+    case "aclTokens":
       return yield* linkedRows(
-        rows,
+        candidates(acl, query),
         (token) => linkedToken(acl, token),
-        (token) => token.isLocal === (isLocal ?? token.isLocal) && selects(policy, token.policies) && selects(role, token.roles),
+        (token) => isListed(token, query),
       );
-    }
     case "aclRoles":
       return yield* linkedRows(
         acl.roles.rows(),
@@ -133,6 +132,17 @@ function* list(acl: AclTables, query: QueryOf<AclListKind>): Steps<AclAnswers[Ac
     default:
       return unreachable(query);
   }
+}
+
+function candidates({ tokens }: AclTables, { ids, authMethod }: QueryOf<"aclTokens">): readonly TokenRecord[] {
+  if (authMethod) return tokens.by("authMethod", foldedKey(authMethod));
+  if (ids === undefined || ids.length > lookedUpMax) return tokens.rows();
+  return [...new Set(ids.map((id) => foldedKey(id)))].sort().flatMap((key) => tokens.get(key) ?? []);
+}
+
+function isListed(token: TokenRecord, { policy, role, service, isLocal = token.isLocal }: QueryOf<"aclTokens">): boolean {
+  if (service && !token.serviceIdentities.some((identity) => identity.service === service.toLowerCase())) return false;
+  return token.isLocal === isLocal && selects(policy, token.policies) && selects(role, token.roles);
 }
 
 /** Pauses after each row, which may have a thousand links. */

@@ -22,10 +22,11 @@ export const aclReadMethods = {
   aclAuthMethod: recordMethod("aclAuthMethod", "authMethods"),
   aclBindingRule: recordMethod("aclBindingRule", "bindingRules"),
   aclTokens: listMethod("aclTokens", "tokens", {
-    encode: ({ policy = "", role = "", authMethod = "", isLocal }) => ({
+    encode: ({ policy = "", role = "", authMethod = "", service = "", isLocal }) => ({
       Policy: policy,
       Role: role,
       AuthMethod: authMethod,
+      ServiceName: service,
       IncludeLocal: isLocal !== false,
       IncludeGlobal: isLocal !== true,
     }),
@@ -34,6 +35,7 @@ export const aclReadMethods = {
       policy: fields.text("Policy"),
       role: fields.text("Role"),
       authMethod: fields.text("AuthMethod"),
+      service: fields.text("ServiceName"),
       ...(fields.flag("IncludeLocal") !== fields.flag("IncludeGlobal") && { isLocal: fields.flag("IncludeLocal") }),
     }),
   }),
@@ -82,11 +84,14 @@ function batchHandler({ store, clock }: Served & { readonly clock: Clock }, tabl
   const names = wireNames[table];
   return async (args, { cancel }) => {
     const { consistency, token } = decodeQueryOptions(args);
-    const { meta, answer } = await store.read<AclListKind>(
-      { kind },
-      { consistency, token, cancel, datacenter: requestDatacenter(args) },
-    );
-    const wanted = new Set(args.texts(names.ids));
+    const ids = args.texts(names.ids);
+    const { meta, answer } = await store.read<AclListKind>(kind === "aclTokens" ? { kind, ids } : { kind }, {
+      consistency,
+      token,
+      cancel,
+      datacenter: requestDatacenter(args),
+    });
+    const wanted = new Set(ids);
     const found = (answer as readonly AclRecords[BatchTable][]).filter(({ id }) => wanted.has(id));
     const { list } = await inTurns(clock, encodeList(found, { encodeItem: (record) => encodeAclRecord(table, record) }));
     // Without this flag, Consul's secondary datacenters would store the placeholder as a secret.

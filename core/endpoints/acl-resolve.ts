@@ -1,16 +1,18 @@
 /** The methods of ACL with which an agent learns the rights behind a secret. They need only that. */
 import { denial, unknownToken } from "../acl/denial.ts";
+import type { AclAdminApi, AclResults } from "../api/acl-admin.ts";
 import type { Consistency, ReadOptions } from "../api/store.ts";
-import type { AclRecords, Grants, Link, TokenRecord } from "../catalog/acl-records.ts";
+import type { AclRecords, Grants, Link } from "../catalog/acl-records.ts";
 import { Fields } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import { AgentError } from "../types/errors.ts";
+import type { LogIndex } from "../types/ids.ts";
 import { batchCall } from "./acl-reads.ts";
 import { decodeAclRecord, encodeAclRecord, isLegacyToken, wireNames } from "./acl-wire.ts";
 import { type Call, readCall } from "./method.ts";
 import { decodeQueryOptions, encodeQueryMeta } from "./query-options.ts";
-import { pointer, type Struct } from "./wire-values.ts";
+import { indexField, pointer, type Struct } from "./wire-values.ts";
 
 export interface GrantsSource {
   /** Undefined unless a token that is valid here has this secret. */
@@ -45,7 +47,7 @@ async function fetchOnce(call: CallServer, secret: string, datacenter: string): 
   const linked = async <Table extends LinkedTable>(table: Table, links: readonly Link[]) =>
     links.length === 0 ? [] : call(resolveCall(table, [...new Set(links.map(({ id }) => id))]), options);
   const read = ownTokenCall(secret);
-  const result = (reply: Value) => ({ token: read.result(reply), source: new Fields(reply).text("SourceDatacenter") });
+  const result = (reply: Value) => ({ ...read.result(reply), source: new Fields(reply).text("SourceDatacenter") });
   const { token, source } = await call({ ...read, result }, options);
   // The primary also answers for its own local tokens (CVE-2020-13170).
   if (token === undefined || (token.isLocal && source !== datacenter)) return undefined;
@@ -60,10 +62,12 @@ async function fetchOnce(call: CallServer, secret: string, datacenter: string): 
   };
 }
 
-export function ownTokenCall(secret: string): Call<TokenRecord | undefined> {
+export function ownTokenCall(secret: string): Call<AclResults["self"]> {
   return readCall("ACL.TokenRead", { TokenID: secret, TokenIDType: "secret" }, (reply) => {
-    const token = pointer(new Fields(reply), "Token");
-    return token === undefined || isLegacyToken(token) ? undefined : decodeAclRecord("tokens", token);
+    const fields = new Fields(reply);
+    const found = pointer(fields, "Token");
+    const token = found === undefined || isLegacyToken(found) ? undefined : decodeAclRecord("tokens", found);
+    return { token, index: indexField(fields, "Index") };
   });
 }
 
@@ -72,11 +76,16 @@ function resolveCall<Table extends LinkedTable>(table: Table, ids: readonly stri
   return { ...batchCall(table, ids), method: `ACL.${wireNames[table].one}Resolve` };
 }
 
-export function ownTokenHandler(source: GrantsSource, datacenter: string): RpcHandler {
-  return async (args) => {
-    const grants = await source.grants(args.text("TokenID"), decodeQueryOptions(args).consistency);
-    const token = grants === undefined ? null : encodeAclRecord("tokens", grants.token);
-    return { ...metaOf(grants), Token: token, SourceDatacenter: datacenter };
+export function ownTokenHandler(admin: AclAdminApi, datacenter: string): RpcHandler {
+  return async (args, { cancel }) => {
+    const { consistency, minIndex, wait } = decodeQueryOptions(args);
+    const options = { token: args.text("TokenID"), consistency, cancel };
+    const { token, index } = await admin.perform({ kind: "self", blocking: { minIndex, wait } }, options);
+    return {
+      ...metaAt(index),
+      Token: token === undefined ? null : encodeAclRecord("tokens", token),
+      SourceDatacenter: datacenter,
+    };
   };
 }
 
@@ -90,11 +99,11 @@ export function resolveHandler(source: GrantsSource, table: LinkedTable): RpcHan
     const found = grants[table].filter(({ id }) => wanted.has(id));
     // A denial tells the agent that its copy of the token is out of date.
     if (found.length < wanted.size) throw denial(grants.token.id, { resource: "acl", action: "read" });
-    return { ...metaOf(grants), [names.many]: found.map((record) => encodeAclRecord(table, record)) };
+    return { ...metaAt(grants.token.modifyIndex), [names.many]: found.map((record) => encodeAclRecord(table, record)) };
   };
 }
 
 /** The index is the token's own, so it tells nothing about other tokens. */
-function metaOf(grants: Grants | undefined): Struct {
-  return encodeQueryMeta({ index: grants?.token.modifyIndex ?? 1, knownLeader: true, lastContact: 0 });
+function metaAt(index: LogIndex): Struct {
+  return encodeQueryMeta({ index, knownLeader: true, lastContact: 0 });
 }

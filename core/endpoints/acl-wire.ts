@@ -70,6 +70,7 @@ const wireWriter: StructWriter<Encodable> = {
   time: encodeTime,
   duration: nanoseconds,
   json: encodeJsonObject,
+  variableField: "Name",
   hash(base64) {
     const decoded = fromBase64(base64);
     return "bytes" in decoded ? decoded.bytes : null;

@@ -41,7 +41,7 @@ export function aclCall(request: AclRequest, secret = ""): Call<unknown> {
     case "logout":
       return writeCall("ACL.Logout", {}, () => undefined);
     case "self":
-      return ownTokenCall(secret);
+      return { ...ownTokenCall(secret), blocking: request.blocking };
     case "replication":
       return readCall("ACL.ReplicationStatus", {}, (reply) => decodeReplication(new Fields(reply)));
     case "authorize":

@@ -1,6 +1,6 @@
 /** The common parts of all methods: a handler on the server, and a call on the client. */
 import type { AclApi } from "../api/acl.ts";
-import type { ReadOptions, StoreApi } from "../api/store.ts";
+import type { Blocking, ReadOptions, StoreApi } from "../api/store.ts";
 import type { Command, CommandResult } from "../catalog/commands.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
@@ -33,6 +33,8 @@ export interface Call<Reply> {
   readonly carries: "options" | "token";
   /** Whether the client may send the request again if the reply was lost. */
   readonly repeatable: boolean;
+  /** Set if the server shall wait for a change. */
+  readonly blocking?: Omit<Blocking, "cancel"> | undefined;
   /** Throws `Malformed`. */
   readonly result: (reply: Value) => Reply;
 }
@@ -47,10 +49,11 @@ export function writeCall<Reply>(method: string, args: Struct, result: Call<Repl
 
 /** The complete arguments of a call. */
 export function argsOf(
-  { args, carries }: Call<unknown>,
+  { args, carries, blocking }: Call<unknown>,
   { datacenter, token = "", consistency = "default" }: Partial<ReadOptions> & { readonly datacenter: string },
 ): Struct {
-  const carried = carries === "token" ? { Token: token } : encodeQueryOptions({ consistency, token, minIndex: 0, wait: 0 });
+  const carried =
+    carries === "token" ? { Token: token } : encodeQueryOptions({ consistency, token, minIndex: 0, wait: 0, ...blocking });
   return { Datacenter: datacenter, ...carried, ...args };
 }
 

@@ -122,7 +122,7 @@ export async function serveShared<Kind extends QueryKind>(
 }
 
 /** Does not wait for a change, but `cancel` can end the read while it waits for a leader. */
-function notBlocking({ cancel }: { readonly cancel: Cancel }): Blocking {
+export function notBlocking({ cancel }: { readonly cancel: Cancel }): Blocking {
   return { minIndex: 0, wait: 0, cancel };
 }
 

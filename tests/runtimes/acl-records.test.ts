@@ -95,7 +95,7 @@ describe("the records of ACLs", () => {
   it("show a token with its roles and all their policies", () =>
     withAgent(async (call) => {
       const policy = await call("PUT policy", { Name: "p", Rules: 'acl = "read"' });
-      const templated = [{ TemplateName: "builtin/service", TemplateVariables: { Name: "web" } }];
+      const templated = [{ TemplateName: "builtin/service", TemplateVariables: { name: "web" } }];
       const role = await call("PUT role", { Name: "r", Policies: [{ Name: "p" }], TemplatedPolicies: templated });
       assert.deepEqual(role["TemplatedPolicies"], templated);
       const token = await call("PUT token", { Roles: [{ Name: "r" }], Policies: [{ Name: "p" }] });
@@ -164,4 +164,42 @@ describe("the records of ACLs", () => {
       await assert.rejects(call("POST logout", undefined, ""), /403 ACL not found/);
       assert.deepEqual(await call("GET token/self", undefined, ""), token);
     }));
+
+  it("include a policy that reads everything, which nobody can widen, delete or imitate", () =>
+    withAgent(async (call, agent) => {
+      const policy = await call("GET policy/name/builtin%252Fglobal-read-only");
+      const { SecretID } = await call("PUT token", { Policies: [{ Name: "builtin/global-read-only" }] });
+      const status = async (method: string) => (await agent.fetch(`/v1/kv/a?token=${SecretID}`, { method })).status;
+      assert.deepEqual([await status("PUT"), await status("GET")], [403, 404]);
+      await call(`PUT policy/${policy.ID}`, { ...policy, Description: "ours" });
+      await assert.rejects(call(`PUT policy/${policy.ID}`, { ...policy, Rules: 'acl = "write"' }), /not permitted/);
+      await assert.rejects(call(`DELETE policy/${policy.ID}`), /not permitted/);
+      for (const Name of ["Builtin/x", "/a", "a/b/c"]) await assert.rejects(call("PUT policy", { Name }), /invalid Name/);
+      assert.deepEqual(await call("PUT policy", { Name: "team/a" }), await call("GET policy/name/team/a"));
+    }));
+
+  it("are listed by service, and wake those who wait for their own token or an expanded one", async () => {
+    const cluster = await createCluster({ servers: 1, clients: 1, config: aclConfig });
+    try {
+      for (const { fetch, name } of [...cluster.servers, ...cluster.clients]) {
+        const call = aclApi(fetch);
+        const policy = await call("PUT policy", { Name: name });
+        const token = await call("PUT token", { Policies: [{ Name: name }], ServiceIdentities: [{ ServiceName: name }] });
+        assert.deepEqual(await call(`GET tokens?servicename=${name.toUpperCase()}`), [token]);
+        const path = `token/${token.AccessorID}`;
+        const after = (seen: AclJson) => call(`GET token/self?index=${seen["ModifyIndex"]}`, undefined, token.SecretID);
+        const own = after(token);
+        const expanded = call(`GET ${path}?expanded&index=${token["ModifyIndex"]}`);
+        assert.deepEqual(await call("GET token/self?index=9999&wait=20ms", undefined, token.SecretID), token);
+        const described = await call(`PUT policy/${policy.ID}`, { ...policy, Description: "new" });
+        assert.deepEqual((await expanded)["ExpandedPolicies"], [described]);
+        await call("PUT token", {});
+        const changed = await call(`PUT ${path}`, { ...token, Description: "new" });
+        assert.deepEqual(await own, changed);
+        await Promise.all([assert.rejects(after(changed), /403 .*ACL not found/), call(`DELETE ${path}`)]);
+      }
+    } finally {
+      await cluster.stop();
+    }
+  });
 });

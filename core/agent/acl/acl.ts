@@ -9,6 +9,7 @@
  *   drafts.ts   checks of all records     tokens.ts   those of tokens     sources.ts   links, identities
  *   records.ts  look-ups and built-ins    login-token.ts                  bootstrap.ts
  *   questions.ts     authorize, explain and suggest
+ *   own-change.ts    blocking reads of the caller's token
  *   agent-admin.ts   adds the tokens of the agent, on servers and on clients
  */
 import { anonymous, type Caller } from "../../acl/acl.ts";
@@ -28,12 +29,15 @@ import type { Logins } from "../login/login.ts";
 import { bootstrap, type BootstrapGround } from "./bootstrap.ts";
 import { checkedDraft, type DraftGround } from "./drafts.ts";
 import { loginToken } from "./login-token.ts";
+import { ownChange, type OwnChangeGround } from "./own-change.ts";
 import type { QuestionGround } from "./questions.ts";
-import { find, findBySecret, globalManagement } from "./records.ts";
+import { builtInPolicies, find, findBySecret } from "./records.ts";
 import { clonedToken } from "./tokens.ts";
 
 export interface AclAdminOptions extends Omit<DraftGround, "logins">, BootstrapGround, QuestionGround {
   readonly acl: AclApi;
+  readonly catalog: OwnChangeGround["catalog"];
+  readonly config: DraftGround["config"] & OwnChangeGround["config"];
   readonly runtime: Runtime;
   /** The store without its guard. */
   readonly store: Pick<StoreApi, "write"> & { fresh(consistency: Consistency): Promise<void> };
@@ -65,12 +69,12 @@ export class AclAdmin implements AclAdminApi {
   perform<Request extends AclRequest>(request: Request, options?: Partial<ReadOptions>): Promise<AclResults[Request["kind"]]>;
   async perform(request: AclRequest, options: Partial<ReadOptions> = {}): Promise<unknown> {
     const { config, store } = this.#options;
-    const { datacenter, token = "", consistency = "default" } = options;
+    const { datacenter, token = "" } = options;
     if (!config.acl.isEnabled) throw refused("ACL support disabled");
     if (JSON.stringify(request).length > requestLengthMax)
       throw new AgentError("too-large", { message: `An ACL record may have at most ${requestLengthMax} bytes: split it` });
     if (datacenter && datacenter !== config.datacenter) return this.#forward(datacenter, request, options);
-    if (request.kind === "self") return (await this.grants(token, consistency))?.token;
+    if (request.kind === "self") return this.#self(request, options);
     await store.fresh("default");
     if (!isPrimary(config) && this.#isGlobal(request, token))
       return this.#forward(config.acl.primaryDatacenter, request, options);
@@ -79,11 +83,25 @@ export class AclAdmin implements AclAdminApi {
 
   /** Undefined unless a token that is valid here has this secret. */
   async grants(secret: string, consistency: Consistency): Promise<Grants | undefined> {
+    return (await this.#holder(secret, consistency))?.grants;
+  }
+
+  async #self({ blocking }: AclRequestOf<"self">, options: Partial<ReadOptions>): Promise<AclResults["self"]> {
+    const { token: secret = "", consistency = "default", cancel } = options;
+    if (blocking !== undefined && blocking.minIndex > 0) {
+      const caller = await this.#holder(secret, consistency);
+      if (caller !== undefined) await ownChange(this.#options, caller, { ...blocking, ...(cancel && { cancel }) });
+    }
+    const token = (await this.grants(secret, consistency))?.token;
+    return { token, index: token?.modifyIndex ?? 1 };
+  }
+
+  async #holder(secret: string, consistency: Consistency): Promise<Caller | undefined> {
     const { store, acl } = this.#options;
     if (secret === "") return undefined;
     await store.fresh(consistency);
     try {
-      return (await acl.resolve(secret)).grants;
+      return await acl.resolve(secret);
     } catch (error) {
       if (messageOf(error).includes(unknownToken().message)) return undefined;
       throw error;
@@ -176,8 +194,8 @@ export class AclAdmin implements AclAdminApi {
       if (id === anonymous.accessor) throw refused("Delete operation not permitted on the anonymous token");
       if (found?.id === caller.accessor) throw refused("Deletion of the request's authorization token is not permitted");
     }
-    if (table === "policies" && found?.id === globalManagement.id)
-      throw refused("Delete operation not permitted on the builtin global-management policy");
+    const builtIn = table === "policies" ? builtInPolicies.get(id) : undefined;
+    if (builtIn !== undefined) throw refused(`Delete operation not permitted on the builtin ${builtIn.name} policy`);
     if (found !== undefined) await this.#write({ kind: "aclDelete", table, id, sparesGlobal: !isPrimary(this.#options.config) });
   }
 

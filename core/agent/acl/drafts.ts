@@ -1,4 +1,5 @@
 /** Turns drafts into the records that are stored. Throws `rejected` with Consul's texts. */
+import { namePatterns } from "../../acl/names.ts";
 import { parseRules } from "../../acl/rules.ts";
 import type { AclDraft } from "../../acl/structs.ts";
 import type { AclFields, AclRow } from "../../catalog/acl-records.ts";
@@ -11,7 +12,7 @@ import { goQuote } from "../../go/text.ts";
 import { uuid } from "../../ports/mod.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { Logins } from "../login/login.ts";
-import { find, globalManagement, type Ground, hashed } from "./records.ts";
+import { builtInPolicies, find, type Ground, hashed } from "./records.ts";
 import { allowedCharacters, checkedSources } from "./sources.ts";
 import { checkedToken, ttlFault } from "./tokens.ts";
 
@@ -20,8 +21,6 @@ export interface DraftGround extends Ground {
   /** Loads the code at its first use. */
   readonly logins: () => Promise<Logins>;
 }
-
-const nameLengthsMax = { Policy: 128, Role: 256, "Auth Method": 128 } as const;
 
 /** Reads the catalog only before it first waits, so the record fits the state at the call. */
 export async function checkedDraft(ground: DraftGround, draft: AclDraft): Promise<AclRow> {
@@ -44,11 +43,14 @@ export async function checkedDraft(ground: DraftGround, draft: AclDraft): Promis
 function checkedPolicy(ground: Ground, given: AclFields<"policies">): AclFields<"policies"> {
   checkName("Policy", given.name);
   const before = replacedBy(ground, "policies", "Policy", given);
-  if (before?.id === globalManagement.id) {
+  const builtIn = builtInPolicies.get(given.id);
+  if (/^builtin\//i.test(given.name) && given.name !== builtIn?.name)
+    throw refused("Invalid Policy: invalid Name. Names cannot be prefixed with 'builtin/'");
+  if (builtIn !== undefined) {
     if (given.datacenters.length > 0)
-      throw refused("Changing the Datacenters of the builtin global-management policy is not permitted");
-    if (given.rules !== before.rules)
-      throw refused("Changing the Rules for the builtin global-management policy is not permitted");
+      throw refused(`Changing the Datacenters of the builtin ${builtIn.name} policy is not permitted`);
+    if (given.rules !== before?.rules)
+      throw refused(`Changing the Rules for the builtin ${builtIn.name} policy is not permitted`);
   }
   parseRules(given.rules);
   return hashed(ground.crypto, { ...given, id: before?.id ?? uuid(ground.crypto) });
@@ -88,10 +90,9 @@ async function checkedRule(ground: DraftGround, given: AclFields<"bindingRules">
   return rule;
 }
 
-function checkName(noun: keyof typeof nameLengthsMax, name: string): void {
+function checkName(noun: keyof typeof namePatterns, name: string): void {
   if (name === "") throw refused(`Invalid ${noun}: no Name is set`);
-  if (name.length > nameLengthsMax[noun] || !/^[\w-]+$/.test(name))
-    throw refused(`Invalid ${noun}: invalid Name. ${allowedCharacters}`);
+  if (!namePatterns[noun].test(name)) throw refused(`Invalid ${noun}: invalid Name. ${allowedCharacters}`);
 }
 
 /** The record that a draft with an ID replaces. Undefined for a draft without one. */

@@ -24,27 +24,45 @@ export interface Ground {
 /** The IDs of built-in records begin like this. */
 export const reservedPrefix = "00000000-0000-0000-0000-0000000000";
 
-const everything = (resource: string, more = ""): string => `${resource}_prefix "" {\n\tpolicy = "write"${more}\n}`;
+function rulesForEverything(level: "read" | "write"): string {
+  const plain = (word: string): string => `${word} = "${level}"`;
+  const named = (resource: string, more = ""): string => `${resource}_prefix "" {\n\t${plain("policy")}${more}\n}`;
+  return [
+    "",
+    plain("acl"),
+    named("agent"),
+    named("event"),
+    named("key"),
+    plain("keyring"),
+    named("node"),
+    plain("operator"),
+    named("query"),
+    named("service", `\n\t${plain("intentions")}`),
+    named("session"),
+  ].join("\n");
+}
 
-export const globalManagement: AclFields<"policies"> = {
+const globalManagement: AclFields<"policies"> = {
   id: `${reservedPrefix}01`,
   name: "global-management",
   description: "Builtin Policy that grants unlimited access",
-  rules: [
-    '\nacl = "write"',
-    everything("agent"),
-    everything("event"),
-    everything("key"),
-    'keyring = "write"',
-    everything("node"),
-    'operator = "write"',
-    everything("query"),
-    everything("service", '\n\tintentions = "write"'),
-    everything("session"),
-  ].join("\n"),
+  rules: rulesForEverything("write"),
   datacenters: [],
   hash: "",
 };
+
+const globalReadOnly: AclFields<"policies"> = {
+  ...globalManagement,
+  id: `${reservedPrefix}02`,
+  name: "builtin/global-read-only",
+  description: "Builtin Policy that grants unlimited read-only access to all components",
+  rules: rulesForEverything("read"),
+};
+
+/** By ID. Users may change only their names and descriptions. */
+export const builtInPolicies: ReadonlyMap<string, AclFields<"policies">> = new Map(
+  [globalManagement, globalReadOnly].map((policy) => [policy.id, policy]),
+);
 
 /** Also finds a token that has expired and is not deleted yet. */
 export function find<Table extends AclTable>({ catalog }: Ground, table: Table, id: string): AclRecords[Table] | undefined {

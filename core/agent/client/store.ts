@@ -53,6 +53,7 @@ export interface ClientStoreOptions {
 const callTimeout: Millis = 60_000;
 /** Servers add up to this share of a wait at random. */
 const jitterShare = 1 / 16;
+const timeoutAfter = (wait: Millis): Millis => callTimeout + wait * (1 + jitterShare);
 
 type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer: Answers[Kind] };
 
@@ -222,7 +223,7 @@ export class ClientStore implements StoreApi {
       // Distances count from a node of the datacenter that is asked.
       ...method.encode(query, datacenter),
     };
-    const timeout = callTimeout + wait * (1 + jitterShare);
+    const timeout = timeoutAfter(wait);
     const { calls, clock } = this.#options;
     const cancel = blocking?.cancel ?? late(clock, options.cancel);
     return calls.receive({ method: method.method, args, isRead: true, timeout, cancel }, readBody);
@@ -255,7 +256,10 @@ export class ClientStore implements StoreApi {
     const { calls, clock } = this.#options;
     const args = argsOf(call, { ...options, ...this.#target(options) });
     const { method, repeatable: isRead, result } = call;
-    return calls.call({ method, args, isRead, timeout: callTimeout, cancel: late(clock, options.cancel) }, result);
+    return calls.call(
+      { method, args, isRead, timeout: timeoutAfter(call.blocking?.wait ?? 0), cancel: late(clock, options.cancel) },
+      result,
+    );
   }
 
   #target({ datacenter, token }: { readonly datacenter?: string; readonly token?: string }): {

@@ -7,7 +7,7 @@ import type { AgentConfig } from "../../config/config.ts";
 import type { Logger, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { find, findBySecret, globalManagement, type Ground, hashed, managementToken, newToken } from "../acl/records.ts";
+import { builtInPolicies, find, findBySecret, type Ground, hashed, managementToken, newToken } from "../acl/records.ts";
 import { hasExpired } from "../guard/callers.ts";
 import type { AclReplicator } from "./acl-replication.ts";
 import type { LedGroup } from "./led-group.ts";
@@ -43,8 +43,9 @@ export class AclDuties {
     if (!config.acl.isEnabled || !isPrimary(config)) return;
     // All are proposed in one turn, so that no request comes between them.
     const writes: Promise<unknown>[] = [];
-    if (find(ground, "policies", globalManagement.id) === undefined)
-      writes.push(group.write({ kind: "aclPut", table: "policies", index: 0, record: hashed(crypto, globalManagement) }));
+    for (const policy of builtInPolicies.values())
+      if (find(ground, "policies", policy.id) === undefined)
+        writes.push(group.write({ kind: "aclPut", table: "policies", index: 0, record: hashed(crypto, policy) }));
     const secret = config.acl.initialManagement;
     if (secret !== "" && findBySecret(ground, secret) === undefined) {
       const token = managementToken(ground, { description: "Master Token", secret });

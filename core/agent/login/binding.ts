@@ -1,4 +1,5 @@
 /** Binding rules: a selector chooses bearers by their facts, and a name says what they get. */
+import { namePatterns } from "../../acl/names.ts";
 import { isIdentityName, templateFault } from "../../acl/templates.ts";
 import type { AclFields, Link, RuleSources } from "../../catalog/acl-records.ts";
 import { compileFilter, serverPrefix } from "../../catalog/filter.ts";
@@ -22,8 +23,8 @@ interface Target {
 const validTargets = new Map<string, (target: Target) => boolean>([
   ["service", ({ name }) => isIdentityName(name)],
   ["node", ({ name }) => isIdentityName(name)],
-  ["role", ({ name }) => /^[\w-]{1,256}$/.test(name)],
-  ["policy", ({ name }) => /^(builtin\/)?[\w-]{1,128}$/.test(name)],
+  ["role", ({ name }) => namePatterns.Role.test(name)],
+  ["policy", ({ name }) => namePatterns.Policy.test(name)],
   ["templated-policy", ({ name, variable }) => templateFault({ template: name, name: variable }) === undefined],
 ]);
 

@@ -50,7 +50,10 @@ export const policies: Kind = {
   word: "policy",
   plural: "policies",
   key: "ID",
-  builtIn: new Map([["global-management", "00000000-0000-0000-0000-000000000001"]]),
+  builtIn: new Map([
+    ["global-management", "00000000-0000-0000-0000-000000000001"],
+    ["builtin/global-read-only", "00000000-0000-0000-0000-000000000002"],
+  ]),
   show: (policy, withMeta) => [
     ...head(policy, withMeta, "ID", "Name", "Description", "Datacenters"),
     "Rules:",

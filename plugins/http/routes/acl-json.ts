@@ -41,6 +41,7 @@ const jsonWriter: StructWriter<Json> = {
   time: timeJson,
   duration: formatDuration,
   hash: (base64) => base64,
+  variableField: "name",
   // Go sorts the keys of a map.
   json: (object) => JSON.parse(jsonValue(object)),
 };

@@ -1,4 +1,5 @@
 /** Reads the records of ACLs: one, a list, or a token with all that it links to. */
+import { readKey } from "../../../core/api/read-key.ts";
 import {
   type AclListKind,
   type AclRecordKind,
@@ -6,11 +7,12 @@ import {
   aclRecordQuery,
   type AclTable,
   type Link,
+  type TokenRecord,
 } from "../../../core/catalog/acl-records.ts";
 import type { QueryOf } from "../../../core/catalog/queries.ts";
 import { keepsTokens } from "../../../core/config/acl.ts";
 import { jsonArray, jsonInOrder } from "../../../core/go/json-write.ts";
-import { type ApiContext, serveShared } from "../context.ts";
+import { type ApiContext, notBlocking, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest } from "../extension.ts";
 import { isPretty, type ReadParameters, readParameters } from "../query.ts";
 import { jsonBody, jsonReply, textReply } from "../reply.ts";
@@ -44,7 +46,7 @@ export function readList(context: ApiContext, request: HttpRequest, table: AclTa
   const given = (name: string): string => request.query.get(name) ?? "";
   const [policy, role, authMethod] = [given("policy"), given("role"), given("authmethod")];
   const queries: Record<AclTable, QueryOf<AclListKind>> = {
-    tokens: { kind: "aclTokens", policy, role, authMethod },
+    tokens: { kind: "aclTokens", policy, role, authMethod, service: given("servicename") },
     policies: { kind: "aclPolicies" },
     roles: { kind: "aclRoles", policy },
     authMethods: { kind: "aclAuthMethods" },
@@ -64,7 +66,7 @@ export function readList(context: ApiContext, request: HttpRequest, table: AclTa
 /** Answers `?expanded` with several reads, so that it also works under servers of Consul 1.8. */
 export async function readExpanded(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { store, config } = context.agent;
-  const { options } = parametersOf(context, request, "tokens");
+  const { options, blocking } = parametersOf(context, request, "tokens");
   const linked = async <Table extends "policies" | "roles">(table: Table, links: readonly Link[]) => {
     const found: AclRecords[Table][] = [];
     for (const id of new Set(links.map((link) => link.id))) {
@@ -73,8 +75,17 @@ export async function readExpanded(context: ApiContext, request: HttpRequest): P
     }
     return found;
   };
-  const { meta, answer: token } = await store.read<"aclToken">({ kind: "aclToken", id: request.rest }, options);
-  if (token === undefined) return missing("token");
+  const query = { kind: "aclToken", id: request.rest } as const;
+  const { cancel: _, ...asked } = options;
+  const { meta, rendered: found } = await store.readShared<"aclToken", { readonly token: TokenRecord | undefined }>(
+    { key: readKey(query, asked, ["http", "expanded"]), query, options: asked, render: (token) => ({ token }) },
+    blocking ?? notBlocking(request),
+  );
+  const { token } = found;
+  if (token === undefined) {
+    const reply = missing("token");
+    return { ...reply, headers: [...reply.headers, ...metaHeaders(meta)] };
+  }
   const roles = await linked("roles", token.roles);
   const policies = await linked(
     "policies",

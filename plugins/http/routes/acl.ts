@@ -2,6 +2,7 @@
 import { unknownToken } from "../../../core/acl/denial.ts";
 import { type AclDraft, readDraft } from "../../../core/acl/structs.ts";
 import { type AclRequest, writeReplication } from "../../../core/api/acl-admin.ts";
+import { waitOf } from "../../../core/api/store.ts";
 import type { AclTable } from "../../../core/catalog/acl-records.ts";
 import { jsonInOrder } from "../../../core/go/json-write.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -70,7 +71,8 @@ export function aclRoutes(context: ApiContext): readonly Route[] {
   const byName = (collection: Collection, kind: "aclPolicy" | "aclRole"): Route =>
     route(`${collection.one}/name/`, ["GET"], "store", (request) => {
       if (request.rest === "") throw badRequest(`Missing ${collection.noun} Name`);
-      return readRecord(context, request, collection, { kind, by: "name", value: request.rest });
+      // The Go client escapes the "/" in a name twice.
+      return readRecord(context, request, collection, { kind, by: "name", value: request.rest.replace(/%2f/i, "/") });
     });
   return whenAclsOn(context, [
     ...collections.flatMap((collection) => [
@@ -135,14 +137,11 @@ async function clone(context: ApiContext, request: HttpRequest): Promise<HttpRep
 }
 
 async function self(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const token = await context.agent.aclAdmin.perform({ kind: "self" }, readParameters(request, context.agent).options);
+  const { options, blocking } = readParameters(request, context.agent);
+  const waiting = blocking && { blocking: { minIndex: blocking.minIndex, wait: waitOf(context.agent.config, blocking.wait) } };
+  const { token, index } = await context.agent.aclAdmin.perform({ kind: "self", ...waiting }, options);
   if (token === undefined) throw unknownToken();
-  return reply(
-    context,
-    request,
-    recordJson("tokens", token),
-    metaHeaders({ index: token.modifyIndex, knownLeader: true, lastContact: 0 }),
-  );
+  return reply(context, request, recordJson("tokens", token), metaHeaders({ index, knownLeader: true, lastContact: 0 }));
 }
 
 async function bootstrap(context: ApiContext, request: HttpRequest): Promise<HttpReply> {

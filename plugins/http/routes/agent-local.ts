@@ -1,6 +1,7 @@
 /**
  * /v1/agent/services, /v1/agent/service/ and /v1/agent/checks: what was registered with this agent.
  */
+import { waitOf } from "../../../core/api/store.ts";
 import type { Caller } from "../../../core/acl/acl.ts";
 import { servicePermission } from "../../../core/api/local-access.ts";
 import type { CheckRecord, ServiceFields } from "../../../core/catalog/records.ts";
@@ -45,7 +46,7 @@ async function service(context: ApiContext, changes: LocalChanges, request: Http
   const id = request.rest;
   const hash = request.query.get("hash");
   const { config } = agent;
-  const wait = hash === "" ? 0 : Math.min(parseWait(request.query.get("wait")) || config.defaultQueryTime, config.maxQueryTime);
+  const wait = hash === "" ? 0 : waitOf(config, parseWait(request.query.get("wait")));
   const deadline = changes.now() + wait;
   for (;;) {
     const caller = await callerOf(agent, request);

@@ -31,7 +31,7 @@ describe("a leader with ACLs", () => {
     const { catalog, duties, secrets } = leaderIn("dc1", "first");
     await duties.initialise();
     await duties.initialise();
-    assert.equal(catalog.lastIndex, 3);
+    assert.equal(catalog.lastIndex, 4);
     await leaderIn("dc1", "second", catalog).duties.initialise();
     await leaderIn("dc2", "secondary", catalog).duties.initialise();
     assert.deepEqual(secrets(), ["anonymous", "first", "second"]);
