@@ -1,7 +1,7 @@
 /**
  * Applies the commands of ACLs. The proposer validates a record. This file checks only what two
  * proposers at once could break: names and secrets are unique, and an auth method outlives its
- * binding rules and local tokens. Links may be dead, because replication keeps no order.
+ * binding rules and its tokens. Links may be dead, because replication keeps no order.
  */
 import { goQuote } from "../go/text.ts";
 import { unreachable } from "../types/errors.ts";
@@ -62,7 +62,7 @@ export function bootstrapFault(given: LogIndex, last: LogIndex): string {
 function put(tables: Tables, index: LogIndex, row: AclRow, expected: LogIndex | undefined): boolean {
   const before = tables.acl[row.table].get(foldedKey(row.record.id));
   if (expected !== undefined && expected !== (before?.modifyIndex ?? 0)) return false;
-  const conflict = conflictOf(tables.acl, row);
+  const conflict = conflictOf(tables.acl, row, expected === 0);
   if (conflict !== undefined) throw new Refusal(conflict);
   const after = { ...row.record, createIndex: before?.createIndex ?? index, modifyIndex: index };
   if (before !== undefined && sameData({ ...before, modifyIndex: index }, after)) return true;
@@ -72,7 +72,7 @@ function put(tables: Tables, index: LogIndex, row: AclRow, expected: LogIndex | 
 }
 
 /** Consul's text if the record does not fit the others. */
-export function conflictOf(acl: AclTables, { table, record }: AclRow): string | undefined {
+export function conflictOf(acl: AclTables, { table, record }: AclRow, isMadeHere = false): string | undefined {
   const isOther = ({ id }: { readonly id: string }): boolean => foldedKey(id) !== foldedKey(record.id);
   const missing = (method: string): string | undefined =>
     acl.authMethods.get(foldedKey(method)) === undefined ? `cannot find auth method with name ${goQuote(method)}` : undefined;
@@ -81,7 +81,7 @@ export function conflictOf(acl: AclTables, { table, record }: AclRow): string | 
       if (acl.tokens.by("secretHash", foldedKey(record.secretHash)).some(isOther))
         return "Invalid Token: SecretID is already in use";
       // A global token may come from the primary datacenter, whose auth methods stay there.
-      return record.isLocal && record.authMethod !== "" ? missing(record.authMethod) : undefined;
+      return (record.isLocal || isMadeHere) && record.authMethod !== "" ? missing(record.authMethod) : undefined;
     case "policies":
     case "roles": {
       if (!acl[table].by("name", foldedKey(record.name)).some(isOther)) return undefined;

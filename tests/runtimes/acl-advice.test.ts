@@ -2,6 +2,7 @@
 import { after, before } from "node:test";
 import type { ClusterHandle } from "../../adapters/compose/cluster/cluster.ts";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
+import { anonymous } from "../../core/acl/acl.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -64,6 +65,12 @@ describe("a client with two servers", () => {
       const confused = await send(client, managementSecret, `${request}accessor=${token.SecretID}`);
       assert.deepEqual([confused.status, confused.text.includes(token.SecretID)], [404, false]);
     }
+  });
+
+  it("tells strangers nothing about the names that other strangers asked for", async () => {
+    await send(client, "", "GET /v1/kv/customers/ann");
+    assert.equal((await send(client, "", "GET /v1/acl/suggest")).status, 403);
+    assert.match((await send(client, managementSecret, `GET /v1/acl/suggest?accessor=${anonymous.accessor}`)).text, /customers/);
   });
 
   it("suggests a policy that ends the denials of the client and of each server", async () => {

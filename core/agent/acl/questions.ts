@@ -1,5 +1,5 @@
 /** Answers questions about the rights of a token. Those about another's token need "acl:read". */
-import type { Caller } from "../../acl/acl.ts";
+import { anonymous, type Caller } from "../../acl/acl.ts";
 import { Advice } from "../../acl/advice.ts";
 import type { Denials } from "../../acl/denials.ts";
 import { noSuchAccessor, type Suggestion } from "../../acl/questions.ts";
@@ -35,7 +35,9 @@ export async function answer(ground: QuestionGround, question: AclQuestion, secr
   if (question.kind === "authorize") return question.permissions.map((permission) => caller.access.decide(permission).isAllowed);
   const accessor = question.accessor.toLowerCase();
   const isOwn = accessor === "" || accessor === caller.accessor.toLowerCase();
-  if (!isOwn) ground.acl.demand(caller, { resource: "acl", action: "read" });
+  // All strangers share the anonymous token, and its denials name what the others asked for.
+  const isShared = question.kind !== "explain" && caller.accessor === anonymous.accessor;
+  if (!isOwn || isShared) ground.acl.demand(caller, { resource: "acl", action: "read" });
   const subject = isOwn ? caller : await callerByAccessor(ground, accessor, secret);
   switch (question.kind) {
     case "explain":

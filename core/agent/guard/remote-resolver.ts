@@ -46,6 +46,8 @@ interface Entry {
   readonly caller: Caller;
   readonly ttl: Millis;
   freshUntil: Millis;
+  /** True if a shortage kept the last lookup from an answer. */
+  wasCrowdedOut?: boolean;
 }
 
 export class RemoteResolver implements Resolver {
@@ -148,14 +150,16 @@ export class RemoteResolver implements Resolver {
     const code = cause instanceof AgentError ? cause.code : undefined;
     const isOutage = code !== undefined && code !== "permission-denied";
     const entry = this.#known.get(secret);
-    if (isOutage && entry !== undefined && (downPolicy === "extend-cache" || downPolicy === "async-cache")) {
+    // Callers can cause a shortage themselves. It gives them no rights, and prolongs theirs only once.
+    const isShortage = code === "rate-limited" || code === "exhausted";
+    const isExtending = downPolicy === "extend-cache" || downPolicy === "async-cache";
+    if (isOutage && isExtending && entry !== undefined && !(isShortage && entry.wasCrowdedOut)) {
+      entry.wasCrowdedOut = isShortage;
       entry.freshUntil = clock.monotonic() + entry.ttl;
       return entry.caller;
     }
     this.#forget(secret);
-    // Callers can cause a shortage themselves, and must gain nothing by it.
-    if (isOutage && downPolicy === "allow" && code !== "rate-limited" && code !== "exhausted")
-      return this.#callers.withoutRules("allow");
+    if (isOutage && downPolicy === "allow" && !isShortage) return this.#callers.withoutRules("allow");
     const message = `Permission denied: cannot check the token (${messageOf(cause)}). Only acl.tokens.agent_recovery works without servers`;
     throw new AgentError("permission-denied", { message, cause });
   }

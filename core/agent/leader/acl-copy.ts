@@ -146,8 +146,18 @@ export class AclCopy {
     const secret = token.secret === hiddenSecret ? before?.secret : token.secret;
     if (before?.isLocal || token.isLocal) this.#fault = `Cannot copy the token ${token.id}: a local token has its AccessorID`;
     else if (!secret) this.#fault = 'The replication token may not read the secrets of tokens. It needs the rule acl = "write"';
-    else return put("tokens", { ...token, secret, secretHash: hashSecret(this.#options.crypto, secret) });
+    else return this.#storing({ ...token, secret, secretHash: hashSecret(this.#options.crypto, secret) }, before);
     return undefined;
+  }
+
+  /**
+   * The first complete copy uses the bootstrap up. Otherwise anybody could make a management token
+   * on the day when this datacenter becomes the primary one.
+   */
+  #storing(token: TokenRecord, before: TokenRecord | undefined): AclCommand {
+    if (token.id !== anonymous.accessor || before !== undefined) return put("tokens", token);
+    const { answer: resetIndex } = this.#options.catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" });
+    return { kind: "aclBootstrap", token, resetIndex };
   }
 
   #delete(table: CopiedTable, ids: readonly string[]): Promise<void> {

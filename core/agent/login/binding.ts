@@ -78,8 +78,10 @@ function selects(selector: string, fields: FieldTable<undefined>): boolean {
   try {
     return compileFilter(selector, fields, filterBudget(false))?.(undefined) ?? true;
   } catch (error) {
-    if (error instanceof AgentError) return false;
-    throw error;
+    if (!(error instanceof AgentError)) throw error;
+    if (error.message.startsWith(serverPrefix)) return false;
+    // Long claims spend the budget, and the rule may be the one that binds a policy that denies.
+    return refuse("cannot evaluate the selector of a binding rule: it takes too long for these claims");
   }
 }
 

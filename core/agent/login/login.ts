@@ -55,7 +55,8 @@ export class Logins {
     opened.pending++;
     try {
       const own = rules.filter(({ authMethod }) => authMethod.toLowerCase() === method.id.toLowerCase());
-      return await inTurns(this.#ports.clock, bindAll(own, await opened.validator.verify(bearer), datacenter));
+      const facts = await opened.validator.verify(bearer).catch(hideCredentials);
+      return await inTurns(this.#ports.clock, bindAll(own, facts, datacenter));
     } finally {
       opened.pending--;
     }
@@ -72,4 +73,11 @@ export class Logins {
     if (type === "kubernetes") return kubernetesValidator(this.#ports, config);
     return refuse("Type should be one of: [jwt kubernetes]");
   }
+}
+
+/** Takes the user and the query out of quoted addresses, because anybody can make a login fail. */
+function hideCredentials(error: unknown): never {
+  if (!(error instanceof AgentError)) throw error;
+  const message = error.message.replace(/"(https?:\/\/)(?:[^"/?]*@)?([^"?]*)[^"]*/gi, '"$1$2');
+  throw new AgentError(error.code, { message });
 }

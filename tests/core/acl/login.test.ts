@@ -110,6 +110,22 @@ describe("a login with a JWT", () => {
     }
   });
 
+  it("lets no bearer escape a rule that restricts it by making the selector too costly", async () => {
+    const rules = [
+      ruleOf(),
+      ruleOf({ selector: 'value.name matches "1.{0,60}0.{20}guest$|^guest"', bindType: "role", bindName: "denials" }),
+    ];
+    const bind = (sub: string) => methodOf("jwt", config).bind(issuer.sign({ ...valid, sub }), rules);
+    assert.equal((await bind("guest")).roles.length, 1);
+    const noise = Array.from({ length: 3000 }, (_, at) => at.toString(2)).join("");
+    await assert.rejects(bind(`${noise}${"0".repeat(21)}guest`), /cannot evaluate the selector/);
+  });
+
+  it("shows strangers no credential in the address of the keys", async () => {
+    const { bind } = methodOf("jwt", { JWKSURL: "https://ann:password@id.test/keys?key=password" });
+    await assert.rejects(bind("a.b.c"), { message: 'fetching keys: "https://id.test/keys" answered with status 404' });
+  });
+
   it("follows the keys of a JWKS, and lets no forgery flood their issuer", async () => {
     const published = { keys: [issuer.jwk] };
     const { bind, clock, requests } = methodOf(

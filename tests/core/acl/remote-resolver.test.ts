@@ -131,4 +131,17 @@ describe("an agent that asks servers about tokens", () => {
     await clock.advance(ttl + 1000);
     assert.deepEqual([changes, clock.pending], [1, 0]);
   });
+
+  for (const downPolicy of ["extend-cache", "async-cache"] as const)
+    it(`with ${downPolicy}, lets no holder keep a revoked token alive by a flood`, async () => {
+      const { clock, servers, level } = resolving({ downPolicy });
+      await level();
+      servers.failure = "rate-limited";
+      for (const expected of ["read", "permission-denied"]) {
+        await clock.advance(ttl);
+        await level();
+        await settle();
+        assert.equal(await level(), expected);
+      }
+    });
 });

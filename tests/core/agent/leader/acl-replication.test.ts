@@ -46,7 +46,7 @@ function twoDatacenters(replicatesTokens = true) {
   const [primary, catalog, clock] = [new Primary(), new Catalog(), new VirtualClock()];
   const written: string[] = [];
   const write = async (command: AclCommand) => {
-    written.push("record" in command ? `+${command.record.id}` : `-${"id" in command && command.id}`);
+    written.push("id" in command ? `-${command.id}` : `+${("record" in command ? command.record : command.token).id}`);
     return apply(catalog, command);
   };
   const replicator = new AclReplicator({
@@ -150,5 +150,13 @@ describe("ACL replication", () => {
     assert.equal(await change(), "-t");
     replicator.stop();
     assert.deepEqual([await change(putToken("u")), clock.pending], ["", 0]);
+  });
+
+  it("uses the bootstrap up, so that no stranger takes over a datacenter that becomes the primary", async () => {
+    const { change, catalog, tokens } = twoDatacenters();
+    await change(putToken(anonymous.accessor));
+    assert.notEqual(catalog.evaluate({ kind: "aclResetIndex" }).answer, 0);
+    await change(putToken(anonymous.accessor, { description: "changed" }));
+    assert.match(tokens().join(), /changed/);
   });
 });

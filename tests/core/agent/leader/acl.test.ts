@@ -72,4 +72,11 @@ describe("a leader with ACLs", () => {
     await write({ kind: "aclDelete", table: "authMethods", id: "m", sparesGlobal: true });
     assert.deepEqual(secrets(), ["secret-global"]);
   });
+
+  it("stores no global token of a login that the deletion of its auth method overtook", async () => {
+    const { write, secrets } = leaderIn("dc1");
+    await write({ ...putToken("late", { authMethod: "deleted" }), index: 0 } as Command);
+    await write(putToken("replicated", { authMethod: "elsewhere" }));
+    assert.deepEqual(secrets(), ["secret-replicated"]);
+  });
 });
