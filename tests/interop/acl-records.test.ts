@@ -26,9 +26,9 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
     consul,
     cases: "acl/records.txt",
     flags: [aclFlag("master", "default"), "-hcl=connect { enabled = false }"],
-    // Consul 1.8.7 lacks the second built-in policy.
+    // Consul 1.8.7 lacks the second built-in policy, which also moves the reset index.
     ignored:
-      /,\s*\{[^{}]*"builtin\/global-read-only"[^{}]*\}|(?<="Hash": ?")[\w+/]{43}=|^(X-Consul-Default-Acl-Policy|Content-Length):.*\n/gim,
+      /,\s*\{[^{}]*"builtin\/global-read-only"[^{}]*\}|(?<=reset index: )\d+|(?<="Hash": ?")[\w+/]{43}=|^(X-Consul-Default-Acl-Policy|Content-Length):.*\n/gim,
   });
   const theirs = () => servers()[0] as RunningAgent;
   const ours = () => servers()[1] as RunningAgent;
