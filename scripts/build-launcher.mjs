@@ -15,7 +15,8 @@ export const asScript = {
 };
 
 export async function buildLauncher(folder) {
-  const shell = readFileSync("adapters/node/launcher/launcher.sh", "utf8");
+  const hash = await buildCommands(folder);
+  const shell = readFileSync("adapters/node/launcher/launcher.sh", "utf8").replace("@BUILD@", hash.slice(-16));
   await build({
     ...asScript,
     entryPoints: ["adapters/node/launcher/launcher.ts"],
@@ -25,9 +26,14 @@ export async function buildLauncher(folder) {
     banner: { js: `#!/usr/bin/env sh\n":" /*\n${shell}*/;` },
   });
   chmodSync(`${folder}/consul.cjs`, 0o755);
+  await build({ ...asScript, entryPoints: ["adapters/node/launcher/image-builder.ts"], outfile: `${folder}/image-builder.cjs` });
+}
+
+/** Resolves with the hash of the script. */
+async function buildCommands(folder) {
   const { outputFiles } = await build({
     ...asScript,
-    entryPoints: ["adapters/node/main.ts"],
+    entryPoints: ["adapters/node/launcher/commands.ts"],
     // launcher.sh sends the commands that need these files to the whole program.
     external: [
       ...["compose/run-agent", "compose/plugins", "compose/discover", "shared/x509"].map((name) => `./adapters/${name}.ts`),
@@ -43,5 +49,9 @@ export async function buildLauncher(folder) {
   const escaped = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
   const code = outputFiles[0].text.replace(/[\u0080-\uffff]/g, escaped);
   const hash = createHash("sha256").update(code).digest("hex");
-  writeFileSync(`${folder}/commands.cjs`, `(function (require, __filename) {${code}}) // ${hash}`);
+  writeFileSync(
+    `${folder}/commands.cjs`,
+    `(function (require, __filename) {const module = {};${code};return module.exports}) // ${hash}`,
+  );
+  return hash;
 }

@@ -9,7 +9,12 @@ import type { FullRuntime } from "../node-api/runtime.ts";
 /** Runs the command with which the runtime's host was started, then exits. */
 export async function runConsul(runtime: FullRuntime): Promise<void> {
   becomeProgram("consul", runtime.host.argv);
-  const code = await runCommandLine({
+  runtime.host.exit(await runCommand(runtime));
+}
+
+/** Runs the command in the host's arguments, and resolves with its exit code. */
+export function runCommand(runtime: FullRuntime): Promise<number> {
+  return runCommandLine({
     argv: runtime.host.argv,
     host: runtime.host,
     httpClient: runtime.httpClient,
@@ -30,5 +35,4 @@ export async function runConsul(runtime: FullRuntime): Promise<void> {
       return runAgent({ runtime, flags, plugins: ourPlugins });
     },
   });
-  runtime.host.exit(code);
 }

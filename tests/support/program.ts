@@ -290,6 +290,7 @@ export function request(
 /** Creates a folder that is removed when the process ends. */
 export function temporaryFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
+  process.setMaxListeners(process.getMaxListeners() + 1);
   process.once("exit", () => {
     try {
       // An agent that was just killed may still be writing.

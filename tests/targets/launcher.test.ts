@@ -1,5 +1,15 @@
 /** The way of the short commands on Node (adapters/node/launcher). */
-import { copyFileSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -8,7 +18,8 @@ import { root, run, temporaryFolder } from "../support/program.ts";
 /** An installation without the whole program, which a short command must not need. */
 function install() {
   const folder = temporaryFolder();
-  for (const file of ["consul.cjs", "commands.cjs"]) copyFileSync(join(root, "dist", file), join(folder, file));
+  for (const file of ["consul.cjs", "commands.cjs", "image-builder.cjs"])
+    copyFileSync(join(root, "dist", file), join(folder, file));
   return {
     folder,
     consul: (args: readonly string[], env: Record<string, string> = {}) => run(join(folder, "consul.cjs"), args, { env }),
@@ -21,13 +32,14 @@ describe("a short command on Node", () => {
     const { consul, caches } = install();
     await consul(["mistyped"]);
     assert.deepEqual(caches(), []);
-    const first = await consul(["version"]);
+    // This command never starts from the heap image.
+    const first = await consul(["watch", "-h"]);
     const cache = caches()[0] as string;
     const written = statSync(cache).ino;
-    assert.deepEqual(await consul(["version"]), first);
+    assert.deepEqual(await consul(["watch", "-h"]), first);
     assert.equal(statSync(cache).ino, written);
     writeFileSync(cache, "of another V8".repeat(10));
-    assert.deepEqual(await consul(["version"]), first);
+    assert.deepEqual(await consul(["watch", "-h"]), first);
     assert.notEqual(statSync(cache).ino, written);
   });
 
@@ -58,3 +70,57 @@ describe("a short command on Node", () => {
     assert.equal(stderr, ""); // Node warns of a missing file
   });
 });
+
+/** An installation in which a command has been repeated. */
+async function installWithImage() {
+  const installed = install();
+  for (let runs = 0; runs < 2; runs++) await installed.consul(["version"], { CONSUL_HTTP_TOKEN: "the-first-user's" });
+  const name = readdirSync(installed.folder).find((name) => name.startsWith(".image")) as string;
+  return { ...installed, image: join(installed.folder, name) };
+}
+
+if (process.platform === "linux")
+  describe("the heap image", () => {
+    it("runs commands with their own arguments and environment, also through a link", async () => {
+      await using agent = await createAgent();
+      const { consul, folder, image } = await installWithImage();
+      assert.ok(!readFileSync(join(image, "heap")).includes("the-first-user's"));
+      rmSync(join(folder, "commands.cjs"));
+      const env = { CONSUL_HTTP_ADDR: `${agent.url}` };
+      const link = join(temporaryFolder(), "consul");
+      symlinkSync(join(folder, "consul.cjs"), link);
+      await run(link, ["kv", "put", "a", "ä b"], { env });
+      assert.equal((await consul(["kv", "get", "a"], env)).stdout, "ä b\n");
+      assert.equal((await consul(["kv", "get", "b"], env)).code, 1);
+      const [one, other] = [await consul(["keygen"]), await consul(["keygen"])];
+      assert.notEqual(one.stdout, other.stdout);
+      assert.equal(one.stderr, "");
+    });
+
+    const changes: Record<string, (image: string) => void> = {
+      "an upgrade of Node": (image) => utimesSync(join(image, "stamp"), 1000, 1000),
+      "a downgrade of Node": (image) => utimesSync(join(image, "stamp"), new Date(), new Date()),
+      "a switch to another Node": (image) => {
+        rmSync(join(image, "node"));
+        symlinkSync("/bin/sh", join(image, "node"));
+      },
+      "another boot": (image) => renameSync(image, `${image}0`),
+    };
+    for (const [name, change] of Object.entries(changes))
+      it(`is replaced after ${name}`, async () => {
+        const { consul, folder, image } = await installWithImage();
+        const images = () => readdirSync(folder).filter((name) => name.startsWith(".image"));
+        writeFileSync(join(image, "heap"), "Node refuses this");
+        change(image);
+        for (const name of images()) utimesSync(join(folder, name), 0, 0);
+        assert.equal((await consul(["version"])).code, 0);
+        rmSync(join(folder, "commands.cjs"));
+        assert.equal((await consul(["version"])).code, 0);
+        assert.equal(images().length, 1);
+      });
+
+    it("is not used when NODE_OPTIONS changes V8", async () => {
+      const { consul } = await installWithImage();
+      assert.equal((await consul(["version"], { NODE_OPTIONS: "--max-old-space-size=300" })).code, 0);
+    });
+  });

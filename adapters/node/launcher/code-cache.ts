@@ -12,20 +12,25 @@ interface CachedScript {
   readonly file: string;
   /** Each purpose has its own cache, with only the functions that its first run has called. */
   readonly purpose: string;
-  readonly require: (name: string) => object;
 }
 
 const hashLength = 16;
 
-export function runCached({ file, purpose, require }: CachedScript): void {
+/** Compiles the script. Its `cachedDataRejected` is false if an earlier run's code was used. */
+export function compileCached({ file, purpose }: CachedScript): Script {
   const source = readFileSync(file, "latin1");
   // V8 compares only the length of the source, and would take the cache of another build.
   const cache = `${dirname(file)}/.cache-${source.slice(-hashLength)}-${process.version}-${purpose}`;
   const cachedData = attempt(() => load(cache));
   const script = new Script(source, { filename: file, cachedData });
   // A mistyped command fails, so there are at most as many caches as commands.
-  if (script.cachedDataRejected !== false) process.once("exit", (code) => code === 0 && attempt(() => save(script, cache)));
-  script.runInThisContext()(require, file);
+  if (script.cachedDataRejected !== false) afterSuccess(() => save(script, cache));
+  return script;
+}
+
+/** Runs `keep` when the process exits with code 0, and ignores its failure. */
+export function afterSuccess(keep: () => void): void {
+  process.once("exit", (code) => code === 0 && attempt(keep));
 }
 
 /**

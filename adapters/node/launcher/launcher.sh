@@ -16,5 +16,26 @@ esac
 # Node parses all certificates at its start if this variable is set, which takes longer than a whole
 # command. The program gets the variable back, and reads that file when it needs TLS.
 export CONSUL_SHORT_COMMAND="${NODE_EXTRA_CA_CERTS:-}"
-unset NODE_EXTRA_CA_CERTS
+unset NODE_EXTRA_CA_CERTS CONSUL_MISSING_IMAGE
+
+# The rest starts Node from a heap image (see heap-image.ts). Its settings do not suit commands that
+# wait or run other programs, and it fits only a Node without further options.
+case ${1:-} in lock | watch | exec | monitor) exec node "$0" "$@" ;; esac
+[ -z "${NODE_OPTIONS:-}" ] && read -r _boot 2>/dev/null </proc/sys/kernel/random/boot_id || exec node "$0" "$@"
+_self=$0
+[ ! -L "$0" ] || _self=$(readlink -f "$0" 2>/dev/null)
+_name=.image-@BUILD@-$_boot
+_image=${_self%consul.cjs}$_name
+# `$(command -v node)` would cost a process.
+_path=$PATH:
+until _node=${_path%%:*}/node; [ -x "$_node" ] || [ -z "$_path" ]; do _path=${_path#*:}; done
+
+if [ -z "$_self" ] || ! [ "$_node" -ef "$_image/node" ] || [ "$_node" -nt "$_image/stamp" ] || [ "$_node" -ot "$_image/stamp" ]; then
+  export CONSUL_MISSING_IMAGE="$_name" CONSUL_FOUND_NODE="$_node"
+elif [ -r "$_image/heap" ]; then
+  # Node copies the image twice. In huge pages, that takes 6 ms less.
+  export GLIBC_TUNABLES="${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216}"
+  # V8 keeps the random seed of its hash tables that it drew when this image was built.
+  exec node --no-rehash-snapshot --snapshot-blob="$_image/heap" "$0" "$@"
+fi
 exec node "$0" "$@"

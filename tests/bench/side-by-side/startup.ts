@@ -11,7 +11,7 @@ import { startServer, type Terms } from "./terms.ts";
 /** Milliseconds to wait until the work that follows a start is done. */
 const settled = 2000;
 const idle = 5000;
-const commands = 5;
+const commands = 31;
 
 export async function* startup(terms: Terms): AsyncGenerator<Figure> {
   const started = performance.now();
