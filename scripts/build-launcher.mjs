@@ -33,7 +33,7 @@ export async function buildLauncher(folder) {
 async function buildCommands(folder) {
   const { outputFiles } = await build({
     ...asScript,
-    entryPoints: ["adapters/node/launcher/commands.ts"],
+    entryPoints: ["adapters/node/commands.ts"],
     // launcher.sh sends the commands that need these files to the whole program.
     external: [
       ...["compose/run-agent", "compose/plugins", "compose/discover", "shared/x509"].map((name) => `./adapters/${name}.ts`),

@@ -1,7 +1,12 @@
 /** Both ways to start a short command, with a heap image and without, share these steps. */
 import type Module from "node:module";
 
-type Commands = typeof import("./commands.ts");
+/** The exports of adapters/node/commands.ts. */
+interface Commands {
+  run(): void;
+  rehearse(): Promise<void>;
+}
+
 type CommandsScript = (require: (name: string) => object, filename: string) => Commands;
 
 /**

@@ -1,8 +1,8 @@
 /** The entry of dist/commands.cjs: the short commands on Node, as one script. */
 import type { AddressInfo } from "node:net";
-import { runCommand, runConsul } from "../../compose/main.ts";
-import { builtin } from "../../node-api/builtin.ts";
-import { createRuntime } from "../runtime.ts";
+import { runCommand, runConsul } from "../compose/main.ts";
+import { builtin } from "../node-api/builtin.ts";
+import { createRuntime } from "./runtime.ts";
 
 const net = builtin<typeof import("node:net")>("node:net");
 
