@@ -13,7 +13,7 @@
  * limit to know: a map key `__proto__` is decoded as `__proto_`.
  */
 import { Encoder } from "cbor-x/encode";
-import type { Bytes } from "../types/bytes.ts";
+import { type Bytes, concat } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 
 /** How deep arrays and maps may nest. */
@@ -153,13 +153,31 @@ function requireSubset(bytes: Bytes, what: string): void {
 }
 
 function decodeGated(bytes: Bytes): unknown {
-  // Pass a separate view, because the library attaches a DataView to the object that it reads, and
-  // log entries live long.
-  return codec.decode(new Uint8Array(bytes.buffer as ArrayBuffer, bytes.byteOffset, bytes.length));
+  return codec.decode(forLibrary(bytes));
 }
 
 function viewGated(bytes: Bytes): unknown {
-  return viewer.decode(new Uint8Array(bytes.buffer as ArrayBuffer, bytes.byteOffset, bytes.length));
+  return viewer.decode(forLibrary(bytes));
+}
+
+/** Returns the library's input for the bytes that {@link faultIn} has just walked through. */
+function forLibrary(bytes: Bytes): Bytes {
+  // Pass a separate view, because the library attaches a DataView to the object that it reads, and
+  // log entries live long.
+  if (markedTexts.length === 0) return new Uint8Array(bytes.buffer as ArrayBuffer, bytes.byteOffset, bytes.length);
+  const parts: Bytes[] = [];
+  let copied = 0;
+  for (const { headAt, at, length } of markedTexts) {
+    const head = Uint8Array.of(0x7a, 0, 0, 0, 0, ...byteOrderMark);
+    new DataView(head.buffer).setUint32(1, length + byteOrderMark.length);
+    parts.push(bytes.subarray(copied, headAt), head);
+    copied = at;
+  }
+  return concat([...parts, bytes.subarray(copied)]);
+}
+
+function losesMark(bytes: Bytes, at: number, length: number): boolean {
+  return length > exactTextBytesMax && byteOrderMark.every((byte, offset) => bytes[at + offset] === byte);
 }
 
 interface Fault {
@@ -167,13 +185,21 @@ interface Fault {
   readonly what: string;
 }
 
+/**
+ * The library drops a byte order mark from the beginning of a longer text. A command would then name
+ * another row than the one whose rights were checked. So such a text gets a second mark to lose.
+ */
+const exactTextBytesMax = 64;
+const byteOrderMark = [0xef, 0xbb, 0xbf];
+let markedTexts: { readonly headAt: number; readonly at: number; readonly length: number }[] = [];
+
 const remainingItems = new Float64Array(depthMax + 1);
 /** 1 where the container is a map, which holds keys and values in turn. */
 const isMap = new Uint8Array(depthMax + 1);
 
 /**
  * Walks through the headers of one value and skips the contents. Returns what breaks the subset, or
- * undefined. Allocates nothing for valid input.
+ * undefined. Collects `markedTexts`, and allocates nothing else for valid input.
  */
 function faultIn(bytes: Bytes, nesting = depthMax): Fault | undefined {
   const end = bytes.length;
@@ -182,6 +208,7 @@ function faultIn(bytes: Bytes, nesting = depthMax): Fault | undefined {
   remainingItems[0] = 1;
   isMap[0] = 0;
   let parts = 0;
+  if (markedTexts.length > 0) markedTexts = [];
   while (depth >= 0) {
     if (remainingItems[depth] === 0) {
       depth--;
@@ -191,6 +218,7 @@ function faultIn(bytes: Bytes, nesting = depthMax): Fault | undefined {
     if (++parts > partsMax) return { at, what: `it has more than ${partsMax} parts` };
     const key = isMap[depth] === 1 && (remainingItems[depth] as number) % 2 === 0;
     (remainingItems[depth] as number)--;
+    const headAt = at;
     const head = bytes[at++] as number;
     const major = head >> 5;
     const minor = head & 31;
@@ -211,6 +239,7 @@ function faultIn(bytes: Bytes, nesting = depthMax): Fault | undefined {
       case 2:
       case 3:
         if (argument > end - at) return { at, what: "a string is longer than what follows" };
+        if (major === 3 && losesMark(bytes, at, argument)) markedTexts.push({ headAt, at, length: argument });
         at += argument;
         break;
       case 4:

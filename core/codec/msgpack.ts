@@ -10,7 +10,7 @@
  * "new"`. A length in the input is not trusted before that many bytes are there, so the size of the
  * input limits the cost of decoding.
  */
-import { type Bytes, concat, text, utf8 } from "../types/bytes.ts";
+import { type Bytes, concat, fieldText, utf8 } from "../types/bytes.ts";
 import type { Steps } from "../types/steps.ts";
 
 /**
@@ -495,15 +495,15 @@ function narrowed(value: bigint): number | bigint {
 const shortMax = 32;
 
 /**
- * Like `text`, but without a decoder's overhead for short ASCII, such as field names and node
+ * Like `fieldText`, but without a decoder's overhead for short ASCII, such as field names and node
  * names.
  */
 export function shortText(bytes: Bytes): string {
-  if (bytes.length > shortMax) return text(bytes);
+  if (bytes.length > shortMax) return fieldText(bytes);
   let out = "";
   for (let at = 0; at < bytes.length; at++) {
     const byte = bytes[at] as number;
-    if (byte > 127) return text(bytes);
+    if (byte > 127) return fieldText(bytes);
     out += String.fromCharCode(byte);
   }
   return out;

@@ -285,7 +285,7 @@ function parseSource(source: Source): HclObject {
  * U+FFFD.
  */
 function decodeUtf8(content: Bytes, format: "hcl" | "json"): string {
-  const strict = strictText(content);
+  const strict = strictText(content)?.replace(/^\ufeff/, "");
   if (strict !== undefined) return strict;
   const lenient = text(content);
   if (format === "json") return lenient;

@@ -4,7 +4,8 @@ export type Bytes = Uint8Array;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-const strictDecoder = new TextDecoder("utf-8", { fatal: true });
+const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const fieldDecoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export const emptyBytes: Bytes = new Uint8Array(0);
 
@@ -12,12 +13,17 @@ export function utf8(text: string): Bytes {
   return encoder.encode(text);
 }
 
-/** Invalid sequences become U+FFFD. */
+/** Invalid sequences become U+FFFD. Drops the byte order mark with which a file may begin. */
 export function text(bytes: Bytes): string {
   return decoder.decode(bytes);
 }
 
-/** Undefined when `bytes` is not valid UTF-8. */
+/** Like {@link text}, for a field of a message: a name with a byte order mark is another name. */
+export function fieldText(bytes: Bytes): string {
+  return fieldDecoder.decode(bytes);
+}
+
+/** Undefined when `bytes` is not valid UTF-8. Keeps a byte order mark. */
 export function strictText(bytes: Bytes): string | undefined {
   try {
     return strictDecoder.decode(bytes);

@@ -1,0 +1,24 @@
+/** A name must arrive as it was sent, or the guard checks one row and the catalog writes another. */
+import * as cbor from "../../../core/codec/cbor.ts";
+import { Fields } from "../../../core/codec/fields.ts";
+import * as msgpack from "../../../core/codec/msgpack.ts";
+import { exactText } from "../../../core/endpoints/wire-values.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+const names = [0, 1, 58, 59, 61, 62, 300, 70_000].flatMap((length) =>
+  ["", "\ufeff", "\ufeff\ufeff"].map((marks) => marks + "a".repeat(length)),
+);
+
+describe("a text keeps the byte order marks at its beginning", () => {
+  it("in the log and in snapshots", () => {
+    const value = names.map((name) => ({ [name]: name, bytes: new TextEncoder().encode(name) }));
+    for (const decode of [cbor.decode, cbor.decodeInPlace]) assert.deepEqual(decode(cbor.encode(value)), value);
+  });
+
+  it("in a call", () => {
+    for (const Name of names) {
+      const fields = new Fields(msgpack.decode(msgpack.encode({ Name })));
+      assert.deepEqual([fields.text("Name"), exactText(fields, "Name")], [Name, Name]);
+    }
+  });
+});
