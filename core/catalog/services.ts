@@ -15,6 +15,8 @@ export function putService(tables: Tables, index: LogIndex, node: string, fields
   if (tables.nodes.get(foldedKey(node)) === undefined) throw new Refusal(missingNode);
   const fault = metaFault(fields.meta);
   if (fault !== undefined) throw new Refusal(`Invalid Service Meta for node ${node} and serviceID ${fields.id}: ${fault}`);
+  // The checks of a service without an ID would be those of its node, and would go with it.
+  if (fields.id === "") throw new Refusal("failed inserting service: object missing primary index");
   const before = tables.services.get(foldedKey(node, fields.id));
   if (before !== undefined && before.node === node && sameService(before, fields)) return;
   const service: ServiceRecord = {
