@@ -54,7 +54,7 @@ export interface Access {
   /** The exact rule decides, else the longest prefix, else the default. Fit for each row. */
   allows(resource: Resource, action: Action, name?: string): boolean;
   /** True if `allows` holds for every name that begins with `prefix`, so no row needs a check. */
-  allowsAll(resource: Resource, action: Action, prefix?: string): boolean;
+  allowsAll(resource: Resource, action: "read" | "list", prefix?: string): boolean;
   /** Decides as `allows` does, and names the reason. */
   decide(permission: Permission): Decision;
 }

@@ -163,5 +163,6 @@ function ruleReason(permission: Permission, rule: Rule): string {
   const effect = rule.level === "deny" ? "denies" : `gives ${permits(rule, permission.action) ? "" : "only "}"${rule.level}"`;
   if (permission.name === undefined) return `The rule for "${rule.resource}" ${effect}.`;
   if (isAboutTree(permission)) return `A rule that applies to some or all of these names ${effect}.`;
+  if (!permission.name.startsWith(rule.name)) return `The catalog ignores case, and the rule for another spelling ${effect}.`;
   return `The rule ${rule.isPrefix ? "with the longest matching prefix" : "for exactly this name"} ${effect}.`;
 }

@@ -56,9 +56,21 @@ export function withImpliedIntentions(merged: readonly Rule[]): Rule[] {
 
 const noRules = new RuleIndex([]);
 
+/** A rule under its name in lower case. */
+interface FoldedRule extends Rule {
+  readonly stated: Rule;
+}
+
+/** The rules that forbid writing. The index holds {@link FoldedRule}s. */
+function foldedBans(rules: readonly Rule[]): RuleIndex {
+  const bans = rules.filter((rule) => !permits(rule, "write"));
+  return new RuleIndex(mergeRules(bans.map((stated): FoldedRule => ({ ...stated, name: stated.name.toLowerCase(), stated }))));
+}
+
 class MergedAccess implements Access {
   readonly id: string;
   readonly #indexes = {} as Record<Resource, RuleIndex>;
+  readonly #bans: Partial<Record<Resource, RuleIndex>> = {};
   readonly #allowsByDefault: boolean;
 
   constructor(id: string, merged: readonly Rule[], allowsByDefault: boolean) {
@@ -68,6 +80,7 @@ class MergedAccess implements Access {
       const rules =
         resource === "intention" ? withImpliedIntentions(merged) : merged.filter((rule) => rule.resource === resource);
       this.#indexes[resource] = rules.length === 0 ? noRules : new RuleIndex(rules);
+      if (resource === "service" || resource === "node") this.#bans[resource] = foldedBans(rules);
     }
   }
 
@@ -75,7 +88,7 @@ class MergedAccess implements Access {
     return this.#follows(this.#ruleFor(resource, action, name), resource, action);
   }
 
-  allowsAll(resource: Resource, action: Action, prefix = ""): boolean {
+  allowsAll(resource: Resource, action: "read" | "list", prefix = ""): boolean {
     if (!hasNames(resource)) return this.allows(resource, action);
     return this.#follows(this.#indexes[resource].ruleForAll(prefix, action), resource, action);
   }
@@ -90,7 +103,18 @@ class MergedAccess implements Access {
     if (action === "write-prefix") return index.ruleForAll(name, action);
     if (resource === "intention" && name === "*")
       return action === "read" ? index.ruleForAny(action) : index.ruleForAll("", action);
-    return index.ruleFor(hasNames(resource) ? name : "");
+    const rule = index.ruleFor(hasNames(resource) ? name : "");
+    return action === "write" && this.#follows(rule, resource, action) ? (this.#narrowerBan(resource, name, rule) ?? rule) : rule;
+  }
+
+  /**
+   * The catalog and DNS ignore case, so a service "DB" gets the traffic of "db". A rule that
+   * protects a name from a wider grant therefore protects all its spellings.
+   */
+  #narrowerBan(resource: Resource, name: string, grant: Rule | undefined): Rule | undefined {
+    if (grant?.isPrefix === false) return undefined;
+    const ban = (this.#bans[resource]?.ruleFor(name.toLowerCase()) as FoldedRule | undefined)?.stated;
+    return ban?.isPrefix && grant !== undefined && ban.name.length <= grant.name.length ? undefined : ban;
   }
 
   #follows(rule: Rule | undefined, resource: Resource, action: Action): boolean {

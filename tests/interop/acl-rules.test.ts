@@ -87,7 +87,13 @@ for (const defaultPolicy of ["deny", "allow"] as const) {
         const asked = permissions.slice(at, at + 64);
         const theirs = JSON.parse((await send("POST", "/v1/internal/acl/authorize", asked.map(questionOf), SecretID)).body);
         assert.deepEqual(
-          asked.filter((permission, row) => access.decide(permission).isAllowed !== theirs[row].Allow),
+          asked.filter((permission, row) => {
+            const { resource, action, name = "" } = permission;
+            const { isAllowed, rule } = access.decide(permission);
+            // Consul lets another spelling of a protected name pass (docs/differences.md).
+            const isRespelled = action === "write" && /node|service/.test(resource) && !name.startsWith(rule?.name ?? "");
+            return isAllowed !== (theirs[row].Allow && !isRespelled);
+          }),
           [],
         );
       }

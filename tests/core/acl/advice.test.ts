@@ -23,6 +23,13 @@ describe("an explanation", () => {
     assert.equal(advice.explain(key("write-prefix", "a/")).Rule, 'key "a/b" { policy = "read" }');
   });
 
+  it("names the rule that protects another spelling of a service", () => {
+    const advice = adviceFor('service_prefix "" { policy = "write" } service "Db" { policy = "read" }');
+    const { Rule, Reason } = advice.explain({ resource: "service", action: "write", name: "dB" });
+    assert.equal(Rule, 'service "Db" { policy = "read" }');
+    assert.match(Reason, /another spelling/);
+  });
+
   it("traces a right to intentions back to the rule of the service", () => {
     const rule = 'service_prefix "" { policy = "write" }';
     const { Rule, WouldAllow } = adviceFor(rule).explain({ resource: "intention", action: "write", name: "web" });
