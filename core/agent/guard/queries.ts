@@ -12,6 +12,8 @@ export interface Terms {
   readonly rows: readonly (Subject | "secret")[];
   /** All keys of the answer begin with this. */
   readonly prefix?: string;
+  /** The answer shows only keys that the reader may list, and the one that is the prefix. */
+  readonly listsKeys?: boolean;
   /** The one thing that the query is about. */
   readonly about?: readonly [subject: Subject, name: string];
 }
@@ -20,6 +22,7 @@ const none = [] as const;
 const ofNodes = ["node"] as const;
 const ofCatalog = ["node", "service"] as const;
 const ofSessions = ["session"] as const;
+const ofEverything = ["key", "node", "service", "session"] as const;
 const toReadAcls: Permission = { resource: "acl", action: "read" };
 const ofSecrets: Terms = { demands: toReadAcls, rows: ["secret"] };
 const forServers: Terms = { demands: "server", rows: none };
@@ -34,8 +37,9 @@ export function termsOf(query: Query, demandsKeyList: boolean): Terms {
     case "kvKeys":
       return listing(query.prefix, demandsKeyList);
     case "changes":
+      return { rows: ofEverything, listsKeys: demandsKeyList };
     case "txnRead":
-      return { rows: ["key", "node", "service", "session"] };
+      return { rows: ofEverything };
     case "nodes":
     case "coordinates":
       return { rows: ofNodes };
@@ -98,7 +102,8 @@ export function mayAsk(access: Access, { demands }: Terms): boolean {
 }
 
 /** True if nothing can be hidden, so that the reader shares the answer of an agent without ACLs. */
-export function seesAll(access: Access, { rows, prefix }: Terms): boolean {
+export function seesAll(access: Access, { rows, prefix, listsKeys }: Terms): boolean {
+  if (listsKeys && !access.allowsAll("key", "list")) return false;
   for (const subject of rows) if (subject === "secret" || !access.allowsAll(subject, "read", prefix)) return false;
   return true;
 }

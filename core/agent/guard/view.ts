@@ -84,12 +84,16 @@ export class View implements CatalogView, Visibility {
   }
 
   showsKeysBelow(prefix: string): boolean {
+    // The key that ends in NUL stands for those that no longer rule names.
+    return this.shows("key", `${prefix}\0`) || this.#hasRuleBelow(prefix);
+  }
+
+  #hasRuleBelow(prefix: string): boolean {
     const { grants } = this.#caller;
     this.#keyNames ??= mergeRules(grants === undefined ? [] : rulesOf(grants, this.#options.config.datacenter))
       .filter(({ resource, level }) => resource === "key" && level !== "deny")
       .map(({ name }) => name);
-    // The key that ends in NUL stands for those that no longer rule names.
-    return this.shows("key", `${prefix}\0`) || this.#keyNames.some((name) => name.startsWith(prefix));
+    return this.#keyNames.some((name) => name.startsWith(prefix));
   }
 
   evaluate<Kind extends QueryKind>(asked: QueryOf<Kind>): Evaluation<Answers[Kind]> {
@@ -117,7 +121,18 @@ export class View implements CatalogView, Visibility {
 
   /** Proxies tell about their destination, so its name must be visible, too. */
   #sightFor(query: Query): Sight {
+    if (query.kind === "changes" && this.#options.config.acl.demandsKeyList) return new Sight(this.#listable(query.prefix));
     return new Sight("through" in query && query.through !== undefined && this.#isAboutHidden(query) ? blind : this);
+  }
+
+  /** Changes would list the keys of a reader who may only get them by name, as `asked` does. */
+  #listable(asked = ""): Visibility {
+    const mayList = (key: string): boolean => this.#access.allows("key", "list", key);
+    return {
+      shows: (subject, name) => (subject === "key" && name !== asked ? mayList(name) : this.shows(subject, name)),
+      showsKeysBelow: (prefix) =>
+        asked.startsWith(prefix) ? this.showsKeysBelow(prefix) : mayList(`${prefix}\0`) || this.#hasRuleBelow(prefix),
+    };
   }
 
   #hidesGet(op: TxnOp): boolean {

@@ -61,7 +61,7 @@ describe("the guard decides about a command:", () => {
     ["a check in place of the node's", team, txn(setService(web), checkOp("set", "SERFHEALTH")), /node:write/],
     ["the deletion of the node's check", team, txn(setService(web), checkOp("delete", "serfHealth")), /node:write/],
     ["a node with another's ID", "node:n2:write", registration("n2", { id }), /'node:write'$/],
-    ["a node in another case", "node_prefix::write node:n1:read", registration("N1"), /on "n1"/],
+    ["a node in another case", "node:N1:write node:n1:read", registration("N1"), /on "n1"/],
     ["the removal of a service by its node", "node:n1:write", removal("db"), undefined],
     ["the removal of a foreign service", team, removal("db"), /service:write/],
     ["the removal of an unknown service", team, removal("zz"), /Unknown service 'zz'/],
@@ -86,6 +86,19 @@ describe("the guard decides about a command:", () => {
 });
 
 describe("the guard", () => {
+  it("lists no keys among the changes for a token that enable_key_list_policy lets only read them", async () => {
+    const rig = new Rig({ demandsKeyList: true });
+    rig.grant("t", "key_prefix::read key_prefix:a/:list node_prefix::read service_prefix::read session_prefix::read");
+    rig.apply(set("a/1"), set("b/1"), set("b/12"), set("c/1"), deleteTree("c/"));
+    const names = async (more: object) => {
+      const { rendered } = await rig.read("t", { kind: "changes", ...more } as Query);
+      return JSON.stringify(rendered.answer).match(/[abc]\/\d*/g);
+    };
+    assert.deepEqual(await names({}), ["a/1"]);
+    assert.deepEqual(await names({ resets: true }), ["a/1"]);
+    assert.deepEqual(await names({ prefix: "b/1" }), ["b/1"]);
+  });
+
   it("shares a rendering among equal rights, and no denial", async () => {
     const rig = rigWith("key_prefix:a/:read");
     rig.grant("u", "key_prefix:a/:read");
