@@ -35,11 +35,12 @@ export function refuseForeignPage(config: AgentConfig, request: Asked, scheme: "
 /**
  * A page may replace User-Agent and Accept-Language, but it cannot remove the latter, and it has no
  * say in Accept-Encoding and Sec-*. The `fetch` of Node and Deno sends Accept-Language, too. Node's
- * sends Sec-Fetch-Mode without Sec-Fetch-Site, and Deno's offers other encodings.
+ * sends Sec-Fetch-Mode without Sec-Fetch-Site, and Deno's offers other encodings. A Firefox whose
+ * user has chosen no language still sends Priority, which a page cannot remove either.
  */
 function mayBeBrowser(request: Asked): boolean {
   if (request.header("origin") !== undefined || request.header("sec-fetch-site") !== undefined) return true;
-  if (request.header("user-agent")?.includes("Gecko")) return true;
+  if (request.header("user-agent")?.includes("Gecko") || request.header("priority") !== undefined) return true;
   if (request.header("accept-language") === undefined || request.header("sec-fetch-mode") !== undefined) return false;
   return /deflate|identity/.test(request.header("accept-encoding") ?? "");
 }

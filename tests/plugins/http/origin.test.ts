@@ -39,6 +39,7 @@ const byDefault: readonly Row[] = [
   ["a rebound write", write, at("evil.test", { Origin: "http://evil.test" }), "allowed_hosts"],
   ["a rebound stream", "GET /v1/agent/monitor", at("evil.test"), "allowed_hosts"],
   ["a page that poses as curl", read, at("evil.test", { "User-Agent": "curl/8", "Accept-Language": "" }), "allowed_hosts"],
+  ["in a Firefox without languages", read, at("evil.test", { "User-Agent": "curl/8", Priority: "" }), "allowed_hosts"],
   ["and asks for a range", read, { Host: "evil.test", "Accept-Language": "*", "Accept-Encoding": "identity" }, "allowed_hosts"],
   [
     "a page that poses as a proxy",
