@@ -3,13 +3,27 @@
  * HTTP API and repairs demand these first.
  */
 import type { Permission } from "../acl/access.ts";
+import type { Caller } from "../acl/acl.ts";
 import { permissionsForService } from "../acl/services.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../definitions/definitions.ts";
 import type { AgentApi } from "./agent.ts";
-import { unknownId } from "./local.ts";
+import { type Permit, unknownId } from "./local.ts";
 
 type Holder = Pick<AgentApi, "local" | "config">;
 type Action = "read" | "write";
+
+/** Demands the permissions now, so that strangers do not queue, and again through the result. */
+export function permitFor(
+  { acl, config }: Pick<AgentApi, "acl" | "config">,
+  caller: Caller,
+  needed: () => readonly Permission[],
+): Permit {
+  const permit = (): void => {
+    for (const permission of needed()) acl.demand(caller, permission);
+  };
+  permit();
+  return config.acl.isEnabled ? permit : () => {};
+}
 
 /** Throws `not-found`. */
 export function servicePermission({ local }: Holder, action: Action, id: string): Permission {

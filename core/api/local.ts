@@ -50,6 +50,12 @@ export interface CheckRuns {
 }
 
 /**
+ * Throws to refuse a change. It is called when the change has its turn, because those that wait
+ * before it may give an ID to another owner.
+ */
+export type Permit = () => void;
+
+/**
  * The services and checks that were registered with this agent. The agent decides what is right,
  * and anti-entropy brings the catalog in line with it.
  */
@@ -65,15 +71,15 @@ export interface LocalApi {
   registerService(
     definition: ServiceDefinition,
     from: "remote" | "file",
-    options?: { readonly replaceExistingChecks?: boolean },
+    options?: { readonly replaceExistingChecks?: boolean; readonly permit?: Permit },
   ): Promise<void>;
-  deregisterService(id: string): Promise<void>;
-  registerCheck(definition: CheckDefinition, from: "remote" | "file"): Promise<void>;
-  deregisterCheck(id: string): Promise<void>;
+  deregisterService(id: string, permit?: Permit): Promise<void>;
+  registerCheck(definition: CheckDefinition, from: "remote" | "file", permit?: Permit): Promise<void>;
+  deregisterCheck(id: string, permit?: Permit): Promise<void>;
   /** Rejects with `rejected` and the text `CheckID "x" does not have associated TTL`. */
   updateTtl(checkId: string, status: "passing" | "warning" | "critical", output: string): Promise<void>;
   /** Returns false if there is no such service. `token` sends the maintenance to the catalog. */
-  setServiceMaintenance(id: string, enable: boolean, reason: string, token?: string): Promise<boolean>;
+  setServiceMaintenance(id: string, enable: boolean, reason: string, token?: string, permit?: Permit): Promise<boolean>;
   setNodeMaintenance(enable: boolean, reason: string, token?: string): Promise<void>;
   /** Throws `not-found`. */
   checkRuns(checkId: string): CheckRuns;

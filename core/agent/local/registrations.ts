@@ -8,7 +8,7 @@
  *
  * Consul 1.8: agent.AddService, AddCheck, loadServices, loadChecks.
  */
-import { type CheckRuns, type LocalApi, type LocalCheck, type LocalService, unknownId } from "../../api/local.ts";
+import { type CheckRuns, type LocalApi, type LocalCheck, type LocalService, type Permit, unknownId } from "../../api/local.ts";
 import type { CheckFields, ServiceFields } from "../../catalog/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
@@ -86,26 +86,27 @@ export class Registrations implements LocalApi {
   registerService(
     given: ServiceDefinition,
     from: "remote" | "file",
-    options: { readonly replaceExistingChecks?: boolean } = {},
+    options: { readonly replaceExistingChecks?: boolean; readonly permit?: Permit } = {},
   ): Promise<void> {
-    return this.#change(() => this.#registerService(given, from, options));
+    return this.#change(() => this.#registerService(given, from, options), options.permit);
   }
 
-  deregisterService(id: string): Promise<void> {
-    return this.#change(() => this.#deregisterService(id));
+  deregisterService(id: string, permit?: Permit): Promise<void> {
+    return this.#change(() => this.#deregisterService(id), permit);
   }
 
-  registerCheck(given: CheckDefinition, from: "remote" | "file"): Promise<void> {
-    return this.#change(() => this.#registerCheck(given, from));
+  registerCheck(given: CheckDefinition, from: "remote" | "file", permit?: Permit): Promise<void> {
+    return this.#change(() => this.#registerCheck(given, from), permit);
   }
 
-  deregisterCheck(id: string): Promise<void> {
-    return this.#change(() => this.#deregisterCheck(id));
+  deregisterCheck(id: string, permit?: Permit): Promise<void> {
+    return this.#change(() => this.#deregisterCheck(id), permit);
   }
 
-  #change<Value>(act: () => Promise<Value>): Promise<Value> {
+  #change<Value>(act: () => Promise<Value>, permit?: Permit): Promise<Value> {
     return this.#inTurn(() => {
       requireWritable(this.#options.config());
+      permit?.();
       return act();
     });
   }
@@ -239,8 +240,8 @@ export class Registrations implements LocalApi {
     return { ...this.checkRuns(checkId), output: this.#options.config().discardCheckOutput ? "" : withBareUrls(output) };
   }
 
-  setServiceMaintenance(id: string, enable: boolean, reason: string, token = ""): Promise<boolean> {
-    return this.#change(() => this.#setServiceMaintenance(id, enable, reason, token));
+  setServiceMaintenance(id: string, enable: boolean, reason: string, token = "", permit?: Permit): Promise<boolean> {
+    return this.#change(() => this.#setServiceMaintenance(id, enable, reason, token), permit);
   }
 
   async #setServiceMaintenance(id: string, enable: boolean, reason: string, token: string): Promise<boolean> {

@@ -1,7 +1,7 @@
 /** The end of a repair's way: the agent that owns the service or the check. */
 import type { AclApi } from "../../api/acl.ts";
 import type { LocalApi } from "../../api/local.ts";
-import { checkPermission, nodePermission, servicePermission } from "../../api/local-access.ts";
+import { checkPermission, nodePermission, permitFor, servicePermission } from "../../api/local-access.ts";
 import { ownRequest, type Repair, type Repaired } from "../../api/repair.ts";
 import { foldedKey } from "../../catalog/table.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -50,7 +50,7 @@ function refusalOf(config: AgentConfig, repair: Repair): string | undefined {
 export async function repairHere({ role: { acl }, local, config }: Owner, repair: Repair, token: string): Promise<Repaired> {
   const { kind, id, enable = false, reason = "" } = repair;
   const caller = await acl.resolve(token);
-  const holder = { local, config: config() };
+  const holder = { acl, local, config: config() };
   switch (kind) {
     case "check/runs":
       acl.demand(caller, checkPermission(holder, "read", id));
@@ -63,13 +63,14 @@ export async function repairHere({ role: { acl }, local, config }: Owner, repair
       await local.setNodeMaintenance(enable, reason, token);
       return { at: "agent" };
     case "service/maintenance":
-    case "service/deregister":
+    case "service/deregister": {
       if (!local.services.has(id) && id === "consul" && config().server) throw serversOwn();
-      acl.demand(caller, servicePermission(holder, "write", id));
+      const permit = permitFor(holder, caller, () => [servicePermission(holder, "write", id)]);
       await (kind === "service/deregister"
-        ? local.deregisterService(id)
-        : local.setServiceMaintenance(id, enable, reason, token));
+        ? local.deregisterService(id, permit)
+        : local.setServiceMaintenance(id, enable, reason, token, permit));
       return { at: "agent" };
+    }
     default:
       return unreachable(kind);
   }

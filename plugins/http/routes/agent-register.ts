@@ -1,10 +1,12 @@
 /** /v1/agent/: registering services and checks with this agent, TTL updates and maintenance. */
 import type { Permission } from "../../../core/acl/access.ts";
+import type { Permit } from "../../../core/api/local.ts";
 import {
   checkPermission,
   nodePermission,
   permissionsToRegisterCheck,
   permissionsToRegisterService,
+  permitFor,
   servicePermission,
 } from "../../../core/api/local-access.ts";
 import { parseCheckRegistration, parseServiceRegistration } from "../../../core/definitions/parse.ts";
@@ -38,8 +40,8 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
     put("service/deregister/", async (request) => {
       refuseNamespace(request);
       if (request.rest === "") throw rejected("ServiceID missing");
-      await demand(context, request, () => [servicePermission(agent, "write", request.rest)]);
-      await local.deregisterService(request.rest);
+      const permit = await demand(context, request, () => [servicePermission(agent, "write", request.rest)]);
+      await local.deregisterService(request.rest, permit);
     }),
     put("service/maintenance/", (request) => serviceMaintenance(context, request)),
     put("maintenance", async (request) => {
@@ -51,8 +53,7 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
     put("check/deregister/", async (request) => {
       refuseNamespace(request);
       if (request.rest === "") throw rejected("CheckID missing");
-      await demandCheck(context, request);
-      await local.deregisterCheck(request.rest);
+      await local.deregisterCheck(request.rest, await demandCheck(context, request));
     }),
     ...(["pass", "warn", "fail"] as const).map((verb) =>
       put(`check/${verb}/`, async (request) => {
@@ -66,12 +67,11 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
 }
 
 /** Calls `needed` after the token is resolved, because the registrations may change until then. */
-async function demand({ agent }: ApiContext, request: HttpRequest, needed: () => readonly Permission[]): Promise<void> {
-  const caller = await callerOf(agent, request);
-  for (const permission of needed()) agent.acl.demand(caller, permission);
+async function demand({ agent }: ApiContext, request: HttpRequest, needed: () => readonly Permission[]): Promise<Permit> {
+  return permitFor(agent, await callerOf(agent, request), needed);
 }
 
-function demandCheck(context: ApiContext, request: HttpRequest): Promise<void> {
+function demandCheck(context: ApiContext, request: HttpRequest): Promise<Permit> {
   return demand(context, request, () => [checkPermission(context.agent, "write", request.rest)]);
 }
 
@@ -87,9 +87,10 @@ async function registerService(context: ApiContext, request: HttpRequest): Promi
   const replaceExistingChecks =
     query.has("replace-existing-checks") &&
     (query.get("replace-existing-checks") === "" || query.get("replace-existing-checks") === "true");
-  await demand(context, request, () => permissionsToRegisterService(context.agent, definition));
+  const permit = await demand(context, request, () => permissionsToRegisterService(context.agent, definition));
   await context.agent.local.registerService({ ...definition, token: readToken(request) ?? "" }, "remote", {
     replaceExistingChecks,
+    permit,
   });
 }
 
@@ -98,8 +99,8 @@ async function registerCheck(context: ApiContext, request: HttpRequest): Promise
   const definition = parseCheckRegistration(await readJsonBody(request));
   const problem = validateCheckDefinition(definition);
   if (problem !== undefined) throw new Refusal(400, problem);
-  await demand(context, request, () => permissionsToRegisterCheck(context.agent, definition));
-  await context.agent.local.registerCheck({ ...definition, token: readToken(request) ?? "" }, "remote");
+  const permit = await demand(context, request, () => permissionsToRegisterCheck(context.agent, definition));
+  await context.agent.local.registerCheck({ ...definition, token: readToken(request) ?? "" }, "remote", permit);
 }
 
 async function readJsonBody(request: HttpRequest): Promise<LiteralJson> {
@@ -113,11 +114,12 @@ async function serviceMaintenance(context: ApiContext, request: HttpRequest): Pr
   refuseNamespace(request);
   const { agent } = context;
   const unknown = () => new Refusal(404, `No service registered with ID ${goQuote(id)}`);
-  await demand(context, request, () => {
+  const permit = await demand(context, request, () => {
     if (!agent.local.services.has(id)) throw unknown();
     return [servicePermission(agent, "write", id)];
   });
-  if (!(await agent.local.setServiceMaintenance(id, enable, request.query.get("reason"), readToken(request)))) throw unknown();
+  if (!(await agent.local.setServiceMaintenance(id, enable, request.query.get("reason"), readToken(request), permit)))
+    throw unknown();
 }
 
 export function readEnable(request: HttpRequest): boolean {
