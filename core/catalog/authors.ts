@@ -23,6 +23,25 @@ export class Authors {
   }
 }
 
+/** In a snapshot, `true` stands for the author that was named last. */
+export type PackedAuthor = string | true;
+
+/** Packs or unpacks the authors of one snapshot, in order. An author is longer than many a row. */
+export class AuthorRuns {
+  #last: string | undefined;
+
+  pack(author: string): PackedAuthor {
+    if (author === this.#last) return true;
+    this.#last = author;
+    return author;
+  }
+
+  unpack(author: PackedAuthor | undefined): string | undefined {
+    if (typeof author === "string") this.#last = author;
+    return author === undefined ? undefined : this.#last;
+  }
+}
+
 /** Adds the author, if there is one, to a record that was just made. */
 export function signed(author: string | undefined, record: KvRecord): KvRecord {
   if (author !== undefined) (record as { author?: string }).author = author;

@@ -29,7 +29,7 @@ import { checksOf } from "./sessions.ts";
 import { sizeOf } from "./size.ts";
 import { faultOf } from "./snapshot-rows.ts";
 import type { Tables } from "./tables.ts";
-import { signed } from "./authors.ts";
+import { AuthorRuns, type PackedAuthor, signed } from "./authors.ts";
 
 /** The first word of every snapshot. It identifies the content of an archive. */
 export const snapshotFormat = "proconsul-catalog";
@@ -71,7 +71,7 @@ type KvRow = readonly [
   create: LogIndex,
   modify: LogIndex,
   time?: number,
-  author?: string,
+  author?: PackedAuthor,
 ];
 type ChangeRow = readonly [
   index: LogIndex,
@@ -153,17 +153,23 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
 }
 
 function* kvRows(records: Iterable<KvRecord>): Generator<KvRow> {
-  for (const record of records) yield kvRow(record);
+  const authors = new AuthorRuns();
+  for (const record of records) yield kvRow(record, authors);
 }
 
-function kvRow({ key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0, author }: KvRecord): KvRow {
-  if (author !== undefined) return [key, value, flags, lockIndex, session, createIndex, modifyIndex, time, author];
+function kvRow(
+  { key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0, author }: KvRecord,
+  authors: AuthorRuns,
+): KvRow {
+  if (author !== undefined) return [key, value, flags, lockIndex, session, createIndex, modifyIndex, time, authors.pack(author)];
   return [key, value, flags, lockIndex, session, createIndex, modifyIndex, time];
 }
 
 function* changeRows(changes: Iterable<LoggedChange>): Generator<ChangeRow> {
+  const authors = new AuthorRuns();
   for (const [index, position, time, bytes, { kind, before, after }] of changes) {
-    if (kind === "key") yield [index, position, time, bytes, kind, before && kvRow(before), after && kvRow(after)];
+    if (kind === "key")
+      yield [index, position, time, bytes, kind, before && kvRow(before, authors), after && kvRow(after, authors)];
     else yield [index, position, time, bytes, kind, before, after];
   }
 }
@@ -209,6 +215,7 @@ export interface ReadSnapshot extends Omit<SnapshotExtras, "restoring"> {
 export class SnapshotReader {
   readonly #tables: Tables;
   readonly #trusted: boolean;
+  readonly #authors = new AuthorRuns();
   #parts: Bytes[] = [];
   #size = 0;
   /** Number of bytes that must be there before the next frame can be read. */
@@ -363,17 +370,18 @@ export class SnapshotReader {
         }
         return;
       case "kv":
-        for (const row of value as KvRow[]) tables.kv.put(kvRecord(row));
+        for (const row of value as KvRow[]) tables.kv.put(kvRecord(row, this.#authors));
         return;
       case "history":
-        for (const row of value as KvRow[]) tables.history.add(keptRecord(row), versionsPerKeyMax, Number.POSITIVE_INFINITY);
+        for (const row of value as KvRow[])
+          tables.history.add(keptRecord(row, this.#authors), versionsPerKeyMax, Number.POSITIVE_INFINITY);
         return;
       case "changeLog":
         this.#hasChanges = this.#trusted;
         if (this.#trusted) tables.changes.restoreHead(value[0] as ChangeLogHead);
         return;
       case "changes":
-        if (this.#trusted) for (const row of value as ChangeRow[]) tables.changes.restoreChange(loggedChange(row));
+        if (this.#trusted) for (const row of value as ChangeRow[]) tables.changes.restoreChange(loggedChange(row, this.#authors));
         return;
       case "restoring":
         // The frame's bytes may be reused, and these rows are the only ones that would keep them.
@@ -385,9 +393,12 @@ export class SnapshotReader {
   }
 }
 
-function kvRecord([key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0, author]: KvRow): KvRecord {
+function kvRecord(
+  [key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0, author]: KvRow,
+  authors: AuthorRuns,
+): KvRecord {
   if (typeof key !== "string" || !(value instanceof Uint8Array)) throw corrupt("a key is malformed");
-  return signed(author, {
+  return signed(authors.unpack(author), {
     key,
     value,
     flags,
@@ -400,13 +411,13 @@ function kvRecord([key, value, flags, lockIndex, session, createIndex, modifyInd
 }
 
 /** Copies a value that kept-keys.ts would share, because the frame's bytes may be reused. */
-function keptRecord(row: KvRow): KvRecord {
-  const record = kvRecord(row);
+function keptRecord(row: KvRow, authors: AuthorRuns): KvRecord {
+  const record = kvRecord(row, authors);
   return hasOwnSlab(record.value.length) ? { ...record, value: new Uint8Array(record.value) } : record;
 }
 
-function loggedChange([index, position, time, bytes, kind, before, after]: ChangeRow): LoggedChange {
-  const recordOf = (row: unknown): unknown => (kind === "key" && row !== undefined ? keptRecord(row as KvRow) : row);
+function loggedChange([index, position, time, bytes, kind, before, after]: ChangeRow, authors: AuthorRuns): LoggedChange {
+  const recordOf = (row: unknown): unknown => (kind === "key" && row !== undefined ? keptRecord(row as KvRow, authors) : row);
   return [index, position, time, bytes, { kind, before: recordOf(before), after: recordOf(after) } as Effect];
 }
 

@@ -14,7 +14,7 @@
  */
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { reasonOf } from "../../shared/http-status.ts";
-import { latin1, lengthBit, type RequestHead, valueIn } from "./head.ts";
+import { latin1, nameBit, type RequestHead, valueIn } from "./head.ts";
 
 /** Why a request is not handled at all. The connection ends after this answer. */
 export interface Refusal {
@@ -92,7 +92,7 @@ function parse(text: string): RequestHead | Refusal {
     method,
     target: target as string,
     lines: fields.map((field) => `${field}\r\n`).join(""),
-    nameLengths: read.nameLengths,
+    nameBits: read.nameBits,
     length: text.length,
     contentLength: read.contentLength,
     chunked: read.encodings.length > 0,
@@ -121,7 +121,7 @@ function targetOf(method: string, sent: string): string | undefined {
 
 /** The header fields of one request, as far as they say how the request is to be read. */
 class Fields {
-  nameLengths = 0;
+  nameBits = 0;
   readonly encodings: string[] = [];
   readonly #lengths: string[] = [];
   readonly #hosts: string[] = [];
@@ -138,7 +138,7 @@ class Fields {
     const value = valueIn(line, colon + 1, line.length);
     if (!token.test(name)) this.textFlaw ??= refusal(400, "invalid header name");
     if (!fieldValue.test(value)) this.textFlaw ??= refusal(400, "invalid header value");
-    this.nameLengths |= lengthBit(name.length);
+    this.nameBits |= nameBit(line, 0, colon);
     switch (name.toLowerCase()) {
       case "transfer-encoding":
         this.encodings.push(value.toLowerCase());

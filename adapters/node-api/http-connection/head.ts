@@ -13,8 +13,8 @@ export interface RequestHead {
   readonly target: string;
   /** The header lines, each with its line break. */
   readonly lines: string;
-  /** Bit n is set if the name of some header has n characters. Bit 31 stands for 31 or more. */
-  readonly nameLengths: number;
+  /** Has the {@link nameBit} of each header. */
+  readonly nameBits: number;
   /** Number of bytes from the start of the request to the start of its body. */
   readonly length: number;
   /** The length of the body. 0 if it comes in chunks. */
@@ -49,13 +49,13 @@ export function readPlainHead(bytes: Bytes): RequestHead | undefined {
   const lines = match[3] as string;
   const framing = framingOf(lines);
   if (framing === undefined) return undefined;
-  const { contentLength, close, nameLengths } = framing;
+  const { contentLength, close, nameBits } = framing;
   const [, method, target] = match as unknown as readonly [string, string, string];
   return {
     method,
     target,
     lines,
-    nameLengths,
+    nameBits,
     length: head.lastIndex,
     contentLength,
     chunked: false,
@@ -69,11 +69,11 @@ export function readPlainHead(bytes: Bytes): RequestHead | undefined {
  * The value of the first header with this name, without blanks around it. `name` must be in lower
  * case.
  */
-export function headerIn({ lines, nameLengths }: Pick<RequestHead, "lines" | "nameLengths">, name: string): string | undefined {
+export function headerIn({ lines, nameBits }: Pick<RequestHead, "lines" | "nameBits">, name: string): string | undefined {
   // Most headers that are asked for are missing, which this finds out quickly.
-  if ((nameLengths & lengthBit(name.length)) === 0) return undefined;
+  if ((nameBits & nameBit(name, 0, name.length)) === 0) return undefined;
   for (let at = 0; at < lines.length; ) {
-    const end = lines.indexOf("\r\n", at);
+    const end = lines.indexOf("\r", at);
     const colon = at + name.length;
     if (lines.charCodeAt(colon) === colonCode && nameIs(lines, at, name)) return valueIn(lines, colon + 1, end);
     at = end + 2;
@@ -86,7 +86,8 @@ export function headerIn({ lines, nameLengths }: Pick<RequestHead, "lines" | "na
  * blanks in HTTP, whereas `trim` removes much else.
  */
 export function valueIn(text: string, from: number, to: number): string {
-  let [first, last] = [from, to];
+  let first = from;
+  let last = to;
   while (first < last && isBlank(text.charCodeAt(first))) first++;
   while (first < last && isBlank(text.charCodeAt(last - 1))) last--;
   return text.slice(first, last);
@@ -96,9 +97,12 @@ function isBlank(code: number): boolean {
   return code === 32 || code === 9;
 }
 
-/** The bit that stands for a name of this length in `nameLengths`. */
-export function lengthBit(length: number): number {
-  return 1 << Math.min(length, 31);
+/**
+ * One of 32 bits for the name between two positions, whatever its case. The length alone would not
+ * tell X-Consul-Token from Content-Length and Sec-Fetch-Site. The factor keeps usual names apart.
+ */
+export function nameBit(text: string, from: number, to: number): number {
+  return 1 << ((5 * text.charCodeAt(from) + to - from) & 31);
 }
 
 const colonCode = 58;
@@ -110,17 +114,17 @@ const plainHost = /^[ \t]*[-.:0-9A-Z[\]_a-z]*[ \t]*$/;
  * Checks the headers that determine how the rest of the connection is read. Undefined if one of
  * them is unusual.
  */
-function framingOf(lines: string): Pick<RequestHead, "contentLength" | "close" | "nameLengths"> | undefined {
-  let nameLengths = 0;
+function framingOf(lines: string): Pick<RequestHead, "contentLength" | "close" | "nameBits"> | undefined {
+  let nameBits = 0;
   let hosts = 0;
   let contentLength = -1;
   let close = false;
   for (let at = 0; at < lines.length; ) {
-    const end = lines.indexOf("\r\n", at);
+    const end = lines.indexOf("\r", at);
     // Only these headers matter, which differ in length: host, expect, connection, content-length,
     // transfer-encoding. An upgrade is never taken, so it changes nothing.
     const colon = lines.indexOf(":", at);
-    nameLengths |= lengthBit(colon - at);
+    nameBits |= nameBit(lines, at, colon);
     switch (colon - at) {
       case 4:
         if (!nameIs(lines, at, "host")) break;
@@ -152,7 +156,7 @@ function framingOf(lines: string): Pick<RequestHead, "contentLength" | "close" |
     at = end + 2;
   }
   if (hosts !== 1) return undefined;
-  return { contentLength: Math.max(contentLength, 0), close, nameLengths };
+  return { contentLength: Math.max(contentLength, 0), close, nameBits };
 }
 
 /**

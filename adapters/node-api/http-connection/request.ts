@@ -19,7 +19,7 @@ export class IncomingRequest implements DirectRequest {
   readonly isOld: boolean;
   /** The header lines, each with its line break. */
   readonly lines: string;
-  readonly nameLengths: number;
+  readonly nameBits: number;
   /** The bytes of the body if they all came with the head. */
   #body: Bytes | RequestBody;
   #gone = false;
@@ -32,7 +32,7 @@ export class IncomingRequest implements DirectRequest {
     this.close = head.close;
     this.isOld = head.isOld;
     this.lines = head.lines;
-    this.nameLengths = head.nameLengths;
+    this.nameBits = head.nameBits;
     this.#body = body;
   }
 

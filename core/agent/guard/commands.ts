@@ -157,7 +157,9 @@ function needsOfNode({ node, id }: { readonly node: string; readonly id: string 
 }
 
 function needsOfService(node: string, service: ServiceFields, rows: Rows): readonly Need[] {
-  return [...permissionsForService(service), ...stored("service", rows.service(node, service.id || service.service)?.service)];
+  const needs = permissionsForService(service);
+  const replaced = rows.service(node, service.id || service.service)?.service;
+  return replaced === service.service ? needs : [...needs, ...stored("service", replaced)];
 }
 
 /** Undefined if the check's service is neither in the catalog nor among the `written` ones. */

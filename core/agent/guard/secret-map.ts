@@ -5,9 +5,24 @@
 import type { Crypto } from "../../ports/crypto.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
 
+/** Secrets are UUIDs. A much longer one is not remembered. */
+export const secretCharactersMax = 1024;
+
+/**
+ * The secret that was read last, two characters in each word. A secret is a slice of its request,
+ * and reading such a string is slow, so it is read only once.
+ */
+const words = new Int32Array(secretCharactersMax / 2);
+
+interface Entry<Value> {
+  readonly length: number;
+  readonly words: readonly number[];
+  readonly value: Value;
+}
+
 /** A cache: secrets with the same fingerprint replace each other. */
 export class SecretMap<Value> {
-  readonly #entries: BoundedMap<number, { readonly secret: string; readonly value: Value }>;
+  readonly #entries: BoundedMap<number, Entry<Value>>;
   readonly #seed: number;
 
   constructor(crypto: Pick<Crypto, "randomBytes">, sizeMax: number) {
@@ -16,22 +31,35 @@ export class SecretMap<Value> {
   }
 
   get(secret: string): Value | undefined {
-    const entry = this.#entries.get(this.#fingerprint(secret));
-    return entry !== undefined && isSameSecret(secret, entry.secret) ? entry.value : undefined;
+    if (secret.length > secretCharactersMax) return undefined;
+    const entry = this.#entries.get(this.#read(secret));
+    if (entry === undefined) return undefined;
+    const known = entry.words;
+    let difference = secret.length ^ entry.length;
+    for (let at = 0; at < known.length; at++) difference |= (words[at] as number) ^ (known[at] as number);
+    return difference === 0 ? entry.value : undefined;
   }
 
   set(secret: string, value: Value): void {
-    this.#entries.set(this.#fingerprint(secret), { secret, value });
+    const { length } = secret;
+    if (length > secretCharactersMax) return;
+    const fingerprint = this.#read(secret);
+    this.#entries.set(fingerprint, { length, words: Array.from(words.subarray(0, Math.ceil(length / 2))), value });
   }
 
   clear(): void {
     this.#entries.clear();
   }
 
-  /** FNV-1a, cut to the 30 bits that engines keep without allocation. */
-  #fingerprint(secret: string): number {
-    let hash = this.#seed;
-    for (let at = 0; at < secret.length; at++) hash = Math.imul(hash ^ secret.charCodeAt(at), 0x01000193);
+  /** Fills `words`. Returns their fingerprint, in the 30 bits that engines keep without allocation. */
+  #read(secret: string): number {
+    const { length } = secret;
+    let hash = this.#seed | 0;
+    for (let at = 0; at < length; at += 2) {
+      const word = secret.charCodeAt(at) | (at + 1 < length ? secret.charCodeAt(at + 1) << 16 : 0);
+      words[at >> 1] = word;
+      hash = Math.imul(hash ^ (hash >>> 15) ^ word, 0x5bd1e995);
+    }
     return hash >>> 2;
   }
 }

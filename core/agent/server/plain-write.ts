@@ -28,6 +28,9 @@ let shared = new Uint8Array(0);
 let used = 0;
 const float = new DataView(new ArrayBuffer(8));
 const floatBytes = new Uint8Array(float.buffer);
+/** Writes come in runs of one author, whose field is then encoded and decoded once. */
+let lastAuthor = "";
+let lastField: Bytes = Uint8Array.of(...beforeAuthor, 0);
 
 /** Undefined for every other command. */
 export function encodePlainWrite(command: Command): Bytes | undefined {
@@ -36,7 +39,7 @@ export function encodePlainWrite(command: Command): Bytes | undefined {
   if (typeof key !== "string" || !(value instanceof Uint8Array) || typeof command.now !== "number") return undefined;
   if (flags !== 0 || value.length > valueBytesMax || !plainText.test(key)) return undefined;
   const { author } = command;
-  if (author !== undefined && (typeof author !== "string" || !plainText.test(author))) return undefined;
+  if (author !== undefined && author !== lastAuthor && (typeof author !== "string" || !plainText.test(author))) return undefined;
   if (used + fixedBytes + key.length + value.length + (author?.length ?? 0) > shared.length)
     [shared, used] = [new Uint8Array(sharedBytes), 0];
   const start = used;
@@ -49,8 +52,18 @@ export function encodePlainWrite(command: Command): Bytes | undefined {
   append(beforeNow);
   float.setFloat64(0, command.now);
   append(floatBytes);
-  if (author !== undefined) appendText(beforeAuthor, author);
+  if (author !== undefined) appendAuthor(author);
   return shared.subarray(start, used);
+}
+
+function appendAuthor(author: string): void {
+  if (author === lastAuthor) append(lastField);
+  else {
+    const start = used;
+    appendText(beforeAuthor, author);
+    lastAuthor = author;
+    lastField = shared.subarray(start, used);
+  }
 }
 
 function appendText(before: Bytes, characters: string): void {
@@ -77,9 +90,13 @@ export function decodePlainWrite(bytes: Bytes): Command | undefined {
   const op = { op: "set", key, value: bytes.subarray(valueStart, valueEnd), flags: 0 } as const;
   const now = float.getFloat64(0);
   if (bytes[0] === withoutAuthor) return nowEnd === bytes.length ? { kind: "kv", op, now } : undefined;
-  const author = bytes[0] === withAuthor ? textAt(bytes, nowEnd, beforeAuthor) : undefined;
+  const author = bytes[0] === withAuthor ? authorAt(bytes, nowEnd) : undefined;
   if (author === undefined || nowEnd + beforeAuthor.length + 1 + author.length !== bytes.length) return undefined;
   return { kind: "kv", op, now, author };
+}
+
+function authorAt(bytes: Bytes, start: number): string | undefined {
+  return hasAt(bytes, start, lastField) ? lastAuthor : textAt(bytes, start, beforeAuthor);
 }
 
 /** Reads what {@link appendText} wrote. */

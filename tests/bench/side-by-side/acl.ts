@@ -46,5 +46,7 @@ export async function* acl(terms: Terms): AsyncGenerator<Figure> {
     const [on, off] = await alternating(both, terms.seconds, run);
     yield { name: `with ACLs: ${name}`, unit: "/s", value: 1000 * on.rate };
     yield { name: `with ACLs: ${name}, loss`, unit: "%", value: 100 * (1 - on.rate / off.rate) };
+    // Other programs on the machine disturb this figure less.
+    yield { name: `with ACLs: ${name}, loss per processor time`, unit: "%", value: 100 * (1 - off.processor / on.processor) };
   }
 }

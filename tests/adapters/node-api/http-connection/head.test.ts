@@ -10,7 +10,7 @@ describe("plain request heads", () => {
       method: "PUT",
       target: "/v1/kv/a?x",
       lines: "Host: x\r\nContent-Length: 3\r\nConnection: close\r\n",
-      nameLengths: (1 << 4) | (1 << 10) | (1 << 14),
+      nameBits: (1 << 12) | (1 << 25) | (1 << 29),
       length: 74,
       contentLength: 3,
       chunked: false,
