@@ -55,6 +55,8 @@ export interface Access {
   allows(resource: Resource, action: Action, name?: string): boolean;
   /** True if `allows` holds for every name that begins with `prefix`, so no row needs a check. */
   allowsAll(resource: Resource, action: "read" | "list", prefix?: string): boolean;
+  /** True if a rule whose name begins with `prefix` allows the action. */
+  hasRuleBelow(resource: Resource, action: Action, prefix: string): boolean;
   /** Decides as `allows` does, and names the reason. */
   decide(permission: Permission): Decision;
 }
@@ -64,5 +66,6 @@ export const unrestricted: Access = {
   id: "",
   allows: () => true,
   allowsAll: () => true,
+  hasRuleBelow: () => true,
   decide: () => ({ isAllowed: true, rule: undefined }),
 };

@@ -1,5 +1,5 @@
 /** Explains the decisions about one token, and finds the rules that it lacks. */
-import type { Steps } from "../types/steps.ts";
+import { type Steps, visitAll } from "../types/steps.ts";
 import type { Permission, Rule } from "./access.ts";
 import type { Caller } from "./acl.ts";
 import { mergeRules, subjectOf, withImpliedIntentions } from "./compile.ts";
@@ -17,20 +17,26 @@ export class Advice {
   readonly #counting: readonly Source[];
   readonly #elsewhere: readonly Source[];
   /** The merged rules by their subject, as they were written. */
-  readonly #written: ReadonlyMap<string, Rule>;
+  readonly #written = new Map<string, Rule>();
   readonly #effective: readonly Rule[];
 
-  constructor(subject: Caller, datacenter: string) {
-    const sources = subject.grants === undefined ? [] : sourcesOf(subject.grants);
+  private constructor(subject: Caller, datacenter: string, sources: readonly Source[], effective: readonly Rule[]) {
     this.#subject = subject;
     this.#counting = sources.filter((source) => countsIn(source, datacenter));
     this.#elsewhere = sources.filter((source) => !countsIn(source, datacenter));
-    const merged = mergeRules(subject.grants === undefined ? [] : rulesOf(subject.grants, datacenter));
-    this.#written = new Map(merged.map((rule) => [subjectOf(rule), rule]));
-    this.#effective = [...merged.filter(({ resource }) => resource !== "intention"), ...withImpliedIntentions(merged)];
+    this.#effective = effective;
   }
 
-  explain(permission: Permission): Explanation {
+  static *about(subject: Caller, datacenter: string): Steps<Advice> {
+    const { grants } = subject;
+    const merged = grants === undefined ? [] : yield* mergeRules(yield* rulesOf(grants, datacenter));
+    const effective = merged.filter(({ resource }) => resource !== "intention").concat(yield* withImpliedIntentions(merged));
+    const advice = new Advice(subject, datacenter, grants === undefined ? [] : yield* sourcesOf(grants), effective);
+    yield* visitAll(merged, (rule) => advice.#written.set(subjectOf(rule), rule));
+    return advice;
+  }
+
+  *explain(permission: Permission): Steps<Explanation> {
     const { isAllowed, rule } = this.#subject.access.decide(permission);
     const answer = { AccessorID: this.#subject.accessor, ...questionOf(permission), Allow: isAllowed };
     const [unreadable] = this.#unreadable();
@@ -40,14 +46,14 @@ export class Advice {
     return {
       ...answer,
       Reason: rule === undefined ? defaultReason(permission, isAllowed) : ruleReason(permission, rule),
-      Rule: written === undefined ? "" : this.#text([written]),
+      Rule: written === undefined ? "" : yield* this.#text([written]),
       Sources: (written === undefined ? [] : this.#sourcesOf(written)).map(({ kind, name, role }) => ({
         Kind: kind,
         Name: name,
         Role: role,
       })),
-      WouldAllow: this.#text(missing),
-      Notes: isAllowed ? [] : [...this.#obstacles(missing), ...this.#misplaced(permission)],
+      WouldAllow: yield* this.#text(missing),
+      Notes: isAllowed ? [] : [...(yield* this.#obstacles(missing)), ...this.#misplaced(permission)],
     };
   }
 
@@ -60,17 +66,17 @@ export class Advice {
       missing.push(this.#missing(permission));
       yield;
     }
-    const merged = mergeRules(missing.flat());
+    const merged = yield* mergeRules(missing.flat());
     const trees = merged.filter(({ isPrefix, level }) => isPrefix && level === "write");
     const isImplied = (rule: Rule): boolean =>
       this.#asWritten(rule) === undefined && trees.some((tree) => tree !== rule && covers(tree, rule));
     const rules = merged.filter((rule) => !isImplied(rule));
     const unreadable = this.#unreadable();
-    const Notes = unreadable.length > 0 ? unreadable : this.#obstacles(rules);
+    const Notes = unreadable.length > 0 ? unreadable : yield* this.#obstacles(rules);
     if (rules.some(({ resource, level }) => resource === "acl" && level === "write")) {
       Notes.push('With acl = "write", the token can give itself every other right.');
     }
-    return { AccessorID: this.#subject.accessor, Rules: this.#text(rules), Denied: open.map(questionOf), Notes };
+    return { AccessorID: this.#subject.accessor, Rules: yield* this.#text(rules), Denied: open.map(questionOf), Notes };
   }
 
   /** A whole tree also needs a rule against each weaker rule inside it. */
@@ -83,15 +89,19 @@ export class Advice {
     return [tree, ...inside.map((rule) => ({ ...rule, level }))];
   }
 
-  #obstacles(missing: readonly Rule[]): string[] {
-    const rivals = mergeRules(missing).flatMap((rule) => this.#written.get(subjectOf(rule)) ?? []);
-    return rivals
-      .filter(({ level }) => level === "deny")
-      .slice(0, notesMax)
-      .map((rule) => {
-        const holders = this.#sourcesOf(rule).map(sourceText).join(" and ");
-        return `Remove ${this.#text([rule])} from ${holders} first: "deny" wins over every other rule for the same name.`;
-      });
+  *#obstacles(missing: readonly Rule[]): Steps<string[]> {
+    const notes: string[] = [];
+    for (const wanted of yield* mergeRules(missing)) {
+      yield;
+      const rival = this.#written.get(subjectOf(wanted));
+      if (rival?.level !== "deny") continue;
+      const holders = this.#sourcesOf(rival).map(sourceText).join(" and ");
+      notes.push(
+        `Remove ${yield* this.#text([rival])} from ${holders} first: "deny" wins over every other rule for the same name.`,
+      );
+      if (notes.length === notesMax) break;
+    }
+    return notes;
   }
 
   #misplaced({ resource, action, name = "" }: Permission): string[] {
@@ -125,7 +135,7 @@ export class Advice {
   }
 
   /** One block rules a service and its intentions, so a new block must keep its other half. */
-  #text(rules: readonly Rule[]): string {
+  *#text(rules: readonly Rule[]): Steps<string> {
     const stated = new Set(rules.map(subjectOf));
     const mayWrite = (half: Rule): boolean =>
       rules.some((rule) => rule.level === "write" && rule.isPrefix && covers(rule, half)) ||
@@ -138,7 +148,7 @@ export class Advice {
       if (half.resource === "intention") return written === undefined && mayWrite(half) ? [half] : [];
       return [written ?? (mayWrite(half) ? half : { ...half, level: "read" })];
     });
-    return rulesText(mergeRules([...rules, ...halves]));
+    return rulesText(yield* mergeRules([...rules, ...halves]));
   }
 }
 

@@ -1,6 +1,7 @@
 /** Merges rules into an `Access`. */
 import type { Crypto } from "../ports/crypto.ts";
 import { toHex, utf8 } from "../types/bytes.ts";
+import { rowsBetweenPauses, type Steps, sorted, visitAll } from "../types/steps.ts";
 import {
   type Access,
   type Action,
@@ -14,23 +15,40 @@ import {
 import { permits, RuleIndex } from "./rule-index.ts";
 
 /** Neither the order of the rules nor their repetition changes the result or its `id`. */
-export function accessOf(crypto: Pick<Crypto, "sha256">, rules: readonly Rule[], defaultPolicy: "allow" | "deny"): Access {
-  const merged = mergeRules(rules);
-  const content = JSON.stringify([defaultPolicy, merged.map((rule) => [subjectOf(rule), rule.level])]);
-  return new MergedAccess(toHex(crypto.sha256().update(utf8(content)).digest()), merged, defaultPolicy === "allow");
+export function* accessOf(
+  crypto: Pick<Crypto, "sha256">,
+  rules: readonly Rule[],
+  defaultPolicy: "allow" | "deny",
+): Steps<Access> {
+  const merged = yield* mergeRules(rules);
+  const hash = crypto.sha256().update(utf8(defaultPolicy));
+  for (let at = 0; at < merged.length; at += rowsBetweenPauses) {
+    hash.update(utf8(JSON.stringify(merged.slice(at, at + rowsBetweenPauses).map((rule) => [subjectOf(rule), rule.level]))));
+    yield;
+  }
+  const indexes = {} as Indexes;
+  const bans: Partial<Indexes> = {};
+  for (const resource of resources) {
+    const own =
+      resource === "intention" ? yield* withImpliedIntentions(merged) : merged.filter((rule) => rule.resource === resource);
+    indexes[resource] = yield* RuleIndex.of(own);
+    if (resource === "service" || resource === "node") bans[resource] = yield* foldedBans(own);
+    yield;
+  }
+  return new MergedAccess(toHex(hash.digest()), indexes, bans, defaultPolicy === "allow");
 }
 
 const precedence = { read: 0, list: 1, write: 2, deny: 3 } as const;
 
 /** Keeps the rule that wins for each subject. The result is ordered by resource and name. */
-export function mergeRules(rules: readonly Rule[]): Rule[] {
+export function* mergeRules(rules: readonly Rule[]): Steps<Rule[]> {
   const merged = new Map<string, Rule>();
-  for (const rule of rules) {
+  yield* visitAll(rules, (rule) => {
     const subject = subjectOf(rule);
     const rival = merged.get(subject);
     if (rival === undefined || precedence[rule.level] > precedence[rival.level]) merged.set(subject, rule);
-  }
-  return [...merged.values()].sort(compareRules);
+  });
+  return yield* sorted([...merged.values()], compareRules);
 }
 
 /** Rules with the same subject compete with each other. */
@@ -45,16 +63,16 @@ function compareRules(left: Rule, right: Rule): number {
 }
 
 /** A service rule that is silent about intentions allows reading them, unless it denies. */
-export function withImpliedIntentions(merged: readonly Rule[]): Rule[] {
-  const stated = merged.filter(({ resource }) => resource === "intention");
-  const subjects = new Set(stated.map(subjectOf));
-  const implied = merged
-    .filter(({ resource }) => resource === "service")
-    .map((rule): Rule => ({ ...rule, resource: "intention", level: rule.level === "deny" ? "deny" : "read" }));
-  return [...stated, ...implied.filter((rule) => !subjects.has(subjectOf(rule)))].sort(compareRules);
+export function* withImpliedIntentions(merged: readonly Rule[]): Steps<Rule[]> {
+  const intentions = new Map<string, Rule>();
+  yield* visitAll(merged, (rule) => {
+    if (rule.resource === "intention") intentions.set(subjectOf(rule), rule);
+    if (rule.resource !== "service") return;
+    const implied: Rule = { ...rule, resource: "intention", level: rule.level === "deny" ? "deny" : "read" };
+    if (!intentions.has(subjectOf(implied))) intentions.set(subjectOf(implied), implied);
+  });
+  return yield* sorted([...intentions.values()], compareRules);
 }
-
-const noRules = new RuleIndex([]);
 
 /** A rule under its name in lower case. */
 interface FoldedRule extends Rule {
@@ -62,26 +80,27 @@ interface FoldedRule extends Rule {
 }
 
 /** The rules that forbid writing. The index holds {@link FoldedRule}s. */
-function foldedBans(rules: readonly Rule[]): RuleIndex {
-  const bans = rules.filter((rule) => !permits(rule, "write"));
-  return new RuleIndex(mergeRules(bans.map((stated): FoldedRule => ({ ...stated, name: stated.name.toLowerCase(), stated }))));
+function* foldedBans(rules: readonly Rule[]): Steps<RuleIndex> {
+  const bans: FoldedRule[] = [];
+  yield* visitAll(rules, (stated) => {
+    if (!permits(stated, "write")) bans.push({ ...stated, name: stated.name.toLowerCase(), stated });
+  });
+  return yield* RuleIndex.of(yield* mergeRules(bans));
 }
+
+type Indexes = Record<Resource, RuleIndex>;
 
 class MergedAccess implements Access {
   readonly id: string;
-  readonly #indexes = {} as Record<Resource, RuleIndex>;
-  readonly #bans: Partial<Record<Resource, RuleIndex>> = {};
+  readonly #indexes: Indexes;
+  readonly #bans: Partial<Indexes>;
   readonly #allowsByDefault: boolean;
 
-  constructor(id: string, merged: readonly Rule[], allowsByDefault: boolean) {
+  constructor(id: string, indexes: Indexes, bans: Partial<Indexes>, allowsByDefault: boolean) {
     this.id = id;
     this.#allowsByDefault = allowsByDefault;
-    for (const resource of resources) {
-      const rules =
-        resource === "intention" ? withImpliedIntentions(merged) : merged.filter((rule) => rule.resource === resource);
-      this.#indexes[resource] = rules.length === 0 ? noRules : new RuleIndex(rules);
-      if (resource === "service" || resource === "node") this.#bans[resource] = foldedBans(rules);
-    }
+    this.#indexes = indexes;
+    this.#bans = bans;
   }
 
   allows(resource: Resource, action: Action, name = ""): boolean {
@@ -91,6 +110,10 @@ class MergedAccess implements Access {
   allowsAll(resource: Resource, action: "read" | "list", prefix = ""): boolean {
     if (!hasNames(resource)) return this.allows(resource, action);
     return this.#follows(this.#indexes[resource].ruleForAll(prefix, action), resource, action);
+  }
+
+  hasRuleBelow(resource: Resource, action: Action, prefix: string): boolean {
+    return this.#indexes[resource].permittingBelow(prefix, action) !== undefined;
   }
 
   decide({ resource, action, name = "" }: Permission): Decision {

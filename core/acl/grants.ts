@@ -1,6 +1,7 @@
 /** Collects the rules of a token from its policies, identities, templated policies and roles. */
 import type { Grants, PolicyRecord, RuleSources } from "../catalog/acl-records.ts";
 import { AgentError } from "../types/errors.ts";
+import { type Steps, visitAll } from "../types/steps.ts";
 import { hasNames, type Rule, resources } from "./access.ts";
 import { parseRules } from "./rules.ts";
 import { templates } from "./templates.ts";
@@ -23,10 +24,16 @@ const denyEverything = resources.map((resource): Rule => ({ resource, name: "", 
  * The unmerged rules that count in a datacenter. A token with a policy that cannot be parsed may do
  * nothing, because that policy may be the one that denies.
  */
-export function rulesOf(grants: Grants, datacenter: string): readonly Rule[] {
-  const counting = sourcesOf(grants).filter((source) => countsIn(source, datacenter));
+export function* rulesOf(grants: Grants, datacenter: string): Steps<readonly Rule[]> {
+  const counting = (yield* sourcesOf(grants)).filter((source) => countsIn(source, datacenter));
   const lists = new Set(counting.map(({ rules }) => rules));
-  return lists.has(undefined) ? denyEverything : [...lists].flatMap((rules) => rules ?? []);
+  if (lists.has(undefined)) return denyEverything;
+  const all: Rule[] = [];
+  for (const rules of lists) {
+    yield* visitAll(rules ?? [], (rule) => all.push(rule));
+    yield;
+  }
+  return all;
 }
 
 export function countsIn({ datacenters }: Source, datacenter: string): boolean {
@@ -34,13 +41,20 @@ export function countsIn({ datacenters }: Source, datacenter: string): boolean {
 }
 
 /** The sources of the token itself, and then those of its roles, for all datacenters. */
-export function sourcesOf({ token, roles, policies }: Grants): readonly Source[] {
+export function* sourcesOf({ token, roles, policies }: Grants): Steps<readonly Source[]> {
+  for (const policy of policies) if (!parses.has(policy)) parses.set(policy, yield* parsed(policy));
   const byId = new Map(policies.map((policy) => [policy.id.toLowerCase(), policy]));
   const from = (holder: RuleSources, role: string): Source[] => [
     ...holder.policies
       .flatMap(({ id }) => byId.get(id.toLowerCase()) ?? [])
       .map(
-        (policy): Source => ({ kind: "policy", name: policy.name, role, datacenters: policy.datacenters, rules: parsed(policy) }),
+        (policy): Source => ({
+          kind: "policy",
+          name: policy.name,
+          role,
+          datacenters: policy.datacenters,
+          rules: parses.get(policy),
+        }),
       ),
     ...holder.serviceIdentities.map(({ service: name, datacenters }): Source => {
       return { kind: "service-identity", name, role, datacenters, rules: filled("builtin/service", name) };
@@ -52,7 +66,12 @@ export function sourcesOf({ token, roles, policies }: Grants): readonly Source[]
       return { kind: "templated-policy", name: `${template} ${name}`.trim(), role, datacenters, rules: filled(template, name) };
     }),
   ];
-  return [...from(token, ""), ...roles.flatMap((role) => from(role, role.name))];
+  const sources = from(token, "");
+  for (const role of roles) {
+    yield;
+    sources.push(...from(role, role.name));
+  }
+  return sources;
 }
 
 function filled(template: string, name: string): readonly Rule[] {
@@ -62,12 +81,12 @@ function filled(template: string, name: string): readonly Rule[] {
 /** Records are immutable, so all tokens of a policy share one parse. */
 const parses = new WeakMap<PolicyRecord, Source["rules"]>();
 
-function parsed(policy: PolicyRecord): Source["rules"] {
+function* parsed(policy: PolicyRecord): Steps<Source["rules"]> {
+  yield;
   try {
-    if (!parses.has(policy)) parses.set(policy, parseRules(policy.rules));
+    return yield* parseRules(policy.rules);
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
-    parses.set(policy, undefined);
+    return undefined;
   }
-  return parses.get(policy);
 }

@@ -1,4 +1,5 @@
 /** Finds the rule for a name among the merged rules of one resource, without allocating. */
+import { type Steps, visitAll } from "../types/steps.ts";
 import type { Action, Rule } from "./access.ts";
 
 /** "write" includes "list", which includes "read". */
@@ -14,18 +15,26 @@ interface Prefix {
 }
 
 export class RuleIndex {
+  static readonly #empty = new RuleIndex([]);
   readonly #rules: readonly Rule[];
   readonly #exact = new Map<string, Rule>();
   readonly #prefixes: Prefix[] = [];
   readonly #refusing: Partial<Record<Action, readonly Rule[]>> = {};
+  readonly #permitting: Partial<Record<Action, readonly Rule[]>> = {};
+
+  private constructor(rules: readonly Rule[]) {
+    this.#rules = rules;
+  }
 
   /** `rules` are ordered by name, as `<` compares. */
-  constructor(rules: readonly Rule[]) {
-    this.#rules = rules;
-    for (const rule of rules) {
-      if (rule.isPrefix) this.#prefixes.push({ name: rule.name, rule, parent: enclosing(this.#prefixes.at(-1), rule.name) });
-      else this.#exact.set(rule.name, rule);
-    }
+  static *of(rules: readonly Rule[]): Steps<RuleIndex> {
+    if (rules.length === 0) return RuleIndex.#empty;
+    const index = new RuleIndex(rules);
+    yield* visitAll(rules, (rule) => {
+      if (rule.isPrefix) index.#prefixes.push({ name: rule.name, rule, parent: enclosing(index.#prefixes.at(-1), rule.name) });
+      else index.#exact.set(rule.name, rule);
+    });
+    return index;
   }
 
   /** The exact rule, else the one with the longest prefix. */
@@ -36,14 +45,18 @@ export class RuleIndex {
   /** The rule that decides whether all names that begin with `prefix` are allowed. */
   ruleForAll(prefix: string, action: Action): Rule | undefined {
     this.#refusing[action] ??= this.#rules.filter((rule) => !permits(rule, action));
-    const refusing = this.#refusing[action];
-    const below = refusing[firstFrom(refusing, prefix)];
-    return below?.name.startsWith(prefix) ? below : this.#longestPrefix(prefix);
+    return firstBelow(this.#refusing[action], prefix) ?? this.#longestPrefix(prefix);
+  }
+
+  /** The first rule that permits the action, among those whose names begin with `prefix`. */
+  permittingBelow(prefix: string, action: Action): Rule | undefined {
+    this.#permitting[action] ??= this.#rules.filter((rule) => permits(rule, action));
+    return firstBelow(this.#permitting[action], prefix);
   }
 
   /** The rule that decides whether any name is allowed. */
   ruleForAny(action: Action): Rule | undefined {
-    return this.#rules.find((rule) => permits(rule, action)) ?? this.#longestPrefix("");
+    return this.permittingBelow("", action) ?? this.#longestPrefix("");
   }
 
   /** Every prefix of a name is also a prefix of the last entry that sorts before the name. */
@@ -59,6 +72,11 @@ function enclosing(start: Prefix | undefined, name: string): Prefix | undefined 
   let prefix = start;
   while (prefix !== undefined && !name.startsWith(prefix.name)) prefix = prefix.parent;
   return prefix;
+}
+
+function firstBelow(sorted: readonly Rule[], prefix: string): Rule | undefined {
+  const rule = sorted[firstFrom(sorted, prefix)];
+  return rule?.name.startsWith(prefix) ? rule : undefined;
 }
 
 /** The position of the first entry that does not sort before `name`. */

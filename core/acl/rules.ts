@@ -15,10 +15,9 @@ import { parseJsonTree } from "../hcl/json-tree.ts";
 import { describe, type HclItem, type HclNode, parseHclFile } from "../hcl/parser.ts";
 import type { HclPosition, HclToken } from "../hcl/scanner.ts";
 import { AgentError } from "../types/errors.ts";
+import { type Steps, visitAll } from "../types/steps.ts";
+import { policyCharactersMax } from "../types/work-limits.ts";
 import { plainResources, type Resource, type Rule } from "./access.ts";
-
-/** A text is parsed in one turn. This is room for about five thousand rules. */
-export const rulesCharactersMax = 256 * 1024;
 
 /** The resources that are written as blocks, each with the Go type that Consul's errors print. */
 const goTypes = {
@@ -43,15 +42,16 @@ interface Block {
 }
 
 /** Returns the rules unmerged. Throws `rejected`, in Consul's words. */
-export function parseRules(text: string): readonly Rule[] {
-  const { plain, blocks } = decode(text);
+export function* parseRules(text: string): Steps<readonly Rule[]> {
+  const { plain, blocks } = yield* decode(text);
   const rules: Rule[] = [];
   for (const [resource, written] of plain) {
     if (written === "") continue;
     const level = levelOf(resource, written) ?? refuse(`Invalid ${resource} policy: ${goQuote(written)}`);
     rules.push({ resource, name: "", isPrefix: false, level });
   }
-  return rules.concat(blocks.flatMap(rulesOfBlock));
+  yield* visitAll(blocks, (block) => rules.push(...rulesOfBlock(block)));
+  return rules;
 }
 
 function rulesOfBlock(block: Block): Rule[] {
@@ -76,22 +76,25 @@ function asGoPrints({ resource, name, policy, intentions }: Block): string {
   return `&acl.${fields.join(", ")}}`;
 }
 
-function decode(text: string) {
+function* decode(text: string) {
   try {
-    if (text.length > rulesCharactersMax)
-      refuse(`longer than ${rulesCharactersMax} characters; split them into several policies`);
+    if (text.length > policyCharactersMax)
+      refuse(`longer than ${policyCharactersMax} characters; split them into several policies`);
     const root = text.trimStart().startsWith("{")
-      ? new Body(parseJsonTree(text), "root", (token) => parseJson(token.text) as string)
-      : new Body(parseHclFile(text), "root", stringOf);
-    const plain = plainResources.map((resource) => [resource, root.text(resource)] as const);
-    const blocks = (Object.keys(goTypes) as BlockResource[]).flatMap((resource) =>
-      [resource, `${resource}_prefix`].flatMap((word) =>
-        root.blocks(word).map(({ name, body }): Block => {
-          const policy = body.text("Policy");
-          return { resource, word, name, policy, intentions: resource === "service" ? body.text("Intentions") : "" };
-        }),
-      ),
-    );
+      ? yield* Body.of(yield* parseJsonTree(text), "root", (token) => parseJson(token.text) as string)
+      : yield* Body.of(yield* parseHclFile(text), "root", stringOf);
+    const plain = new Map<Resource, string>();
+    for (const resource of plainResources) plain.set(resource, yield* root.text(resource));
+    const blocks: Block[] = [];
+    for (const resource of Object.keys(goTypes) as BlockResource[]) {
+      for (const word of [resource, `${resource}_prefix`]) {
+        for (const { name, body } of yield* root.blocks(word)) {
+          const policy = yield* body.text("Policy");
+          blocks.push({ resource, word, name, policy, intentions: resource === "service" ? yield* body.text("Intentions") : "" });
+          yield;
+        }
+      }
+    }
     return { plain, blocks };
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
@@ -101,38 +104,46 @@ function decode(text: string) {
 
 const goNodeTypes = { object: "*ast.ObjectList", list: "*ast.ListType", literal: "*ast.LiteralType" } as const;
 
+type Unquote = (token: HclToken) => string;
+
 /** The items between two braces. */
 class Body {
   /** By their first key in lower case, and without that key. */
   readonly #items = new Map<string, HclItem[]>();
   readonly #path: string;
-  readonly #unquote: (token: HclToken) => string;
+  readonly #unquote: Unquote;
 
-  constructor(items: readonly HclItem[], path: string, unquote: (token: HclToken) => string) {
+  private constructor(path: string, unquote: Unquote) {
     this.#path = path;
     this.#unquote = unquote;
-    for (const { keys, value } of items) {
-      const field = this.#textOf(keys[0] as HclToken).toLowerCase();
-      const same = this.#items.get(field) ?? [];
+  }
+
+  static *of(items: readonly HclItem[], path: string, unquote: Unquote): Steps<Body> {
+    const body = new Body(path, unquote);
+    yield* visitAll(items, ({ keys, value }) => {
+      const field = body.#textOf(keys[0] as HclToken).toLowerCase();
+      const same = body.#items.get(field) ?? [];
       same.push({ keys: keys.slice(1), value });
-      this.#items.set(field, same);
-    }
+      body.#items.set(field, same);
+    });
+    return body;
   }
 
   /** The last value of the field; "" if it has none. */
-  text(field: string): string {
+  *text(field: string): Steps<string> {
     let text = "";
     for (const { keys, value } of this.#items.get(field.toLowerCase()) ?? []) {
       if (value.kind !== "literal" || value.token.kind === "BOOL" || value.token.kind === "FLOAT") {
         refuse(describe(keys[0] ?? startOf(value), `${this.#path}.${field}: unknown type for string ${goNodeTypes[value.kind]}`));
       }
       text = this.#textOf(value.token);
+      yield;
     }
     return text;
   }
 
   /** Reads both `word "name" { … }` and `word { "name" { … } }`. */
-  blocks(word: string): { readonly name: string; readonly body: Body }[] {
+  *blocks(word: string): Steps<{ readonly name: string; readonly body: Body }[]> {
     const named = (this.#items.get(word) ?? []).flatMap((item) => {
       const { keys, value } = item;
       if (keys.length > 0) return [item];
@@ -140,10 +151,13 @@ class Body {
       if (value.kind === "list" && value.nodes.length === 0) return [];
       return refuse(describe(value, `unknown slice type: ${goNodeTypes[value.kind]}`));
     });
-    return named.map((item, at) => ({
-      name: this.#textOf(item.keys[0] as HclToken),
-      body: new Body(fieldsOf(item), `${this.#path}.${word}[${at}]`, this.#unquote),
-    }));
+    const blocks = [];
+    for (const [at, item] of named.entries()) {
+      const name = this.#textOf(item.keys[0] as HclToken);
+      blocks.push({ name, body: yield* Body.of(fieldsOf(item), `${this.#path}.${word}[${at}]`, this.#unquote) });
+      yield;
+    }
+    return blocks;
   }
 
   #textOf(token: HclToken): string {

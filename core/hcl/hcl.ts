@@ -18,6 +18,7 @@
  */
 import { AgentError, messageOf } from "../types/errors.ts";
 import { setOwn } from "../go/text.ts";
+import { finish } from "../types/steps.ts";
 import { describe, type HclItem, type HclNode, parseHclFile } from "./parser.ts";
 import type { HclPosition, HclToken } from "./scanner.ts";
 import { unquoteHcl } from "./strings.ts";
@@ -39,7 +40,7 @@ export const sourceCharactersMax = 4 * 1024 * 1024;
 export function parseHcl(text: string): HclObject {
   if (text.length > sourceCharactersMax) throw refuse(`longer than ${sourceCharactersMax} characters`);
   if (text.trimStart().startsWith("{")) return jsonObject(text);
-  return decodeObject(parseHclFile(text), {}, "root", undefined);
+  return decodeObject(finish(parseHclFile(text)), {}, "root", undefined);
 }
 
 function jsonObject(text: string): HclObject {

@@ -4,11 +4,12 @@
  */
 import { parseJson } from "../go/json.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
+import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
 import { depthMax, describe, type HclItem, type HclNode } from "./parser.ts";
 import type { HclPosition, HclToken } from "./scanner.ts";
 
 /** The text of each STRING token is JSON. Throws `bad-request` with "At LINE:COLUMN: problem". */
-export function parseJsonTree(text: string): readonly HclItem[] {
+export function parseJsonTree(text: string): Steps<readonly HclItem[]> {
   return new JsonTree(text).document();
 }
 
@@ -19,36 +20,39 @@ class JsonTree {
   #word = "";
   #at: HclPosition = { line: 1, column: 1 };
   #lineStart = 0;
+  #partsRead = 0;
 
   constructor(text: string) {
     this.#text = text;
     this.#advance();
   }
 
-  document(): readonly HclItem[] {
+  *document(): Steps<readonly HclItem[]> {
     this.#expect("{");
-    const items = this.#items(0);
+    const items = yield* this.#items(0);
     if (this.#word !== "") this.#fail("expected the end of the text");
     return items;
   }
 
-  /** A list of objects stands for a repeated block. */
-  #items(depth: number): HclItem[] {
-    return this.#until("}", () => {
-      if (!this.#word.startsWith('"')) this.#fail("expected a name in quotes");
-      const keys = [this.#literal()];
-      this.#expect(":");
-      const value = this.#value(depth + 1);
-      const isRepeated = value.kind === "list" && value.nodes.length > 0 && value.nodes.every(({ kind }) => kind === "object");
-      return (isRepeated ? value.nodes : [value]).map((each) => ({ keys, value: each }));
-    }).flat();
+  *#items(depth: number): Steps<HclItem[]> {
+    return (yield* this.#until("}", () => this.#field(depth))).flat();
   }
 
-  #value(depth: number): HclNode {
+  /** A list of objects stands for a repeated block. */
+  *#field(depth: number): Steps<HclItem[]> {
+    if (!this.#word.startsWith('"')) this.#fail("expected a name in quotes");
+    const keys = [this.#literal()];
+    this.#expect(":");
+    const value = yield* this.#value(depth + 1);
+    const isRepeated = value.kind === "list" && value.nodes.length > 0 && value.nodes.every(({ kind }) => kind === "object");
+    return (isRepeated ? value.nodes : [value]).map((each) => ({ keys, value: each }));
+  }
+
+  *#value(depth: number): Steps<HclNode> {
     if (depth >= depthMax) this.#fail(`nesting is deeper than ${depthMax} levels`);
     const at = this.#at;
-    if (this.#take("{")) return { kind: "object", items: this.#items(depth), ...at };
-    if (this.#take("[")) return { kind: "list", nodes: this.#until("]", () => this.#value(depth + 1)), ...at };
+    if (this.#take("{")) return { kind: "object", items: yield* this.#items(depth), ...at };
+    if (this.#take("[")) return { kind: "list", nodes: yield* this.#until("]", () => this.#value(depth + 1)), ...at };
     return { kind: "literal", token: this.#literal(), ...at };
   }
 
@@ -65,10 +69,11 @@ class JsonTree {
     }
   }
 
-  #until<Part>(end: string, read: () => Part): Part[] {
+  *#until<Part>(end: string, read: () => Steps<Part>): Steps<Part[]> {
     const parts: Part[] = [];
     while (!this.#take(end)) {
-      parts.push(read());
+      if (++this.#partsRead % rowsBetweenPauses === 0) yield;
+      parts.push(yield* read());
       if (this.#word !== end && !this.#take(",")) this.#fail(`expected ',' or '${end}'`);
     }
     return parts;

@@ -12,6 +12,7 @@
  * list.
  */
 import { AgentError } from "../types/errors.ts";
+import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
 import { type HclPosition, HclScanner, type HclToken } from "./scanner.ts";
 
 export type HclNode =
@@ -31,7 +32,7 @@ export interface HclItem {
 export const depthMax = 200;
 
 /** Throws `AgentError("bad-request")` with "At LINE:COLUMN: problem". */
-export function parseHclFile(text: string): readonly HclItem[] {
+export function parseHclFile(text: string): Steps<readonly HclItem[]> {
   const parser = new HclParser(text.replaceAll("\r\n", "\n"));
   return parser.file();
 }
@@ -54,16 +55,18 @@ class HclParser {
   readonly #scanner: HclScanner;
   #token: HclToken = { kind: "EOF", text: "", line: 1, column: 1 };
   #again = false;
+  /** Counts the rounds of the loops over keys and lists, one of which every long text runs. */
+  #rounds = 0;
 
   constructor(text: string) {
     this.#scanner = new HclScanner(text);
   }
 
-  file(): readonly HclItem[] {
+  *file(): Steps<readonly HclItem[]> {
     const items: HclItem[] = [];
     let failure: Failure | undefined;
     try {
-      this.#items(items, false, 0);
+      yield* this.#items(items, false, 0);
     } catch (thrown) {
       if (!(thrown instanceof Stop)) throw thrown;
       failure = thrown.failure;
@@ -75,7 +78,7 @@ class HclParser {
   }
 
   /** Adds items up to the closing brace, which is not consumed, or up to the end of the text. */
-  #items(items: HclItem[], inObject: boolean, depth: number): void {
+  *#items(items: HclItem[], inObject: boolean, depth: number): Steps<void> {
     for (;;) {
       if (inObject) {
         const token = this.#scan();
@@ -83,7 +86,7 @@ class HclParser {
         if (token.kind === "RBRACE") return;
       }
       try {
-        items.push(this.#item(depth));
+        items.push(yield* this.#item(depth));
       } catch (thrown) {
         if (thrown instanceof Stop && thrown.failure.kind === "end") return;
         throw thrown;
@@ -92,15 +95,15 @@ class HclParser {
     }
   }
 
-  #item(depth: number): HclItem {
-    const keys = this.#keys();
+  *#item(depth: number): Steps<HclItem> {
+    const keys = yield* this.#keys();
     if (this.#token.kind === "ASSIGN") {
-      const value = this.#value(depth);
+      const value = yield* this.#value(depth);
       this.#lookAhead();
       return { keys, value };
     }
     if (this.#token.kind === "LBRACE") {
-      const value = this.#object(depth);
+      const value = yield* this.#object(depth);
       this.#lookAhead();
       return { keys, value };
     }
@@ -111,9 +114,10 @@ class HclParser {
    * Reads the keys of an item and the token after them. If there are keys, the caller checks that
    * token.
    */
-  #keys(): readonly HclToken[] {
+  *#keys(): Steps<readonly HclToken[]> {
     const keys: HclToken[] = [];
     for (;;) {
+      if (++this.#rounds % rowsBetweenPauses === 0) yield;
       const token = this.#scan();
       switch (token.kind) {
         case "IDENT":
@@ -144,7 +148,7 @@ class HclParser {
     }
   }
 
-  #value(depth: number): HclNode {
+  *#value(depth: number): Steps<HclNode> {
     const token = this.#scan();
     switch (token.kind) {
       case "NUMBER":
@@ -154,9 +158,9 @@ class HclParser {
       case "HEREDOC":
         return { kind: "literal", token, line: token.line, column: token.column };
       case "LBRACE":
-        return this.#object(depth);
+        return yield* this.#object(depth);
       case "LBRACK":
-        return this.#list(depth);
+        return yield* this.#list(depth);
       case "EOF":
         throw new Stop({ kind: "end" });
       default:
@@ -165,12 +169,12 @@ class HclParser {
   }
 
   /** Parses an object. The current token is its opening brace. */
-  #object(depth: number): HclNode {
+  *#object(depth: number): Steps<HclNode> {
     if (depth >= depthMax) return this.#fail(`nesting is deeper than ${depthMax} levels`);
     const { line, column } = this.#token;
     const items: HclItem[] = [];
     try {
-      this.#items(items, true, depth + 1);
+      yield* this.#items(items, true, depth + 1);
     } catch (thrown) {
       // An error at a closing brace, as in `a = }`, ends the object there. Consul drops the
       // incomplete item.
@@ -182,12 +186,13 @@ class HclParser {
   }
 
   /** Parses a list. The current token is its opening bracket. */
-  #list(depth: number): HclNode {
+  *#list(depth: number): Steps<HclNode> {
     if (depth >= depthMax) return this.#fail(`nesting is deeper than ${depthMax} levels`);
     const { line, column } = this.#token;
     const nodes: HclNode[] = [];
     let needComma = false;
     for (;;) {
+      if (++this.#rounds % rowsBetweenPauses === 0) yield;
       const token = this.#scan();
       if (needComma && token.kind !== "COMMA" && token.kind !== "RBRACK") {
         return this.#fail(`error parsing list, expected comma or list end, got: ${token.kind}`);
@@ -206,12 +211,12 @@ class HclParser {
           needComma = false;
           break;
         case "LBRACE":
-          nodes.push(this.#within(token, "object", () => this.#object(depth + 1)));
+          nodes.push(yield* this.#within(token, "object", this.#object(depth + 1)));
           needComma = true;
           break;
         case "LBRACK":
           // No comma is required after a list inside a list. Consul is equally lenient.
-          nodes.push(this.#within(token, "list", () => this.#list(depth + 1)));
+          nodes.push(yield* this.#within(token, "list", this.#list(depth + 1)));
           break;
         case "RBRACK":
           return { kind: "list", nodes, line, column };
@@ -225,9 +230,9 @@ class HclParser {
    * Reports an error inside a nested value at the position of that value, with the inner position
    * in the text.
    */
-  #within(at: HclPosition, what: string, parse: () => HclNode): HclNode {
+  *#within(at: HclPosition, what: string, parse: Steps<HclNode>): Steps<HclNode> {
     try {
-      return parse();
+      return yield* parse;
     } catch (thrown) {
       if (!(thrown instanceof Stop) || thrown.failure.kind === "end") throw thrown;
       const { position, problem } = thrown.failure;

@@ -116,6 +116,21 @@ export class Lane {
     return true;
   }
 
+  /** Like `add`, for steps that have a result or may throw. Undefined when too much is waiting. */
+  run<Result>(steps: Steps<Result>): Promise<Result> | undefined {
+    if (this.#waiting.length >= this.#waitingMax) return undefined;
+    return new Promise((resolve, reject) => {
+      function* settle(): Steps<void> {
+        try {
+          resolve(yield* steps);
+        } catch (error) {
+          reject(error);
+        }
+      }
+      this.add(settle());
+    });
+  }
+
   #work(): void {
     if (this.#turn === undefined) {
       this.#turn = new Turns(this.#clock);

@@ -14,6 +14,15 @@ export function finish<Result>(steps: Steps<Result>): Result {
 /** Rows that are looked at between two pauses, where each takes a microsecond or so. */
 export const rowsBetweenPauses = 256;
 
+/** Calls `visit` for each item, where one call takes a microsecond or so. */
+export function* visitAll<Item>(items: Iterable<Item>, visit: (item: Item) => void): Steps<void> {
+  let visited = 0;
+  for (const item of items) {
+    visit(item);
+    if (++visited % rowsBetweenPauses === 0) yield;
+  }
+}
+
 /** The items that `matches` selects. Pauses after each, because one test may take milliseconds. */
 export function* filtered<Item>(items: readonly Item[], matches: (item: Item) => boolean): Steps<Item[]> {
   const found: Item[] = [];

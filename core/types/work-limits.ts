@@ -66,6 +66,18 @@ export const shortFilter: StepLimits = { steps: 8_000_000, stepsAtOnce };
 /** For the filters of a user event, which every agent applies to each of its services. */
 export const eventFilter: StepLimits = { steps: 4_000_000, stepsAtOnce };
 
+// ---- The rules of ACLs, in characters. A rule has about fifty.
+
+export const policyCharactersMax = 256 * 1024;
+/** All policies and identities of a token and its roles. About a second, in turns. */
+export const tokenCharactersMax = 4 * 1024 * 1024;
+/** An identity or a templated policy counts as a text of this length. */
+export const identityCharacters = 256;
+/** The rules of a token up to this size are compiled without a pause. */
+export const shortRulesCharactersMax = 4096;
+/** Different sets of longer rules that wait to be compiled. */
+export const compilationsMax = 4096;
+
 // ---- Entries of the log. Numbers alone bound them, never time or memory, because every server and
 // every replay must come to the same result.
 

@@ -3,6 +3,7 @@ import { after, before } from "node:test";
 import { questionOf } from "../../core/acl/questions.ts";
 import { parseRules } from "../../core/acl/rules.ts";
 import { messageOf } from "../../core/types/errors.ts";
+import { finish } from "../../core/types/steps.ts";
 import { callerWith, grantsWith } from "../support/acl-grants.ts";
 import { damaged, permissions, policyTexts } from "../support/acl-rules.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -46,7 +47,7 @@ const oddTexts = [
 
 function faultOf(text: string): string | undefined {
   try {
-    parseRules(text);
+    finish(parseRules(text));
     return undefined;
   } catch (error) {
     return messageOf(error);

@@ -4,6 +4,7 @@ import type { Caller } from "../../core/acl/acl.ts";
 import { accessOf } from "../../core/acl/compile.ts";
 import { rulesOf } from "../../core/acl/grants.ts";
 import type { AclFields, Grants } from "../../core/catalog/acl-records.ts";
+import { finish } from "../../core/types/steps.ts";
 import { linksTo, tokenOf } from "./acl-records.ts";
 
 const indexes = { createIndex: 1, modifyIndex: 1 };
@@ -28,5 +29,9 @@ export function grantsWith(texts: readonly string[], more: Partial<AclFields<"to
 
 /** The caller in the datacenter "dc1". */
 export function callerWith(grants: Grants, defaultPolicy: "allow" | "deny" = "deny"): Caller {
-  return { accessor: grants.token.id, grants, access: accessOf(webCrypto, rulesOf(grants, "dc1"), defaultPolicy) };
+  return {
+    accessor: grants.token.id,
+    grants,
+    access: finish(accessOf(webCrypto, finish(rulesOf(grants, "dc1")), defaultPolicy)),
+  };
 }

@@ -10,6 +10,7 @@ import { refused } from "../../endpoints/method.ts";
 import { formatDuration } from "../../go/duration.ts";
 import { goQuote } from "../../go/text.ts";
 import { uuid } from "../../ports/mod.ts";
+import { inTurns } from "../../time/turns.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { Logins } from "../login/login.ts";
 import { builtInPolicies, find, type Ground, hashed } from "./records.ts";
@@ -28,7 +29,7 @@ export async function checkedDraft(ground: DraftGround, draft: AclDraft): Promis
     case "tokens":
       return { table: draft.table, record: checkedToken(ground, draft) };
     case "policies":
-      return { table: draft.table, record: checkedPolicy(ground, draft.record) };
+      return { table: draft.table, record: await checkedPolicy(ground, draft.record) };
     case "roles":
       return { table: draft.table, record: checkedRole(ground, draft.record) };
     case "authMethods":
@@ -40,7 +41,7 @@ export async function checkedDraft(ground: DraftGround, draft: AclDraft): Promis
   }
 }
 
-function checkedPolicy(ground: Ground, given: AclFields<"policies">): AclFields<"policies"> {
+async function checkedPolicy(ground: Ground, given: AclFields<"policies">): Promise<AclFields<"policies">> {
   checkName("Policy", given.name);
   const before = replacedBy(ground, "policies", "Policy", given);
   const builtIn = builtInPolicies.get(given.id);
@@ -52,7 +53,7 @@ function checkedPolicy(ground: Ground, given: AclFields<"policies">): AclFields<
     if (given.rules !== before?.rules)
       throw refused(`Changing the Rules for the builtin ${builtIn.name} policy is not permitted`);
   }
-  parseRules(given.rules);
+  await inTurns(ground.clock, parseRules(given.rules));
   return hashed(ground.crypto, { ...given, id: before?.id ?? uuid(ground.crypto) });
 }
 

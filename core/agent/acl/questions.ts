@@ -41,7 +41,7 @@ export async function answer(ground: QuestionGround, question: AclQuestion, secr
   const subject = isOwn ? caller : await callerByAccessor(ground, accessor, secret);
   switch (question.kind) {
     case "explain":
-      return new Advice(subject, ground.config.datacenter).explain(question.permission);
+      return inTurns(ground.clock, (await adviceAbout(ground, subject)).explain(question.permission));
     case "suggest":
       return suggest(ground, subject, question, secret);
     case "denials":
@@ -51,6 +51,10 @@ export async function answer(ground: QuestionGround, question: AclQuestion, secr
   }
 }
 
+function adviceAbout({ clock, config }: QuestionGround, subject: Caller): Promise<Advice> {
+  return inTurns(clock, Advice.about(subject, config.datacenter));
+}
+
 /** Asks all servers, because each one remembers only the requests that it has denied itself. */
 async function suggest(
   ground: QuestionGround,
@@ -58,12 +62,12 @@ async function suggest(
   { denied }: AclRequestOf<"suggest">,
   secret: string,
 ): Promise<Suggestion> {
-  const { nodeId, group, calls, denials, clock, config } = ground;
+  const { nodeId, group, calls, denials, clock } = ground;
   const call = aclCall({ kind: "denials", accessor: subject.accessor }, secret);
   const others = group.servers().filter(({ id }) => id !== nodeId);
   const answers = await Promise.all(others.map(({ id }) => calls.at(id, call, denialsTimeout, secret).catch(() => undefined)));
   const all = [...denied, ...denials.of(subject.accessor), ...answers.flatMap((permissions) => permissions ?? [])];
-  const suggestion = await inTurns(clock, new Advice(subject, config.datacenter).suggest(all));
+  const suggestion = await inTurns(clock, (await adviceAbout(ground, subject)).suggest(all));
   const silent = others.filter((_, at) => answers[at] === undefined);
   const gaps = silent.map(({ address }) => `The server at ${address} did not answer, so its denials are missing.`);
   return { ...suggestion, Notes: [...suggestion.Notes, ...gaps] };

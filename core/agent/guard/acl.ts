@@ -8,6 +8,7 @@ import type { AclApi, AgentTokensApi } from "../../api/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
 import type { Millis } from "../../types/ids.ts";
+import { finish } from "../../types/steps.ts";
 import { type Resolver, secretOrAnonymous } from "./resolver.ts";
 import { isSameSecret } from "./secret-map.ts";
 
@@ -41,7 +42,7 @@ export function agentAcl(acl: AclApi, { clock, crypto, config, tokens }: AgentAc
     { resource: "agent", name: config.nodeName, isPrefix: false, level: "write" },
     { resource: "node", name: "", isPrefix: true, level: "read" },
   ];
-  const access = accessOf(crypto, rules, "deny");
+  const access = finish(accessOf(crypto, rules, "deny"));
   const recovery: Caller = { accessor: `agent-recovery:${config.nodeName}`, access, grants: undefined };
   return {
     demand: acl.demand,

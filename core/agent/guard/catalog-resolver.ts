@@ -3,14 +3,14 @@ import { anonymous, type Caller } from "../../acl/acl.ts";
 import { unknownToken } from "../../acl/denial.ts";
 import { hashSecret } from "../../acl/secrets.ts";
 import type { Consistency } from "../../api/store.ts";
+import type { Grants } from "../../catalog/acl-records.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { type Follower, topics } from "../../catalog/watch.ts";
-import type { Clock } from "../../ports/clock.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import { CallerWatches } from "./caller-watches.ts";
 import { Callers, type CallersOptions, hasExpired } from "./callers.ts";
-import type { Resolver } from "./resolver.ts";
+import { attemptsMax, type Resolver, rightsKeepChanging } from "./resolver.ts";
 import { SecretMap } from "./secret-map.ts";
 
 /** Stands for a secret that the reader may not see. It is nobody's secret. */
@@ -28,7 +28,6 @@ export interface FreshCatalog {
 }
 
 export interface CatalogResolverOptions extends CallersOptions {
-  readonly clock: Clock;
   readonly catalog: Pick<Catalog, "evaluate" | "watches">;
   readonly store: FreshCatalog;
 }
@@ -61,7 +60,8 @@ export class CatalogResolver implements Resolver {
     if (consistency === undefined) return this.#resolveForAgent(secret, cancel);
     await store.fresh(consistency, cancel);
     // The token may be newer than a stale catalog.
-    if (consistency === "stale" && store.hasLeader() && this.#find(secret) === undefined) await store.fresh("default", cancel);
+    if (consistency === "stale" && store.hasLeader() && (this.#find(secret) ?? this.#grantsOf(secret)) === undefined)
+      await store.fresh("default", cancel);
     return this.#require(secret);
   }
 
@@ -94,12 +94,19 @@ export class CatalogResolver implements Resolver {
     return current?.accessor === accessor && current.access.id === access.id;
   }
 
-  #require(secret: string): Caller {
-    const caller = this.#find(secret);
-    if (caller === undefined) throw unknownToken();
-    return caller;
+  /** Reads the catalog again after compiling, because the token may have been revoked meanwhile. */
+  async #require(secret: string): Promise<Caller> {
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const caller = this.#find(secret);
+      if (caller !== undefined) return caller;
+      const grants = this.#grantsOf(secret);
+      if (grants === undefined || hasExpired(grants.token, this.#options.clock)) throw unknownToken();
+      await this.#callers.of(grants);
+    }
+    throw rightsKeepChanging();
   }
 
+  /** Also undefined while long rules are not compiled. */
   #find(secret: string): Caller | undefined {
     if (this.#follower.changed) {
       this.#follower.close();
@@ -110,15 +117,19 @@ export class CatalogResolver implements Resolver {
     return hasExpired(caller?.grants?.token, this.#options.clock) ? undefined : caller;
   }
 
-  #load(secret: string): Caller | undefined {
-    const { catalog, crypto, config } = this.#options;
+  #grantsOf(secret: string): Grants | undefined {
+    const { catalog, crypto } = this.#options;
     if (secret === hiddenSecret) return undefined;
-    const { answer: grants } = catalog.evaluate({ kind: "aclGrants", by: "secretHash", value: hashSecret(crypto, secret) });
+    return catalog.evaluate({ kind: "aclGrants", by: "secretHash", value: hashSecret(crypto, secret) }).answer;
+  }
+
+  #load(secret: string): Caller | undefined {
+    const { config } = this.#options;
+    const grants = this.#grantsOf(secret);
     // The anonymous token is missing until the first leader has made it.
     if (grants === undefined && secret !== anonymous.secret) return undefined;
-    const caller = grants === undefined ? this.#callers.withoutRules(config.acl.defaultPolicy) : this.#callers.of(grants);
-    // The given text may be a slice that keeps a whole request in memory.
-    this.#known.set(grants?.token.secret ?? anonymous.secret, caller);
+    const caller = grants === undefined ? this.#callers.withoutRules(config.acl.defaultPolicy) : this.#callers.now(grants);
+    if (caller !== undefined) this.#known.set(secret, caller);
     return caller;
   }
 }

@@ -31,19 +31,15 @@ import type { Command, CommandResult } from "../../catalog/commands.ts";
 import type { Answers, Query, QueryKind, QueryOf } from "../../catalog/queries.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { Admitted } from "./admitted.ts";
 import type { FreshCatalog } from "./catalog-resolver.ts";
 import { onlyForServers } from "./commands.ts";
 import { tokenForElsewhere } from "../../api/elsewhere.ts";
 import { mayAsk, seesAll, type Terms, termsOf } from "./queries.ts";
-import { type Resolver, secretOrAnonymous } from "./resolver.ts";
+import { attemptsMax, type Resolver, rightsKeepChanging, secretOrAnonymous } from "./resolver.ts";
 import { Views, type ViewsOptions } from "./view.ts";
 import { GuardedWrites, type GuardedWritesOptions } from "./writes.ts";
-
-/** How often an answer is made again because the caller's rights have changed meanwhile. */
-const attemptsMax = 8;
 
 type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer: Answers[Kind] };
 
@@ -119,9 +115,16 @@ export class GuardedStore implements StoreApi {
     return storeKey === undefined ? undefined : this.#store.sharedNow<Rendered>(storeKey, consistency);
   }
 
-  async write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
-    if (this.#isElsewhere(options)) return this.#store.write(command, await this.#leaving(options));
-    return await this.#writes.write(this.#writerNow(options) ?? (await this.#writer(options)), command, options);
+  /** Adds no promise to the store's own if the caller is known. */
+  write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
+    if (this.#isElsewhere(options)) return this.#leaving(options).then((leaving) => this.#store.write(command, leaving));
+    const known = this.#writerNow(options);
+    if (known === undefined) return this.#writer(options).then((caller) => this.#writes.write(caller, command, options));
+    try {
+      return Promise.resolve(this.#writes.write(known, command, options));
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /** Rejects as `write` would, but writes nothing. For commands that are collected first. */
@@ -158,7 +161,7 @@ export class GuardedStore implements StoreApi {
       caller = this.#resolver.resolveNow(secret, "stale") ?? (await this.#resolver.resolve(secret, cancel, "stale"));
       if (made !== undefined && caller.access.id === rights) return made;
     }
-    throw new AgentError("rate-limited", { message: "Cannot answer: the rights of the token keep changing. Try again" });
+    throw rightsKeepChanging();
   }
 
   /** Resolves with undefined as soon as the caller's rights change. */

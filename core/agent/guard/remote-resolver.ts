@@ -11,7 +11,7 @@ import { anonymous, type Caller } from "../../acl/acl.ts";
 import { unknownToken } from "../../acl/denial.ts";
 import { hashSecret } from "../../acl/secrets.ts";
 import type { Grants, PolicyRecord } from "../../catalog/acl-records.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Timer } from "../../ports/clock.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
 import { inTime } from "../../time/in-time.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
@@ -21,7 +21,7 @@ import { CallerWatches } from "./caller-watches.ts";
 import { Callers, type CallersOptions, hasExpired } from "./callers.ts";
 import { hiddenSecret } from "./catalog-resolver.ts";
 import type { Resolver } from "./resolver.ts";
-import { SecretMap } from "./secret-map.ts";
+import { SecretMap, secretCharactersMax } from "./secret-map.ts";
 
 const knownMax = 8192;
 const policiesMax = 4096;
@@ -32,12 +32,9 @@ const unknownTtlMax: Millis = 1000;
 const lookupsMax = 512;
 /** Longer than servers hold a call during an election by default. */
 const lookupTimeout: Millis = 10_000;
-/** A secret that is too long for a call must not look like an outage. */
-const secretCharactersMax = 1024;
 const watchPeriod: Millis = 1000;
 
 export interface RemoteResolverOptions extends CallersOptions {
-  readonly clock: Clock;
   /** Resolves with undefined if the secret belongs to no token that is valid in this datacenter. */
   readonly fetch: (secret: string) => Promise<Grants | undefined>;
 }
@@ -109,6 +106,7 @@ export class RemoteResolver implements Resolver {
 
   async #lookUp(secret: string): Promise<Caller> {
     const { clock, crypto } = this.#options;
+    // A secret that is too long for a call must not look like an outage.
     if (secret === hiddenSecret || secret.length > secretCharactersMax) throw unknownToken();
     const hash = hashSecret(crypto, secret);
     const running = this.#lookups.get(hash);
@@ -138,7 +136,11 @@ export class RemoteResolver implements Resolver {
       return this.#withoutToken(secret);
     }
     const { token, roles, policies } = grants;
-    const caller = this.#callers.of({ token, roles, policies: policies.map((policy) => this.#shared(policy)) });
+    const shared = { token, roles, policies: policies.map((policy) => this.#shared(policy)) };
+    const compiled = this.#callers.now(shared);
+    // The old rights must not go on while the new ones are compiled, or if that fails.
+    if (compiled === undefined) this.#forget(secret);
+    const caller = compiled ?? (await this.#callers.of(shared));
     const ttl = Math.min(tokenTtl, policies.length > 0 ? policyTtl : tokenTtl, roles.length > 0 ? roleTtl : tokenTtl);
     this.#replace(token.secret, { caller, ttl, freshUntil: asked + ttl });
     return caller;

@@ -3,6 +3,7 @@ import { anonymous, type Caller } from "../../acl/acl.ts";
 import type { AclApi } from "../../api/acl.ts";
 import type { Consistency } from "../../api/store.ts";
 import type { Cancel } from "../../types/cancel.ts";
+import { AgentError } from "../../types/errors.ts";
 
 /**
  * Knows neither the agent's default token nor its recovery token. A request of the store gives its
@@ -18,4 +19,11 @@ export interface Resolver {
 
 export function secretOrAnonymous(secret: string | undefined): string {
   return secret === undefined || secret === "" ? anonymous.secret : secret;
+}
+
+/** How often work is done again because the caller's rights have changed meanwhile. */
+export const attemptsMax = 8;
+
+export function rightsKeepChanging(): AgentError {
+  return new AgentError("rate-limited", { message: "Cannot answer: the rights of the token keep changing. Try again" });
 }

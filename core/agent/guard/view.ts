@@ -6,8 +6,6 @@
  */
 import type { Access } from "../../acl/access.ts";
 import { anonymous, type Caller } from "../../acl/acl.ts";
-import { mergeRules } from "../../acl/compile.ts";
-import { rulesOf } from "../../acl/grants.ts";
 import { readKey } from "../../api/read-key.ts";
 import type { CatalogView } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
@@ -69,7 +67,6 @@ export class View implements CatalogView, Visibility {
   readonly #access: Access;
   readonly #shown: Shown;
   readonly #options: ViewsOptions;
-  #keyNames: readonly string[] | undefined;
 
   constructor(keyPrefix: string, caller: Caller, shown: Shown, options: ViewsOptions) {
     this.keyPrefix = keyPrefix;
@@ -89,11 +86,7 @@ export class View implements CatalogView, Visibility {
   }
 
   #hasRuleBelow(prefix: string): boolean {
-    const { grants } = this.#caller;
-    this.#keyNames ??= mergeRules(grants === undefined ? [] : rulesOf(grants, this.#options.config.datacenter))
-      .filter(({ resource, level }) => resource === "key" && level !== "deny")
-      .map(({ name }) => name);
-    return this.#keyNames.some((name) => name.startsWith(prefix));
+    return this.#access.hasRuleBelow("key", "read", prefix);
   }
 
   evaluate<Kind extends QueryKind>(asked: QueryOf<Kind>): Evaluation<Answers[Kind]> {

@@ -8,19 +8,21 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
-const adviceFor = (...texts: string[]) => new Advice(callerWith(grantsWith(texts)), "dc1");
+const adviceFor = (...texts: string[]) => finish(Advice.about(callerWith(grantsWith(texts)), "dc1"));
 const key = (action: Permission["action"], name: string): Permission => ({ resource: "key", action, name });
 
 describe("an explanation", () => {
   it("names the denial that an added rule would not overcome", () => {
-    const { Sources, Notes } = adviceFor('key "a" { policy = "write" }', 'key "a" { policy = "deny" }').explain(key("read", "a"));
+    const { Sources, Notes } = finish(
+      adviceFor('key "a" { policy = "write" }', 'key "a" { policy = "deny" }').explain(key("read", "a")),
+    );
     assert.deepEqual(Sources, [{ Kind: "policy", Name: "p1", Role: "" }]);
     assert.match(Notes.join(), /^Remove key "a" \{ policy = "deny" \} from policy "p1" first/);
   });
 
   it("names the rule inside a tree that keeps it from being deleted", () => {
     const advice = adviceFor('key_prefix "a/" { policy = "write" } key "a/b" { policy = "read" }');
-    assert.equal(advice.explain(key("write-prefix", "a/")).Rule, 'key "a/b" { policy = "read" }');
+    assert.equal(finish(advice.explain(key("write-prefix", "a/"))).Rule, 'key "a/b" { policy = "read" }');
   });
 
   it("names the rule that protects another spelling of a service", () => {
@@ -32,15 +34,15 @@ describe("an explanation", () => {
 
   it("traces a right to intentions back to the rule of the service", () => {
     const rule = 'service_prefix "" { policy = "write" }';
-    const { Rule, WouldAllow } = adviceFor(rule).explain({ resource: "intention", action: "write", name: "web" });
+    const { Rule, WouldAllow } = finish(adviceFor(rule).explain({ resource: "intention", action: "write", name: "web" }));
     assert.deepEqual([Rule, WouldAllow], [rule, 'service "web" { policy = "write" intentions = "write" }']);
   });
 
   it("points at an identity for another datacenter, and at a broken policy", () => {
     const caller = callerWith(grantsWith([], { nodeIdentities: [{ node: "n1", datacenter: "dc2" }] }));
-    const { Notes } = new Advice(caller, "dc1").explain({ resource: "node", action: "write", name: "n1" });
+    const { Notes } = finish(finish(Advice.about(caller, "dc1")).explain({ resource: "node", action: "write", name: "n1" }));
     assert.deepEqual(Notes, ['The node identity "n1" has a rule for this, but counts only in dc2.']);
-    assert.match(adviceFor("{").explain(key("read", "a")).Reason, /policy "p0" cannot be parsed/);
+    assert.match(finish(adviceFor("{").explain(key("read", "a"))).Reason, /policy "p0" cannot be parsed/);
   });
 });
 
@@ -51,7 +53,7 @@ describe("a suggestion", () => {
     fc.assert(
       fc.property(policyTexts, wishes, fc.constantFrom("allow", "deny"), ({ hcl }, denied, defaultPolicy) => {
         const before = callerWith(grantsWith([hcl]), defaultPolicy);
-        const { Rules, Notes } = finish(new Advice(before, "dc1").suggest(denied));
+        const { Rules, Notes } = finish(finish(Advice.about(before, "dc1")).suggest(denied));
         const { access } = callerWith(grantsWith([hcl, Rules]), defaultPolicy);
         const wanted = [...denied, ...permissions.filter((permission) => before.access.decide(permission).isAllowed)];
         const lacking = wanted.filter((permission) => !access.decide(permission).isAllowed);

@@ -1,8 +1,10 @@
 /** tests/interop/acl-rules.test.ts compares errors and decisions with those of the real Consul. */
 import { rulesText } from "../../../core/acl/rule-text.ts";
-import { parseRules, rulesCharactersMax } from "../../../core/acl/rules.ts";
+import { parseRules } from "../../../core/acl/rules.ts";
 import { templateFault } from "../../../core/acl/templates.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import { finish } from "../../../core/types/steps.ts";
+import { policyCharactersMax } from "../../../core/types/work-limits.ts";
 import { callerWith, grantsWith } from "../../support/acl-grants.ts";
 import { damaged, permissions, policyTexts } from "../../support/acl-rules.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -25,7 +27,7 @@ describe("the rules of a policy", () => {
     const texts = policyTexts.chain(({ hcl, json }) => fc.constantFrom(hcl, json));
     const survives = (text: string): boolean => {
       try {
-        return Array.isArray(parseRules(text));
+        return Array.isArray(finish(parseRules(text)));
       } catch (error) {
         return error instanceof AgentError && error.code === "rejected";
       }
@@ -34,10 +36,10 @@ describe("the rules of a policy", () => {
   });
 
   it("are rejected if their JSON is broken, too deep or too long", () => {
-    assert.throws(() => parseRules('{"acl":"read"\n "key":{"a":{"policy":"deny"}}}'), /At 2:2: expected ',' or '}'/);
-    assert.throws(() => parseRules('{"key":'), /Failed to parse ACL rules: At 1:8/);
-    assert.throws(() => parseRules(`{"a":${"[".repeat(100_000)}`), /nesting is deeper/);
-    assert.throws(() => parseRules(" ".repeat(rulesCharactersMax + 1)), /split them into several policies/);
+    assert.throws(() => finish(parseRules('{"acl":"read"\n "key":{"a":{"policy":"deny"}}}')), /At 2:2: expected ',' or '}'/);
+    assert.throws(() => finish(parseRules('{"key":')), /Failed to parse ACL rules: At 1:8/);
+    assert.throws(() => finish(parseRules(`{"a":${"[".repeat(100_000)}`)), /nesting is deeper/);
+    assert.throws(() => finish(parseRules(" ".repeat(policyCharactersMax + 1))), /split them into several policies/);
   });
 
   it("are written so that no name can add a rule", () => {
@@ -45,7 +47,7 @@ describe("the rules of a policy", () => {
     fc.assert(
       fc.property(fc.string({ unit }), (name) => {
         const rules = [{ resource: "key", name, isPrefix: false, level: "read" }] as const;
-        assert.deepEqual(parseRules(rulesText(rules)), rules);
+        assert.deepEqual(finish(parseRules(rulesText(rules))), rules);
       }),
     );
   });
@@ -55,7 +57,7 @@ describe("an Access", () => {
   it("follows the exact rule, else the longest prefix, and the strongest of equals", () => {
     fc.assert(
       fc.property(policyTexts, fc.string({ unit: fc.constantFrom("a", "b", "c"), maxLength: 4 }), ({ hcl }, name) => {
-        const ranked = parseRules(hcl)
+        const ranked = finish(parseRules(hcl))
           .filter((rule) => rule.resource === "key" && (rule.isPrefix ? name.startsWith(rule.name) : name === rule.name))
           .map((rule) => ({
             rule,

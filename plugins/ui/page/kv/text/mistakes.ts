@@ -3,6 +3,7 @@ import { parseEvents, YAMLException } from "js-yaml";
 import { printParseErrorCode, visit } from "jsonc-parser";
 import { parseHclFile } from "../../../../../core/hcl/parser.ts";
 import { messageOf } from "../../../../../core/types/errors.ts";
+import { finish } from "../../../../../core/types/steps.ts";
 import type { Format } from "./text.ts";
 
 /** Lines and columns count from 1. */
@@ -17,7 +18,7 @@ export function firstMistake(text: string, format: Format): Mistake | undefined 
   try {
     if (format === "JSON") return jsonMistake(text);
     if (format === "YAML") parseEvents(text, {});
-    else parseHclFile(text);
+    else finish(parseHclFile(text));
     return undefined;
   } catch (error) {
     if (error instanceof YAMLException && error.mark)
