@@ -164,7 +164,8 @@ const objects: Readonly<Record<string, Shape>> = {
   },
 };
 
-const key: readonly Test[] = [text, bytes, wide, whole, optional(text), whole, whole, optional(time), optional(text)];
+const author: Test = (value) => value === true || text(value);
+const key: readonly Test[] = [text, bytes, wide, whole, optional(text), whole, whole, optional(time), optional(author)];
 
 /** For each table whose rows are lists, the type of each item. */
 const lists: Readonly<Record<string, readonly Test[]>> = {

@@ -188,13 +188,13 @@ describe("the guard", () => {
     await rig.guard.write({ ...set("a/1", "2"), author: "forged" } as Command, asT);
     await rig.guard.write(txn(kvOp("delete", "a/1")), { token: "u" });
     rig.apply(set("a/1", "3"));
-    await rig.guard.write(set("a/1", "4"), asT);
+    for (const value of ["4", "5", "6"]) await rig.guard.write(set("a/1", value), asT);
     const copy = new Catalog();
     const restore = copy.restore();
     for (const chunk of rig.catalog.snapshot()) restore.push(chunk);
     restore.finish();
     const authors = copy.evaluate({ kind: "kvHistory", key: "a/1" }).answer.map(({ author }) => author);
-    assert.deepEqual(authors, ["id-t", undefined, "x".repeat(127), "id-t", undefined]);
+    assert.deepEqual(authors, ["id-t", "id-t", "id-t", undefined, "x".repeat(127), "id-t", undefined]);
   });
 });
 
