@@ -17,6 +17,8 @@ const rules = `
   service "few" { policy = "read" }
   service "many" { policy = "read" }`;
 const warmUpSeconds = 2;
+/** Writes run so many times longer. In a short run, one snapshot more or less decides the result. */
+const writesFactor = 3;
 
 export async function* acl(terms: Terms): AsyncGenerator<Figure> {
   const tokens = ["master", "agent", "default"].map((kind) => `${kind} = "${managementSecret}"`).join(" ");
@@ -34,16 +36,16 @@ export async function* acl(terms: Terms): AsyncGenerator<Figure> {
     (await load({ port: agent.ports.http, send, seconds, ...(agent === guarded && { token }) })).requests;
   const dns = async ({ ports }: RunningAgent, seconds: number) =>
     (await answers(ports.dns, "few.service.consul A", seconds)).count;
-  for (const [name, run] of [
+  for (const [name, run, factor = 1] of [
     ["KV get", http("/v1/kv/bench")],
     ["health of 3 instances", http("/v1/health/service/few?passing")],
     ["health of 97 instances", http("/v1/health/service/many?passing")],
     ["DNS: 3 instances, A", dns],
-    ["KV put", http("put")],
-    ["catalog registration", http("register")],
+    ["KV put", http("put"), writesFactor],
+    ["catalog registration", http("register"), writesFactor],
   ] as const) {
-    await alternating(both, warmUpSeconds, run);
-    const [on, off] = await alternating(both, terms.seconds, run);
+    await alternating(both, factor * warmUpSeconds, run);
+    const [on, off] = await alternating(both, factor * terms.seconds, run);
     yield { name: `with ACLs: ${name}`, unit: "/s", value: 1000 * on.rate };
     yield { name: `with ACLs: ${name}, loss`, unit: "%", value: 100 * (1 - on.rate / off.rate) };
     // Other programs on the machine disturb this figure less.
