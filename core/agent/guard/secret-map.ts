@@ -51,7 +51,7 @@ export class SecretMap<Value> {
     this.#entries.clear();
   }
 
-  /** Fills `words`. Returns their fingerprint, in the 30 bits that engines keep without allocation. */
+  /** Fills `words`. Their fingerprint has the 30 bits that engines keep without allocation. */
   #read(secret: string): number {
     const { length } = secret;
     let hash = this.#seed | 0;

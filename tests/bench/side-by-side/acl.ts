@@ -17,7 +17,7 @@ const rules = `
   service "few" { policy = "read" }
   service "many" { policy = "read" }`;
 const warmUpSeconds = 2;
-/** Writes run so many times longer. In a short run, one snapshot more or less decides the result. */
+/** Writes run so many times longer. One snapshot more or less would decide a short run. */
 const writesFactor = 3;
 
 export async function* acl(terms: Terms): AsyncGenerator<Figure> {
