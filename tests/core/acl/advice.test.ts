@@ -27,7 +27,7 @@ describe("an explanation", () => {
 
   it("names the rule that protects another spelling of a service", () => {
     const advice = adviceFor('service_prefix "" { policy = "write" } service "Db" { policy = "read" }');
-    const { Rule, Reason } = advice.explain({ resource: "service", action: "write", name: "dB" });
+    const { Rule, Reason } = finish(advice.explain({ resource: "service", action: "write", name: "dB" }));
     assert.equal(Rule, 'service "Db" { policy = "read" }');
     assert.match(Reason, /another spelling/);
   });
