@@ -5,6 +5,7 @@
 import type { Permission } from "../acl/access.ts";
 import type { Caller } from "../acl/acl.ts";
 import { permissionsForService } from "../acl/services.ts";
+import { reservedFor } from "../catalog/check-ids.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../definitions/definitions.ts";
 import type { AgentApi } from "./agent.ts";
 import { type Permit, unknownId } from "./local.ts";
@@ -62,9 +63,8 @@ function toWriteOwner(holder: Holder, serviceId: string): Permission {
   return holder.local.services.has(serviceId) ? servicePermission(holder, "write", serviceId) : nodePermission(holder, "write");
 }
 
-/** A stranger's check under the ID of a maintenance would keep that maintenance from beginning. */
 function toTakeCheckId(holder: Holder, id: string): readonly Permission[] {
   if (holder.local.checks.has(id)) return [checkPermission(holder, "write", id)];
-  const maintenance = /^_(?:node_maintenance|service_maintenance:(.*))$/s.exec(id);
-  return maintenance === null ? [] : [toWriteOwner(holder, maintenance[1] ?? "")];
+  const owner = reservedFor(id);
+  return owner === undefined ? [] : [toWriteOwner(holder, owner)];
 }

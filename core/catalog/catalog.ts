@@ -23,8 +23,8 @@
  * The files of this folder: catalog (applying commands), nodes, services, checks, sessions, kv,
  * txn, coordinates, autopilot, invites, acl, connect-ca (commands), evaluate* (queries), filter*
  * (expressions), watch (waiting for changes), snapshot (the state as bytes), restoring (an
- * operator's snapshot that arrives through the log), changes (the memory of the past). Tests:
- * tests/core/catalog, tests/cases/catalog.
+ * operator's snapshot that arrives through the log), changes (the memory of the past), sight,
+ * premises, departures (for ACLs). Tests: tests/core/catalog, tests/cases/catalog.
  */
 import type { Invite } from "../invites/invites.ts";
 import { AgentError, assert, unreachable } from "../types/errors.ts";
@@ -34,6 +34,7 @@ import { setAutopilot } from "./autopilot.ts";
 import type { Retention } from "./changes.ts";
 import type { Command, CommandResult, RestoreCommand } from "./commands.ts";
 import { updateCoordinates } from "./coordinates.ts";
+import type { Departures } from "./departures.ts";
 import { evaluate } from "./evaluate.ts";
 import { evaluateLong, isLong } from "./evaluate-long.ts";
 import { refusalOf } from "./excess.ts";
@@ -46,6 +47,7 @@ import type { AutopilotRecord, CaRecord } from "./records.ts";
 import { Refusal } from "./refusal.ts";
 import { remember, takeOffice } from "./remember.ts";
 import { preludeTo } from "./prelude.ts";
+import { premisesHold } from "./premises.ts";
 import { createSession, endSession } from "./sessions.ts";
 import { Restoring } from "./restoring.ts";
 import { type CatalogSnapshot, SnapshotReader, stateHash, takeSnapshot } from "./snapshot.ts";
@@ -70,6 +72,11 @@ const sweptPerCommand = 1000;
 const done: CommandResult = { kind: "done" };
 const took: CommandResult = { kind: "took", effect: true };
 const tookNot: CommandResult = { kind: "took", effect: false };
+const outdated: CommandResult = {
+  kind: "rejected",
+  message: "Cannot write: others keep replacing the same nodes, services or checks. Try again",
+  isOutdated: true,
+};
 
 export class Catalog {
   /** Call `watches.flush()` after each batch of `apply`. */
@@ -109,6 +116,11 @@ export class Catalog {
 
   get invites(): readonly Invite[] {
     return this.#tables.invites.rows();
+  }
+
+  /** Undefined until the catalog has ACLs. */
+  get departures(): Departures | undefined {
+    return this.#tables.changes.departures;
   }
 
   /** How much of the past may be kept, and how much is. */
@@ -155,7 +167,10 @@ export class Catalog {
    * for one entry of the log. None when it may be applied itself.
    */
   preludeTo(command: Command): readonly Command[] {
-    return preludeTo(this.#tables, command);
+    const { premises } = command;
+    const parts = preludeTo(this.#tables, command);
+    if (premises === undefined || parts.length === 0) return parts;
+    return premisesHold(premises, this.rows) ? parts.map((part) => ({ ...part, premises })) : [];
   }
 
   /**
@@ -170,13 +185,14 @@ export class Catalog {
     this.#tables.advance(this.lastIndex, "now" in command ? command.now : 0);
     this.#tables.kv.sweep(sweptPerCommand);
     try {
+      if (!premisesHold(command.premises, this.rows)) return outdated;
       return this.#apply(logIndex + this.#offset, command, isAwaited);
     } catch (error) {
       if (this.#tables.journal.open) this.#tables.journal.rollback();
       if (error instanceof Refusal) return { kind: "rejected", message: error.message };
       throw error;
     } finally {
-      remember(this.#tables);
+      remember(this.#tables, this.rows);
     }
   }
 

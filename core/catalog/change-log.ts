@@ -15,6 +15,7 @@ import {
   type Retention,
   serviceNameOf,
 } from "./changes.ts";
+import { Departures, type SavedDepartures } from "./departures.ts";
 import type { Topic } from "./queries.ts";
 import type { LeaderTime } from "./records.ts";
 import { sizeOf } from "./size.ts";
@@ -36,6 +37,7 @@ export interface ChangeLogHead {
   readonly lastTime: LeaderTime;
   /** In the order of `loggedKinds`. */
   readonly horizons: readonly (readonly [index: LogIndex, time: LeaderTime])[];
+  readonly departures?: SavedDepartures;
 }
 
 interface Track {
@@ -57,6 +59,8 @@ export class ChangeLog {
   /** The times of the first and the last change. 0 if there was none. */
   firstTime: LeaderTime = 0;
   lastTime: LeaderTime = 0;
+  /** These outlast the changes, whatever the retention. */
+  departures: Departures | undefined;
   readonly tracks: Readonly<Record<LoggedKind, Track>>;
   readonly #queues: readonly ChangeQueue[];
   readonly #watches: Watches;
@@ -135,7 +139,7 @@ export class ChangeLog {
     const horizons = this.#queues.map(({ horizon, horizonTime }) => [horizon, horizonTime] as const);
     const queues = this.#queues.map((queue) => queue.freeze());
     return {
-      head: { retention, leader, firstTime, lastTime, horizons },
+      head: { retention, leader, firstTime, lastTime, horizons, ...(this.departures && { departures: this.departures.save() }) },
       *changes() {
         for (const queue of queues) for (let place = 0; place < queue.length; place++) yield queue.at(place);
       },
@@ -145,7 +149,8 @@ export class ChangeLog {
     };
   }
 
-  restoreHead({ retention, leader, firstTime, lastTime, horizons }: ChangeLogHead): void {
+  restoreHead({ retention, leader, firstTime, lastTime, horizons, departures }: ChangeLogHead): void {
+    this.departures = departures && new Departures(departures);
     this.retention = retention;
     this.leader = leader;
     this.firstTime = firstTime;

@@ -10,6 +10,7 @@ import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { AclCommand } from "./acl-records.ts";
 import type { Leader, Retention } from "./changes.ts";
+import type { Premise } from "./premises.ts";
 import type {
   AutopilotSettings,
   CaFields,
@@ -31,7 +32,10 @@ import type { StringMap } from "../types/json.ts";
  */
 export const commandDepthMax = 64;
 
-export type Command =
+/** A command whose `premises` no longer hold is `rejected` as outdated. The guard sets them. */
+export type Command = BareCommand & { readonly premises?: readonly Premise[] };
+
+type BareCommand =
   | RegisterCommand
   | DeregisterCommand
   /** The guard sets `author`, here and in a transaction (see {@link KvRecord}). */
@@ -149,7 +153,10 @@ export type KvOp =
   | { readonly op: "deleteCas"; readonly key: string; readonly index: LogIndex }
   | { readonly op: "deleteTree"; readonly prefix: string };
 
-/** One operation of a transaction. `index` is a ModifyIndex to compare with. */
+/**
+ * One operation of a transaction. `index` is a ModifyIndex to compare with. A get does not find a
+ * row that the guard has marked with `isHidden`.
+ */
 export type TxnOp =
   | {
       readonly on: "kv";
@@ -163,17 +170,20 @@ export type TxnOp =
   | {
       readonly on: "node";
       readonly verb: TxnVerb;
+      readonly isHidden?: true;
       readonly node: Omit<NodeRecord, "createIndex" | "modifyIndex"> & { readonly modifyIndex: LogIndex };
     }
   | {
       readonly on: "service";
       readonly verb: TxnVerb;
+      readonly isHidden?: true;
       readonly node: string;
       readonly service: ServiceFields & { readonly modifyIndex: LogIndex };
     }
   | {
       readonly on: "check";
       readonly verb: TxnVerb;
+      readonly isHidden?: true;
       readonly node: string;
       readonly check: CheckFields & { readonly modifyIndex: LogIndex };
     };
@@ -212,4 +222,4 @@ export type CommandResult =
       /** The transaction took effect, but its results are too large to be returned. */
       readonly isCut?: true;
     }
-  | { readonly kind: "rejected"; readonly message: string };
+  | { readonly kind: "rejected"; readonly message: string; readonly isOutdated?: true };

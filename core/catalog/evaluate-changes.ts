@@ -24,7 +24,7 @@ import {
   serviceNameOf,
 } from "./changes.ts";
 import { versionsMaxOf } from "./kv-history.ts";
-import { serfHealth } from "./nodes.ts";
+import { serfHealth } from "./check-ids.ts";
 import type { Answers, Evaluation, ItemOf, LongEvaluation, QueryOf, Topic } from "./queries.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";

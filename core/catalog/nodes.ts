@@ -7,6 +7,7 @@
  */
 import { goQuote } from "../go/text.ts";
 import type { LogIndex } from "../types/ids.ts";
+import { serfHealth } from "./check-ids.ts";
 import { deleteCheck, putCheck } from "./checks.ts";
 import type { DeregisterCommand, RegisterCommand } from "./commands.ts";
 import { sameNode } from "./equal.ts";
@@ -22,9 +23,6 @@ import { serviceFault } from "./validate-service.ts";
 import { topics } from "./watch.ts";
 
 export type NodeFields = Omit<NodeRecord, "createIndex" | "modifyIndex">;
-
-/** ID of the check that Consul's leader keeps for each member of the gossip pool. */
-export const serfHealth = "serfHealth";
 
 /** Registers a node, a service and any number of checks together: all of them or none. */
 export function register(tables: Tables, index: LogIndex, command: RegisterCommand): void {

@@ -2,18 +2,22 @@
 import { forgottenPerEntryMax } from "../types/work-limits.ts";
 import type { Effect } from "./changes.ts";
 import type { BarrierCommand } from "./commands.ts";
+import { Departures } from "./departures.ts";
 import { deletion, versionsMaxOf } from "./kv-history.ts";
+import type { Rows } from "./rows.ts";
 import type { Tables } from "./tables.ts";
 import { signed } from "./authors.ts";
 
 /** Called after each command. A command that was undone has left no effects. */
-export function remember(tables: Tables): void {
+export function remember(tables: Tables, rows: Rows): void {
   const { effects, changes, history, lastIndex, now } = tables;
+  if (changes.departures === undefined && tables.acl.policies.size > 0) changes.departures = Departures.after(lastIndex);
   if (effects.length === 0) return;
   for (let position = 0; position < effects.length; position++) {
     const effect = effects[position] as Effect;
     const sharedKey = effect.kind === "key" ? keepVersion(tables, effect, effects.length === 1) : undefined;
     changes.add(lastIndex, position, now, effect, sharedKey);
+    changes.departures?.note(effect, lastIndex, rows);
   }
   const rowsMax = 2 * effects.length + forgottenPerEntryMax;
   changes.trim(rowsMax);

@@ -34,6 +34,11 @@ export class Sight {
     return this.#rows === 0;
   }
 
+  /** The highest ModifyIndex of the rows that were shown. */
+  get latest(): number {
+    return this.#latest;
+  }
+
   /**
    * The same for two evaluations of a query that showed the same rows: a new or changed row raises
    * the latest index, and a removal alone lowers the count.

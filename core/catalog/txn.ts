@@ -313,12 +313,12 @@ interface Subject {
   readonly remove: () => void;
 }
 
-function runVerb({ verb }: Pick<NodeTxnOp, "verb">, subject: Subject): readonly TxnResult[] {
+function runVerb({ verb, isHidden }: Pick<NodeTxnOp, "verb" | "isHidden">, subject: Subject): readonly TxnResult[] {
   const { kind, name, expected, current } = subject;
   switch (verb) {
     case "get": {
       const results = subject.get();
-      refuseUnless(results.length > 0, () => `${name()} doesn't exist`);
+      refuseUnless(results.length > 0 && !isHidden, () => `${name()} doesn't exist`);
       return results;
     }
     case "set":

@@ -93,6 +93,13 @@ describe("a cluster with ACLs", () => {
     await says(`acl token read -accessor-id=${team.accessor} -expanded`, /key_prefix "shop\/".*Default Policy: deny/s);
   });
 
+  it("names the author of each version of a key", async () => {
+    const nameless = await newToken("-policy-name=shop");
+    await does("kv put shop/hours 9", nameless);
+    await does("kv put shop/hours 10", await newToken("-policy-name=shop -description=Ada"));
+    await says("kv history shop/hours", RegExp(`Author .*\\n.* Ada .*10.*\\n.* ${nameless.accessor} .*9`), { at: client });
+  });
+
   it("knows templated policies by name, and from a file", async () => {
     const stdin = 'TemplatedPolicy "builtin/service" { Name = "a" }\nTemplatedPolicy "builtin/service" { Name = "b" }';
     await says("acl role create -name=two -templated-policy-file=input", /Name: a\n.*Name: b\n/s, { stdin });
@@ -135,6 +142,13 @@ describe("a cluster with ACLs", () => {
     for (const at of [client, far]) await does("kv get shop/open", { at, token });
     await does(`acl token delete -accessor-id=${accessor}`);
     for (const { status, body } of await Promise.all(watchers)) assert.match(`${status} ${body}`, /^403 .*ACL not found/);
+  });
+
+  it("takes a local token out of a client's call for another datacenter (CVE-2020-13170)", async () => {
+    const line = "kv get -datacenter=dc2 shop/open";
+    await comesToSay(line, /^0 far/, { at: client, ...(await newToken("-policy-name=shop")) });
+    // If the secret had arrived there, the answer would be "ACL not found".
+    await says(line, /anonymous token lacks/, { at: client, ...(await newToken("-local -policy-name=shop")) });
   });
 
   it("goes on in the secondary datacenter without the primary, and allows nothing new", async () => {

@@ -5,6 +5,7 @@
 import type { Access, Permission } from "../../acl/access.ts";
 import { permissionsForService } from "../../acl/services.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
+import { reservedFor } from "../../catalog/check-ids.ts";
 import type { Command, CommandResult, DeregisterCommand, RegisterCommand, TxnOp } from "../../catalog/commands.ts";
 import { sameNode } from "../../catalog/equal.ts";
 import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/records.ts";
@@ -17,7 +18,7 @@ export interface Need extends Permission {
   readonly isStored?: true;
 }
 
-type Guarded = Pick<Catalog, "rows" | "evaluate">;
+type Guarded = Pick<Catalog, "evaluate">;
 
 /**
  * Returns the needs of a command, or its result if it must not be written. Throws
@@ -26,9 +27,9 @@ type Guarded = Pick<Catalog, "rows" | "evaluate">;
 export function needsOfCommand(
   command: Exclude<Command, { readonly kind: "txn" }>,
   catalog: Guarded,
+  rows: Rows,
   access: Access,
 ): readonly Need[] | CommandResult {
-  const { rows } = catalog;
   switch (command.kind) {
     case "kv":
       return [command.op.op === "deleteTree" ? toDeleteTree(command.op.prefix) : toWrite("key", command.op.key)];
@@ -101,13 +102,6 @@ export function needsOfOps(ops: readonly TxnOp[], rows: Rows): readonly (readonl
   });
 }
 
-/** The right to learn whether the key or the node exists that an operation gets by its name. */
-export function needsOfGet(op: TxnOp): readonly Need[] {
-  if (op.verb !== "get") return [];
-  if (op.on === "kv") return [{ resource: "key", action: "read", name: op.key }];
-  return op.on === "node" && op.node.id === "" ? [{ resource: "node", action: "read", name: op.node.node }] : [];
-}
-
 function needsOfKvOp({ verb, key }: Extract<TxnOp, { readonly on: "kv" }>): readonly Need[] {
   if (verb === "get-or-empty" || verb === "get-tree") return [];
   if (verb === "check-index" || verb === "check-session") return [{ resource: "key", action: "read", name: key }];
@@ -115,18 +109,22 @@ function needsOfKvOp({ verb, key }: Extract<TxnOp, { readonly on: "kv" }>): read
 }
 
 /**
- * An earlier entry of the log may remove the known node, and the command then creates it. So a
- * foreign ID always counts, and a command that would need no right stays out of the log.
+ * A registration needs no right to a node that it repeats. The node may change before the command
+ * is applied, and a caller without that right must not change it back.
  */
+export function sparingNode(command: RegisterCommand, rows: Rows, access: Access): RegisterCommand {
+  if (command.skipNodeUpdate || mayWrite(access, onNode("node", command.node, rows))) return command;
+  const known = rows.node(command.node);
+  return known && sameNode(known, { ...command, meta: command.nodeMeta }) ? { ...command, skipNodeUpdate: true } : command;
+}
+
+/** Takes the result of {@link sparingNode}. A command that needs no right stays out of the log. */
 function needsOfRegister(command: RegisterCommand, rows: Rows, access: Access): readonly Need[] | CommandResult {
-  const { node, service, id, address, datacenter, taggedAddresses, nodeMeta: meta } = command;
-  const known = rows.node(node);
-  const keepsNode =
-    known !== undefined && (command.skipNodeUpdate || sameNode(known, { node, id, address, datacenter, taggedAddresses, meta }));
+  const { node, service } = command;
+  const keepsNode = command.skipNodeUpdate && rows.node(node) !== undefined;
   const needs = [...(service ? needsOfService(node, service, rows) : []), ...(keepsNode ? [] : needsOfNode(command, rows))];
-  const holder = rows.nodeById(id)?.node;
-  if (keepsNode && holder !== known.node) needs.push(...stored("node", holder));
-  if (command.checks.length === 0) return needs.length > 0 || mayWriteNode(node, rows, access) ? needs : { kind: "done" };
+  if (command.checks.length === 0)
+    return needs.length > 0 || mayWrite(access, onNode("node", node, rows)) ? needs : { kind: "done" };
   const written = new Set(service && [instanceKey(node, service)]);
   for (const check of command.checks) {
     const more = needsOfCheck(node, check, rows, written);
@@ -141,7 +139,7 @@ function needsOfRegister(command: RegisterCommand, rows: Rows, access: Access): 
 function needsOfDeregister(command: DeregisterCommand, rows: Rows, access: Access): readonly Need[] | CommandResult {
   const { node, serviceId, checkId } = command;
   const ofNode = onNode("node", node, rows);
-  if (mayWriteNode(node, rows, access)) return ofNode;
+  if (mayWrite(access, ofNode)) return ofNode;
   if (serviceId) {
     const service = rows.service(node, serviceId);
     return service ? stored("service", service.service) : { kind: "rejected", message: `Unknown service '${serviceId}'` };
@@ -164,12 +162,14 @@ function needsOfService(node: string, service: ServiceFields, rows: Rows): reado
 
 /** Undefined if the check's service is neither in the catalog nor among the `written` ones. */
 function needsOfCheck(node: string, check: CheckFields, rows: Rows, written: ReadonlySet<string>): readonly Need[] | undefined {
-  const replaced = rows.check(node, check.checkId || check.name);
+  const id = check.checkId || check.name;
+  const replaced = rows.check(node, id);
   const needs = replaced === undefined ? [] : ownerOf(replaced, node, rows);
   if (check.serviceId === "") return [...onNode("node", node, rows), ...needs];
   const service = rows.service(node, check.serviceId);
   if (service === undefined && !written.has(foldedKey(node, check.serviceId))) return undefined;
-  return [...stored("service", service?.service), ...needs];
+  const isForeignId = foldedKey(reservedFor(id) ?? check.serviceId) !== foldedKey(check.serviceId);
+  return [...stored("service", service?.service), ...needs, ...(isForeignId ? onNode("node", node, rows) : [])];
 }
 
 /** The check's own copy of the service's name may be out of date. */
@@ -181,8 +181,8 @@ function instanceKey(node: string, { id, service }: ServiceFields): string {
   return foldedKey(node, id || service);
 }
 
-function mayWriteNode(node: string, rows: Rows, access: Access): boolean {
-  return onNode("node", node, rows).every(({ name }) => access.allows("node", "write", name));
+function mayWrite(access: Access, needs: readonly Need[]): boolean {
+  return needs.every(({ resource, name }) => access.allows(resource, "write", name));
 }
 
 function onNode(resource: "node" | "session", node: string, rows: Rows): readonly Need[] {

@@ -8,12 +8,14 @@
  * Invariants
  * - An answer is delivered only if the caller's rights are the same after it was made.
  * - Readers share an answer only if they see all of it, or have the same rights.
+ * - A command takes effect only on rows with the names that it was allowed for.
  * - A denial is never shared, because it names the token.
  *
  *   resolver.ts, catalog-resolver.ts, callers.ts, secret-map.ts   from a secret to a caller
  *   caller-watches.ts   revocation while a request waits      writes.ts   the checks of commands
  *   acl.ts, token-store.ts   the agent's own tokens           admitted.ts   the hot path
- *   redact.ts   secrets in answers
+ *   redact.ts   secrets in answers                            gets.ts   hidden rows in transactions
+ *   departed.ts   the index of a narrowed answer
  */
 import type { Caller } from "../../acl/acl.ts";
 import type {
@@ -40,6 +42,9 @@ import { mayAsk, seesAll, type Terms, termsOf } from "./queries.ts";
 import { attemptsMax, type Resolver, rightsKeepChanging, secretOrAnonymous } from "./resolver.ts";
 import { Views, type ViewsOptions } from "./view.ts";
 import { GuardedWrites, type GuardedWritesOptions } from "./writes.ts";
+
+/** How often a command is decided, if its premises change each time before it is applied. */
+const decisionsMax = 16;
 
 type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer: Answers[Kind] };
 
@@ -115,15 +120,22 @@ export class GuardedStore implements StoreApi {
     return storeKey === undefined ? undefined : this.#store.sharedNow<Rendered>(storeKey, consistency);
   }
 
-  /** Adds no promise to the store's own if the caller is known. */
+  /** The write of a key has no premises, and adds no promise to the store's own. */
   write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
     if (this.#isElsewhere(options)) return this.#leaving(options).then((leaving) => this.#store.write(command, leaving));
-    const known = this.#writerNow(options);
-    if (known === undefined) return this.#writer(options).then((caller) => this.#writes.write(caller, command, options));
+    const known = command.kind === "kv" ? this.#writerNow(options) : undefined;
+    if (known === undefined) return this.#decideAndWrite(command, options);
     try {
       return Promise.resolve(this.#writes.write(known, command, options));
     } catch (error) {
       return Promise.reject(error);
+    }
+  }
+
+  async #decideAndWrite(command: Command, options: WriteOptions): Promise<CommandResult> {
+    for (let decisions = 1; ; decisions++) {
+      const result = await this.#writes.write(this.#writerNow(options) ?? (await this.#writer(options)), command, options);
+      if (result.kind !== "rejected" || !result.isOutdated || decisions === decisionsMax) return result;
     }
   }
 
@@ -187,7 +199,10 @@ export class GuardedStore implements StoreApi {
   /** A transaction reports denials in its answer. */
   #deniedTxn<Kind extends QueryKind>(caller: Caller, query: Query): Found<Kind> | undefined {
     if (query.kind !== "txnRead") return undefined;
-    const answer: Answers["txnRead"] = { results: [], errors: this.#writes.denialsOf(caller, query.ops) };
+    const answer: Answers["txnRead"] = {
+      results: [],
+      errors: this.#writes.denialsOf(caller, query.ops, this.#options.catalog.rows),
+    };
     return answer.errors.length === 0 ? undefined : { meta: this.#store.meta(1), answer: answer as Answers[Kind] };
   }
 

@@ -1,8 +1,8 @@
 /**
  * The catalog as all readers with the same rights see it.
  *
- * An answer keeps its index while its visible rows stay the same. So a change of hidden rows wakes
- * nobody, and shows neither at the end of a wait nor in the next answer.
+ * The index of an answer comes from its visible rows and from visible departures, and stays while
+ * those rows stay the same. So a change of hidden rows wakes nobody, and shows in no answer.
  */
 import type { Access } from "../../acl/access.ts";
 import { anonymous, type Caller } from "../../acl/acl.ts";
@@ -17,7 +17,8 @@ import type { Clock, Crypto } from "../../ports/mod.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { needsOfGet } from "./commands.ts";
+import { lastDeparted } from "./departed.ts";
+import { isLeftOut, veiled } from "./gets.ts";
 import { termsOf } from "./queries.ts";
 import { redact, type WithSecret } from "./redact.ts";
 
@@ -94,7 +95,8 @@ export class View implements CatalogView, Visibility {
     const sight = this.#sightFor(query);
     const found = this.#options.catalog.evaluate<QueryKind>(this.#withoutHiddenGets(query), sight);
     const answer = this.#narrowed(query, found.answer, sight) as Answers[Kind];
-    return { ...found, answer, index: this.#indexOf(query, sight, found.index), isNarrowed: this.#isNarrowed(query, sight) };
+    const index = this.#indexOf(query, sight, found.index, () => this.#departed(query, sight));
+    return { ...found, answer, index, isNarrowed: this.#isNarrowed(query, sight) };
   }
 
   isLong(query: Query): boolean {
@@ -104,7 +106,10 @@ export class View implements CatalogView, Visibility {
   evaluateLong(query: Query): LongEvaluation | undefined {
     const sight = this.#sightFor(query);
     const long = this.#options.catalog.evaluateLong(this.#withoutHiddenGets(query), sight);
-    return long && { ...long, items: () => this.#items(query, long, sight), isNarrowed: () => this.#isNarrowed(query, sight) };
+    if (long === undefined) return undefined;
+    // A later departure is not in this answer, so its index must not be either.
+    const departed = this.#departed(query, sight);
+    return { ...long, items: () => this.#items(query, long, sight, departed), isNarrowed: () => this.#isNarrowed(query, sight) };
   }
 
   forgetBelow(query: Query, index: LogIndex): void {
@@ -129,11 +134,12 @@ export class View implements CatalogView, Visibility {
   }
 
   #hidesGet(op: TxnOp): boolean {
-    return needsOfGet(op).some(({ resource, action, name }) => !this.#access.allows(resource, action, name));
+    return isLeftOut(op, this.#options.catalog.rows, this, this.#access);
   }
 
   #withoutHiddenGets(query: Query): Query {
-    return query.kind === "txnRead" ? { ...query, ops: query.ops.filter((op) => !this.#hidesGet(op)) } : query;
+    if (query.kind !== "txnRead") return query;
+    return { ...query, ops: query.ops.flatMap((op) => (this.#hidesGet(op) ? [] : veiled(op, this.#options.catalog.rows, this))) };
   }
 
   /** The catalog has narrowed all answers but those of transactions and of ACLs. */
@@ -150,7 +156,7 @@ export class View implements CatalogView, Visibility {
     return Array.isArray(answer) ? answer.flatMap((item) => this.#redacted(item) ?? []) : this.#redacted(answer);
   }
 
-  *#items(query: Query, long: LongEvaluation, sight: Sight): Generator<unknown, LogIndex> {
+  *#items(query: Query, long: LongEvaluation, sight: Sight, departed: LogIndex | undefined): Generator<unknown, LogIndex> {
     const isSecret = hasSecrets(query);
     const all = long.items();
     let next = all.next();
@@ -159,7 +165,7 @@ export class View implements CatalogView, Visibility {
       if (query.kind === "txnRead" && item !== undefined && !sight.result(item as TxnResult)) yield undefined;
       else yield isSecret ? this.#redacted(item) : item;
     }
-    return this.#indexOf(query, sight, next.value);
+    return this.#indexOf(query, sight, next.value, () => departed);
   }
 
   #redacted(item: unknown): WithSecret | undefined {
@@ -167,15 +173,24 @@ export class View implements CatalogView, Visibility {
   }
 
   /** The index of changes is a cursor that hidden changes do not move. Transactions show none. */
-  #indexOf(query: Query, sight: Sight, whole: LogIndex): LogIndex {
+  #indexOf(query: Query, sight: Sight, whole: LogIndex, departed: () => LogIndex | undefined): LogIndex {
     if (query.kind === "changes" || query.kind === "txnRead" || hasSecrets(query)) return whole;
     const key = this.#keyOf(query);
     const { digest } = sight;
     const before = this.#shown.get(key);
     if (before?.digest === digest) return before.index;
-    const index = before === undefined && sight.isEmpty && this.#isAboutHidden(query) ? 1 : whole;
+    const own = Math.max(sight.latest, departed() ?? whole);
+    // A hidden node can change an answer, by making the beginning of a visible ID ambiguous.
+    const index = before !== undefined && own <= before.index ? Math.max(before.index, whole) : own;
     this.#shown.set(key, { digest, index });
     return index;
+  }
+
+  /** Undefined if only the table knows the index. Coordinates have none of their own. */
+  #departed(query: Query, { visibility, latest }: Sight): LogIndex | undefined {
+    const { departures } = this.#options.catalog;
+    if (departures === undefined || query.kind === "coordinates" || query.kind === "coordinate") return undefined;
+    return lastDeparted(departures, query, visibility, latest);
   }
 
   /** A hidden subject counts whether it exists or not. Anonymous readers are never told. */

@@ -1,14 +1,20 @@
-/** Checks the commands of a known caller against a fresh catalog, and passes them on. */
+/**
+ * Checks the commands of a known caller against a fresh catalog, and passes them on with the
+ * premises of that decision.
+ */
 import type { Caller } from "../../acl/acl.ts";
 import { denial } from "../../acl/denial.ts";
 import type { AclApi } from "../../api/acl.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult, TxnOp } from "../../catalog/commands.ts";
+import { NotedRows } from "../../catalog/premises.ts";
+import type { Rows } from "../../catalog/rows.ts";
 import { Sight } from "../../catalog/sight.ts";
 import type { TxnError } from "../../catalog/txn.ts";
 import { messageOf } from "../../types/errors.ts";
-import { type Need, needsOfCommand, needsOfGet, needsOfOps, needsOfSession } from "./commands.ts";
+import { type Need, needsOfCommand, needsOfOps, needsOfSession, sparingNode } from "./commands.ts";
+import { needsOfGet, veiled } from "./gets.ts";
 import type { Views } from "./view.ts";
 
 /** Each write carries its author through the log. */
@@ -33,14 +39,19 @@ export class GuardedWrites {
   /** Throws `permission-denied`. A transaction has its denials among its errors instead. */
   write(caller: Caller, command: Command, options: WriteOptions): CommandResult | Promise<CommandResult> {
     if (command.kind === "txn") return this.#transact(caller, command, options);
-    const signed =
-      command.kind === "kv" ? { kind: command.kind, op: command.op, now: command.now, author: authorOf(caller) } : command;
-    return this.check(caller, command) ?? this.#options.store.write(signed, options);
+    const { store } = this.#options;
+    if (command.kind === "kv") {
+      const signed = { kind: command.kind, op: command.op, now: command.now, author: authorOf(caller) };
+      return this.check(caller, command) ?? store.write(signed, options);
+    }
+    const rows = this.#rowsFor(caller, command);
+    const spared = command.kind === "register" ? sparingNode(command, rows, caller.access) : command;
+    return this.check(caller, spared, rows) ?? store.write(withPremises(spared, rows), options);
   }
 
   /** Throws `permission-denied`. Returns a result if the command must not be written. */
-  check(caller: Caller, command: Exclude<Command, Txn>): CommandResult | undefined {
-    const needs = needsOfCommand(command, this.#options.catalog, caller.access);
+  check(caller: Caller, command: Exclude<Command, Txn>, rows = this.#options.catalog.rows): CommandResult | undefined {
+    const needs = needsOfCommand(command, this.#options.catalog, rows, caller.access);
     if ("kind" in needs) return needs;
     this.#demand(caller, needs);
     return undefined;
@@ -54,8 +65,8 @@ export class GuardedWrites {
   }
 
   /** `more` gives further needs of an operation. */
-  denialsOf(caller: Caller, ops: readonly TxnOp[], more?: (op: TxnOp) => readonly Need[]): readonly TxnError[] {
-    return needsOfOps(ops, this.#options.catalog.rows).flatMap((needs, opIndex) => {
+  denialsOf(caller: Caller, ops: readonly TxnOp[], rows: Rows, more?: (op: TxnOp) => readonly Need[]): readonly TxnError[] {
+    return needsOfOps(ops, rows).flatMap((needs, opIndex) => {
       try {
         this.#demand(caller, more === undefined ? needs : [...needs, ...more(ops[opIndex] as TxnOp)]);
         return [];
@@ -67,11 +78,24 @@ export class GuardedWrites {
 
   /** A get is a condition of the writes beside it, so a hidden one cannot just be left out. */
   async #transact(caller: Caller, command: Txn, options: WriteOptions): Promise<CommandResult> {
-    const errors = this.denialsOf(caller, command.ops, needsOfGet);
+    const rows = this.#rowsFor(caller, command);
+    const errors = this.denialsOf(caller, command.ops, rows, needsOfGet);
     if (errors.length > 0) return { kind: "txn", results: [], errors };
-    const result = await this.#options.store.write({ ...command, author: authorOf(caller) }, options);
-    const sight = new Sight(this.#options.views.of(caller));
+    const view = this.#options.views.of(caller);
+    const ops = command.ops.map((op) => veiled(op, rows, view));
+    const result = await this.#options.store.write(withPremises({ ...command, ops, author: authorOf(caller) }, rows), options);
+    const sight = new Sight(view);
     return result.kind === "txn" ? { ...result, results: result.results.filter((found) => sight.result(found)) } : result;
+  }
+
+  /** No row can change the decision about a caller who may write every name. */
+  #rowsFor({ access }: Caller, { kind }: Command): Rows {
+    const { rows } = this.#options.catalog;
+    const mayAll =
+      kind === "sessionCreate"
+        ? access.allowsAll("session", "write")
+        : access.allowsAll("node", "write") && access.allowsAll("service", "write");
+    return mayAll ? rows : new NotedRows(rows);
   }
 
   #demand(caller: Caller, needs: readonly Need[]): void {
@@ -82,6 +106,10 @@ export class GuardedWrites {
       this.#options.acl.demand(caller, { resource, action, name });
     }
   }
+}
+
+function withPremises(command: Command, rows: Rows): Command {
+  return rows instanceof NotedRows && rows.premises.length > 0 ? { ...command, premises: rows.premises } : command;
 }
 
 function authorOf({ accessor, grants }: Caller): string {

@@ -9,6 +9,7 @@
  * Consul 1.8: agent.AddService, AddCheck, loadServices, loadChecks.
  */
 import { type CheckRuns, type LocalApi, type LocalCheck, type LocalService, type Permit, unknownId } from "../../api/local.ts";
+import { nodeMaintenanceId, serviceMaintenanceId } from "../../catalog/check-ids.ts";
 import type { CheckFields, ServiceFields } from "../../catalog/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
@@ -31,8 +32,6 @@ import { keepFront } from "../checks/output.ts";
 /** Consoles poll the runs of a check through gossip datagrams, so the answer has to be small. */
 const polledOutputBytesMax = 512;
 
-const nodeMaintenanceId = "_node_maintenance";
-const serviceMaintenanceId = (serviceId: string): string => `_service_maintenance:${serviceId}`;
 const nodeMaintenanceReason = "Maintenance mode is enabled for this node, but no reason was provided. This is a default message.";
 const serviceMaintenanceReason =
   "Maintenance mode is enabled for this service, but no reason was provided. This is a default message.";

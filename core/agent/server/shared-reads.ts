@@ -178,8 +178,7 @@ export class SharedReads {
 
   /**
    * A reader with a higher index than a view's has it from another server. It may have seen a row
-   * there that has come and gone since the view last looked, so the catalog's own index must
-   * decide.
+   * there that has come and gone since the view last looked, so the view must look again.
    */
   #doubt({ key, query, view }: SharedRead<QueryKind, object>, minIndex: LogIndex): void {
     const known = this.#entries.get(key);

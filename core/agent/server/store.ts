@@ -214,7 +214,7 @@ export class ServerStore implements StoreApi {
       ends: { cancel: options.cancel, at: "soon" },
     });
     if (here || value.kind !== "rejected") return value;
-    return { kind: "rejected", message: forwardedPrefix + value.message };
+    return { ...value, message: forwardedPrefix + value.message };
   }
 
   async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {

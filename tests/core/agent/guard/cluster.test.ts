@@ -4,6 +4,7 @@ import type { ClusterMember } from "../../../../adapters/compose/cluster/cluster
 import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts";
 import { createCluster } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { registration, serviceFields } from "../../../support/registration.ts";
 import { hcl } from "./rig.ts";
 
 async function ask(member: ClusterMember, token: string, request: string, sent?: string) {
@@ -40,6 +41,14 @@ async function servesTokenUntilRevoked(member: ClusterMember, leader: ClusterMem
   assert.match((await waiting).body, /ACL not found/);
 }
 
+/** All but the first are decided while the service is still missing, and then again. */
+async function registersSideBySide({ api, name }: ClusterMember, leader: ClusterMember): Promise<void> {
+  const token = await grant(leader, `service:${name}:write`);
+  const command = registration("n", { skipNodeUpdate: true, service: serviceFields(name) });
+  for (const result of await Promise.all([1, 2, 3].map(() => api.store.write(command, { token }))))
+    assert.equal(result.kind, "done");
+}
+
 async function answersDnsByCurrentToken({ api, dns }: ClusterMember, leader: ClusterMember): Promise<void> {
   const lookUp = () => {
     const resolver = new Resolver();
@@ -61,6 +70,7 @@ describe("in a cluster that denies by default", () => {
     await ask(leader, managementSecret, "PUT catalog/register", '{"Node":"n","Address":"10.0.0.7","Service":{"Service":"web"}}');
     for (const member of [...cluster.servers, client]) {
       await servesTokenUntilRevoked(member, leader);
+      await registersSideBySide(member, leader);
       await answersDnsByCurrentToken(member, leader);
     }
 

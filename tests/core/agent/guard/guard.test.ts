@@ -1,5 +1,5 @@
-import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command, TxnOp } from "../../../../core/catalog/commands.ts";
+import { departuresMax } from "../../../../core/catalog/departures.ts";
 import type { Query } from "../../../../core/catalog/queries.ts";
 import { messageOf } from "../../../../core/types/errors.ts";
 import { putPolicy } from "../../../support/acl-records.ts";
@@ -36,6 +36,7 @@ function rigWith(rules: string): Rig {
   rig.grant("t", rules);
   rig.apply(
     registration("n1", { id, service: serviceFields("db"), checks: [checkFields("serfHealth")] }),
+    registration("bare"),
     set("a/1"),
     set("b/1"),
   );
@@ -60,6 +61,15 @@ describe("the guard decides about a command:", () => {
     ["a check of a service of the same transaction", team, txn(setService(web), checkOp("set", "c")), undefined],
     ["a check in place of the node's", team, txn(setService(web), checkOp("set", "SERFHEALTH")), /node:write/],
     ["the deletion of the node's check", team, txn(setService(web), checkOp("delete", "serfHealth")), /node:write/],
+    ["the node's maintenance", team, txn(setService(web), checkOp("set", "_Node_maintenance")), /node:write/],
+    ["another's maintenance", team, txn(setService(web), checkOp("set", "_service_maintenance:db")), /node:write/],
+    ["one's own maintenance", team, txn(setService(web), checkOp("set", "_service_maintenance:web")), undefined],
+    [
+      "gossip's check before gossip makes it",
+      team,
+      onN1("bare", { service: web, checks: [checkFields("serfHealth", { serviceId: "web" })] }),
+      /node:write/,
+    ],
     ["a node with another's ID", "node:n2:write", registration("n2", { id }), /'node:write'$/],
     ["a node in another case", "node:N1:write node:n1:read", registration("N1"), /on "n1"/],
     ["the removal of a service by its node", "node:n1:write", removal("db"), undefined],
@@ -130,6 +140,31 @@ describe("the guard", () => {
     assert.equal(await answers(about("db", "n1", "b/1")), (await answers(about("no", "no", "b/9"))).replaceAll("b/9", "b/1"));
   });
 
+  it("gives the get of a hidden ID the outcome of a missing one", async () => {
+    const node = { id, node: "", address: "", datacenter: "", taggedAddresses: undefined, meta: undefined, modifyIndex: 0 };
+    const ofNode = { on: "check", node: "n1", check: { ...checkFields("serfHealth"), modifyIndex: 0 } };
+    const services = ["", "db", "web"].map((service) => setService({ ...web, id: "db", service }));
+    const gets = [{ on: "node", node }, ofNode, checkOp("set", "serfHealth"), ...services].map(
+      (op) => ({ ...op, verb: "get" }) as TxnOp,
+    );
+    async function outcomes(get: TxnOp, ...past: Command[]) {
+      const rig = rigWith("key:a/1:write service:web:read");
+      rig.apply(...past);
+      const { answer, meta } = await rig.guard.read({ kind: "txnRead", ops: [get] }, asT);
+      return [answer, meta.isNarrowed, await rig.guard.write(txn(get, kvOp("set", "a/1")), asT)];
+    }
+    for (const get of gets) assert.deepEqual(await outcomes(get), await outcomes(get, removal()));
+  });
+
+  it("applies no part of a large command whose premises have changed", () => {
+    const rig = rigWith("");
+    rig.apply(...Array.from({ length: 2000 }, (_, at) => onN1("n1", { service: serviceFields(`s${at}`) })));
+    const command: Command = { ...removal(), premises: [["node", "n1", "", "n1"]] };
+    const parts = rig.catalog.preludeTo(command);
+    assert.equal(rig.apply(registration("N1"), ...parts)?.kind, "rejected");
+    assert.deepEqual(rig.catalog.preludeTo(command), []);
+  });
+
   it("does not let a filter look at hidden rows", async () => {
     const filter = 'Services.Service == "db"';
     const dump = async (rules: string) =>
@@ -189,10 +224,7 @@ describe("the guard", () => {
     await rig.guard.write(txn(kvOp("delete", "a/1")), { token: "u" });
     rig.apply(set("a/1", "3"));
     for (const value of ["4", "5", "6"]) await rig.guard.write(set("a/1", value), asT);
-    const copy = new Catalog();
-    const restore = copy.restore();
-    for (const chunk of rig.catalog.snapshot()) restore.push(chunk);
-    restore.finish();
+    const copy = rig.peer().catalog;
     const authors = copy.evaluate({ kind: "kvHistory", key: "a/1" }).answer.map(({ author }) => author);
     assert.deepEqual(authors, ["id-t", "id-t", "id-t", undefined, "x".repeat(127), "id-t", undefined]);
   });
@@ -221,6 +253,15 @@ describe("a waiting reader", () => {
     ["sleeps through other tokens and hidden keys", (rig) => [rig.grant("u", ""), rig.apply(set("b/2"))], "waits"],
   ];
   for (const [title, act, outcome] of cases) it(title, async () => assert.deepEqual(await outcomeOf(act), outcome));
+
+  it("hears of a removal that the catalog has forgotten", async () => {
+    const rig = rigWith("key_prefix:a/:read");
+    const { meta } = await rig.read("t", list);
+    rig.apply(deleteTree("a/1"));
+    const removed = rig.catalog.lastIndex;
+    for (let at = 0; at < departuresMax; at++) rig.apply(set(`c/${at}`), deleteTree("c/"));
+    assert.equal((await rig.peer().read("t", list, meta.index)).meta.index, removed);
+  });
 
   it("hears that a key has gone which it saw only at another server", async () => {
     const rig = rigWith("key_prefix:a/:read");

@@ -42,6 +42,11 @@ function rigWith({ levels, defaultPolicy }: Rights): Rig {
   return rig;
 }
 
+/** A reader from whom nothing can be hidden has the indexes of an agent without ACLs. */
+function narrowed(rights: Rights): Rights {
+  return { ...rights, levels: { ...rights.levels, "key:a/z": "deny", "node:z": "deny", "session:z": "deny" } };
+}
+
 const queries: readonly Query[] = [
   ...["", "a/"].flatMap((prefix): Query[] => [
     { kind: "kvList", prefix },
@@ -78,6 +83,11 @@ function isVisible(rights: Rights, given: unknown): boolean {
     may("service", "service") &&
     may("service", "serviceName")
   );
+}
+
+/** A row may be shown by either spelling of its node, and a service's name without its node. */
+function spellingsOf({ node = "", service }: { readonly node?: string; readonly service?: string }): readonly string[] {
+  return service === undefined ? [node.toLowerCase(), node.replace("n2", "N2")] : [""];
 }
 
 function expected(rig: Rig, rights: Rights, query: Query): unknown {
@@ -141,9 +151,7 @@ describe("for random rights and catalogs, the guard", () => {
   it("wakes a reader, and moves its index, exactly when its answer changes", async () => {
     await fc.assert(
       fc.asyncProperty(anyRights, anyPast, anyCommand, async (given, past, next) => {
-        // A reader from whom nothing can be hidden has the indexes of an agent without ACLs.
-        const rights = { ...given, levels: { ...given.levels, "key:a/z": "deny", "node:z": "deny", "session:z": "deny" } };
-        const rig = rigWith(rights);
+        const rig = rigWith(narrowed(given));
         rig.apply(...past);
         const before = await Promise.all(plain.map(async (query) => ({ query, ...(await rig.read("t", query)) })));
         const waiting = before.map(async ({ query, meta, rendered }) => {
@@ -162,18 +170,54 @@ describe("for random rights and catalogs, the guard", () => {
     );
   });
 
-  it("lets a command write only rows that the token may write", async () => {
+  it("gives first answers an index that rises with every visible change, and with no hidden one", async () => {
+    const lists: Query[] = [
+      ...queries.filter(({ kind }) => !/changes|txnRead|coordinates/.test(kind)),
+      { kind: "checksInState", state: "passing" },
+    ];
+    await fc.assert(
+      fc.asyncProperty(anyRights, anyPast, async (given, past) => {
+        const rig = rigWith(narrowed(given));
+        const ask = (peer: Rig) =>
+          Promise.all(lists.map((query) => peer.guard.read<QueryKind>(query, { consistency: "stale", token: "t" })));
+        const mayShow = (row?: object) =>
+          row !== undefined && spellingsOf(row).some((node) => isVisible(given, { ...row, node }));
+        let before = await ask(rig.peer());
+        for (const command of past) {
+          const cursor = { index: rig.catalog.lastIndex };
+          rig.apply(command);
+          const changes = rig.catalog.evaluate({ kind: "changes", after: cursor }).answer;
+          const isHidden = !changes.some((change) => change.kind !== "horizon" && [change.before, change.after].some(mayShow));
+          const after = await ask(rig.peer());
+          for (const [at, { answer, meta }] of after.entries()) {
+            const old = before[at] as (typeof before)[number];
+            const rise = Math.sign(meta.index - old.meta.index);
+            const allowed = !isDeepStrictEqual(answer, old.answer) ? [1] : isHidden ? [0] : [0, 1];
+            assert.ok(allowed.includes(rise), `${JSON.stringify(lists[at])}: from ${old.meta.index} to ${meta.index}`);
+          }
+          before = after;
+        }
+      }),
+      { numRuns: 15 },
+    );
+  });
+
+  it("lets a command write only rows that the token may write, whatever overtakes it", async () => {
     await fc.assert(
       fc.asyncProperty(anyRights, anyPast, anyPast, async (rights, past, tried) => {
         const rig = rigWith(rights);
         // The end of a session releases keys, whoever causes it.
-        rig.apply(...past.filter(({ kind }) => kind !== "sessionCreate"));
-        const after = { index: rig.catalog.lastIndex };
-        await Promise.allSettled(
-          tried.filter(({ kind }) => kind !== "sessionCreate").map((command) => rig.guard.write(command, { token: "t" })),
-        );
+        const others = past.filter(({ kind }) => kind !== "sessionCreate");
+        rig.apply(...others);
+        const changes: (Change | Horizon)[] = [];
+        for (const [at, command] of tried.filter(({ kind }) => kind !== "sessionCreate").entries()) {
+          rig.ahead.push(...others.slice(at, at + 3));
+          const index = rig.catalog.lastIndex + rig.ahead.length;
+          await Promise.allSettled([rig.guard.write(command, { token: "t" })]);
+          if (rig.catalog.lastIndex > index) changes.push(...rig.catalog.evaluate({ kind: "changes", after: { index } }).answer);
+        }
         const may = (kind: string, name: string) => levelOf(rights, kind, name) === "write";
-        for (const change of rig.catalog.evaluate({ kind: "changes", after }).answer) {
+        for (const change of changes) {
           if (change.kind === "key") assert.ok([change.before, change.after].every((row) => !row || may("key", row.key)));
           if (change.kind === "node") assert.ok([change.before, change.after].every((row) => !row || may("node", row.node)));
           if (change.kind === "service" && change.after) assert.ok(may("service", change.after.service));

@@ -5,9 +5,9 @@ import type { Command } from "../../../../core/catalog/commands.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts";
 import { createAgent } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { checkFields, registration } from "../../../support/registration.ts";
+import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
 
-describe("a registration that skips its node, right behind the removal of that node,", () => {
+describe("a registration right behind another write to its node", () => {
   let agent: AgentHandle;
   before(async () => {
     agent = await createAgent({ config: aclConfig });
@@ -16,12 +16,12 @@ describe("a registration that skips its node, right behind the removal of that n
 
   const write = (command: Command, token = managementSecret) => agent.api.store.write(command, { token });
   const removal = (node: string): Command => ({ kind: "deregister", node, serviceId: undefined, checkId: undefined, now: 0 });
-  async function exists(node: string): Promise<boolean> {
-    const { answer } = await agent.api.store.read(
+  async function infoOf(node: string) {
+    const { answer } = await agent.api.store.read<"nodeInfo">(
       { kind: "nodeInfo", node },
       { token: managementSecret, consistency: "default" },
     );
-    return answer !== undefined;
+    return answer;
   }
 
   it("does not remove a foreign node by taking its ID", async () => {
@@ -31,12 +31,35 @@ describe("a registration that skips its node, right behind the removal of that n
     await write(registration("own"), token);
     const theft = registration("own", { id, skipNodeUpdate: true, checks: [checkFields("c")] });
     await Promise.allSettled([write(removal("own"), token), write(theft, token)]);
-    assert.equal(await exists("foreign"), true);
+    assert.ok(await infoOf("foreign"));
   });
+
+  const web = { service: serviceFields("web") };
+  const db = { service: serviceFields("db", { id: "web" }) };
+  const races: readonly (readonly [title: string, ahead: (node: string) => Command, outcome: RegExp, left: string])[] = [
+    ["does not bring the node back for a service's token", removal, /node:write/, ""],
+    ["does not replace a foreign service", (node) => registration(node, db), /service:write/, "db"],
+    ["does not undo a change of the node", (node) => registration(node, { nodeMeta: { rack: "new" } }), /done/, "new web"],
+    ["is decided again, and succeeds if it is still allowed", (node) => registration(node, web), /done/, "web"],
+  ];
+  for (const [at, [title, ahead, outcome, left]] of races.entries()) {
+    it(title, async () => {
+      const node = `n${at}`;
+      const token = await tokenWith(agent.fetch, 'service "web" { policy = "write" }');
+      await write(registration(node));
+      const [, said] = await Promise.all([
+        write(ahead(node)),
+        write(registration(node, web), token).then(({ kind }) => kind, String),
+      ]);
+      assert.match(said, outcome);
+      const info = await infoOf(node);
+      assert.equal([info?.node.meta?.["rack"], info?.services[0]?.service].join(" ").trim(), left);
+    });
+  }
 
   it("does not bring the node back for a caller without rights", async () => {
     await write(registration("old"));
     await Promise.allSettled([write(removal("old")), write(registration("old", { skipNodeUpdate: true }), "")]);
-    assert.equal(await exists("old"), false);
+    assert.equal(await infoOf("old"), undefined);
   });
 });

@@ -50,8 +50,12 @@ export class Rig {
   readonly guard: GuardedStore;
   /** The tokens of the writes that went to another datacenter. */
   readonly sent: (string | undefined)[] = [];
+  /** These enter the log after the guard's next decision, and ahead of its command. */
+  readonly ahead: Command[] = [];
+  readonly #acl: Partial<AclConfig>;
 
   constructor(acl: Partial<AclConfig> = {}) {
+    this.#acl = acl;
     const { clock, catalog } = this;
     const config = { datacenter: "dc1", acl: { defaultPolicy: "deny", ...acl } as AclConfig };
     const limits = { defaultWait: waitMillis, maxWait: waitMillis };
@@ -63,7 +67,12 @@ export class Rig {
       shared: this.shared,
       currentConfig: () => config,
       metrics: new StoreMetrics(noMetrics),
-      group: { ...leading, appliedIndex: 0, commitIndex: 0, write: async (command: Command) => this.apply(command) },
+      group: {
+        ...leading,
+        appliedIndex: 0,
+        commitIndex: 0,
+        write: async (command: Command) => this.apply(...this.ahead.splice(0), command),
+      },
       sessions: { renew: () => true },
       datacenters: { store: () => ({ write: (_: Command, { token }: WriteOptions) => this.sent.push(token) }) },
     } as unknown as ServerStoreOptions);
@@ -83,6 +92,16 @@ export class Rig {
   grant(secret: string, rules: string, more: Partial<AclFields<"tokens">> = {}): void {
     const token = { secret, secretHash: hashSecret(crypto, secret), policies: linksTo(secret), ...more };
     this.apply(putPolicy(secret, { rules: hcl(rules) }), putToken(`id-${secret}`, token));
+  }
+
+  /** Another server with the same state, which has answered nothing yet. */
+  peer(): Rig {
+    const peer = new Rig(this.#acl);
+    const restore = peer.catalog.restore();
+    for (const chunk of this.catalog.snapshot()) restore.push(chunk);
+    restore.finish();
+    peer.catalog.watches.flush();
+    return peer;
   }
 
   keyOf(query: Query): string {

@@ -1,0 +1,48 @@
+/** Finds the latest departure (catalog/departures.ts) that a reader may have seen in an answer. */
+import type { DepartureKind, Departures } from "../../catalog/departures.ts";
+import type { Query } from "../../catalog/queries.ts";
+import type { Visibility } from "../../catalog/sight.ts";
+import { unreachable } from "../../types/errors.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import { termsOf } from "./queries.ts";
+
+const kindsOf = {
+  key: ["key", "tree"],
+  node: ["node"],
+  service: ["service", "check"],
+  session: ["session"],
+  secret: [],
+} as const;
+
+/** Returns at least `min`. May count a visible row that the answer never had, but no hidden one. */
+export function lastDeparted(departures: Departures, query: Query, visibility: Visibility, min: LogIndex): LogIndex {
+  const { rows, prefix = "", about } = termsOf(query, false);
+  // A node may be asked for by its ID, and a proxy by its destination.
+  const isIndirect = query.kind === "nodeServices" || ("through" in query && query.through !== undefined);
+  const asked = about === undefined || isIndirect ? undefined : about[1].toLowerCase();
+  const shows = (subject: "node" | "service" | "session", name: string): boolean =>
+    (asked === undefined || about?.[0] !== subject || name.toLowerCase() === asked) && visibility.shows(subject, name);
+
+  function counts(kind: DepartureKind, name: string, service: string): boolean {
+    switch (kind) {
+      case "key":
+        return name.startsWith(prefix) && visibility.shows(kind, name);
+      case "tree":
+        return (name.startsWith(prefix) || prefix.startsWith(name)) && visibility.showsKeysBelow(name);
+      case "node":
+      case "session":
+        return shows(kind, name);
+      case "service":
+        // The names of services are listed without a right to their nodes.
+        return shows(kind, service) && (query.kind === "services" || shows("node", name));
+      case "check":
+        return (service === "" || shows("service", service)) && shows("node", name);
+      default:
+        return unreachable(kind);
+    }
+  }
+
+  return rows
+    .flatMap((subject) => kindsOf[subject])
+    .reduce((latest, kind) => departures.latest(kind, latest, (name, service) => counts(kind, name, service)), min);
+}

@@ -1,0 +1,21 @@
+/** The IDs of checks that agents make themselves. */
+
+/** The leader keeps this check for each member of the gossip pool. */
+export const serfHealth = "serfHealth";
+export const nodeMaintenanceId = "_node_maintenance";
+const serviceMaintenancePrefix = "_service_maintenance:";
+
+export function serviceMaintenanceId(serviceId: string): string {
+  return serviceMaintenancePrefix + serviceId;
+}
+
+/**
+ * The ID of the service for which a check's ID is reserved, "" for the node, or undefined for an
+ * ordinary ID. A stranger's check under such an ID would keep the owner from using it. Ignores
+ * case, as the catalog does.
+ */
+export function reservedFor(checkId: string): string | undefined {
+  const folded = checkId.toLowerCase();
+  if (folded === nodeMaintenanceId || folded === serfHealth.toLowerCase()) return "";
+  return folded.startsWith(serviceMaintenancePrefix) ? checkId.slice(serviceMaintenancePrefix.length) : undefined;
+}
