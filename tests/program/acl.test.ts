@@ -145,8 +145,8 @@ describe("a cluster with ACLs", () => {
   });
 
   it("takes a local token out of a client's call for another datacenter (CVE-2020-13170)", async () => {
-    const line = "kv get -datacenter=dc2 shop/open";
-    await comesToSay(line, /^0 far/, { at: client, ...(await newToken("-policy-name=shop")) });
+    const line = "kv put -datacenter=dc2 shop/open near";
+    await comesToSay(line, /^0 /, { at: client, ...(await newToken("-policy-name=shop")) });
     // If the secret had arrived there, the answer would be "ACL not found".
     await says(line, /anonymous token lacks/, { at: client, ...(await newToken("-local -policy-name=shop")) });
   });

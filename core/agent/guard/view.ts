@@ -12,6 +12,7 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import type { TxnOp, TxnResult } from "../../catalog/commands.ts";
 import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "../../catalog/queries.ts";
 import { Sight, type Subject, type Visibility } from "../../catalog/sight.ts";
+import { isTreeRead } from "../../catalog/txn.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
@@ -193,10 +194,16 @@ export class View implements CatalogView, Visibility {
     return lastDeparted(departures, query, visibility, latest);
   }
 
-  /** A hidden subject counts whether it exists or not. Anonymous readers are never told. */
+  /**
+   * A hidden subject counts whether it exists or not. So do hidden keys, or a reader could spell
+   * their names with ever longer prefixes. Anonymous readers are never told.
+   */
   #isNarrowed(query: Query, sight: Sight): boolean {
     if (this.#caller.accessor === anonymous.accessor || query.kind === "changes") return false;
-    if (query.kind === "txnRead" && query.ops.some((op) => this.#hidesGet(op))) return true;
+    const hidesBelow = (prefix: string) => !this.#access.allowsAll("key", "read", prefix);
+    if (query.kind === "kvList" || query.kind === "kvKeys") return hidesBelow(query.prefix);
+    if (query.kind === "txnRead" && query.ops.some((op) => this.#hidesGet(op) || (isTreeRead(op) && hidesBelow(op.key))))
+      return true;
     return sight.isNarrowed || (sight.isEmpty && this.#isAboutHidden(query));
   }
 

@@ -131,6 +131,9 @@ describe("the guard", () => {
       { kind: "nodeChecks", node },
       { kind: "kvGet", key },
       { kind: "kvHistory", key },
+      { kind: "kvList", prefix: key },
+      { kind: "kvKeys", prefix: key, separator: "" },
+      { kind: "txnRead", ops: [kvOp("get-tree", key)] },
       { kind: "txnRead", ops: [kvOp("get", key), kvOp("get", "a/1")] },
       { kind: "txnRead", ops: [kvOp("check-index", key), kvOp("check-not-exists", key)] },
     ];
