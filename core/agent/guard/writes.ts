@@ -44,7 +44,7 @@ export class GuardedWrites {
       const signed = { kind: command.kind, op: command.op, now: command.now, author: authorOf(caller) };
       return this.check(caller, command) ?? store.write(signed, options);
     }
-    const rows = this.#rowsFor(caller, command);
+    const rows = this.#rowsFor(caller);
     const spared = command.kind === "register" ? sparingNode(command, rows, caller.access) : command;
     return this.check(caller, spared, rows) ?? store.write(withPremises(spared, rows), options);
   }
@@ -78,7 +78,7 @@ export class GuardedWrites {
 
   /** A get is a condition of the writes beside it, so a hidden one cannot just be left out. */
   async #transact(caller: Caller, command: Txn, options: WriteOptions): Promise<CommandResult> {
-    const rows = this.#rowsFor(caller, command);
+    const rows = this.#rowsFor(caller);
     const errors = this.denialsOf(caller, command.ops, rows, needsOfGet);
     if (errors.length > 0) return { kind: "txn", results: [], errors };
     const view = this.#options.views.of(caller);
@@ -88,14 +88,10 @@ export class GuardedWrites {
     return result.kind === "txn" ? { ...result, results: result.results.filter((found) => sight.result(found)) } : result;
   }
 
-  /** No row can change the decision about a caller who may write every name. */
-  #rowsFor({ access }: Caller, { kind }: Command): Rows {
+  /** A manager of ACLs could give itself any right, so its commands need no premises. */
+  #rowsFor({ access }: Caller): Rows {
     const { rows } = this.#options.catalog;
-    const mayAll =
-      kind === "sessionCreate"
-        ? access.allowsAll("session", "write")
-        : access.allowsAll("node", "write") && access.allowsAll("service", "write");
-    return mayAll ? rows : new NotedRows(rows);
+    return access.allows("acl", "write") ? rows : new NotedRows(rows);
   }
 
   #demand(caller: Caller, needs: readonly Need[]): void {
