@@ -21,9 +21,15 @@ export function redact(target: string): string {
   return redacted === plain ? target : redacted;
 }
 
+/** People paste a secret where the accessor belongs. Its first digits suffice to find a token. */
+function withShortAccessor(text: string, { target }: Logged): string {
+  const id = /(?:\/acl\/token\/|[?&]accessor=)([\w-]{9,})/.exec(target)?.[1];
+  return id === undefined ? text : text.replaceAll(id, `${id.slice(0, 8)}<hidden>`);
+}
+
 const fieldsOf = (request: Logged) => ({
   method: request.method,
-  url: redact(request.target),
+  url: withShortAccessor(redact(request.target), request),
   from: `${request.from.host}:${request.from.port}`,
 });
 
@@ -42,7 +48,7 @@ const unlogged: ReadonlySet<ErrorCode> = new Set([
 
 export function logError(context: { readonly logger: Logger }, request: Logged, error: unknown): void {
   if (error instanceof Refusal || (error instanceof AgentError && unlogged.has(error.code))) return;
-  context.logger.log("error", "Request error", { ...fieldsOf(request), error: messageOf(error) });
+  context.logger.log("error", "Request error", { ...fieldsOf(request), error: withShortAccessor(messageOf(error), request) });
 }
 
 export function logFinished(context: { readonly logger: Logger }, request: Logged, took: Millis): void {

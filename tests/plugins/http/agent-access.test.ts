@@ -90,6 +90,13 @@ describe("an agent that denies by default", () => {
     );
   });
 
+  it("keeps a secret that is mistaken for an accessor out of the log", async () => {
+    for (const call of ["GET /v1/acl/token/", "DELETE /v1/acl/token/", "GET /v1/acl/suggest?accessor="])
+      await statusOf("", call + canary);
+    assert.ok(lines.join().includes(`/v1/acl/token/${canary.slice(0, 8)}<hidden>`));
+    assert.ok(!lines.join().includes(canary));
+  });
+
   it("does not redirect a URL with a token", async () => {
     assert.equal(await statusOf("", `GET /v1//agent/self?token=${recovery}`), 200);
     const refused = await ask("", `PUT /v1/kv//a?token=${canary}`);
