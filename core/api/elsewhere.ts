@@ -1,7 +1,11 @@
-/** The token that goes with a request to another datacenter. */
+/** The requests that go to another datacenter, and their token. */
 import type { Caller } from "../acl/acl.ts";
 import { unknownToken } from "../acl/denial.ts";
+import type { Command } from "../catalog/commands.ts";
+import { isGlobal } from "../catalog/routing.ts";
+import type { AgentConfig } from "../config/config.ts";
 import { messageOf } from "../types/errors.ts";
+import type { WriteOptions } from "./store.ts";
 
 /** An `AclApi`, or the resolver of a server, which takes a consistency. */
 interface Resolving {
@@ -23,4 +27,14 @@ export async function tokenForElsewhere(resolver: Resolving, secret = ""): Promi
     if (messageOf(error) === unknownToken().message) return secret;
     throw error;
   }
+}
+
+/** Directs a global command for this datacenter to the primary one. */
+export function directed(
+  command: Command,
+  options: WriteOptions,
+  { acl, datacenter }: Pick<AgentConfig, "acl" | "datacenter">,
+): WriteOptions {
+  const isForHere = !options.datacenter || options.datacenter === datacenter;
+  return isForHere && isGlobal(command) ? { ...options, datacenter: acl.primaryDatacenter } : options;
 }

@@ -6,9 +6,9 @@
 import { goQuote } from "../go/text.ts";
 import { unreachable } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
-import { sameData } from "../types/same.ts";
 import type { AclCommand, AclRow } from "./acl-records.ts";
 import { type AclTables, putAclRecord } from "./acl-tables.ts";
+import { successorOf } from "./plain-table.ts";
 import { Refusal } from "./refusal.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
@@ -64,8 +64,8 @@ function put(tables: Tables, index: LogIndex, row: AclRow, expected: LogIndex | 
   if (expected !== undefined && expected !== (before?.modifyIndex ?? 0)) return false;
   const conflict = conflictOf(tables.acl, row, expected === 0);
   if (conflict !== undefined) throw new Refusal(conflict);
-  const after = { ...row.record, createIndex: before?.createIndex ?? index, modifyIndex: index };
-  if (before !== undefined && sameData({ ...before, modifyIndex: index }, after)) return true;
+  const after = successorOf(before, row.record, index);
+  if (after === undefined) return true;
   putAclRecord(tables.acl, row.table, after);
   tables.bump(topics.acl(row.table), index);
   return true;

@@ -21,13 +21,13 @@
  * - Each check with a service and each session names a node that exists.
  *
  * The files of this folder: catalog (applying commands), nodes, services, checks, sessions, kv,
- * txn, coordinates, autopilot, invites, acl, connect-ca (commands), evaluate* (queries), filter*
+ * txn, coordinates, autopilot, invites, acl, routing (commands), evaluate* (queries), filter*
  * (expressions), watch (waiting for changes), snapshot (the state as bytes), restoring (an
  * operator's snapshot that arrives through the log), changes (the memory of the past), sight,
  * premises, departures (for ACLs). Tests: tests/core/catalog, tests/cases/catalog.
  */
 import type { Invite } from "../invites/invites.ts";
-import { AgentError, assert, unreachable } from "../types/errors.ts";
+import { AgentError, assert } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { applyAcl } from "./acl.ts";
 import { setAutopilot } from "./autopilot.ts";
@@ -38,7 +38,6 @@ import type { Departures } from "./departures.ts";
 import { evaluate } from "./evaluate.ts";
 import { evaluateLong, isLong } from "./evaluate-long.ts";
 import { refusalOf } from "./excess.ts";
-import { createCa } from "./connect-ca.ts";
 import { applyInvite } from "./invites.ts";
 import { applyKv } from "./kv.ts";
 import { deregister, register } from "./nodes.ts";
@@ -56,6 +55,7 @@ import { runTxn, TreeRoom } from "./txn.ts";
 import { appliedTreesMax } from "../types/work-limits.ts";
 import { topics, Watches } from "./watch.ts";
 import type { Sight } from "./sight.ts";
+import { applyRouting } from "./routing.ts";
 import { rowsOf } from "./rows.ts";
 
 /**
@@ -242,8 +242,6 @@ export class Catalog {
         return done;
       case "autopilot":
         return setAutopilot(tables, index, command) ? took : tookNot;
-      case "caCreate":
-        return createCa(tables, index, command) ? took : tookNot;
       case "inviteCreate":
       case "inviteUse":
       case "inviteRevoke":
@@ -265,7 +263,7 @@ export class Catalog {
         takeOffice(tables, command);
         return done;
       default:
-        return unreachable(command);
+        return applyRouting(tables, index, command);
     }
   }
 

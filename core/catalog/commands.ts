@@ -13,7 +13,6 @@ import type { Leader, Retention } from "./changes.ts";
 import type { Premise } from "./premises.ts";
 import type {
   AutopilotSettings,
-  CaFields,
   CheckFields,
   Coordinate,
   KvRecord,
@@ -24,6 +23,7 @@ import type {
   CheckRecord,
   SessionRecord,
 } from "./records.ts";
+import type { RoutingCommand } from "./routing-records.ts";
 import type { StringMap } from "../types/json.ts";
 
 /**
@@ -55,7 +55,7 @@ type BareCommand =
   | { readonly kind: "tombstonesReap"; readonly index: LogIndex }
   | AutopilotCommand
   | InviteCommand
-  | ({ readonly kind: "caCreate" } & CaFields)
+  | RoutingCommand
   | AclCommand
   | RestoreCommand
   | BarrierCommand;
@@ -212,9 +212,11 @@ export type TxnResult =
 /** The result of applying a command. `rejected` is an expected outcome, with Consul's own text. */
 export type CommandResult =
   | { readonly kind: "done" }
-  /** For KV operations, invites, ACLs and autopilot's settings: whether the command took effect. */
+  /** Whether a command that has a condition took effect. */
   | { readonly kind: "took"; readonly effect: boolean }
   | { readonly kind: "session"; readonly id: string }
+  /** A server that gets a new record over RPC gives it another ID than the command had. */
+  | { readonly kind: "stored"; readonly id: string }
   | {
       readonly kind: "txn";
       readonly results: readonly TxnResult[];

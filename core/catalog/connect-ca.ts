@@ -1,6 +1,6 @@
 /** The servers' own certificate authority: one record, whose key no query can read. */
 import type { LogIndex } from "../types/ids.ts";
-import { atLeastOne } from "./at-least-one.ts";
+import { underTopic } from "./plain-table.ts";
 import type { Answers, Evaluation } from "./queries.ts";
 import type { CaFields } from "./records.ts";
 import type { Tables } from "./tables.ts";
@@ -15,10 +15,6 @@ export function createCa(tables: Tables, index: LogIndex, { root, key }: CaField
 }
 
 export function caRoots(tables: Tables): Evaluation<Answers["caRoots"]> {
-  return {
-    index: atLeastOne(tables.maxIndex(topics.ca)),
-    answer: { roots: tables.ca.rows().map(({ root }) => root), activeId: tables.ca.get("")?.root.id ?? "" },
-    wakes: [topics.ca],
-    stales: [],
-  };
+  const roots = tables.ca.rows().map(({ root }) => root);
+  return underTopic(tables, topics.ca, { roots, activeId: roots[0]?.id ?? "" });
 }

@@ -22,7 +22,8 @@ import { checksSince } from "./since.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { readTxn } from "./txn-read.ts";
-import { caRoots } from "./connect-ca.ts";
+import type { AclQuery } from "./acl-records.ts";
+import { evaluateRouting } from "./routing.ts";
 import { usage } from "./usage.ts";
 import { idKey } from "./uuid.ts";
 import { topics } from "./watch.ts";
@@ -92,15 +93,17 @@ function evaluateAny(tables: Tables, query: Query, sight?: Sight): Evaluation<An
       return coordinate(tables, query.node, sight);
     case "txnRead":
       return readTxn(tables, query.ops);
-    case "caRoots":
-      return caRoots(tables);
     case "usage":
       return usage(tables);
     case "byAddress":
       return byAddress(tables, query.address, sight);
     default:
-      return evaluateAcl(tables, query);
+      return isAclQuery(query) ? evaluateAcl(tables, query) : evaluateRouting(tables, query, sight);
   }
+}
+
+function isAclQuery(query: Query): query is AclQuery {
+  return query.kind.startsWith("acl");
 }
 
 function finished<Answer>({ answer, ...selecting }: Selecting<Answer>): Evaluation<Answer> {

@@ -17,11 +17,11 @@ import type {
   KvRecord,
   NodeInfo,
   NodeRecord,
-  CaRoot,
   ServiceInstance,
   ServiceRecord,
   SessionRecord,
 } from "./records.ts";
+import type { RoutingAnswers, RoutingQuery } from "./routing-records.ts";
 import type { StringMap } from "../types/json.ts";
 
 /** Options of all reads of nodes, services and checks. */
@@ -42,6 +42,7 @@ export interface Selection {
 
 export type Query =
   | AclQuery
+  | RoutingQuery
   | { readonly kind: "kvGet"; readonly key: string }
   | { readonly kind: "kvList"; readonly prefix: string }
   /** With `separator` "", the answer lists whole keys. */
@@ -79,7 +80,6 @@ export type Query =
   | { readonly kind: "txnRead"; readonly ops: readonly TxnOp[] }
   /** How much there is in the catalog. */
   | { readonly kind: "usage" }
-  | { readonly kind: "caRoots" }
   /** For DNS PTR: the nodes and service instances at this IP address. */
   | { readonly kind: "byAddress"; readonly address: string };
 
@@ -100,7 +100,7 @@ export interface CoordinateEntry {
   readonly coordinate: Coordinate;
 }
 
-export interface Answers extends AclAnswers {
+export interface Answers extends AclAnswers, RoutingAnswers {
   readonly kvGet: KvRecord | undefined;
   readonly kvList: readonly KvRecord[];
   readonly kvKeys: readonly string[];
@@ -140,8 +140,6 @@ export interface Answers extends AclAnswers {
     /** The instances of the mesh by their kind. */
     readonly mesh: Readonly<Record<string, number>>;
   };
-  /** `activeId` names the root that signs, or is "". */
-  readonly caRoots: { readonly roots: readonly CaRoot[]; readonly activeId: string };
   readonly byAddress: { readonly nodes: readonly NodeRecord[]; readonly services: readonly ServiceInstance[] };
 }
 

@@ -9,6 +9,11 @@ export const missingNode = "Missing node registration";
 /** Consul's text when a check names a service that its node does not have. */
 export const missingService = "Missing service registration";
 
+/** Consul's text when an update or a deletion names an unknown ID. */
+export function nonExistent(noun: "prepared query" | "intention", id: string): string {
+  return `Cannot modify non-existent ${noun}: '${id}'`;
+}
+
 /** Runs `act`. The text of a refusal inside is passed through `wrap`. */
 export function refusingWith<Result>(wrap: (text: string) => string, act: () => Result): Result {
   try {

@@ -13,6 +13,7 @@ import type { NewSession } from "./commands.ts";
 import { deleteKey, dropLock, findSession } from "./kv.ts";
 import { lockDelayMax } from "./lock-delays.ts";
 import { markCheck } from "./marks.ts";
+import { deletePreparedQuery } from "./prepared-queries.ts";
 import type { CheckRecord, CheckStatus, LeaderTime, SessionRecord } from "./records.ts";
 import { missingNode, Refusal } from "./refusal.ts";
 import { foldedKey } from "./table.ts";
@@ -92,6 +93,7 @@ export function endSession(
   for (const checkId of checksOf(session)) tables.sessionChecks.delete(foldedKey(session.node, checkId, session.id));
   markSession(tables, session, index);
   releaseLocks(tables, index, session, held, now);
+  for (const query of tables.preparedQueries.by("session", idKey(session.id))) deletePreparedQuery(tables, index, query.id);
   for (const check of setSessionChecks(tables, index, session, "critical", `Session '${session.id}' is invalid`))
     endSessionsOfCheck(tables, index, check.node, check.checkId, now);
   return true;

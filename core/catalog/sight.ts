@@ -7,14 +7,17 @@ import type { Effect } from "./changes.ts";
 import type { TxnResult } from "./commands.ts";
 import type { CoordinateEntry } from "./queries.ts";
 import type { CheckRecord, NodeInfo, NodeRecord, ServiceInstance, ServiceRecord, SessionRecord } from "./records.ts";
+import { type ConfigEntryRecord, type IntentionRecord, isNamed, type PreparedQueryRecord } from "./routing-records.ts";
 
-export type Subject = "key" | "node" | "service" | "session";
+export type Subject = "key" | "node" | "service" | "session" | "query" | "intention";
 
 /** Names are those of the stored rows. A session has the name of its node. */
 export interface Visibility {
   shows(subject: Subject, name: string): boolean;
   /** True if some key with this prefix would be shown. */
   showsKeysBelow(prefix: string): boolean;
+  /** The text that is shown for a secret. Undefined for a manager: a reader who may write ACLs. */
+  readonly secretMask: string | undefined;
 }
 
 /** The methods for rows return true if the row is shown, and count it. */
@@ -73,6 +76,25 @@ export class Sight {
 
   session(session: SessionRecord): boolean {
     return this.#shows("session", session.node) && this.#count(session.modifyIndex);
+  }
+
+  configEntry({ entry, modifyIndex }: ConfigEntryRecord): boolean {
+    return (entry.Kind === "proxy-defaults" || this.#shows("service", entry.Name)) && this.#count(modifyIndex);
+  }
+
+  /** A right to either end is enough. */
+  intention({ source, destination, modifyIndex }: IntentionRecord): boolean {
+    const isShown = this.visibility.shows("intention", source.name) || this.#shows("intention", destination.name);
+    return isShown && this.#count(modifyIndex);
+  }
+
+  /** Returns the query as the reader sees it. Only managers get queries without a name listed. */
+  preparedQuery(query: PreparedQueryRecord, found: "listed" | "by-id"): PreparedQueryRecord | undefined {
+    const { secretMask } = this.visibility;
+    const isShown = secretMask === undefined || (isNamed(query) ? this.#shows("query", query.name) : found === "by-id");
+    if (!isShown) return undefined;
+    this.#count(query.modifyIndex);
+    return secretMask === undefined || query.token === "" ? query : { ...query, token: secretMask };
   }
 
   /** Coordinates have no index, so their numbers go into the digest. */

@@ -10,7 +10,10 @@
 import type { LogIndex } from "../types/ids.ts";
 import { conflictOf } from "./acl.ts";
 import type { AclRow } from "./acl-records.ts";
+import { findIntention } from "./intentions.ts";
+import { conflictOfQuery } from "./prepared-queries.ts";
 import type { CheckRecord } from "./records.ts";
+import type { IntentionRecord, PreparedQuery } from "./routing-records.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { idKey } from "./uuid.ts";
@@ -129,6 +132,28 @@ const ruleSources: Shape = {
   templatedPolicies: listOf(shaped({ template: text, name: text, datacenters: texts })),
 };
 
+const preparedQuery: Shape = {
+  id: text,
+  name: text,
+  session: text,
+  token: text,
+  template: shaped({ type: text, regexp: text, removesEmptyTags: flag }),
+  service: object,
+  dnsTtl: text,
+};
+
+const configEntry: Test = shaped({ Kind: text, Name: text, Meta: textMap });
+
+const intentionEnd = shaped({ namespace: text, name: text });
+const intention: Shape = {
+  source: intentionEnd,
+  destination: intentionEnd,
+  action: oneOf("allow", "deny"),
+  meta: mapOf(text),
+  created: time,
+  updated: time,
+};
+
 /** For each table whose rows are objects, the type of each field. */
 const objects: Readonly<Record<string, Shape>> = {
   nodes: {
@@ -146,6 +171,9 @@ const objects: Readonly<Record<string, Shape>> = {
   coordinates: coordinate,
   autopilot: { ...autopilot, ...indexed },
   ca: { root: shaped({ id: text, keyId: text, clusterId: text, cert: text }), key: text, ...indexed },
+  preparedQueries: { ...preparedQuery, ...indexed },
+  configEntries: { entry: configEntry, ...indexed },
+  intentions: { ...described, ...intention },
   policies: { ...described, hash: text, name: text, rules: text, datacenters: texts },
   roles: { ...described, ...ruleSources, hash: text, name: text },
   authMethods: { ...described, type: text, displayName: text, tokenTtlMax: number, tokenLocality: text, config: object },
@@ -205,6 +233,10 @@ function referenceFault(table: string, row: unknown, tables: Tables): string | u
         ? undefined
         : "a row of kv names a session that is not there";
     }
+    case "preparedQueries":
+      return conflictOfQuery(tables, row as PreparedQuery);
+    case "intentions":
+      return findIntention(tables, (row as IntentionRecord).id) && "two intentions have the same ID";
     case "policies":
     case "roles":
     case "authMethods":

@@ -23,8 +23,7 @@ import { aclTableNames, putAclRecord } from "./acl-tables.ts";
 import type { ChangeLogHead } from "./change-log.ts";
 import type { LoggedChange } from "./change-queue.ts";
 import type { Effect } from "./changes.ts";
-import type { CoordinateEntry } from "./queries.ts";
-import type { AutopilotRecord, CaRecord, CheckRecord, KvRecord, NodeRecord, ServiceRecord, SessionRecord } from "./records.ts";
+import type { KvRecord, SessionRecord } from "./records.ts";
 import { checksOf } from "./sessions.ts";
 import { sizeOf } from "./size.ts";
 import { faultOf } from "./snapshot-rows.ts";
@@ -50,6 +49,20 @@ const frameBytesMax = 64 * 1024 * 1024;
  */
 const untrustedIndexMax = 2 ** 48;
 const lengthBytes = 4;
+
+/** The tables whose rows are written as they are. A row comes after those that it names. */
+const plainTables = [
+  "nodes",
+  "services",
+  "checks",
+  "sessions",
+  "coordinates",
+  "autopilot",
+  "ca",
+  "preparedQueries",
+  "configEntries",
+  "intentions",
+] as const;
 
 /**
  * A snapshot that can be read once. It is released at its end, and when the reading loop is left
@@ -105,13 +118,7 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
   const log = extras.isForArchive === true ? undefined : tables.changes.freeze();
   const lockDelays = tables.lockDelays.entries();
   const plain = [
-    ["nodes", tables.nodes.freeze()],
-    ["services", tables.services.freeze()],
-    ["checks", tables.checks.freeze()],
-    ["sessions", tables.sessions.freeze()],
-    ["coordinates", tables.coordinates.freeze()],
-    ["autopilot", tables.autopilot.freeze()],
-    ["ca", tables.ca.freeze()],
+    ...plainTables.map((name) => [name, tables[name].freeze()] as const),
     ["invites", extras.isForArchive === true ? [] : tables.invites.freeze()],
     ...aclTableNames.map((name) => [name, tables.acl[name].freeze()] as const),
   ] as const;
@@ -326,29 +333,11 @@ export class SnapshotReader {
       case "indexes":
         for (const [topic, index] of value as [string, LogIndex][]) this.#indexes.push([String(topic), wholeNumber(index)]);
         return;
-      case "nodes":
-        for (const row of value as NodeRecord[]) tables.nodes.put(row);
-        return;
-      case "services":
-        for (const row of value as ServiceRecord[]) tables.services.put(row);
-        return;
-      case "checks":
-        for (const row of value as CheckRecord[]) tables.checks.put(row);
-        return;
       case "sessions":
         for (const row of value as SessionRecord[]) {
           tables.sessions.put(row);
           for (const checkId of checksOf(row)) tables.sessionChecks.put({ node: row.node, checkId, session: row.id });
         }
-        return;
-      case "coordinates":
-        for (const row of value as CoordinateEntry[]) tables.coordinates.put(row);
-        return;
-      case "autopilot":
-        for (const row of value as AutopilotRecord[]) tables.autopilot.put(row);
-        return;
-      case "ca":
-        for (const row of value as CaRecord[]) tables.ca.put(row);
         return;
       case "invites":
         if (this.#trusted) for (const row of value as Invite[]) tables.invites.put(row);
@@ -387,8 +376,11 @@ export class SnapshotReader {
         // The frame's bytes may be reused, and these rows are the only ones that would keep them.
         for (const [id, bytes] of value as RestoringRow[]) this.#restoring.push([id, bytes.slice()]);
         return;
-      default:
-        throw corrupt(`table ${table} is unknown: it was made by a later version`);
+      default: {
+        const name = plainTables.find((plain) => plain === table);
+        if (name === undefined) throw corrupt(`table ${table} is unknown: it was made by a later version`);
+        for (const row of value) tables[name].put(row as never);
+      }
     }
   }
 }

@@ -17,6 +17,7 @@ import { KvTable } from "./kv-table.ts";
 import { LockDelays } from "./lock-delays.ts";
 import type { CoordinateEntry, Topic } from "./queries.ts";
 import type { AutopilotRecord, CaRecord, CheckRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "./records.ts";
+import { configEntryTable, intentionTable, preparedQueryTable } from "./routing-tables.ts";
 import { foldedKey, Table } from "./table.ts";
 import { idKey } from "./uuid.ts";
 import { type DeletedKeys, topics, type Watches } from "./watch.ts";
@@ -64,6 +65,9 @@ export class Tables {
   readonly ca = new Table<CaRecord>(this.journal, () => "", {});
   readonly invites = new Table<Invite>(this.journal, (invite) => invite.id, {});
   readonly acl = createAclTables(this.journal);
+  readonly preparedQueries = preparedQueryTable(this.journal);
+  readonly configEntries = configEntryTable(this.journal);
+  readonly intentions = intentionTable(this.journal);
   readonly kv = new KvTable(this.journal);
   readonly lockDelays = new LockDelays(this.journal);
   readonly history = new KvHistory();
@@ -183,8 +187,8 @@ export class Tables {
   }
 
   /**
-   * The nodes, services, checks, coordinates and ACLs as they are now, for a read that takes
-   * several turns. O(1). Must not be written to.
+   * The nodes, services, checks, coordinates, routing and ACLs as they are now, for a read that
+   * takes several turns. O(1). Must not be written to.
    */
   frozen(): Tables {
     const copy = new Tables(this.#watches);
@@ -192,6 +196,9 @@ export class Tables {
     copy.services.copy(this.services);
     copy.checks.copy(this.checks);
     copy.coordinates.copy(this.coordinates);
+    copy.preparedQueries.copy(this.preparedQueries);
+    copy.configEntries.copy(this.configEntries);
+    copy.intentions.copy(this.intentions);
     copyAclTables(this.acl, copy.acl);
     copy.#indexes = this.#indexes.clone();
     copy.#kvIndex = this.#kvIndex;

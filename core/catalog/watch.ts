@@ -32,6 +32,9 @@ export const topics = {
   coordinates: "coordinates",
   kv: "kv",
   ca: "ca",
+  preparedQueries: "prepared-queries",
+  configEntries: "config-entries",
+  intentions: "intentions",
   acl: (table: AclTable): Topic => `acl:${table}`,
   /** Its index is the reset index of the ACLs' bootstrap. */
   aclBootstrap: "acl-bootstrap",

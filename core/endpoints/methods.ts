@@ -15,11 +15,22 @@ import { createSessionCall, destroySessionCall, nodeSessions, session, sessions 
 import { txnCall, txnRead } from "./txn.ts";
 import { usage } from "./usage.ts";
 
+type OnlyAtServers =
+  | "preparedQuery"
+  | "preparedQueries"
+  | "aclGrants"
+  | "configEntry"
+  | "configEntries"
+  | "aclExpiring"
+  | "intention"
+  | "intentions"
+  | "aclResetIndex";
+
 /**
  * The query `byAddress` is missing, because it takes two calls: `nodes` and `instancesByAddress`.
  */
 export const readMethods: {
-  readonly [Kind in Exclude<QueryKind, "byAddress" | "aclGrants" | "aclExpiring" | "aclResetIndex">]: ReadMethod<Kind>;
+  readonly [Kind in Exclude<QueryKind, "byAddress" | OnlyAtServers>]: ReadMethod<Kind>;
 } = {
   ...aclReadMethods,
   kvGet,

@@ -16,6 +16,7 @@ import { type Bytes, concat, emptyBytes, utf8 } from "../../core/types/bytes.ts"
 import { assert } from "../../core/types/errors.ts";
 import { appliedTreesMax } from "../../core/types/work-limits.ts";
 import { putToken, tokenOf } from "../support/acl-records.ts";
+import { putDefaults, putIntention, putQuery } from "../support/routing-records.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
 
 const effectFactor = 8;
@@ -130,6 +131,12 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   ],
   tombstonesReap: () => [[{ kind: "tombstonesReap", index: 1_000_000 }]],
   autopilot: () => [[{ kind: "autopilot", settings: autopilot, index: undefined }]],
+  preparedQueryPut: () => [[putQuery("q")]],
+  preparedQueryDelete: () => [[putQuery("q"), { kind: "preparedQueryDelete", id: "q" }]],
+  configEntryPut: () => [[putDefaults("web")]],
+  configEntryDelete: () => [[putDefaults("web"), { kind: "configEntryDelete", entryKind: "service-defaults", name: "web" }]],
+  intentionPut: () => [[putIntention("i", "web => db")]],
+  intentionDelete: () => [[putIntention("i", "web => db"), { kind: "intentionDelete", id: "i" }]],
   caCreate: () => [[{ kind: "caCreate", key: "k", root: { id: "i", keyId: "k", clusterId: "c", cert: "c" } }]],
   inviteCreate: () => [[invite]],
   inviteUse: () => [[invite, { kind: "inviteUse", id: "i", use: { claim: "c", node: "n" }, now: 0 }]],

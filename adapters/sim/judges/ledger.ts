@@ -373,8 +373,9 @@ function resultText(result: CommandResult): string {
   switch (result.kind) {
     case "took":
       return result.effect ? "took" : "took not";
+    case "stored":
     case "session":
-      return `session ${result.id}`;
+      return `${result.kind} ${result.id}`;
     case "rejected":
       return `rejected: ${result.message}`;
     case "txn":

@@ -9,8 +9,11 @@ import { reservedFor } from "../../catalog/check-ids.ts";
 import type { Command, CommandResult, DeregisterCommand, RegisterCommand, TxnOp } from "../../catalog/commands.ts";
 import { sameNode } from "../../catalog/equal.ts";
 import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/records.ts";
+import { nonExistent } from "../../catalog/refusal.ts";
+import { isNamed, type RoutingCommand } from "../../catalog/routing-records.ts";
 import type { Rows } from "../../catalog/rows.ts";
 import { foldedKey } from "../../catalog/table.ts";
+import { type EntryKind, servicesNamedBy } from "../../connect/config-entries.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
 
 export interface Need extends Permission {
@@ -50,7 +53,6 @@ export function needsOfCommand(
     case "aclDelete":
     case "aclBootstrap":
     case "autopilot":
-    case "caCreate":
     case "inviteCreate":
     case "inviteUse":
     case "inviteRevoke":
@@ -61,8 +63,56 @@ export function needsOfCommand(
     case "tombstonesReap":
       throw onlyForServers(command.kind);
     default:
+      return needsOfRouting(command, rows);
+  }
+}
+
+/** A command about an unknown ID stays out of the log, where an earlier entry may create the row. */
+function needsOfRouting(command: RoutingCommand, rows: Rows): readonly Need[] | CommandResult {
+  switch (command.kind) {
+    case "preparedQueryPut": {
+      const { query, mode } = command;
+      const replaced = mode === "create" ? [] : onPreparedQuery(query.id, rows);
+      if (replaced === undefined) return { kind: "rejected", message: nonExistent("prepared query", query.id) };
+      return isNamed(query) ? [toWrite("query", query.name), ...replaced] : replaced;
+    }
+    case "preparedQueryDelete":
+      return onPreparedQuery(command.id, rows) ?? { kind: "took", effect: false };
+    case "configEntryPut": {
+      const named = servicesNamedBy(command.entry).map((name): Need => ({ resource: "service", action: "read", name }));
+      return [...onConfigEntry(command.entry.Kind, command.entry.Name, rows), ...named];
+    }
+    case "configEntryDelete":
+      return onConfigEntry(command.entryKind, command.name, rows);
+    case "intentionPut": {
+      const { intention, mode } = command;
+      if (mode === "copy") throw onlyForServers("copying an intention");
+      const replaced = mode === "create" ? [] : onIntention(intention.id, rows);
+      if (replaced === undefined) return { kind: "rejected", message: nonExistent("intention", intention.id) };
+      return [toWrite("intention", intention.destination.name), ...replaced];
+    }
+    case "intentionDelete":
+      return onIntention(command.id, rows) ?? { kind: "took", effect: false };
+    case "caCreate":
+      throw onlyForServers(command.kind);
+    default:
       return unreachable(command);
   }
+}
+
+function onPreparedQuery(id: string, rows: Rows): readonly Need[] | undefined {
+  const query = rows.preparedQuery(id);
+  return query && (isNamed(query) ? stored("query", query.name) : []);
+}
+
+function onConfigEntry(kind: EntryKind, name: string, rows: Rows): readonly Need[] {
+  if (!kind.startsWith("service-")) return [{ resource: "operator", action: "write" }];
+  return [toWrite("service", name), ...stored("service", rows.configEntry(kind, name)?.entry.Name)];
+}
+
+function onIntention(id: string, rows: Rows): readonly Need[] | undefined {
+  const intention = rows.intention(id);
+  return intention && stored("intention", intention.destination.name);
 }
 
 export function onlyForServers(kind: string): AgentError {

@@ -37,7 +37,7 @@ import type { LogIndex } from "../../types/ids.ts";
 import { Admitted } from "./admitted.ts";
 import type { FreshCatalog } from "./catalog-resolver.ts";
 import { onlyForServers } from "./commands.ts";
-import { tokenForElsewhere } from "../../api/elsewhere.ts";
+import { directed, tokenForElsewhere } from "../../api/elsewhere.ts";
 import { mayAsk, seesAll, type Terms, termsOf } from "./queries.ts";
 import { attemptsMax, type Resolver, rightsKeepChanging, secretOrAnonymous } from "./resolver.ts";
 import { Views, type ViewsOptions } from "./view.ts";
@@ -121,7 +121,8 @@ export class GuardedStore implements StoreApi {
   }
 
   /** The write of a key has no premises, and adds no promise to the store's own. */
-  write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
+  write(command: Command, given: WriteOptions = {}): Promise<CommandResult> {
+    const options = directed(command, given, this.#options.config);
     if (this.#isElsewhere(options)) return this.#leaving(options).then((leaving) => this.#store.write(command, leaving));
     const known = command.kind === "kv" ? this.#writerNow(options) : undefined;
     if (known === undefined) return this.#decideAndWrite(command, options);

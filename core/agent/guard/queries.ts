@@ -1,6 +1,7 @@
 /** The rights that each query needs, and the kinds of rows in its answer. */
 import type { Access, Permission } from "../../acl/access.ts";
 import type { Query } from "../../catalog/queries.ts";
+import type { RoutingQuery } from "../../catalog/routing-records.ts";
 import type { Subject } from "../../catalog/sight.ts";
 import { underlying } from "../../catalog/since.ts";
 import { unreachable } from "../../types/errors.ts";
@@ -66,8 +67,6 @@ export function termsOf(query: Query, demandsKeyList: boolean): Terms {
       return { rows: ofSessions };
     case "nodeSessions":
       return { rows: ofSessions, about: ["session", query.node] };
-    case "caRoots":
-      return { rows: none };
     case "usage":
       return { demands: { resource: "operator", action: "read" }, rows: none };
     case "aclPolicy":
@@ -88,6 +87,26 @@ export function termsOf(query: Query, demandsKeyList: boolean): Terms {
     case "aclResetIndex":
       return forServers;
     default:
+      return termsOfRouting(query);
+  }
+}
+
+function termsOfRouting(query: RoutingQuery): Terms {
+  switch (query.kind) {
+    case "preparedQuery":
+    case "preparedQueries":
+      return { rows: ["query"] };
+    case "configEntry":
+      if (query.entryKind === "proxy-defaults") return { rows: none };
+      return { demands: { resource: "service", action: "read", name: query.name }, rows: ["service"] };
+    case "configEntries":
+      return { rows: ["service"] };
+    case "intention":
+    case "intentions":
+      return { rows: ["intention"] };
+    case "caRoots":
+      return { rows: none };
+    default:
       return unreachable(query);
   }
 }
@@ -104,6 +123,10 @@ export function mayAsk(access: Access, { demands }: Terms): boolean {
 /** True if nothing can be hidden, so that the reader shares the answer of an agent without ACLs. */
 export function seesAll(access: Access, { rows, prefix, listsKeys }: Terms): boolean {
   if (listsKeys && !access.allowsAll("key", "list")) return false;
-  for (const subject of rows) if (subject === "secret" || !access.allowsAll(subject, "read", prefix)) return false;
+  for (const subject of rows) {
+    if (subject === "secret" || !access.allowsAll(subject, "read", prefix)) return false;
+    // Prepared queries hold secrets.
+    if (subject === "query" && !access.allows("acl", "write")) return false;
+  }
   return true;
 }

@@ -18,6 +18,7 @@ import type { Clock, Crypto } from "../../ports/mod.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { hiddenSecret } from "./catalog-resolver.ts";
 import { lastDeparted } from "./departed.ts";
 import { isLeftOut, veiled } from "./gets.ts";
 import { termsOf } from "./queries.ts";
@@ -29,7 +30,7 @@ const shownMax = 32_768;
 /** A longer query is remembered by its hash. */
 const keyLengthMax = 256;
 
-const blind: Visibility = { shows: () => false, showsKeysBelow: () => false };
+const blind: Visibility = { shows: () => false, showsKeysBelow: () => false, secretMask: hiddenSecret };
 
 export interface ViewsOptions {
   readonly catalog: Catalog;
@@ -64,6 +65,7 @@ export class Views {
 
 export class View implements CatalogView, Visibility {
   readonly keyPrefix: string;
+  readonly secretMask: string | undefined;
   /** Any one of the view's readers. */
   readonly #caller: Caller;
   readonly #access: Access;
@@ -72,6 +74,7 @@ export class View implements CatalogView, Visibility {
 
   constructor(keyPrefix: string, caller: Caller, shown: Shown, options: ViewsOptions) {
     this.keyPrefix = keyPrefix;
+    this.secretMask = caller.access.allows("acl", "write") ? undefined : hiddenSecret;
     this.#caller = caller;
     this.#access = caller.access;
     this.#shown = shown;

@@ -15,12 +15,12 @@ import type { AgentConfig } from "../../config/config.ts";
 import { batchCall } from "../../endpoints/acl-reads.ts";
 import type { Call } from "../../endpoints/method.ts";
 import { Turns } from "../../time/turns.ts";
-import { type Cancel, clientGone } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
-import type { LogIndex, Millis } from "../../types/ids.ts";
+import type { LogIndex } from "../../types/ids.ts";
 import { find, findByName, type Ground } from "../acl/records.ts";
 import { hiddenSecret } from "../guard/catalog-resolver.ts";
 import type { LedGroup } from "./led-group.ts";
+import { type Asking, type Copy, changeOf, writeAll } from "./replication.ts";
 
 type Primary = Pick<StoreApi, "read" | "readShared"> & { call<Reply>(call: Call<Reply>, options: ReadOptions): Promise<Reply> };
 
@@ -51,28 +51,22 @@ interface Difference<Table extends CopiedTable> {
 
 /** The records in one reply. A policy may have half a megabyte. */
 const fetchedMax = { policies: 32, roles: 256, tokens: 1024 };
-const writesAbreastMax = 64;
-/** A primary that was restored to a lower index wakes no query, so a round follows anyway. */
-const waitMax: Millis = 60_000;
 
-export class AclCopy {
+export class AclCopy implements Copy<CopiedTable> {
   readonly tables: readonly CopiedTable[];
   readonly #options: AclCopyOptions;
   readonly #primary: Primary;
-  readonly #asking: ReadOptions & { readonly cancel: Cancel };
+  readonly #asking: Asking;
   /** A record that cannot be stored fails the round at its end, so that it holds up no other. */
   #fault: string | undefined;
 
-  constructor(options: AclCopyOptions, caller: { readonly token: string; readonly cancel: Cancel }) {
-    const { primaryDatacenter: datacenter, replicatesTokens } = options.config.acl;
-    this.tables = replicatesTokens ? ["policies", "roles", "tokens"] : ["policies", "roles"];
+  constructor(options: AclCopyOptions, asking: Asking) {
+    this.tables = options.config.acl.replicatesTokens ? ["policies", "roles", "tokens"] : ["policies", "roles"];
     this.#options = options;
-    this.#primary = options.datacenters.store(datacenter);
-    // A stale answer could bring a revoked token back.
-    this.#asking = { ...caller, datacenter, consistency: "default" };
+    this.#primary = options.datacenters.store(asking.datacenter);
+    this.#asking = asking;
   }
 
-  /** Resolves with the primary's indexes that the copy has reached. */
   async update(): Promise<Readonly<Record<CopiedTable, LogIndex>>> {
     const tokens = this.tables.includes("tokens") ? await this.#compare("tokens") : { index: 0, changed: [], gone: [] };
     const roles = await this.#compare("roles");
@@ -87,10 +81,8 @@ export class AclCopy {
     return { policies: policies.index, roles: roles.index, tokens: tokens.index };
   }
 
-  /** Resolves when the primary's table has passed `minIndex`, and after a minute at the latest. */
   changeOf(table: CopiedTable, minIndex: LogIndex): Promise<unknown> {
-    const request = { key: `acl-replication ${table}`, query: lists[table], options: this.#asking, render: () => ({}) };
-    return this.#primary.readShared<ListKind, object>(request, { minIndex, wait: waitMax, cancel: this.#asking.cancel });
+    return changeOf(this.#primary, lists[table], minIndex, this.#asking);
   }
 
   /** The lists of Consul's servers lack rules and secrets, so changed records are read again. */
@@ -165,15 +157,7 @@ export class AclCopy {
   }
 
   async #write<Item>(items: readonly Item[], commandOf: (item: Item) => AclCommand | undefined): Promise<void> {
-    const { group, clock } = this.#options;
-    const turns = new Turns(clock);
-    for (let at = 0; at < items.length; at += writesAbreastMax) {
-      if (turns.over) await turns.next();
-      if (this.#asking.cancel.aborted) throw clientGone();
-      const commands = items.slice(at, at + writesAbreastMax).flatMap((item) => commandOf(item) ?? []);
-      for (const result of await Promise.all(commands.map((command) => group.write(command))))
-        if (result.kind === "rejected") this.#fault = `Cannot copy a record: ${result.message}`;
-    }
+    this.#fault = (await writeAll(this.#options, items, commandOf, this.#asking.cancel)) ?? this.#fault;
   }
 
   #throwFault(): void {

@@ -11,7 +11,7 @@
  *   acl.ts          the built-in records of ACLs exist, and expired tokens go
  *   tombstones.ts   deleted keys are forgotten after 15 minutes
  *   autopilot.ts    which servers are added to the group, get a vote, or are taken out; health.ts: how they are
- *   acl-replication.ts, acl-copy.ts   a secondary datacenter copies the ACLs of the primary one
+ *   replication.ts  a secondary datacenter copies records: acl-replication.ts, acl-copy.ts, table-copy.ts
  *   led-group.ts    the group as these see it
  *
  * Every decision goes through the log, like the write of a client (Consul 1.8,
@@ -36,7 +36,6 @@ import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
-import type { AclDuties } from "./acl.ts";
 import type { Autopilot } from "./autopilot.ts";
 import type { HealthWatch } from "./health.ts";
 import type { LedGroup } from "./led-group.ts";
@@ -52,6 +51,14 @@ const establishAgain: Millis = 5000;
  */
 const restoreIdleMax: Millis = 60_000;
 
+/** The leader's work for one feature. After a restore, `start` and `initialise` are called again. */
+export interface Duty {
+  start?(): void;
+  /** Writes the records that are missing. Members are not reconciled until it has succeeded. */
+  initialise?(): Promise<void>;
+  stop?(): void;
+}
+
 export interface LeaderDutiesOptions {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -62,7 +69,7 @@ export interface LeaderDutiesOptions {
   readonly catalog: Catalog;
   readonly group: Pick<LedGroup, "write" | "lastTerm">;
   readonly members: Pick<Members, "members" | "announceLeader">;
-  readonly aclDuties?: Pick<AclDuties, "initialise" | "start" | "stop">;
+  readonly features?: readonly Duty[];
   readonly sessions: Sessions;
   readonly autopilot: Pick<Autopilot, "start" | "look" | "stop">;
   readonly health: Pick<HealthWatch, "start" | "stop">;
@@ -169,17 +176,17 @@ export class LeaderDuties {
     const { catalog, sessions, config } = this.#options;
     if (config.snapshotCopy) return;
     sessions.start();
-    this.#options.aclDuties?.start();
+    for (const duty of this.#options.features ?? []) duty.start?.();
     this.#tombstones.note(catalog.lastIndex);
     this.#reconciliation.start();
   }
 
   /**
-   * Writes the built-in records of ACLs and the settings of autopilot, if the catalog lacks them.
+   * Writes the records of the features and the settings of autopilot, if the catalog lacks them.
    */
   async #initialise(): Promise<void> {
-    const { catalog, group, currentConfig, aclDuties } = this.#options;
-    await aclDuties?.initialise();
+    const { catalog, group, currentConfig, features = [] } = this.#options;
+    for (const duty of features) await duty.initialise?.();
     if (catalog.autopilot !== undefined) return;
     await group.write({ kind: "autopilot", settings: currentConfig().autopilot, index: 0 });
   }
@@ -205,7 +212,7 @@ export class LeaderDuties {
     this.#reconciliation.stop();
     this.#tombstones.clear();
     sessions.stop();
-    this.#options.aclDuties?.stop();
+    for (const duty of this.#options.features ?? []) duty.stop?.();
     autopilot.stop();
     health.stop();
   }

@@ -39,7 +39,7 @@ import { GuardedStore } from "../guard/guard.ts";
 import { AclReplicator } from "../leader/acl-replication.ts";
 import { Autopilot } from "../leader/autopilot.ts";
 import { HealthWatch } from "../leader/health.ts";
-import { LeaderDuties } from "../leader/leader.ts";
+import { type Duty, LeaderDuties } from "../leader/leader.ts";
 import { Sessions } from "../leader/sessions.ts";
 import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
@@ -327,7 +327,8 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const health = new HealthWatch(caring);
   const replication = new AclReplicator({ ...given, catalog, group, store, datacenters });
   const aclDuties = new AclDuties({ ...given, catalog, group, replication });
-  const duties = new LeaderDuties({ ...given, aclDuties, catalog, group, members, sessions, autopilot, health });
+  const features: readonly Duty[] = [aclDuties];
+  const duties = new LeaderDuties({ ...given, features, catalog, group, members, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
   const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard };

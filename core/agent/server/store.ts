@@ -20,6 +20,7 @@ import {
   type WriteOptions,
 } from "../../api/store.ts";
 import { readKey } from "../../api/read-key.ts";
+import { directed } from "../../api/elsewhere.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult } from "../../catalog/commands.ts";
 import { answerOf, type Answers, type ItemOf, type QueryKind, type QueryOf } from "../../catalog/queries.ts";
@@ -194,7 +195,8 @@ export class ServerStore implements StoreApi {
     return this.#freshness.mayAnswerNow(consistency) ? this.#options.shared.now<Rendered>(key) : undefined;
   }
 
-  async write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
+  async write(command: Command, given: WriteOptions = {}): Promise<CommandResult> {
+    const options = directed(command, given, this.#options.currentConfig());
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.write(command, options);
     if (!allowedInCopy.has(command.kind)) requireWritable(this.#options.currentConfig());

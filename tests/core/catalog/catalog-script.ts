@@ -373,8 +373,9 @@ function showResult(index: number, result: CommandResult): string[] {
       return [`${index} done`];
     case "took":
       return [`${index} ${result.effect}`];
+    case "stored":
     case "session":
-      return [`${index} session ${result.id}`];
+      return [`${index} ${result.kind} ${result.id}`];
     case "rejected":
       return [`${index} rejected ${JSON.stringify(result.message).slice(1, -1).replaceAll('\\"', '"')}`];
     case "txn":

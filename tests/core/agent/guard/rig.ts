@@ -47,6 +47,7 @@ export class Rig {
   readonly clock = new VirtualClock();
   readonly catalog = new Catalog();
   readonly shared: SharedReads;
+  readonly store: ServerStore;
   readonly guard: GuardedStore;
   /** The tokens of the writes that went to another datacenter. */
   readonly sent: (string | undefined)[] = [];
@@ -76,6 +77,7 @@ export class Rig {
       sessions: { renew: () => true },
       datacenters: { store: () => ({ write: (_: Command, { token }: WriteOptions) => this.sent.push(token) }) },
     } as unknown as ServerStoreOptions);
+    this.store = store;
     const parts = { clock, crypto, catalog, config, store };
     const resolver = new CatalogResolver(parts);
     this.guard = new GuardedStore({ ...parts, resolver, acl: roleAcl(resolver, new Denials(clock)) });

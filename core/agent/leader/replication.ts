@@ -1,0 +1,156 @@
+/**
+ * The leader of a secondary datacenter keeps a copy of the primary's records.
+ *
+ *   a round ──► a blocking query for each table ──one answers──► the next round
+ *
+ * A round compares contents and not indexes. So a new leader, a restore on either side and a round
+ * that broke off need no special care.
+ */
+import type { AgentTokensApi } from "../../api/acl.ts";
+import type { ReadOptions, StoreApi } from "../../api/store.ts";
+import type { Command } from "../../catalog/commands.ts";
+import type { Query, QueryKind } from "../../catalog/queries.ts";
+import { isPrimary } from "../../config/acl.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import { pause } from "../../ports/clock.ts";
+import type { Clock, Logger } from "../../ports/mod.ts";
+import { CancelSource } from "../../time/cancel-source.ts";
+import { Turns } from "../../time/turns.ts";
+import { type Cancel, clientGone } from "../../types/cancel.ts";
+import { messageOf } from "../../types/errors.ts";
+import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
+import type { LedGroup } from "./led-group.ts";
+
+/** The options of all reads at the primary datacenter. */
+export type Asking = Required<ReadOptions>;
+
+/** One round. */
+export interface Copy<Table extends string> {
+  readonly tables: readonly Table[];
+  /** Resolves with the primary's indexes that the copy has reached. */
+  update(): Promise<Readonly<Record<Table, LogIndex>>>;
+  /** See {@link changeOf}. */
+  changeOf(table: Table, minIndex: LogIndex): Promise<unknown>;
+}
+
+interface Progress<Table extends string> {
+  readonly indexes?: Readonly<Record<Table, LogIndex>>;
+  readonly lastSuccess: EpochMillis | undefined;
+  readonly lastError: EpochMillis | undefined;
+  readonly lastErrorMessage: string;
+}
+
+export interface ReplicationOptions {
+  readonly clock: Clock;
+  readonly config: Pick<AgentConfig, "acl" | "datacenter">;
+  readonly tokens: Pick<AgentTokensApi, "get">;
+  readonly logger: Logger;
+}
+
+/** A burst of changes in the primary datacenter shares one round. */
+const roundPauseMin: Millis = 500;
+/** Short, because a token that was revoked during an outage works here until the next round. */
+const retryPauseMax: Millis = 8000;
+const writesAbreastMax = 64;
+/** A primary that was restored to a lower index wakes no query, so a round follows anyway. */
+const waitMax: Millis = 60_000;
+
+export class Replication<Table extends string> {
+  readonly #options: ReplicationOptions;
+  readonly #subject: string;
+  readonly #round: (asking: Asking) => Copy<Table>;
+  #running: CancelSource | undefined;
+  #progress: Progress<Table> = { lastSuccess: undefined, lastError: undefined, lastErrorMessage: "" };
+
+  /** `subject` names the records in the log. */
+  constructor(options: ReplicationOptions, subject: string, round: (asking: Asking) => Copy<Table>) {
+    this.#options = options;
+    this.#subject = subject;
+    this.#round = round;
+  }
+
+  status(): Progress<Table> & { readonly isRunning: boolean } {
+    return { ...this.#progress, isRunning: this.#running !== undefined };
+  }
+
+  /** Begins a round at once, also if it runs already: a restore may have replaced the copy. */
+  start(): void {
+    this.stop();
+    if (isPrimary(this.#options.config)) return;
+    this.#running = new CancelSource();
+    void this.#run(this.#running);
+  }
+
+  stop(): void {
+    this.#running?.abort();
+    this.#running = undefined;
+  }
+
+  async #run(cancel: Cancel): Promise<void> {
+    const { clock, config, tokens } = this.#options;
+    // A query outlasts the rounds that other tables cause, as the primary would keep it anyway.
+    const waiting = new Map<Table, Promise<unknown>>();
+    for (let failures = 0; !cancel.aborted; ) {
+      const token = tokens.get("replication");
+      const lacksToken = token === "" && config.acl.isEnabled;
+      try {
+        if (lacksToken) throw new Error('There is no replication token. Set one with "consul acl set-agent-token replication"');
+        // A stale answer could bring a revoked token back.
+        const copy = this.#round({ token, cancel, datacenter: config.acl.primaryDatacenter, consistency: "default" });
+        const indexes = await copy.update();
+        this.#progress = { ...this.#progress, indexes, lastSuccess: clock.wall() };
+        if (failures > 0) this.#options.logger.log("info", `${this.#subject} replication has caught up`);
+        failures = 0;
+        for (const table of copy.tables.filter((table) => !waiting.has(table)))
+          waiting.set(
+            table,
+            copy.changeOf(table, indexes[table]).finally(() => waiting.delete(table)),
+          );
+        await Promise.all([Promise.race(waiting.values()), pause(clock, roundPauseMin, cancel)]);
+      } catch (error) {
+        if (cancel.aborted) return;
+        this.#noteFailure(messageOf(error), failures === 0);
+        await pause(clock, Math.min(retryPauseMax, roundPauseMin * 2 ** failures), cancel);
+        // An attempt without a token costs nothing, so its pause does not grow.
+        failures = lacksToken ? 1 : failures + 1;
+      }
+    }
+  }
+
+  #noteFailure(message: string, isFirst: boolean): void {
+    const { clock, logger } = this.#options;
+    if (isFirst || message !== this.#progress.lastErrorMessage)
+      logger.log("warn", `${this.#subject} replication error (will retry if still leader)`, { error: message });
+    this.#progress = { ...this.#progress, lastError: clock.wall(), lastErrorMessage: message };
+  }
+}
+
+/** Resolves when the primary's answer has passed `minIndex`, and after a minute at the latest. */
+export function changeOf(
+  primary: Pick<StoreApi, "readShared">,
+  query: Query,
+  minIndex: LogIndex,
+  asking: Asking,
+): Promise<unknown> {
+  const request = { key: `replication ${query.kind}`, query, options: asking, render: () => ({}) };
+  return primary.readShared<QueryKind, object>(request, { minIndex, wait: waitMax, cancel: asking.cancel });
+}
+
+/** Writes in order and in turns. Resolves with the last refusal, which holds up no other record. */
+export async function writeAll<Item>(
+  { group, clock }: { readonly group: Pick<LedGroup, "write">; readonly clock: Clock },
+  items: readonly Item[],
+  commandOf: (item: Item) => Command | undefined,
+  cancel: Cancel,
+): Promise<string | undefined> {
+  const turns = new Turns(clock);
+  let fault: string | undefined;
+  for (let at = 0; at < items.length; at += writesAbreastMax) {
+    if (turns.over) await turns.next();
+    if (cancel.aborted) throw clientGone();
+    const commands = items.slice(at, at + writesAbreastMax).flatMap((item) => commandOf(item) ?? []);
+    for (const result of await Promise.all(commands.map((command) => group.write(command))))
+      if (result.kind === "rejected") fault = `Cannot copy a record: ${result.message}`;
+  }
+  return fault;
+}

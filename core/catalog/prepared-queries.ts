@@ -1,0 +1,56 @@
+/** Prepared queries. Names are unique without regard to case, and a query ends with its session. */
+import { goQuote } from "../go/text.ts";
+import type { LogIndex } from "../types/ids.ts";
+import { successorOf, underTopic } from "./plain-table.ts";
+import type { Answers, Evaluation } from "./queries.ts";
+import { nonExistent, Refusal } from "./refusal.ts";
+import { isNamed, type PreparedQuery, type RoutingCommandOf } from "./routing-records.ts";
+import type { Sight } from "./sight.ts";
+import type { Tables } from "./tables.ts";
+import { idKey, idLookupFault } from "./uuid.ts";
+import { topics } from "./watch.ts";
+
+/** Returns the ID. */
+export function putPreparedQuery(tables: Tables, index: LogIndex, { mode, query }: RoutingCommandOf<"preparedQueryPut">): string {
+  const { id } = query;
+  const before = tables.preparedQueries.get(idKey(id));
+  if (mode === "update" && before === undefined) throw new Refusal(nonExistent("prepared query", id));
+  if (mode === "create" && before !== undefined) throw new Refusal(`prepared query ${id} exists`);
+  const conflict = conflictOfQuery(tables, query);
+  if (conflict !== undefined) throw new Refusal(conflict);
+  const after = successorOf(before, query, index);
+  if (after === undefined) return id;
+  tables.preparedQueries.put(after);
+  tables.bump(topics.preparedQueries, index);
+  return id;
+}
+
+/** Consul's text if the query does not fit the other records. */
+export function conflictOfQuery({ preparedQueries, sessions }: Tables, query: PreparedQuery): string | undefined {
+  const { id, name, session } = query;
+  if (isNamed(query) && preparedQueries.by("name", name.toLowerCase()).some((other) => idKey(other.id) !== idKey(id)))
+    return name === "" ? "a query template with an empty name already exists" : `name '${name}' aliases an existing query name`;
+  if (idLookupFault(name) === undefined && preparedQueries.get(idKey(name))) return `name '${name}' aliases an existing query ID`;
+  if (session === "") return undefined;
+  const fault = idLookupFault(session);
+  if (fault !== undefined) return `invalid session: index error: ${fault}`;
+  return sessions.get(idKey(session)) === undefined ? `invalid session ${goQuote(session)}` : undefined;
+}
+
+/** False if there is no such query. */
+export function deletePreparedQuery(tables: Tables, index: LogIndex, id: string): boolean {
+  if (tables.preparedQueries.delete(idKey(id)) === undefined) return false;
+  tables.bump(topics.preparedQueries, index);
+  return true;
+}
+
+export function preparedQuery(tables: Tables, id: string, sight?: Sight): Evaluation<Answers["preparedQuery"]> {
+  const found = tables.preparedQueries.get(idKey(id));
+  return underTopic(tables, topics.preparedQueries, found && sight ? (sight.preparedQuery(found, "by-id") ?? "hidden") : found);
+}
+
+export function preparedQueries(tables: Tables, sight?: Sight): Evaluation<Answers["preparedQueries"]> {
+  const rows = tables.preparedQueries.rows();
+  const shown = sight ? rows.flatMap((row) => sight.preparedQuery(row, "listed") ?? []) : rows;
+  return underTopic(tables, topics.preparedQueries, shown);
+}

@@ -1,0 +1,68 @@
+/** The records, commands and queries of routing.ts. */
+import type { ConfigEntry, EntryKind } from "../connect/config-entries.ts";
+import type { Intention } from "../connect/intentions.ts";
+import type { LogIndex } from "../types/ids.ts";
+import type { JsonObject } from "../types/json.ts";
+import type { CaFields, CaRoot, Indexed } from "./records.ts";
+
+/** Absent texts are "". */
+export interface PreparedQuery {
+  readonly id: string;
+  readonly name: string;
+  /** The query ends with this session. */
+  readonly session: string;
+  /** A secret. The query runs with its rights instead of the caller's. */
+  readonly token: string;
+  readonly template: { readonly type: string; readonly regexp: string; readonly removesEmptyTags: boolean };
+  /** Consul's Service object under Consul's key names, because a template fills in its texts. */
+  readonly service: JsonObject;
+  /** As given ("10s"). */
+  readonly dnsTtl: string;
+}
+export interface PreparedQueryRecord extends PreparedQuery, Indexed {}
+
+export interface ConfigEntryRecord extends Indexed {
+  readonly entry: ConfigEntry;
+}
+
+export interface IntentionRecord extends Intention, Indexed {}
+
+export type RoutingCommand =
+  | { readonly kind: "preparedQueryPut"; readonly mode: "create" | "update"; readonly query: PreparedQuery }
+  | { readonly kind: "preparedQueryDelete"; readonly id: string }
+  /** Here and in a deletion, `index` is the ModifyIndex that the entry must have; 0 for none. */
+  | { readonly kind: "configEntryPut"; readonly entry: ConfigEntry; readonly index?: LogIndex }
+  | { readonly kind: "configEntryDelete"; readonly entryKind: EntryKind; readonly name: string; readonly index?: LogIndex }
+  /** "copy" is for replication: it displaces an intention between the same services. */
+  | { readonly kind: "intentionPut"; readonly mode: "create" | "update" | "copy"; readonly intention: Intention }
+  | { readonly kind: "intentionDelete"; readonly id: string }
+  | ({ readonly kind: "caCreate" } & CaFields);
+
+export type RoutingCommandOf<Kind extends RoutingCommand["kind"]> = Extract<RoutingCommand, { readonly kind: Kind }>;
+
+export type RoutingQuery =
+  | { readonly kind: "preparedQuery"; readonly id: string }
+  | { readonly kind: "preparedQueries" }
+  | { readonly kind: "configEntry"; readonly entryKind: EntryKind; readonly name: string }
+  /** "" selects all kinds. */
+  | { readonly kind: "configEntries"; readonly entryKind: EntryKind | "" }
+  | { readonly kind: "intention"; readonly id: string }
+  | { readonly kind: "intentions" }
+  | { readonly kind: "caRoots" };
+
+/** "hidden" stands for a record that the reader may not see. Consul denies such a request. */
+export interface RoutingAnswers {
+  readonly preparedQuery: PreparedQueryRecord | "hidden" | undefined;
+  readonly preparedQueries: readonly PreparedQueryRecord[];
+  readonly configEntry: ConfigEntryRecord | "hidden" | undefined;
+  readonly configEntries: readonly ConfigEntryRecord[];
+  readonly intention: IntentionRecord | "hidden" | undefined;
+  readonly intentions: readonly IntentionRecord[];
+  /** `activeId` names the root that signs, or is "". */
+  readonly caRoots: { readonly roots: readonly CaRoot[]; readonly activeId: string };
+}
+
+/** A query without a name that is no template is protected by its ID alone. */
+export function isNamed({ name, template }: PreparedQuery): boolean {
+  return name !== "" || template.type !== "";
+}

@@ -1,0 +1,26 @@
+/** The tables of routing.ts. */
+import type { Intention } from "../connect/intentions.ts";
+import type { Journal } from "./journal.ts";
+import { type ConfigEntryRecord, type IntentionRecord, isNamed, type PreparedQueryRecord } from "./routing-records.ts";
+import { foldedKey, Table } from "./table.ts";
+import { idKey } from "./uuid.ts";
+
+export function preparedQueryTable(journal: Journal) {
+  return new Table<PreparedQueryRecord, "name" | "session">(journal, ({ id }) => idKey(id), {
+    name: (query) => (isNamed(query) ? foldedKey(query.name) : undefined),
+    session: ({ session }) => (session === "" ? undefined : idKey(session)),
+  });
+}
+
+export function configEntryTable(journal: Journal) {
+  return new Table<ConfigEntryRecord>(journal, ({ entry }) => foldedKey(entry.Kind, entry.Name), {});
+}
+
+export function intentionTable(journal: Journal) {
+  return new Table<IntentionRecord, "id">(journal, intentionKey, { id: ({ id }) => idKey(id) });
+}
+
+/** The intentions of one destination are next to one another. */
+export function intentionKey({ source, destination }: Pick<Intention, "source" | "destination">): string {
+  return foldedKey(destination.namespace, destination.name, source.namespace, source.name);
+}

@@ -1,0 +1,92 @@
+import { type CopiedList, tableCopy } from "../../../../core/agent/leader/table-copy.ts";
+import { Catalog } from "../../../../core/catalog/catalog.ts";
+import type { Command } from "../../../../core/catalog/commands.ts";
+import { CancelSource } from "../../../../core/time/cancel-source.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { putDefaults, putIntention, putQuery } from "../../../support/routing-records.ts";
+import { Rig } from "./rig.ts";
+
+const as = (token: string) => ({ consistency: "default", token }) as const;
+
+function filled(): Rig {
+  const rig = new Rig();
+  rig.apply(putQuery("q", { token: "secret" }), putQuery("unnamed", { name: "" }), putDefaults("web"), putDefaults("db"));
+  rig.apply(putIntention("a", "web => db"), putIntention("b", "api => db"));
+  rig.grant("t", "query_prefix::read query:own:write service:web:write service:DB:write");
+  rig.grant("all", "service_prefix::read");
+  return rig;
+}
+
+describe("prepared queries, config entries and intentions", () => {
+  it("outlast a snapshot", () => {
+    const [{ catalog }, restored] = [filled(), new Catalog()];
+    const restoring = restored.restore();
+    for (const bytes of catalog.snapshot()) restoring.push(bytes);
+    restoring.finish();
+    for (const query of [{ kind: "preparedQueries" }, { kind: "configEntries", entryKind: "" }, { kind: "intentions" }] as const)
+      assert.deepEqual(restored.evaluate<typeof query.kind>(query), catalog.evaluate<typeof query.kind>(query));
+  });
+
+  it("are shown by the reader's rights, and without captured tokens", async () => {
+    const { guard } = filled();
+    const queries = await guard.read<"preparedQueries">({ kind: "preparedQueries" }, as("t"));
+    assert.equal(queries.answer.map(({ id, token }) => `${id} ${token}`).join(), "q <hidden>");
+    const entries = await guard.read<"configEntries">({ kind: "configEntries", entryKind: "" }, as("t"));
+    assert.equal(entries.answer.map(({ entry }) => entry.Name).join(), "web");
+    assert.equal(
+      (await guard.read({ kind: "configEntry", entryKind: "service-defaults", name: "DB" }, as("t"))).answer,
+      "hidden",
+    );
+    assert.equal((await guard.read<"intentions">({ kind: "intentions" }, as("t"))).answer.map(({ id }) => id).join(), "a");
+  });
+
+  it("are written only with rights to all that they replace or name", async () => {
+    const { guard } = filled();
+    const denied: readonly Command[] = [
+      putDefaults("DB"),
+      { kind: "configEntryPut", entry: { Kind: "service-resolver", Name: "web", Redirect: { Service: "db" } } },
+      { kind: "configEntryPut", entry: { Kind: "ingress-gateway", Name: "web" } },
+      { ...putQuery("q", { name: "own" }), mode: "update" },
+      { kind: "intentionDelete", id: "a" },
+    ];
+    for (const command of denied) await assert.rejects(guard.write(command, as("t")), /Permission denied/);
+    assert.deepEqual(await guard.write(putQuery("own"), as("t")), { kind: "stored", id: "own" });
+  });
+});
+
+describe("a secondary datacenter", () => {
+  it("passes an entry to the primary one, without a local token", async () => {
+    const rig = new Rig({ primaryDatacenter: "dc0" });
+    rig.grant("local", "service:web:write", { isLocal: true });
+    await rig.guard.write(putDefaults("web"), as("local"));
+    assert.deepEqual(rig.sent, [""]);
+  });
+
+  it("copies only the difference, and nothing from a narrowed list", async () => {
+    const [primary, secondary] = [filled(), filled()];
+    primary.apply({ kind: "intentionDelete", id: "b" }, putIntention("c", "api => db"));
+    const list: CopiedList<"intentions"> = {
+      query: { kind: "intentions" },
+      keyOf: ({ id }) => id,
+      commandsFor: ({ changed, gone }) => [
+        ...changed.map((intention): Command => ({ kind: "intentionPut", mode: "copy", intention })),
+        ...gone.map(({ id }): Command => ({ kind: "intentionDelete", id })),
+      ],
+    };
+    const parts = {
+      clock: secondary.clock,
+      store: secondary.store,
+      group: secondary.store,
+      datacenters: { store: () => primary.guard },
+    };
+    const round = (token: string) =>
+      tableCopy(parts, list, { ...as(token), datacenter: "", cancel: new CancelSource() }).update();
+    const before = secondary.catalog.lastIndex;
+    await assert.rejects(round("t"), /replication token/);
+    await round("all");
+    await round("all");
+    assert.equal(secondary.catalog.lastIndex, before + 2);
+    const { answer } = secondary.catalog.evaluate({ kind: "intentions" });
+    assert.equal(answer.map(({ id }) => id).join(), "c,a");
+  });
+});

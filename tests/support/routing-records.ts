@@ -1,0 +1,24 @@
+/** Commands that store prepared queries, config entries and intentions. */
+import type { PreparedQuery, RoutingCommandOf } from "../../core/catalog/routing-records.ts";
+
+/** The ID is the name, too. */
+export function putQuery(id: string, more: Partial<PreparedQuery> = {}): RoutingCommandOf<"preparedQueryPut"> {
+  const template = { type: "", regexp: "", removesEmptyTags: false };
+  const query = { id, name: id, session: "", token: "", template, service: { Service: "web" }, dnsTtl: "", ...more };
+  return { kind: "preparedQueryPut", mode: "create", query };
+}
+
+export function putDefaults(service: string): RoutingCommandOf<"configEntryPut"> {
+  return { kind: "configEntryPut", entry: { Kind: "service-defaults", Name: service, Protocol: "http" } };
+}
+
+/** `ends` is "source => destination". */
+export function putIntention(id: string, ends: string): RoutingCommandOf<"intentionPut"> {
+  const end = (at: number) => ({ namespace: "default", name: ends.split(" => ")[at] ?? "" });
+  const rest = { description: "", meta: {}, created: 0, updated: 0 };
+  return {
+    kind: "intentionPut",
+    mode: "create",
+    intention: { id, source: end(0), destination: end(1), action: "deny", ...rest },
+  };
+}
