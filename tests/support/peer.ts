@@ -8,12 +8,24 @@ import { join } from "node:path";
 
 export type PeerName = "consul" | "serf";
 
+type Found = { readonly path: string } | { readonly missing: string };
+
 /** The program's path, or why there is none. On CI (CI=true) a missing program is an error. */
-export function findPeer(name: PeerName): { readonly path: string } | { readonly missing: string } {
-  const folder = process.env["PEERS"] ?? join(homedir(), ".peers");
-  const path = [join(folder, "bin", name), join(folder, name)].find((candidate) => existsSync(candidate));
-  if (path !== undefined) return { path };
+export function findPeer(name: PeerName): Found {
   const missing = `the real ${name === "consul" ? "Consul" : "Serf"} is not there (scripts/peers brings it)`;
+  return findAmongPeers([`bin/${name}`, name], missing);
+}
+
+/** Like {@link findPeer}, for the compiled tests of a package of Consul's Go client, such as "api". */
+export function findGoTests(goPackage: string): Found {
+  const missing = "the tests of Consul's Go client are not there (scripts/go-client compiles them)";
+  return findAmongPeers([`go-client/src/github.com/hashicorp/consul/${goPackage}/tests`], missing);
+}
+
+function findAmongPeers(candidates: readonly string[], missing: string): Found {
+  const folder = process.env["PEERS"] ?? join(homedir(), ".peers");
+  const path = candidates.map((candidate) => join(folder, candidate)).find((candidate) => existsSync(candidate));
+  if (path !== undefined) return { path };
   if (process.env["CI"] === "true") throw new Error(missing);
   return { missing };
 }

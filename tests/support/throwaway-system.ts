@@ -19,9 +19,13 @@ export interface ThrowawaySystem {
 
 /** The reason why no such system can boot here, or false. */
 export function missingForSystem(): string | false {
-  if (spawnSync("unshare", ["--mount", "--cgroup", "--net", "true"]).status === 0)
-    return missingProgram("systemd-analyze", "systemd");
-  const reason = "booting systemd in namespaces needs root on Linux";
+  return missingNamespaces("booting systemd") || missingProgram("systemd-analyze", "systemd");
+}
+
+/** The reason why `act`, such as "booting systemd", cannot have namespaces here, or false. */
+export function missingNamespaces(act: string): string | false {
+  if (spawnSync("unshare", ["--mount", "--cgroup", "--net", "true"]).status === 0) return false;
+  const reason = `${act} in namespaces needs root on Linux`;
   console.log(`SKIPPED: ${reason}`);
   return reason;
 }

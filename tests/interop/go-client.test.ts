@@ -1,0 +1,62 @@
+/**
+ * The tests of Consul 1.8.7's official Go client, unchanged. Most of them start the `consul` that
+ * they find on the PATH. `scripts/go-client` compiles them.
+ *
+ *   GO_TESTS='Lock|Semaphore' scripts/unit go-client    only the tests whose names match
+ *   GO_AGAINST=real scripts/unit go-client              against the real Consul
+ */
+import { execFileSync } from "node:child_process";
+import { delimiter, dirname, join } from "node:path";
+import { assert, describe, it } from "../support/harness.ts";
+import { patience } from "../support/patience.ts";
+import { findGoTests, findPeer } from "../support/peer.ts";
+import { consulPath, type Finished, missingProgram, root, run, temporaryFolder } from "../support/program.ts";
+import { missingNamespaces } from "../support/throwaway-system.ts";
+
+/** Go's helper always waits two seconds for an agent. Other tests fill that time. */
+const concurrency = 6;
+
+const consul = process.env["GO_AGAINST"] === "real" ? findPeer("consul") : { path: consulPath };
+
+/**
+ * Runs one test in a process of its own, because a panic ends all tests of a process.
+ *
+ * The namespaces keep Go's ports apart from those of other tests, and end agents that are left
+ * over. The shell stays their first process, as go-path/consul could not stop that one.
+ */
+function runAlone(tests: string, name: string, agent: string): Promise<Finished> {
+  const apart = ["--net", "--pid", "--mount-proc", "--kill-child", "sh", "-c", 'ip link set lo up && "$@"; exit', "sh"];
+  return run("unshare", [...apart, tests, "-test.v", `-test.timeout=${patience}ms`, `-test.run=^${name}$`], {
+    cwd: dirname(tests),
+    env: {
+      PATH: join(root, "tests/interop/go-path") + delimiter + process.env["PATH"],
+      GO_CONSUL: agent,
+      TMPDIR: temporaryFolder(),
+    },
+  });
+}
+
+function namesOf(tests: string): readonly string[] {
+  const listed = execFileSync(tests, [`-test.list=${process.env["GO_TESTS"] ?? "."}`], { encoding: "utf8" });
+  return listed.match(/^Test\w+$/gm) ?? [];
+}
+
+function skipAll(title: string, reason: string): void {
+  console.log(`SKIPPED: ${reason}`);
+  it(title, { skip: reason });
+}
+
+describe("the official Go client", { concurrency }, () => {
+  const skip = missingNamespaces("running Go's tests") || missingProgram("ip", "iproute2");
+  for (const goPackage of ["api", "api/watch"]) {
+    const tests = findGoTests(goPackage);
+    if ("missing" in tests) return skipAll(goPackage, tests.missing);
+    if ("missing" in consul) return skipAll(goPackage, consul.missing);
+    for (const name of namesOf(tests.path)) {
+      it(`${goPackage}: ${name}`, { skip }, async () => {
+        const { code, stdout, stderr } = await runAlone(tests.path, name, consul.path);
+        assert.ok(code === 0 && stdout.includes(`--- PASS: ${name} `), stdout + stderr);
+      });
+    }
+  }
+});
