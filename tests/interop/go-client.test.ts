@@ -15,6 +15,7 @@ import { missingNamespaces } from "../support/throwaway-system.ts";
 
 /** Go's helper always waits two seconds for an agent. Other tests fill that time. */
 const concurrency = 6;
+const attemptsMax = 3;
 
 const consul = process.env["GO_AGAINST"] === "real" ? findPeer("consul") : { path: consulPath };
 
@@ -31,9 +32,23 @@ function runAlone(tests: string, name: string, agent: string): Promise<Finished>
     env: {
       PATH: join(root, "tests/interop/go-path") + delimiter + process.env["PATH"],
       GO_CONSUL: agent,
+      // The certificates of the tests name their host as Go before 1.15 allowed.
+      GODEBUG: "x509ignoreCN=0",
+
       TMPDIR: temporaryFolder(),
     },
   });
+}
+
+/**
+ * Repeats a test whose agent Go gave up on, and no other failure. On a busy machine, go-path/consul
+ * may stop Go between a refused connection and its look at the clock.
+ */
+async function runWithAgent(tests: string, name: string, agent: string): Promise<Finished> {
+  for (let attempt = 1; ; attempt++) {
+    const finished = await runAlone(tests, name, agent);
+    if (finished.code === 0 || attempt === attemptsMax || !finished.stdout.includes("api unavailable")) return finished;
+  }
 }
 
 function namesOf(tests: string): readonly string[] {
@@ -54,7 +69,7 @@ describe("the official Go client", { concurrency }, () => {
     if ("missing" in consul) return skipAll(goPackage, consul.missing);
     for (const name of namesOf(tests.path)) {
       it(`${goPackage}: ${name}`, { skip }, async () => {
-        const { code, stdout, stderr } = await runAlone(tests.path, name, consul.path);
+        const { code, stdout, stderr } = await runWithAgent(tests.path, name, consul.path);
         assert.ok(code === 0 && stdout.includes(`--- PASS: ${name} `), stdout + stderr);
       });
     }
