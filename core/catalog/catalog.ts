@@ -56,7 +56,7 @@ import { appliedTreesMax } from "../types/work-limits.ts";
 import { topics, Watches } from "./watch.ts";
 import type { Sight } from "./sight.ts";
 import { applyRouting } from "./routing.ts";
-import { rowsOf } from "./rows.ts";
+import { rowsOf } from "./table-rows.ts";
 
 /**
  * The maximum number of snapshots that are read at the same time. Each of them makes writes a

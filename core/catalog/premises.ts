@@ -5,6 +5,7 @@
  * A premise holds only the names that rights depend on. So writers of the same row do not disturb
  * each other.
  */
+import { isNamed } from "./routing-records.ts";
 import type { Rows } from "./rows.ts";
 
 /** A look-up in {@link Rows}, and the names that it found. Null if it found no row. */
@@ -40,6 +41,18 @@ export class NotedRows implements Rows {
     return this.#note("check", node, id, this.#rows.check(node, id));
   }
 
+  preparedQuery(id: string) {
+    return this.#note("preparedQuery", id, "", this.#rows.preparedQuery(id));
+  }
+
+  configEntry(kind: string, name: string) {
+    return this.#note("configEntry", kind, name, this.#rows.configEntry(kind, name));
+  }
+
+  intention(id: string) {
+    return this.#note("intention", id, "", this.#rows.intention(id));
+  }
+
   #note<Found extends Row>(lookUp: keyof Rows, node: string, id: string, row: Found): Found {
     const isSame = (premise: Premise) => premise[0] === lookUp && premise[1] === node && premise[2] === id;
     if (!this.premises.slice(-comparedMax).some(isSame)) this.premises.push([lookUp, node, id, namesOf(row)]);
@@ -53,6 +66,9 @@ export function premisesHold(premises: readonly Premise[] | undefined, rows: Row
 
 function namesOf(row: Row): string | null {
   if (row === undefined) return null;
+  if ("entry" in row) return row.entry.Name;
+  if ("destination" in row) return row.destination.name;
+  if (!("node" in row)) return JSON.stringify([isNamed(row), row.name]);
   if ("checkId" in row) return JSON.stringify([row.node, row.serviceId, row.serviceName]);
   return "service" in row ? row.service : row.node;
 }

@@ -16,7 +16,7 @@ export function findPeer(name: PeerName): Found {
   return findAmongPeers([`bin/${name}`, name], missing);
 }
 
-/** Like {@link findPeer}, for the compiled tests of a package of Consul's Go client, such as "api". */
+/** Like {@link findPeer}, for the compiled tests of a package of Consul's Go client. */
 export function findGoTests(goPackage: string): Found {
   const missing = "the tests of Consul's Go client are not there (scripts/go-client compiles them)";
   return findAmongPeers([`go-client/src/github.com/hashicorp/consul/${goPackage}/tests`], missing);

@@ -12,6 +12,8 @@ const kindsOf = {
   service: ["service", "check"],
   session: ["session"],
   secret: [],
+  intention: [],
+  query: [],
 } as const;
 
 /** Returns at least `min`. May count a visible row that the answer never had, but no hidden one. */

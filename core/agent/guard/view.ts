@@ -134,6 +134,7 @@ export class View implements CatalogView, Visibility {
       shows: (subject, name) => (subject === "key" && name !== asked ? mayList(name) : this.shows(subject, name)),
       showsKeysBelow: (prefix) =>
         asked.startsWith(prefix) ? this.showsKeysBelow(prefix) : mayList(`${prefix}\0`) || this.#hasRuleBelow(prefix),
+      secretMask: this.secretMask,
     };
   }
 
