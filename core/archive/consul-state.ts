@@ -19,9 +19,11 @@ import { Malformed, type Value } from "../codec/msgpack.ts";
 import { type ByteSource, ValueReader } from "../codec/value-stream.ts";
 import { decodeAclRecord, isLegacyToken } from "../endpoints/acl-wire.ts";
 import { decodeAutopilot } from "../endpoints/autopilot.ts";
+import { requestedEntry } from "../endpoints/entry-wire.ts";
 import { indexField, stringMapField } from "../endpoints/wire-values.ts";
 import { decodeCheck, decodeCoordinateEntry, decodeKv, decodeServiceRecord, decodeSession } from "../endpoints/wire-records.ts";
 import type { Crypto } from "../ports/crypto.ts";
+import { unpackedArgs } from "../rpc/packed.ts";
 import { type Bytes, concat, utf8 } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
@@ -31,7 +33,16 @@ const recordBytesMax = 64 * 1024 * 1024;
 /** The estimated size of a row without a KV value. */
 const rowBytes = 256;
 
-const recordType = { register: 0, kv: 2, session: 3, tombstone: 5, coordinates: 6, autopilot: 9, index: 16 } as const;
+const recordType = {
+  register: 0,
+  kv: 2,
+  session: 3,
+  tombstone: 5,
+  coordinates: 6,
+  autopilot: 9,
+  index: 16,
+  configEntry: 22,
+} as const;
 const aclTypes: ReadonlyMap<number, AclTable> = new Map([
   [17, "tokens"],
   [19, "policies"],
@@ -63,7 +74,6 @@ const missed: ReadonlyMap<number, string> = new Map([
   [10, "network areas"],
   [11, "legacy ACL bootstrap state"],
   [12, "intentions"],
-  [22, "config entries"],
 ]);
 
 export interface ConsulStateSurvey {
@@ -159,6 +169,10 @@ function rowsOf(type: number, value: Value): readonly SizedRow[] {
         const row = [key, content, flags, lockIndex, session, createIndex, modifyIndex];
         return [["kv", row, content.length + key.length]];
       }
+      case recordType.configEntry: {
+        const record = requestedEntry(new Fields(unpackedArgs(value)));
+        return [["configEntries", record, JSON.stringify(record).length]];
+      }
       case recordType.tombstone: {
         const { key, modifyIndex } = decodeKv(new Fields(value));
         return [["tombstones", [key, modifyIndex], rowBytes]];
@@ -222,6 +236,8 @@ function topicOf(key: string): Topic | undefined {
     case "sessions":
     case "coordinates":
       return topics[key];
+    case "config-entries":
+      return topics.configEntries;
     case "service_last_extinction":
       return topics.extinctions;
     default:

@@ -1,12 +1,22 @@
 /** Config entries: one for each kind and name. */
+import type { ConfigEntry, EntryKind } from "../connect/config-entries.ts";
+import { commonShape, entryShapes } from "../connect/entry-schema.ts";
+import { resolveServiceConfig } from "../connect/service-config.ts";
+import { filterBudget } from "../types/budget.ts";
 import type { LogIndex } from "../types/ids.ts";
+import { filtered } from "../types/steps.ts";
+import { selectorsOf } from "./entry-fields.ts";
+import { compileFilter } from "./filter.ts";
 import { successorOf, underTopic } from "./plain-table.ts";
-import type { Answers, Evaluation, QueryOf } from "./queries.ts";
-import type { RoutingCommandOf } from "./routing-records.ts";
+import type { Answers, Evaluation, QueryOf, Selecting } from "./queries.ts";
+import type { ConfigEntryRecord, RoutingCommandOf } from "./routing-records.ts";
 import type { Sight } from "./sight.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
+
+/** A list with more JSON than this takes longer than a turn to render. */
+const shortListLengthMax = 32 * 1024;
 
 /** False if the entry has another index than expected. */
 export function putConfigEntry(tables: Tables, index: LogIndex, command: RoutingCommandOf<"configEntryPut">): boolean {
@@ -16,6 +26,7 @@ export function putConfigEntry(tables: Tables, index: LogIndex, command: Routing
   const after = successorOf(before, { entry }, index);
   if (after === undefined) return true;
   tables.configEntries.put(after);
+  tables.touch(topics.entriesOf(entry.Name));
   tables.bump(topics.configEntries, index);
   return true;
 }
@@ -26,21 +37,60 @@ export function deleteConfigEntry(tables: Tables, index: LogIndex, command: Rout
   const before = tables.configEntries.get(key);
   if (before === undefined || (command.index !== undefined && command.index !== before.modifyIndex)) return false;
   tables.configEntries.delete(key);
+  tables.touch(topics.entriesOf(command.name));
   tables.bump(topics.configEntries, index);
   return true;
 }
 
 export function configEntry(tables: Tables, query: QueryOf<"configEntry">, sight?: Sight): Evaluation<Answers["configEntry"]> {
   const found = tables.configEntries.get(foldedKey(query.entryKind, query.name));
-  return underTopic(tables, topics.configEntries, found && sight?.configEntry(found) === false ? "hidden" : found);
+  return underNames(tables, [query.name], found && sight?.configEntry(found) === false ? "hidden" : found);
 }
 
 export function configEntries(
   tables: Tables,
-  { entryKind }: QueryOf<"configEntries">,
+  { entryKind, filter = "" }: QueryOf<"configEntries">,
   sight?: Sight,
-): Evaluation<Answers["configEntries"]> {
-  const rows = entryKind === "" ? tables.configEntries.rows() : tables.configEntries.rows(entryKind);
-  const shown = rows.filter((row) => sight?.configEntry(row) !== false);
+): Selecting<Answers["configEntries"]> {
+  const selectors = selectorsOf(entryKind === "" ? commonShape : entryShapes[entryKind]);
+  const matches = compileFilter(filter, selectors, filterBudget(tables.isFrozen));
+  const shown = filtered(rowsOf(tables, entryKind), (row) => sight?.configEntry(row) !== false && matches?.(row.entry) !== false);
   return underTopic(tables, topics.configEntries, shown);
+}
+
+export function areEntriesLong(tables: Tables, { entryKind }: QueryOf<"configEntries">): boolean {
+  let length = 0;
+  for (const { entry } of rowsOf(tables, entryKind)) {
+    length += JSON.stringify(entry).length;
+    if (length > shortListLengthMax) return true;
+  }
+  return false;
+}
+
+/** As in Consul, the right to read a service includes the protocols of any upstreams. */
+export function serviceConfig(
+  tables: Tables,
+  query: QueryOf<"serviceConfig">,
+  sight?: Sight,
+): Evaluation<Answers["serviceConfig"]> {
+  const find = <Kind extends EntryKind>(kind: Kind, name: string) => {
+    const row = tables.configEntries.get(foldedKey(kind, name));
+    sight?.shapedBy(row);
+    return row?.entry as ConfigEntry<Kind> | undefined;
+  };
+  const [global, own] = [find("proxy-defaults", "global"), find("service-defaults", query.name)];
+  const upstreams = new Map(query.upstreams.map((name) => [name, find("service-defaults", name)]));
+  const isHidden = own !== undefined && sight?.visibility.shows("service", own.Name) === false;
+  const answer = isHidden ? "hidden" : resolveServiceConfig({ global, own, upstreams });
+  return underNames(tables, ["global", query.name, ...query.upstreams], answer);
+}
+
+function rowsOf({ configEntries }: Tables, kind: EntryKind | ""): readonly ConfigEntryRecord[] {
+  return kind === "" ? configEntries.rows() : configEntries.rows(kind);
+}
+
+/** The index is that of the table, but only entries with one of the names wake the readers. */
+function underNames<Answer>(tables: Tables, names: readonly string[], answer: Answer): Evaluation<Answer> {
+  const { index, wakes: stales } = underTopic(tables, topics.configEntries, answer);
+  return { index, answer, wakes: [...new Set(names.map(topics.entriesOf))], stales };
 }

@@ -7,6 +7,7 @@
 import type { LogIndex } from "../types/ids.ts";
 import type { Steps } from "../types/steps.ts";
 import { atLeastOne } from "./at-least-one.ts";
+import { areEntriesLong, configEntries } from "./config-entries.ts";
 import { type Dump, dump, nodeInfo } from "./dumps.ts";
 import { evaluate, keyGroups } from "./evaluate.ts";
 import { isAclListLong, longAclList } from "./evaluate-acl.ts";
@@ -42,6 +43,8 @@ export function isLong(tables: Tables, query: Query): boolean {
       );
     case "changes":
       return areChangesLong(tables, query);
+    case "configEntries":
+      return areEntriesLong(tables, query);
     case "nodes":
       return tables.nodes.size > shortRowsMax;
     case "services":
@@ -119,6 +122,8 @@ export function evaluateLong(tables: Tables, query: Query, sight?: Sight): LongE
       return selecting(serviceInstances(tables.frozen(), query, sight));
     case "checkedInstances":
       return selecting(checkedInstances(tables.frozen(), query, sight));
+    case "configEntries":
+      return selecting(configEntries(tables.frozen(), query, sight));
     case "changes":
       return longChanges(tables, query, sight);
     case "kvHistory":

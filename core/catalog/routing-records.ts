@@ -1,6 +1,8 @@
 /** The records, commands and queries of routing.ts. */
 import type { ConfigEntry, EntryKind } from "../connect/config-entries.ts";
 import type { Intention } from "../connect/intentions.ts";
+import type { ServiceConfig } from "../connect/service-config.ts";
+import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { JsonObject } from "../types/json.ts";
 import type { CaFields, CaRoot, Indexed } from "./records.ts";
@@ -25,14 +27,20 @@ export interface ConfigEntryRecord extends Indexed {
   readonly entry: ConfigEntry;
 }
 
+interface EntryTerms {
+  /** The ModifyIndex that the entry must have; 0 for none. */
+  readonly index?: LogIndex;
+  /** Replication skips the checks across entries, because the primary datacenter has made them. */
+  readonly isCopy?: true;
+}
+
 export interface IntentionRecord extends Intention, Indexed {}
 
 export type RoutingCommand =
   | { readonly kind: "preparedQueryPut"; readonly mode: "create" | "update"; readonly query: PreparedQuery }
   | { readonly kind: "preparedQueryDelete"; readonly id: string }
-  /** Here and in a deletion, `index` is the ModifyIndex that the entry must have; 0 for none. */
-  | { readonly kind: "configEntryPut"; readonly entry: ConfigEntry; readonly index?: LogIndex }
-  | { readonly kind: "configEntryDelete"; readonly entryKind: EntryKind; readonly name: string; readonly index?: LogIndex }
+  | ({ readonly kind: "configEntryPut"; readonly entry: ConfigEntry } & EntryTerms)
+  | ({ readonly kind: "configEntryDelete"; readonly entryKind: EntryKind; readonly name: string } & EntryTerms)
   /** "copy" is for replication: it displaces an intention between the same services. */
   | { readonly kind: "intentionPut"; readonly mode: "create" | "update" | "copy"; readonly intention: Intention }
   | { readonly kind: "intentionDelete"; readonly id: string }
@@ -45,7 +53,8 @@ export type RoutingQuery =
   | { readonly kind: "preparedQueries" }
   | { readonly kind: "configEntry"; readonly entryKind: EntryKind; readonly name: string }
   /** "" selects all kinds. */
-  | { readonly kind: "configEntries"; readonly entryKind: EntryKind | "" }
+  | { readonly kind: "configEntries"; readonly entryKind: EntryKind | ""; readonly filter?: string }
+  | { readonly kind: "serviceConfig"; readonly name: string; readonly upstreams: readonly string[] }
   | { readonly kind: "intention"; readonly id: string }
   | { readonly kind: "intentions" }
   | { readonly kind: "caRoots" };
@@ -56,10 +65,17 @@ export interface RoutingAnswers {
   readonly preparedQueries: readonly PreparedQueryRecord[];
   readonly configEntry: ConfigEntryRecord | "hidden" | undefined;
   readonly configEntries: readonly ConfigEntryRecord[];
+  readonly serviceConfig: ServiceConfig | "hidden";
   readonly intention: IntentionRecord | "hidden" | undefined;
   readonly intentions: readonly IntentionRecord[];
   /** `activeId` names the root that signs, or is "". */
   readonly caRoots: { readonly roots: readonly CaRoot[]; readonly activeId: string };
+}
+
+/** Throws `permission-denied` for "hidden". */
+export function unlessHidden<Answer>(answer: Answer | "hidden"): Answer {
+  if (answer === "hidden") throw new AgentError("permission-denied", { message: "Permission denied" });
+  return answer;
 }
 
 /** A query without a name that is no template is protected by its ID alone. */

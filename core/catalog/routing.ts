@@ -5,8 +5,9 @@
  */
 import { unreachable } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
+import { finish } from "../types/steps.ts";
 import type { Command, CommandResult } from "./commands.ts";
-import { configEntries, configEntry, deleteConfigEntry, putConfigEntry } from "./config-entries.ts";
+import { configEntries, configEntry, deleteConfigEntry, putConfigEntry, serviceConfig } from "./config-entries.ts";
 import { caRoots, createCa } from "./connect-ca.ts";
 import { deleteIntention, intention, intentions, putIntention } from "./intentions.ts";
 import { deletePreparedQuery, preparedQueries, preparedQuery, putPreparedQuery } from "./prepared-queries.ts";
@@ -56,8 +57,12 @@ export function evaluateRouting(
       return preparedQueries(tables, sight);
     case "configEntry":
       return configEntry(tables, query, sight);
-    case "configEntries":
-      return configEntries(tables, query, sight);
+    case "configEntries": {
+      const { answer, ...evaluation } = configEntries(tables, query, sight);
+      return { ...evaluation, answer: finish(answer) };
+    }
+    case "serviceConfig":
+      return serviceConfig(tables, query, sight);
     case "intention":
       return intention(tables, query.id, sight);
     case "intentions":

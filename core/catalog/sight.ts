@@ -82,6 +82,11 @@ export class Sight {
     return (entry.Kind === "proxy-defaults" || this.#shows("service", entry.Name)) && this.#count(modifyIndex);
   }
 
+  /** Counts a row that shapes the answer, and to which the reader needs no right. */
+  shapedBy(row: { readonly modifyIndex: number } | undefined): void {
+    if (row !== undefined) this.#count(row.modifyIndex);
+  }
+
   /** A right to either end is enough. */
   intention({ source, destination, modifyIndex }: IntentionRecord): boolean {
     const isShown = this.visibility.shows("intention", source.name) || this.#shows("intention", destination.name);

@@ -7,6 +7,7 @@
  * not exceed the snapshot's own, because everything written later must have a higher index. The
  * records that it refers to must come before it, because commands rely on the catalog's invariants.
  */
+import { isStoredEntry } from "../connect/entry-rules.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { conflictOf } from "./acl.ts";
 import type { AclRow } from "./acl-records.ts";
@@ -142,8 +143,6 @@ const preparedQuery: Shape = {
   dnsTtl: text,
 };
 
-const configEntry: Test = shaped({ Kind: text, Name: text, Meta: textMap });
-
 const intentionEnd = shaped({ namespace: text, name: text });
 const intention: Shape = {
   source: intentionEnd,
@@ -172,7 +171,7 @@ const objects: Readonly<Record<string, Shape>> = {
   autopilot: { ...autopilot, ...indexed },
   ca: { root: shaped({ id: text, keyId: text, clusterId: text, cert: text }), key: text, ...indexed },
   preparedQueries: { ...preparedQuery, ...indexed },
-  configEntries: { entry: configEntry, ...indexed },
+  configEntries: { entry: isStoredEntry, ...indexed },
   intentions: { ...described, ...intention },
   policies: { ...described, hash: text, name: text, rules: text, datacenters: texts },
   roles: { ...described, ...ruleSources, hash: text, name: text },

@@ -34,6 +34,8 @@ export const topics = {
   ca: "ca",
   preparedQueries: "prepared-queries",
   configEntries: "config-entries",
+  /** The config entries of all kinds that have this name. It has no index. */
+  entriesOf: (name: string): Topic => `entries:${name.toLowerCase()}`,
   intentions: "intentions",
   acl: (table: AclTable): Topic => `acl:${table}`,
   /** Its index is the reset index of the ACLs' bootstrap. */

@@ -142,6 +142,15 @@ export function* encodeList<Item>(
   return { length, list: new Encoded([head.finish(), ...pieces, writer.finish()]) };
 }
 
+/** Takes the head off an encoded list. The items remain, one after the other. */
+export function itemsOf({ pieces }: Encoded): { readonly length: number; readonly items: Encoded } {
+  const first = pieces[0] as Bytes;
+  const code = first[0] as number;
+  const end = code < 0xa0 ? 1 : code === 0xdc ? 3 : 5;
+  const length = first.subarray(1, end).reduce((sum, byte) => sum * 256 + byte, end === 1 ? code & 15 : 0);
+  return { length, items: new Encoded([first.subarray(end), ...pieces.slice(1)]) };
+}
+
 export interface DecodeLimits {
   /**
    * The maximum number of values, including keys, lists and maps. Default: as many as the densest

@@ -5,6 +5,7 @@
  * Problems with single values are collected and reported together. A problem that leaves no usable
  * agent (no bind address, impossible port ranges) is reported alone and at once, as Consul does.
  */
+import { bootstrapEntriesOf } from "./bootstrap-entries.ts";
 import { parseIp, parseNetwork } from "../go/ip.ts";
 import { errorList, goQuote } from "../go/text.ts";
 import type { HclObject } from "../hcl/hcl.ts";
@@ -78,6 +79,8 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
     telemetry: telemetry(values, warnings),
     ...logging(values),
     ...switches(values),
+    bootstrapEntries: bootstrapEntriesOf(settings.get("config_entries.bootstrap")),
+    enableCentralServiceConfig: values.flag("enable_central_service_config"),
     watches: settings.get("watches") as AgentConfig["watches"],
     warnings: [],
     plugins: options.plugins,

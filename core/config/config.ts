@@ -3,6 +3,7 @@
  * checked. Each field is named after its key in the configuration file, in camelCase;
  * core/config/keys.ts lists all keys. Durations are in milliseconds.
  */
+import type { ConfigEntry } from "../connect/config-entries.ts";
 import type { AclConfig } from "./acl.ts";
 import type { ListenAddress } from "./addresses.ts";
 import type { AutoEncryptConfig, TlsConfig } from "./tls.ts";
@@ -217,6 +218,10 @@ export interface AgentConfig {
   readonly disableRemoteRepair: boolean;
   readonly disableCoordinates: boolean;
   readonly disableHostNodeId: boolean;
+
+  /** The leader of the primary datacenter writes those that are missing. */
+  readonly bootstrapEntries: readonly ConfigEntry[];
+  readonly enableCentralServiceConfig: boolean;
 
   /** The configured watches, as they were written. plugins/watches interprets them. */
   readonly watches: readonly Readonly<Record<string, unknown>>[];

@@ -17,6 +17,7 @@ export interface ReloadPlan {
  */
 export const reloadableFields: ReadonlyMap<string, string> = new Map([
   ["acl.tokens", "acl.tokens.default"],
+  ["bootstrapEntries", "config_entries.bootstrap"],
   ["checks", "checks"],
   ["services", "services"],
   ["disableRemoteRepair", "disable_remote_repair"],

@@ -46,10 +46,6 @@ export const gaps: readonly Gap[] = [
   { keys: ["auto_config.enabled"], missing: "getting keys and certificates from the servers is not built yet" },
   { keys: ["ui_config.metrics_proxy.base_url"], missing: "charts of traffic, a feature of the service mesh, are not built yet" },
   {
-    keys: ["config_entries.bootstrap", "enable_central_service_config"],
-    missing: "configuration entries, which only the service mesh reads, are not built yet",
-  },
-  {
     keys: ["primary_gateways"],
     missing: "mesh gateways between datacenters are not built yet; the servers must reach each other directly",
   },

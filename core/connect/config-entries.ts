@@ -1,6 +1,10 @@
 /**
  * Config entries, normalised, under Consul's key names. An empty field is absent, so that equal
  * entries are equal data. Durations are Go's texts ("1m30s").
+ *
+ *   JSON, HCL ──entry-decode.ts──► entry ──entry-rules.ts──► stored entry ──entry-json.ts──► JSON
+ *
+ * entry-schema.ts has the fields as data, and service-config.ts the effect of defaults on a proxy.
  */
 import type { JsonObject, StringMap } from "../types/json.ts";
 
@@ -10,14 +14,19 @@ type Texts<Key extends string> = Optional<Record<Key, string>>;
 type Destination = Texts<"Service" | "ServiceSubset" | "Namespace">;
 type Defaults = { MeshGateway: Texts<"Mode">; Expose: JsonObject };
 
-type Route = Optional<{
-  Match: JsonObject;
+/** A test of a header, or of a parameter of the query. */
+type ValueMatch = Texts<"Name" | "Exact" | "Prefix" | "Suffix" | "Regex"> & Optional<{ Present: boolean; Invert: boolean }>;
+type HttpMatch = Texts<"PathExact" | "PathPrefix" | "PathRegex"> &
+  Optional<{ Header: readonly ValueMatch[]; QueryParam: readonly ValueMatch[]; Methods: readonly string[] }>;
+
+export type Route = Optional<{
+  Match: Optional<{ HTTP: HttpMatch }>;
   Destination: Destination &
     Texts<"PrefixRewrite" | "RequestTimeout"> &
     Optional<{ NumRetries: number; RetryOnConnectFailure: boolean; RetryOnStatusCodes: readonly number[] }>;
 }>;
 
-type Listener = Optional<{
+export type Listener = Optional<{
   Port: number;
   Protocol: string;
   Services: readonly { readonly Name: string; readonly Hosts?: readonly string[] }[];
@@ -42,6 +51,11 @@ export type EntryKind = keyof Bodies;
 export type ConfigEntry<Kind extends EntryKind = EntryKind> = {
   [Each in Kind]: { readonly Kind: Each; readonly Name: string; readonly Meta?: StringMap } & Optional<Bodies[Each]>;
 }[Kind];
+
+/** There is only one entry of proxy-defaults, whatever name its writer gives. */
+export function storedName(kind: EntryKind, name: string): string {
+  return kind === "proxy-defaults" ? "global" : name;
+}
 
 /** The other services to which a router, a splitter or a resolver leads, each once. */
 export function servicesNamedBy(entry: ConfigEntry): readonly string[] {

@@ -34,6 +34,7 @@ import { autoEncryptHandlers, type Signer } from "./auto-encrypt.ts";
 import { autopilotHandlers } from "./autopilot.ts";
 import { catalogHandlers } from "./catalog.ts";
 import { changes, kvHistory } from "./changes.ts";
+import { configEntryHandlers } from "./config-entry.ts";
 import { type CoordinateServer, coordinateHandlers } from "./coordinate.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
 import { healthHandlers } from "./health.ts";
@@ -81,6 +82,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
   const built: readonly NamedHandler[] = [
     ...aclHandlers(options, options.aclAdmin),
     ...catalogHandlers(options, cluster),
+    ...configEntryHandlers(options),
     ...healthHandlers(options),
     ...kvHandlers(options),
     ...sessionHandlers(options),

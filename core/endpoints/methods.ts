@@ -5,6 +5,7 @@ import { aclReadMethods } from "./acl-reads.ts";
 import { caRoots } from "./auto-encrypt.ts";
 import { deregisterCall, nodes, nodeServices, registerCall, serviceInstances, services } from "./catalog.ts";
 import { changes, kvHistory } from "./changes.ts";
+import { configEntries, configEntry, deleteEntryCall, putEntryCall, serviceConfig } from "./config-entry.ts";
 import { coordinate, coordinateCall, coordinates } from "./coordinate.ts";
 import { checkedInstances, checksInState, checksSince, nodeChecks, serviceChecks } from "./health.ts";
 import { nodeDump, nodeInfo, serviceDump } from "./internal.ts";
@@ -19,8 +20,6 @@ type OnlyAtServers =
   | "preparedQuery"
   | "preparedQueries"
   | "aclGrants"
-  | "configEntry"
-  | "configEntries"
   | "aclExpiring"
   | "intention"
   | "intentions"
@@ -38,6 +37,9 @@ export const readMethods: {
   kvKeys,
   kvHistory,
   changes,
+  configEntry,
+  configEntries,
+  serviceConfig,
   nodes,
   services,
   serviceInstances,
@@ -76,6 +78,10 @@ export function callsFor(command: Command): readonly Call<CommandResult>[] {
       return [registerCall(command)];
     case "deregister":
       return [deregisterCall(command)];
+    case "configEntryPut":
+      return [putEntryCall(command)];
+    case "configEntryDelete":
+      return [deleteEntryCall(command)];
     case "kv":
       return [kvCall(command.op)];
     case "sessionCreate":

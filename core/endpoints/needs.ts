@@ -22,6 +22,7 @@ const table: Readonly<Record<string, Needs>> = {
   AutoEncrypt: "inside",
   Catalog: "store",
   "Catalog.ListDatacenters": "open",
+  ConfigEntry: "store",
   ConnectCA: "inside",
   Coordinate: "store",
   "Coordinate.ListDatacenters": "open",

@@ -11,6 +11,7 @@ import type { ReadMeta, ReadOptions, SharedRead } from "../api/store.ts";
 import type { Answers, ItemOf, Query, QueryKind, QueryOf, Selection } from "../catalog/queries.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Encoded, encode, encodeList, type ItemEncoding, type Value } from "../codec/msgpack.ts";
+import type { Unpacker } from "../rpc/packed.ts";
 import type { RpcCall, RpcHandler } from "../rpc/server.ts";
 import { assert } from "../types/errors.ts";
 import type { Steps } from "../types/steps.ts";
@@ -38,6 +39,10 @@ export interface ReadMethod<Kind extends QueryKind = QueryKind> {
   readonly list?: ListField<Kind>;
   /** Encodes an answer in turns that is no list, but has a long one. */
   readonly encodeLong?: (answer: ItemOf<Kind>) => Steps<Struct>;
+  /** Makes a reply that is no plain struct, of the encoded fields of `encodeAnswer`. */
+  pack?(fields: EncodedReply["fields"], meta: Struct, query: QueryOf<Kind>): Encodable;
+  /** Makes a plain struct of such a reply. Throws `Malformed`. */
+  unpack?(values: Unpacker, query: QueryOf<Kind>): Steps<Encodable>;
   /** Whether the reply says that its index is 0. */
   readonly withoutIndex?: true;
 }
@@ -114,7 +119,7 @@ async function answerRead({ store, config }: Served, method: ReadMethod, args: F
   };
   const { meta, rendered } = await store.readShared(request, { minIndex, wait, cancel: call.cancel });
   const said: ReadMeta = method.withoutIndex === true ? { ...meta, index: 0 } : meta;
-  return { ...encodeQueryMeta(said), ...rendered.fields };
+  return method.pack?.(rendered.fields, encodeQueryMeta(said), query) ?? { ...encodeQueryMeta(said), ...rendered.fields };
 }
 
 function encodedReply(fields: Struct): EncodedReply {

@@ -14,12 +14,6 @@ const queryNotFound = refusing("Query not found");
 
 const connectMethods = ["ConfigurationGet", "ConfigurationSet", "Roots", "Sign", "SignIntermediate"];
 const unbuilt = [
-  "ConfigEntry.Apply",
-  "ConfigEntry.Delete",
-  "ConfigEntry.Get",
-  "ConfigEntry.List",
-  "ConfigEntry.ListAll",
-  "ConfigEntry.ResolveServiceConfig",
   "DiscoveryChain.Get",
   "FederationState.Apply",
   "FederationState.Get",

@@ -62,7 +62,7 @@ export function filled(bytes: Bytes): Bytes | null {
  * Encodes free-form data (`map[string]interface{}`). Numbers become float64, as when Go reads them
  * from JSON.
  */
-function encodeJson(value: Json): Encodable {
+export function encodeJson(value: Json): Encodable {
   if (typeof value === "number") return new Float(value);
   if (Array.isArray(value)) return (value as readonly Json[]).map(encodeJson);
   if (typeof value === "object" && value !== null) return encodeJsonObject(value as JsonObject);

@@ -6,6 +6,7 @@ import { Fields } from "../codec/fields.ts";
 import { type Encodable, encode, type Encoded, encodePieces, Malformed, type Value } from "../codec/msgpack.ts";
 import type { ValueLimits, ValueReader } from "../codec/value-stream.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
+import { receivedArgs, sentArgs } from "./packed.ts";
 
 /** The limit for an answer's header, which contains the error text. */
 const headerBytesMax = 64 * 1024;
@@ -49,7 +50,10 @@ export interface RpcResponse<Body = Value> {
 export type ReadBody<Body> = (reader: ValueReader) => Promise<Body>;
 
 export function encodeRequest(request: { readonly sequence: number; readonly method: string; readonly args: Encodable }): Bytes {
-  return concat([encode({ Seq: request.sequence, ServiceMethod: request.method }), encode(request.args)]);
+  return concat([
+    encode({ Seq: request.sequence, ServiceMethod: request.method }),
+    encode(sentArgs(request.method, request.args)),
+  ]);
 }
 
 /**
@@ -78,7 +82,7 @@ export async function readRequest(reader: ValueReader, charge?: ValueLimits["cha
   try {
     const args = await reader.value(requestBytesMax, { valuesMax: requestValuesMax, ...(charge && { charge }) });
     if (args === undefined) throw new Malformed("connection ended after a request's header");
-    return { ...request, args };
+    return { ...request, args: receivedArgs(request.method, args) };
   } catch (error) {
     if (error instanceof Malformed) return { ...request, args: null, fault: error };
     throw error;

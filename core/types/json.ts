@@ -27,7 +27,8 @@ export function withoutEmpty(object: JsonObject): JsonObject {
   return Object.fromEntries(Object.entries(object).filter(([, value]) => !isEmpty(value)));
 }
 
-function isEmpty(value: Json): boolean {
+/** True for null, and for the zero value of each type. */
+export function isEmpty(value: Json): boolean {
   if (value === null || value === "" || value === 0 || value === false) return true;
   if (typeof value !== "object") return false;
   return Array.isArray(value) ? value.length === 0 : Object.keys(value).length === 0;

@@ -50,6 +50,7 @@ function verbsOf<Verb extends string>(module: () => Promise<{ readonly commands:
 const advice = verbsOf(() => import("./commands/acl-advice.ts"));
 const authMethod = verbsOf(() => import("./commands/acl-auth-method.ts"));
 const bindingRule = verbsOf(() => import("./commands/acl-binding-rule.ts"));
+const config = verbsOf(() => import("./commands/config.ts"));
 const policy = verbsOf(() => import("./commands/acl-policy.ts"));
 const role = verbsOf(() => import("./commands/acl-role.ts"));
 const templatedPolicy = verbsOf(() => import("./commands/acl-templated-policy.ts"));
@@ -106,10 +107,10 @@ const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["do
   ["checks read", "Show how the runs of a check went", () => load(import("./commands/checks-read.ts"))],
   ["checks run", "Run a check now", () => load(import("./commands/checks-run.ts"))],
   ["config", "Central configuration entries", "group"],
-  ["config delete", "Delete a configuration entry"],
-  ["config list", "List configuration entries of a kind"],
-  ["config read", "Show a configuration entry"],
-  ["config write", "Create or change a configuration entry"],
+  ["config delete", "Delete a configuration entry", config("delete")],
+  ["config list", "List configuration entries of a kind", config("list")],
+  ["config read", "Show a configuration entry", config("read")],
+  ["config write", "Create or change a configuration entry", config("write")],
   ["connect", "Service mesh", "group"],
   ["connect ca", "The mesh's certificate authority", "group"],
   ["connect ca get-config", "Show the authority's configuration"],

@@ -8,12 +8,12 @@ import type { CliContext } from "./context.ts";
 const stdinBytesMax = 512 * 1024 * 1024;
 
 /** Rejects with `CommandError` ("Error! Failed to read file: …"). */
-export async function readDataArgument(context: CliContext, argument: string): Promise<Bytes> {
+export async function readDataArgument(context: CliContext, argument: string, prefix = "Error!"): Promise<Bytes> {
   try {
     if (argument === "-") return await context.host.stdin(stdinBytesMax);
     if (argument.startsWith("@")) return await context.host.readFile(argument.slice(1));
   } catch (error) {
-    throw new CommandError(`Error! Failed to read ${argument === "-" ? "stdin" : "file"}: ${messageOf(error)}`);
+    throw new CommandError(`${prefix} Failed to read ${argument === "-" ? "stdin" : "file"}: ${messageOf(error)}`);
   }
   return utf8(argument);
 }

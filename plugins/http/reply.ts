@@ -14,7 +14,7 @@ export interface SharedReply extends HttpReply {
 }
 
 export const jsonHeaders = ["Content-Type", "application/json"] as const;
-const textHeaders = ["Content-Type", "text/plain; charset=utf-8"] as const;
+export const textHeaders = ["Content-Type", "text/plain; charset=utf-8"] as const;
 
 /** Go detects the type of Consul's error texts as plain text. An empty body has no type. */
 export function textReply(status: number, body: string, headers: readonly string[] = []): HttpReply {

@@ -10,11 +10,12 @@
 import type { Answers, Query, QueryKind } from "../../catalog/queries.ts";
 import { ByteBudget, HeldBytes } from "../../codec/byte-budget.ts";
 import { Fields, textOf } from "../../codec/fields.ts";
-import type { Value } from "../../codec/msgpack.ts";
-import type { ValueReader } from "../../codec/value-stream.ts";
+import { encode, type Value } from "../../codec/msgpack.ts";
+import { sourceOf, ValueReader } from "../../codec/value-stream.ts";
 import type { ReadMeta, Shared, SharedRead } from "../../api/store.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { bodyBytesMax, type ReadBody, readWhole } from "../../rpc/codec.ts";
+import { Unpacker } from "../../rpc/packed.ts";
 import { decodeQueryMeta } from "../../endpoints/query-options.ts";
 import type { ListField, ReadMethod } from "../../endpoints/read-method.ts";
 import { AgentError, assert } from "../../types/errors.ts";
@@ -53,7 +54,9 @@ export class ServerAnswers {
 
   /** Reads the whole answer. Rejects with `rate-limited` if too much is arriving already. */
   whole(method: ReadMethod, query: Query): ReadBody<Answer> {
-    return async (reader) => this.#whole(reader, method, query, (await isLong(method, reader)) ? method.list : undefined);
+    return this.#unpacking(method, query, async (reader) =>
+      this.#whole(reader, method, query, (await isLong(method, reader)) ? method.list : undefined),
+    );
   }
 
   /** Reads and renders the answer. Rejects like {@link whole}. */
@@ -61,7 +64,7 @@ export class ServerAnswers {
     const { query } = request;
     const render = request.render as (answer: unknown, meta: ReadMeta) => object;
     const renderLong = request.renderLong as RenderItems | undefined;
-    return async (reader) => {
+    return this.#unpacking(method, query, async (reader) => {
       const long = await isLong(method, reader);
       const list = long ? method.list : undefined;
       if (list !== undefined && renderLong !== undefined)
@@ -71,6 +74,15 @@ export class ServerAnswers {
         return { meta, rendered: render(answer, meta) };
       const steps = renderLong([answer], () => meta);
       return { meta, rendered: await inTurns(this.#clock, steps) };
+    });
+  }
+
+  /** Lets `read` see a packed reply as a plain struct. */
+  #unpacking<Body>({ unpack }: ReadMethod, query: Query, read: ReadBody<Body>): ReadBody<Body> {
+    if (unpack === undefined) return read;
+    return async (reader) => {
+      const plain = await inTurns(this.#clock, unpack(new Unpacker(await readWhole(reader)), query));
+      return read(new ValueReader(sourceOf(encode(plain))));
     };
   }
 

@@ -79,10 +79,12 @@ function needsOfRouting(command: RoutingCommand, rows: Rows): readonly Need[] | 
     case "preparedQueryDelete":
       return onPreparedQuery(command.id, rows) ?? { kind: "took", effect: false };
     case "configEntryPut": {
+      if (command.isCopy) throw onlyForServers("copying a config entry");
       const named = servicesNamedBy(command.entry).map((name): Need => ({ resource: "service", action: "read", name }));
       return [...onConfigEntry(command.entry.Kind, command.entry.Name, rows), ...named];
     }
     case "configEntryDelete":
+      if (command.isCopy) throw onlyForServers("copying a config entry");
       return onConfigEntry(command.entryKind, command.name, rows);
     case "intentionPut": {
       const { intention, mode } = command;

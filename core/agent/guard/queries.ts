@@ -96,8 +96,9 @@ function termsOfRouting(query: RoutingQuery): Terms {
     case "preparedQuery":
     case "preparedQueries":
       return { rows: ["query"] };
+    case "serviceConfig":
     case "configEntry":
-      if (query.entryKind === "proxy-defaults") return { rows: none };
+      if (query.kind === "configEntry" && query.entryKind === "proxy-defaults") return { rows: none };
       return { demands: { resource: "service", action: "read", name: query.name }, rows: ["service"] };
     case "configEntries":
       return { rows: ["service"] };

@@ -56,6 +56,8 @@ export interface Duty {
   start?(): void;
   /** Writes the records that are missing. Members are not reconciled until it has succeeded. */
   initialise?(): Promise<void>;
+  /** Called after a reload. */
+  reconfigure?(): Promise<void>;
   stop?(): void;
 }
 
@@ -153,8 +155,13 @@ export class LeaderDuties {
 
   /** Called after a reload. Tells all servers if they are to keep more or less of the past. */
   async reconfigure(): Promise<void> {
-    const { catalog, currentConfig, group, logger } = this.#options;
-    if (!this.#leading || sameData(catalog.past.retention, currentConfig().retention)) return;
+    const { catalog, currentConfig, group, logger, features = [] } = this.#options;
+    if (!this.#leading) return;
+    for (const duty of features)
+      await duty
+        .reconfigure?.()
+        .catch((error: unknown) => logger.log("warn", "failed to apply a reload", { error: messageOf(error) }));
+    if (sameData(catalog.past.retention, currentConfig().retention)) return;
     await group
       .write(this.#barrier())
       .catch((error: unknown) =>

@@ -20,7 +20,7 @@ export interface CopiedList<Kind extends ListKind> {
   commandsFor(difference: Readonly<Record<"changed" | "gone", readonly ItemOf<Kind>[]>>): readonly Command[];
 }
 
-interface TableCopyOptions {
+export interface TableCopyOptions {
   readonly clock: Clock;
   /** This server's store, without its guard. */
   readonly store: Pick<StoreApi, "read">;

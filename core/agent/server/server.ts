@@ -38,6 +38,7 @@ import { AclDuties } from "../leader/acl.ts";
 import { GuardedStore } from "../guard/guard.ts";
 import { AclReplicator } from "../leader/acl-replication.ts";
 import { Autopilot } from "../leader/autopilot.ts";
+import { configEntryDuty } from "../leader/config-entries.ts";
 import { HealthWatch } from "../leader/health.ts";
 import { type Duty, LeaderDuties } from "../leader/leader.ts";
 import { Sessions } from "../leader/sessions.ts";
@@ -327,7 +328,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const health = new HealthWatch(caring);
   const replication = new AclReplicator({ ...given, catalog, group, store, datacenters });
   const aclDuties = new AclDuties({ ...given, catalog, group, replication });
-  const features: readonly Duty[] = [aclDuties];
+  const features: readonly Duty[] = [aclDuties, configEntryDuty({ ...given, group, store, datacenters })];
   const duties = new LeaderDuties({ ...given, features, catalog, group, members, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 

@@ -12,6 +12,7 @@ import { agentRegisterRoutes } from "./agent-register.ts";
 import { autopilotRoutes } from "./autopilot.ts";
 import { catalogRoutes } from "./catalog.ts";
 import { changesRoutes } from "./changes.ts";
+import { configRoutes } from "./config.ts";
 import { coordinateRoutes } from "./coordinate.ts";
 import { eventRoutes } from "./event.ts";
 import { healthRoutes } from "./health.ts";
@@ -41,6 +42,7 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...needing("inside", autopilotRoutes(context)),
     ...needing("store", catalogRoutes(context)),
     ...needing("store", changesRoutes(context)),
+    ...needing("store", configRoutes(context)),
     ...needing("store", coordinateRoutes(context)),
     ...needing("inside", eventRoutes(context)),
     ...needing("store", healthRoutes(context)),

@@ -1,5 +1,5 @@
 /**
- * Lists of things that cannot exist here, because their features are not built: config entries,
+ * Lists of things that cannot exist here, because their features are not built:
  * peerings, prepared queries. Clients of today read them without being asked. An empty list is the
  * truth, and Consul answers with it, too.
  *
@@ -8,9 +8,8 @@
  */
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { goQuote } from "../../../core/go/text.ts";
 import { readParameters, refuseNamespace } from "../query.ts";
-import { jsonBody, Refusal } from "../reply.ts";
+import { jsonBody } from "../reply.ts";
 import { rendered } from "../shared.ts";
 
 const emptyLists = [
@@ -33,23 +32,10 @@ export function emptyListRoutes(context: ApiContext, elsewhere: (request: HttpRe
         handle: (request) => (request.method === "GET" ? emptyList(context, request) : elsewhere(request)),
       }),
     ),
-    {
-      path: "/v1/config/",
-      needs: "store",
-      methods: ["GET", "DELETE"],
-      handle: (request) => (request.method === "GET" ? configEntries(context, request) : elsewhere(request)),
-    },
   ];
 }
 
-/** Lists the config entries of a kind, or looks for one by its name. */
-function configEntries(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const [kind = "", ...name] = request.rest.split("/");
-  if (name.length > 0) throw new Refusal(404, `Config entry not found for ${goQuote(kind)} / ${goQuote(name.join("/"))}`);
-  return emptyList(context, request);
-}
-
-function emptyList(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+export function emptyList(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const parameters = readParameters(request, context.agent);
   refuseNamespace(request);
   return serveShared<"nodeSessions">(context, request, {

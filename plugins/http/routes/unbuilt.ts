@@ -24,7 +24,6 @@ const connectRoutes: readonly (readonly [string, ...Method[]])[] = [
 const refusedRoutes: readonly (readonly [string, ...Method[]])[] = [
   ["/v1/agent/connect/authorize", "POST"],
   ["/v1/catalog/gateway-services/", "GET"],
-  ["/v1/config", "PUT"],
   ["/v1/connect/intentions/match", "GET"],
   ["/v1/connect/intentions/check", "GET"],
   ["/v1/connect/intentions/", "GET", "PUT", "DELETE"],

@@ -1,0 +1,170 @@
+/**
+ * Brings JSON, or parsed HCL, into the stored form of a config entry. It is as lenient as Consul:
+ * keys may be in any case or in snake_case, "80" is a number, and one value is a list.
+ */
+import { formatDuration, parseDuration } from "../go/duration.ts";
+import { parseBool, parseFloat64, parseInt64 } from "../go/numbers.ts";
+import { errorList, goQuote, setOwn, wellFormed } from "../go/text.ts";
+import { AgentError } from "../types/errors.ts";
+import { isEmpty, isObject, type Json, type JsonObject } from "../types/json.ts";
+import type { ConfigEntry, EntryKind } from "./config-entries.ts";
+import { entryShapes, isEntryKind, type Shape, type StructShape, zeroOf } from "./entry-schema.ts";
+
+/** A "user" writes HCL blocks and mistypes keys. An "agent" may know more fields than this one. */
+type Author = "user" | "agent";
+
+/** Free-form data must still fit the wire's depth when it is part of a registration. */
+const freeDepthMax = 16;
+/** In milliseconds: 285 years. Rounding must not carry a duration beyond Go's 64 bits. */
+const durationMax = 9e12;
+const problemsShownMax = 32;
+
+/** Fields for Envoy that came after Consul 1.8. Clients of today send them empty, unasked. */
+const laterKeys: ReadonlySet<string> = new Set(
+  `accesslogs balanceinboundconnections defaults destination envoyextensions failoverpolicy hash loadbalancer mode
+   mutualtlsmode namespace partition peer prioritizebylocality ratelimits requestheaders responseheaders sds tls
+   transparentproxy upstreamconfig`.split(/\s+/),
+);
+
+/** Does not check the rules of the kind: see entry-rules.ts. Throws `bad-request`. */
+export function decodeEntry(json: Json, author: Author = "user"): ConfigEntry {
+  const kind = entryKindOf(statedKind(json));
+  return { Name: "", ...decodeStruct(entryShapes[kind], json, author), Kind: kind } as ConfigEntry;
+}
+
+/** The kind that an entry claims to have. Throws `bad-request`. */
+export function statedKind(json: Json): string {
+  const kind = isObject(json) ? (json["Kind"] ?? json["kind"]) : undefined;
+  if (kind === undefined) throw undecodable("Payload does not contain a kind/Kind key at the top level");
+  if (typeof kind !== "string") throw undecodable("Kind value in payload is not a string");
+  return kind;
+}
+
+/** Throws `bad-request`. */
+export function entryKindOf(kind: string): EntryKind {
+  if (!isEntryKind(kind)) throw undecodable(`invalid config entry kind: ${kind}`);
+  return kind;
+}
+
+/** Leaves out empty fields. Throws `bad-request` with all problems. */
+export function decodeStruct(shape: StructShape, json: Json, author: Author): JsonObject {
+  const decoder = new Decoder(author);
+  const decoded = decoder.value(shape, json, "");
+  const { problems, unknownKeys } = decoder;
+  if (problems.length > 0)
+    throw undecodable(`${problems.length} error(s) decoding:\n\n* ${problems.slice(0, problemsShownMax).sort().join("\n* ")}`);
+  if (unknownKeys.length > 0) throw undecodable(errorList(unknownKeys.slice(0, problemsShownMax).map(unknownKey)));
+  return decoded as JsonObject;
+}
+
+class Decoder {
+  readonly problems: string[] = [];
+  readonly unknownKeys: string[] = [];
+  readonly #isByUser: boolean;
+
+  constructor(author: Author) {
+    this.#isByUser = author === "user";
+  }
+
+  value(shape: Shape, given: Json, path: string): Json {
+    if (given === null) return zeroOf(shape);
+    if (shape.kind === "any") return this.#free(given, path, 0);
+    if (shape.kind === "list") {
+      const items = Array.isArray(given) ? given : isObject(given) && isEmpty(given) ? [] : [given];
+      return items.map((item, at) => this.value(shape.of, item, `${path}[${at}]`));
+    }
+    if (shape.kind === "map") return this.#map(shape.of, given, path);
+    const single: Json = Array.isArray(given) && given.length === 1 ? given[0] : given;
+    if (shape.kind === "struct") return this.#struct(shape, single, path);
+    if (typeof single === "string" || typeof single === "number" || typeof single === "boolean")
+      return this.#scalar(shape.kind, single, path);
+    const type = Array.isArray(single) ? "[]interface {}" : "map[string]interface {}";
+    return this.#fail(`'${path}' expected type '${shape.kind}', got unconvertible type '${type}'`);
+  }
+
+  #struct({ fields }: StructShape, given: Json, path: string): Json {
+    const decoded: Record<string, Json> = {};
+    const prefix = path === "" ? "" : `${path}.`;
+    for (const [key, item] of this.#members(given, path)) {
+      const name = Object.hasOwn(fields, key) ? key : Object.keys(fields).find((name) => folded(name) === folded(key));
+      if (name === undefined) {
+        if (this.#isByUser && !asksNothing(folded(key), item)) this.unknownKeys.push(prefix + key);
+        continue;
+      }
+      const shape = fields[name] as Shape;
+      const value = this.value(shape, item, prefix + name);
+      const keepsEmpty = shape.kind === "struct" && shape.isOptional;
+      if (value !== zeroOf(shape) && (keepsEmpty || !isEmpty(value))) decoded[name] = value;
+    }
+    return decoded;
+  }
+
+  /** HCL has a block for each labelled member. */
+  #map(of: Shape, given: Json, path: string): Json {
+    const decoded: Record<string, Json> = {};
+    for (const block of Array.isArray(given) ? given : [given])
+      for (const [key, item] of this.#members(block, path))
+        setOwn(decoded, wellFormed(key), this.value(of, item, `${path}[${key}]`));
+    return decoded;
+  }
+
+  #members(given: Json, path: string): readonly (readonly [string, Json])[] {
+    if (isObject(given)) return Object.entries(given);
+    const kinds: Readonly<Record<string, string>> = { string: "string", number: "float64", boolean: "bool" };
+    this.#fail(`'${path}' expected a map, got '${kinds[typeof given] ?? "slice"}'`);
+    return [];
+  }
+
+  #free(given: Json, path: string, depth: number): Json {
+    if (depth > freeDepthMax) return this.#fail(`'${path}' is nested deeper than ${freeDepthMax} levels`);
+    const inner = (item: Json) => this.#free(item, path, depth + 1);
+    if (Array.isArray(given))
+      return this.#isByUser && given.length === 1 && isObject(given[0]) ? this.#free(given[0], path, depth) : given.map(inner);
+    if (isObject(given)) return Object.fromEntries(Object.entries(given).map(([key, item]) => [wellFormed(key), inner(item)]));
+    if (typeof given === "string") return wellFormed(given);
+    return given === null || typeof given === "boolean" || Number.isFinite(given) ? given : this.#outOfRange(path);
+  }
+
+  #scalar(kind: Shape["kind"], given: string | number | boolean, path: string): Json {
+    if (kind === "string") return typeof given === "string" ? wellFormed(given) : String(Number(given));
+    if (kind === "duration") {
+      const parsed = parseDuration(typeof given === "string" ? given : `${Math.trunc(Number(given))}ns`);
+      if (parsed.kind === "invalid") return this.#fail(`error decoding '${path}': ${parsed.problem}`);
+      return Math.abs(parsed.millis) > durationMax ? this.#outOfRange(path) : formatDuration(parsed.millis);
+    }
+    const parse = kind === "bool" ? parseBool : kind === "float32" ? parseFloat64 : (text: string) => parseInt64(text, 0);
+    const parsed = typeof given === "string" && given !== "" ? parse(given) : { value: given };
+    if ("error" in parsed) return this.#fail(`cannot parse '${path}' as ${kind.replace("32", "")}: ${parsed.error}`);
+    const number = Number(parsed.value);
+    if (kind === "bool") return number !== 0;
+    if (!(Math.abs(number) < 2 ** 32) || (kind === "uint32" && number < 0)) return this.#outOfRange(path);
+    return kind === "float32" ? Math.round(Math.fround(Math.fround(number) * 100)) / 100 : Math.trunc(number);
+  }
+
+  #outOfRange(path: string): null {
+    return this.#fail(`'${path}' is out of range`);
+  }
+
+  #fail(problem: string): null {
+    this.problems.push(problem);
+    return null;
+  }
+}
+
+function folded(key: string): string {
+  return key.toLowerCase().replaceAll("_", "");
+}
+
+/** Programs write back the entries that they have read, with their indexes. */
+function asksNothing(key: string, value: Json): boolean {
+  if (key === "createindex" || key === "modifyindex") return true;
+  return value === "default" ? key === "namespace" || key === "partition" : laterKeys.has(key) && isEmpty(value);
+}
+
+function unknownKey(path: string): string {
+  return `invalid config key ${goQuote(path)}${/namespace$/i.test(path) ? ", namespaces are a consul enterprise feature" : ""}`;
+}
+
+function undecodable(message: string): AgentError {
+  return new AgentError("bad-request", { message });
+}

@@ -1,0 +1,59 @@
+/**
+ * Consul packs the structs that have a config entry: they travel as bytes, which hold several
+ * msgpack values. The kind of the entry comes first, so that Go knows which type to decode.
+ *
+ * The codec packs and unpacks requests. So handlers, checks and forwarding see ordinary fields,
+ * with the kind as `EntryKind`. Replies are forwarded unread, so their methods pack them.
+ */
+import { Fields } from "../codec/fields.ts";
+import { decodeFirst, type Encodable, Encoded, encodePieces, Malformed, type Value } from "../codec/msgpack.ts";
+import type { Bytes } from "../types/bytes.ts";
+
+const packedMethods: ReadonlySet<string> = new Set(["ConfigEntry.Apply", "ConfigEntry.Delete"]);
+/** Leaves room for the largest entry with all its empty fields. */
+const packedArgsBytesMax = 4 * 1024 * 1024;
+const raw32 = 0xdb;
+
+/** Large pieces that are encoded already are not copied. */
+export function packed(...values: readonly Encodable[]): Encoded {
+  const pieces = encodePieces(...values);
+  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  return new Encoded([Uint8Array.of(raw32, length >>> 24, length >>> 16, length >>> 8, length), ...pieces]);
+}
+
+/** Reads the packed values one by one. Throws `Malformed`. */
+export class Unpacker {
+  #rest: Bytes;
+
+  constructor(value: Value) {
+    if (!(value instanceof Uint8Array)) throw new Malformed("expected packed bytes");
+    this.#rest = value;
+  }
+
+  next(): Value {
+    const { value, end } = decodeFirst(this.#rest, 0);
+    this.#rest = this.#rest.subarray(end);
+    return value;
+  }
+}
+
+/** The arguments of any call, as they are sent. */
+export function sentArgs(method: string, args: Encodable): Encodable {
+  if (!packedMethods.has(method)) return args;
+  const fields: ReadonlyMap<string, Encodable> = args instanceof Map ? args : new Map(Object.entries(args ?? {}));
+  return packed(fields.get("EntryKind") ?? "", args);
+}
+
+/** The reverse of {@link sentArgs}. Throws `Malformed`. */
+export function receivedArgs(method: string, args: Value): Value {
+  return packedMethods.has(method) ? unpackedArgs(args) : args;
+}
+
+/** Throws `Malformed`. */
+export function unpackedArgs(args: Value): Value {
+  if (args instanceof Uint8Array && args.length > packedArgsBytesMax)
+    throw new Malformed(`a config entry is larger than ${packedArgsBytesMax} bytes`);
+  const values = new Unpacker(args);
+  const kind = values.next();
+  return new Map(new Fields(values.next()).map).set("EntryKind", kind);
+}

@@ -1,0 +1,139 @@
+/** `consul config`: writes, reads, lists and deletes config entries. */
+import { decodeEntry, statedKind } from "../../../core/connect/entry-decode.ts";
+import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
+import type { QueryParameters } from "../../../core/go/url.ts";
+import { parseHcl } from "../../../core/hcl/hcl.ts";
+import { text, utf8 } from "../../../core/types/bytes.ts";
+import { type ExactJson, isObject, type JsonObject } from "../../../core/types/json.ts";
+import { openApi, readBody } from "../api/api.ts";
+import { allSharedFlags } from "../client-flags.ts";
+import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import type { CliContext } from "../context.ts";
+import { readDataArgument } from "../data-argument.ts";
+import type { FlagValues } from "../flags.ts";
+
+const kind = { kind: "string", initial: "", help: "The kind of entry, such as service-defaults." } as const;
+const name = { kind: "string", initial: "", help: "The name of the entry." } as const;
+const casFlags = {
+  cas: { kind: "bool", initial: false, help: "Act only if the entry's index still is -modify-index." },
+  "modify-index": {
+    kind: "uint",
+    initial: 0n,
+    help: "The index that -cas compares. `consul config read` shows it as ModifyIndex. 0 stands for no entry.",
+  },
+} as const;
+
+const write = defineCommand({
+  usage: "consul config write [options] FILE",
+  description: "Creates or replaces a config entry. The file is in HCL or JSON; - stands for standard input.",
+  examples: [
+    { purpose: "Write an entry", line: "consul config write web-defaults.hcl" },
+    { purpose: "Write it only if there is none", line: "consul config write -cas -modify-index=0 web-defaults.hcl" },
+  ],
+  flags: { ...casFlags, ...allSharedFlags },
+  async run(call) {
+    const { context, flags, args } = call;
+    const [file, ...more] = args;
+    if (file === undefined || more.length > 0)
+      throw new CommandError("Must provide exactly one positional argument to specify the config entry to write");
+    const { entry, path } = await readEntry(context, file);
+    const api = await openApi(call);
+    const written = api.put("/v1/config", conditionOf(flags), utf8(jsonInOrder(entry))).then(readBody);
+    if (!(await orFail(`Error writing config entry ${path}`, written)))
+      throw new CommandError(`Config entry not updated: ${path}`);
+    say(context, `Config entry written: ${path}`);
+    return 0;
+  },
+});
+
+const read = defineCommand({
+  usage: "consul config read [options] -kind KIND -name NAME",
+  description: "Shows a config entry as JSON, which `consul config write` accepts.",
+  examples: [{ purpose: "Show the defaults of all proxies", line: "consul config read -kind proxy-defaults -name global" }],
+  flags: { kind, name, ...allSharedFlags },
+  async run(call) {
+    const path = pathOf(call.flags);
+    const api = await openApi(call);
+    const entry = await orFail(`Error reading config entry ${path}`, api.getJson(`/v1/config/${path}`));
+    say(call.context, indentJson(jsonInOrder(withoutBlanks(entry))));
+    return 0;
+  },
+});
+
+const list = defineCommand({
+  usage: "consul config list [options] -kind KIND",
+  description: "Lists the names of the config entries of one kind.",
+  examples: [
+    { purpose: "List the services that have defaults", line: "consul config list -kind service-defaults" },
+    { purpose: "List those that speak HTTP", line: "consul config list -kind service-defaults -filter 'Protocol == http'" },
+  ],
+  flags: { kind, filter: { kind: "string", initial: "", help: "An expression that the entries must match." }, ...allSharedFlags },
+  async run(call) {
+    const { filter } = call.flags;
+    const kind = required(call.flags, "kind");
+    const api = await openApi(call);
+    const listed = api.getJson(`/v1/config/${kind}`, filter === "" ? {} : { filter });
+    const entries = await orFail(`Error listing config entries for kind "${kind}"`, listed);
+    for (const entry of Array.isArray(entries) ? entries : []) say(call.context, String(entry["Name"]));
+    return 0;
+  },
+});
+
+const remove = defineCommand({
+  usage: "consul config delete [options] (-kind KIND -name NAME | -filename FILE)",
+  description: "Deletes a config entry; that it did not exist is no error. An entry that others depend on cannot be deleted.",
+  examples: [{ purpose: "Delete an entry", line: "consul config delete -kind service-defaults -name web" }],
+  flags: {
+    kind,
+    name,
+    filename: { kind: "string", initial: "", help: "A file with the entry, instead of -kind and -name." },
+    ...casFlags,
+    ...allSharedFlags,
+  },
+  async run(call) {
+    const { context, flags } = call;
+    if (flags.filename && (flags.kind || flags.name)) throw new CommandError("Cannot specify -filename with -kind or -name");
+    const path = flags.filename === "" ? pathOf(flags) : (await readEntry(context, flags.filename)).path;
+    const api = await openApi(call);
+    const deleted = api.delete(`/v1/config/${path}`, conditionOf(flags)).then(readBody);
+    if (!(await orFail(`Error deleting config entry ${path}`, deleted)))
+      throw new CommandError(`Config entry not deleted: ${path}`);
+    say(context, `Config entry deleted: ${path}`);
+    return 0;
+  },
+});
+
+export const commands = { write, read, list, delete: remove };
+
+/** `path` is "KIND/NAME". */
+async function readEntry(context: CliContext, file: string): Promise<{ readonly entry: JsonObject; readonly path: string }> {
+  const source = readDataArgument(context, file === "-" ? file : `@${file}`, "Failed to load data:");
+  const entry = await orFail("Failed to decode config entry input", source.then(text).then(decoded));
+  return { entry, path: `${statedKind(entry)}/${entry["Name"] ?? entry["name"] ?? ""}` };
+}
+
+/** Only the agent decodes intentions, because they are no stored kind. */
+function decoded(source: string): JsonObject {
+  const written = parseHcl(source);
+  return statedKind(written) === "service-intentions" ? written : decodeEntry(written);
+}
+
+/** Consul's command leaves out the empty fields that its API shows, but for `Listeners`. */
+function withoutBlanks(entry: ExactJson): ExactJson {
+  if (!isObject(entry)) return entry;
+  return Object.fromEntries(Object.entries(entry).filter(([key, value]) => key === "Listeners" || (value ?? "") !== ""));
+}
+
+function conditionOf({ cas, "modify-index": index }: FlagValues<typeof casFlags>): QueryParameters {
+  if (!cas && index !== 0n) throw new CommandError("Cannot specify -modify-index without -cas");
+  return cas ? { cas: String(index) } : {};
+}
+
+function pathOf(flags: Readonly<Record<"kind" | "name", string>>): string {
+  return `${required(flags, "kind")}/${required(flags, "name")}`;
+}
+
+function required<Name extends string>(flags: Readonly<Record<NoInfer<Name>, string>>, name: Name): string {
+  if (flags[name] === "") throw new CommandError(`Must specify the -${name} parameter`);
+  return flags[name];
+}
