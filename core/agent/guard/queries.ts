@@ -7,6 +7,8 @@ import { underlying } from "../../catalog/since.ts";
 import { unreachable } from "../../types/errors.ts";
 
 export interface Terms {
+  /** Removals from the table are not recorded, so only its own index tells of them. */
+  readonly lacksDepartures?: true;
   /** The query is denied without this permission. No token has "server". */
   readonly demands?: Permission | "server";
   /** The answer is narrowed unless the reader may read all of these. "secret" always narrows. */
@@ -87,7 +89,7 @@ export function termsOf(query: Query, demandsKeyList: boolean): Terms {
     case "aclResetIndex":
       return forServers;
     default:
-      return termsOfRouting(query);
+      return { ...termsOfRouting(query), lacksDepartures: true };
   }
 }
 

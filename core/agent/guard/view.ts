@@ -195,7 +195,7 @@ export class View implements CatalogView, Visibility {
   #departed(query: Query, { visibility, latest }: Sight): LogIndex | undefined {
     const { departures } = this.#options.catalog;
     if (departures === undefined || query.kind === "coordinates" || query.kind === "coordinate") return undefined;
-    return lastDeparted(departures, query, visibility, latest);
+    return termsOf(query, false).lacksDepartures ? undefined : lastDeparted(departures, query, visibility, latest);
   }
 
   /**

@@ -602,4 +602,6 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   disableRemoteRepair: false,
   disableCoordinates: false,
   disableHostNodeId: true,
+  bootstrapEntries: [],
+  enableCentralServiceConfig: false,
 };
