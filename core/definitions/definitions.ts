@@ -32,6 +32,8 @@ export interface ServiceDefinition {
   readonly proxy: JsonObject | undefined;
   readonly connectNative: boolean;
   readonly sidecar: ServiceDefinition | undefined;
+  /** Set by sidecar.ts. Such a service is removed with the one that defined it. */
+  readonly isSidecar?: true;
 }
 
 export interface CheckDefinition {

@@ -21,6 +21,8 @@ export function validateServiceDefinition(service: ServiceDefinition): string | 
   if (ports !== undefined) return ports;
   const rules = proxyProblems(service);
   if (rules.length > 0) return errorList(rules);
+  const sidecarMeta = metadataProblem(service.sidecar?.meta ?? {}, false);
+  if (sidecarMeta !== undefined) return `Invalid SidecarService: ${sidecarMeta}`;
   return (
     service.checks.reduce<string | undefined>((found, check) => found ?? serviceCheckProblem(check), undefined) ??
     (service.sidecar?.checks ?? []).reduce<string | undefined>((found, check) => found ?? sidecarCheckProblem(check), undefined)

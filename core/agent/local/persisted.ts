@@ -57,8 +57,12 @@ export function createPersisted(options: PersistedOptions): Persisted {
     services: () => readAll("services", (content) => definitionOf(content["Service"], "name", serviceDefinition)),
     checks: () => readAll("checks", (content) => definitionOf(content["Check"], "id", checkDefinition)),
     saveService: (definition, id) =>
-      // Each check has its own file.
-      put(nameOf("services", id), { Token: definition.token, Service: { ...definition, id, checks: [] }, Source: "remote" }),
+      // Each check has its own file, and so has the sidecar.
+      put(nameOf("services", id), {
+        Token: definition.token,
+        Service: { ...definition, id, checks: [], sidecar: undefined },
+        Source: "remote",
+      }),
     forgetService: (id) => files.delete(nameOf("services", id)),
     saveCheck: (definition) =>
       put(nameOf("checks", definition.id), { Check: definition, Token: definition.token, Source: "remote" }),

@@ -15,6 +15,7 @@ import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
 import { checkDefinition } from "../../definitions/defaults.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
+import { sidecarName, sidecarOf } from "../../definitions/sidecar.ts";
 import { checkTypeProblem } from "../../definitions/validate.ts";
 import type { Hooks } from "../../plugin/hooks.ts";
 import type { Clock, Random, Timer } from "../../ports/mod.ts";
@@ -27,6 +28,7 @@ import { checkFields, checksOf, requireAllowed, serviceFields } from "./definiti
 import type { LocalState } from "./local.ts";
 import type { Persisted, TtlState } from "./persisted.ts";
 import { shownDefinition, withBareUrls } from "./shown-definition.ts";
+import { type PortHolders, sidecarPort } from "./sidecar.ts";
 import { keepFront } from "../checks/output.ts";
 
 /** Consoles poll the runs of a check through gossip datagrams, so the answer has to be small. */
@@ -53,6 +55,8 @@ export class Registrations implements LocalApi {
   readonly #state: LocalState;
   readonly #options: RegistrationsOptions;
   readonly #deferred = new Map<string, Timer>();
+  /** The IDs of the services that a `sidecar_service` has defined. */
+  #sidecars = new Set<string>();
   #runner: ChecksDriver | undefined;
   /** Settles when the last change has ended. */
   #last: Promise<unknown> = Promise.resolve();
@@ -126,34 +130,35 @@ export class Registrations implements LocalApi {
     options: { readonly replaceExistingChecks?: boolean } = {},
   ): Promise<void> {
     const accepted = this.#accept(given, from);
-    const { definition, fields, checks } = accepted;
-    if (options.replaceExistingChecks === true) {
+    const sidecar = this.#acceptSidecar(accepted, new Map());
+    const isNew = !this.#state.services.has(accepted.fields.id);
+    try {
+      for (const service of sidecar === undefined ? [accepted] : [accepted, sidecar])
+        await this.#addAndPersist(service, options.replaceExistingChecks === true);
+    } catch (error) {
+      // The client is told that it failed, and the next start would not find the service.
+      if (isNew && from === "remote") await this.#deregisterService(accepted.fields.id);
+      throw error;
+    }
+  }
+
+  async #addAndPersist(accepted: AcceptedService, replacesChecks: boolean): Promise<void> {
+    const { definition, fields, checks, isFromFile } = accepted;
+    if (replacesChecks) {
       const kept = new Set(checks.map((check) => check.id));
       for (const { check } of this.#state.checksOf(fields.id))
         if (!kept.has(check.checkId)) await this.#deregisterCheck(check.checkId);
     }
-    const isNew = !this.#state.services.has(fields.id);
     this.#addService(accepted);
-    try {
-      if (from === "remote") await this.#options.persisted?.saveService(definition, fields.id);
-      else await this.#options.persisted?.forgetService(fields.id);
-      if (from === "remote") for (const check of checks) await this.#options.persisted?.saveCheck(check);
-    } catch (error) {
-      // The client is told that it failed, and the next start would not find the service.
-      if (isNew && from === "remote") await this.#deregisterService(fields.id);
-      throw error;
-    }
+    if (isFromFile) return this.#options.persisted?.forgetService(fields.id);
+    await this.#options.persisted?.saveService(definition, fields.id);
+    for (const check of checks) await this.#options.persisted?.saveCheck(check);
   }
 
   /** Says what a definition stands for. Throws if this agent cannot or may not have it. */
   #accept(given: ServiceDefinition, from: "remote" | "file"): AcceptedService {
     const definition = this.#options.hooks.filter("registerService", given);
     const fields = serviceFields(definition);
-    if (definition.sidecar !== undefined) {
-      this.#options.logger.log("warn", "connect.sidecar_service is not built yet; the service is registered without its proxy", {
-        service: fields.id,
-      });
-    }
     const checks = checksOf(definition, fields);
     for (const check of checks) requireAllowed(check, from, this.#options.config());
     if (invalidDnsName.test(fields.service)) {
@@ -166,6 +171,15 @@ export class Registrations implements LocalApi {
     return { definition, fields, checks, isFromFile: from === "file" };
   }
 
+  #acceptSidecar(
+    { definition, fields, isFromFile }: AcceptedService,
+    earlier: PortHolders["earlier"],
+  ): AcceptedService | undefined {
+    const holders = { services: this.#state.services, earlier, servicePort: fields.port };
+    const sidecar = sidecarOf(definition, (id) => sidecarPort(id, holders, this.#options.config().ports));
+    return sidecar && this.#accept(sidecar, isFromFile ? "file" : "remote");
+  }
+
   #addService({ definition, fields, checks, isFromFile }: AcceptedService): void {
     const before = new Map<string, LocalCheck>();
     for (const { id } of checks) {
@@ -173,10 +187,15 @@ export class Registrations implements LocalApi {
       if (known !== undefined) before.set(id, known);
     }
     this.#state.setService(fields, definition.token, isFromFile);
+    if (definition.isSidecar === true) this.#sidecars.add(fields.id);
+    else this.#sidecars.delete(fields.id);
     for (const check of checks) this.#addCheck(check, before, isFromFile);
   }
 
   async #deregisterService(id: string): Promise<void> {
+    // The sidecar goes first, so that a crash does not leave it behind alone.
+    if (this.#sidecars.has(sidecarName(id))) await this.#deregisterService(sidecarName(id));
+    this.#sidecars.delete(id);
     const known = this.#state.removeService(id);
     await this.#options.persisted?.forgetService(id);
     for (const { check } of this.#state.checksOf(id)) await this.#deregisterCheck(check.checkId);
@@ -331,12 +350,14 @@ export class Registrations implements LocalApi {
     const services = [...this.#state.services.values()];
     const checks: Snapshot = new Map(this.#state.checks);
     const definitions = this.#runner?.definitions ?? new Map();
+    const sidecars = this.#sidecars;
     this.#clear();
     let obsolete: Obsolete;
     try {
       obsolete = this.#load(kept, "Failed reloading ");
     } catch (error) {
       this.#clear();
+      this.#sidecars = sidecars;
       for (const { service, token, isFromFile } of services) this.#state.setService(service, token, isFromFile);
       for (const [id, { check, token, isFromFile }] of checks) {
         this.#state.setCheck(check, token, isFromFile);
@@ -354,6 +375,7 @@ export class Registrations implements LocalApi {
   }
 
   #clear(): void {
+    this.#sidecars = new Set();
     for (const id of [...this.#state.checks.keys()]) {
       this.#runner?.remove(id);
       this.#state.removeCheck(id);
@@ -367,17 +389,22 @@ export class Registrations implements LocalApi {
     this.#runner?.stop();
   }
 
-  /** Reads what was registered through the API before. */
+  /** Reads what was registered through the API before, and notes the ports of sidecars. */
   async #readKept(): Promise<Kept> {
     const { persisted } = this.#options;
-    if (persisted === undefined) return { services: [], checks: [] };
+    const sidecarPorts = new Map<string, number>();
+    for (const definition of this.#options.config().services) {
+      const known = definition.sidecar && this.#state.services.get(sidecarName(idOf(definition)))?.service;
+      if (known !== undefined) sidecarPorts.set(known.id, known.port);
+    }
+    if (persisted === undefined) return { services: [], checks: [], sidecarPorts };
     const services = await persisted.services();
     const checks: KeptCheck[] = [];
     for (const definition of await persisted.checks()) {
       const ttlState = definition.ttl > 0 ? await persisted.ttlState(definition.id, definition.ttl) : undefined;
       checks.push({ definition, ttlState });
     }
-    return { services, checks };
+    return { services, checks, sidecarPorts };
   }
 
   /**
@@ -392,21 +419,33 @@ export class Registrations implements LocalApi {
   }
 
   #loadServices(kept: Kept, obsolete: Obsolete): void {
+    const ofFiles: AcceptedService[] = [];
     for (const definition of this.#options.config().services) {
       const id = idOf(definition);
-      for (const problem of definition.checks.map(checkTypeProblem))
+      for (const problem of [...definition.checks, ...(definition.sidecar?.checks ?? [])].map(checkTypeProblem))
         if (problem !== undefined) throw invalid(`Failed to validate checks for service ${JSON.stringify(id)}: ${problem}`);
       prefixed(`Failed to register service ${JSON.stringify(id)}: `, () => {
         if (definition.name === "") throw new AgentError("rejected", { message: "Service name missing" });
         const accepted = this.#accept(definition, "file");
         this.#addService(accepted);
         obsolete.services.push(accepted.fields.id);
+        ofFiles.push(accepted);
       });
     }
     for (const definition of kept.services) {
       const id = idOf(definition);
       if (this.#state.services.has(id)) obsolete.services.push(id);
-      else this.#state.setService(serviceFields(definition), definition.token);
+      else this.#addService({ definition, fields: serviceFields(definition), checks: [], isFromFile: false });
+    }
+    // Ports are chosen last, when all those are known that a definition names.
+    const choosesPort = ({ definition }: AcceptedService): number => Number(definition.sidecar?.port === 0);
+    for (const service of ofFiles.sort((left, right) => choosesPort(left) - choosesPort(right))) {
+      prefixed(`Failed to register sidecar for service ${JSON.stringify(service.fields.id)}: `, () => {
+        const sidecar = this.#acceptSidecar(service, kept.sidecarPorts);
+        if (sidecar === undefined) return;
+        this.#addService(sidecar);
+        obsolete.services.push(sidecar.fields.id);
+      });
     }
   }
 
@@ -492,8 +531,9 @@ interface AcceptedService {
   readonly isFromFile: boolean;
 }
 
-/** What the data directory holds. */
+/** The registrations in the data directory, and the ports that outlast a reload. */
 interface Kept {
+  readonly sidecarPorts: PortHolders["earlier"];
   readonly services: readonly ServiceDefinition[];
   readonly checks: readonly KeptCheck[];
 }

@@ -10,6 +10,8 @@ import {
   servicePermission,
 } from "../../../core/api/local-access.ts";
 import { parseCheckRegistration, parseServiceRegistration } from "../../../core/definitions/parse.ts";
+import { sidecarOf } from "../../../core/definitions/sidecar.ts";
+import type { ServiceDefinition } from "../../../core/definitions/definitions.ts";
 import { validateCheckDefinition, validateServiceDefinition } from "../../../core/definitions/validate.ts";
 import { tenancy } from "../../../core/definitions/later-fields.ts";
 import { goQuote } from "../../../core/go/text.ts";
@@ -75,6 +77,20 @@ function demandCheck(context: ApiContext, request: HttpRequest): Promise<Permit>
   return demand(context, request, () => [checkPermission(context.agent, "write", request.rest)]);
 }
 
+/** A sidecar with a token of its own is registered with that token's rights. */
+async function demandService(context: ApiContext, request: HttpRequest, definition: ServiceDefinition): Promise<Permit> {
+  const { agent } = context;
+  const forService = await demand(context, request, () => permissionsToRegisterService(agent, definition));
+  const sidecar = sidecarOf({ ...definition, token: "" }, () => 0);
+  if (sidecar === undefined) return forService;
+  const caller = await (sidecar.token === "" ? callerOf(agent, request) : agent.acl.resolve(sidecar.token, request.cancel));
+  const forSidecar = permitFor(agent, caller, () => permissionsToRegisterService(agent, sidecar));
+  return () => {
+    forService();
+    forSidecar();
+  };
+}
+
 const statusOf = { pass: "passing", warn: "warning", fail: "critical" } as const;
 
 async function registerService(context: ApiContext, request: HttpRequest): Promise<void> {
@@ -87,7 +103,7 @@ async function registerService(context: ApiContext, request: HttpRequest): Promi
   const replaceExistingChecks =
     query.has("replace-existing-checks") &&
     (query.get("replace-existing-checks") === "" || query.get("replace-existing-checks") === "true");
-  const permit = await demand(context, request, () => permissionsToRegisterService(context.agent, definition));
+  const permit = await demandService(context, request, definition);
   await context.agent.local.registerService({ ...definition, token: readToken(request) ?? "" }, "remote", {
     replaceExistingChecks,
     permit,

@@ -3,6 +3,7 @@ import { LocalState } from "../../../../core/agent/local/local.ts";
 import type { Persisted } from "../../../../core/agent/local/persisted.ts";
 import { Registrations } from "../../../../core/agent/local/registrations.ts";
 import type { AgentConfig } from "../../../../core/config/config.ts";
+import { serviceDefinition } from "../../../../core/definitions/defaults.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../../../core/definitions/definitions.ts";
 import { createHooks } from "../../../../core/plugin/hooks.ts";
 import { noCheck } from "../checks/script.ts";
@@ -80,14 +81,6 @@ describe("registrations", () => {
     assert.deepEqual([...kept].sort(), ["service:web", "web"]);
   });
 
-  it("with a sidecar are accepted from a program as from a file, without the proxy", async () => {
-    const clock = new VirtualClock();
-    const persisted: Partial<Persisted> = { saveService: async () => {}, saveCheck: async () => {} };
-    const { state, registrations } = registrationsOver(clock, persisted, () => ({}));
-    await run(clock, [registrations.registerService({ ...web, sidecar: { ...web, id: "", checks: [] } }, "remote")]);
-    assert.deepEqual([...state.services.keys()], ["web"]);
-  });
-
   it("that cannot be kept on the disk fail, and leave nothing behind", async () => {
     const clock = new VirtualClock();
     let isFull = true;
@@ -121,7 +114,7 @@ describe("registrations", () => {
       interval: id === "alias" ? 0 : 10_000,
       status: "passing",
     }));
-    const services = [{ ...web, checks, sidecar: web }];
+    const services = [{ ...web, checks }];
     const { state, registrations } = registrationsOver(clock, {}, () => ({ services, enableLocalScriptChecks: true }));
     const nothing: Partial<Persisted> = {
       services: async () => [],
@@ -168,5 +161,65 @@ describe("registrations", () => {
     await run(clock, [registrations.reloadAll()], complete);
     services = [web, { ...web, name: "" }];
     await assert.rejects(run(clock, [registrations.reloadAll()], complete), /Failed reloading services: .*Service name missing/);
+  });
+});
+
+describe("a sidecar", () => {
+  const withSidecar = (name: string, port = 0) => serviceDefinition({ name, port: 80, sidecar: serviceDefinition({ port }) });
+
+  /** Starts on `disk`, with the services in `files` and three ports for sidecars. */
+  async function start(files: readonly ServiceDefinition[] = [], disk = new Map<string, ServiceDefinition>()) {
+    const persisted: Partial<Persisted> = {
+      services: async () => [...disk.values()],
+      saveService: async (definition, id) => void disk.set(id, definition),
+      forgetService: async (id) => void disk.delete(id),
+      checks: async () => [],
+      saveCheck: async () => {},
+      forgetCheck: async () => {},
+    };
+    const config = { services: files, ports: { sidecarMin: 1, sidecarMax: 3 } as AgentConfig["ports"] };
+    const { registrations } = registrationsOver(new VirtualClock(), persisted, () => config);
+    await registrations.loadAll();
+    const portsOf = (...names: string[]) =>
+      names.map((name) => registrations.services.get(`${name}-sidecar-proxy`)?.service.port);
+    return { registrations, portsOf, disk };
+  }
+
+  it("gets the lowest free port and keeps it; without a port, its service is refused too", async () => {
+    const { registrations, portsOf } = await start();
+    for (const name of ["a", "b", "c"]) await registrations.registerService(withSidecar(name), "remote");
+    await assert.rejects(registrations.registerService(withSidecar("d"), "remote"), /none left in the configured range/);
+    assert.equal(registrations.services.has("d"), false);
+    await registrations.deregisterService("a");
+    for (const name of ["c", "d"]) await registrations.registerService(withSidecar(name), "remote");
+    assert.deepEqual(portsOf("a", "b", "c", "d"), [undefined, 2, 3, 1]);
+  });
+
+  it("keeps its port over a restart, and is still removed with its service", async () => {
+    const first = await start();
+    await first.registrations.registerService(withSidecar("a"), "remote");
+    const { registrations, portsOf, disk } = await start([withSidecar("b"), withSidecar("c", 2)], first.disk);
+    assert.deepEqual(portsOf("a", "b", "c"), [1, 3, 2]);
+    await registrations.deregisterService("a");
+    assert.deepEqual([portsOf("a"), disk.size], [[undefined], 0]);
+  });
+
+  it("of a file keeps its port over a reload, also over one that fails", async () => {
+    const files = [withSidecar("a"), withSidecar("b")];
+    const { registrations, portsOf } = await start(files);
+    files.splice(0, 1, withSidecar("c"), withSidecar("d"));
+    await registrations.reloadAll();
+    assert.deepEqual(portsOf("a", "b", "c", "d"), [undefined, 2, 1, 3]);
+    files.push(withSidecar("e"));
+    await assert.rejects(registrations.reloadAll(), /sidecar for service "e"/);
+    await registrations.deregisterService("c");
+    assert.deepEqual(portsOf("b", "c", "d"), [2, undefined, 3]);
+  });
+
+  it("stays once it is registered by itself", async () => {
+    const { registrations, portsOf } = await start([withSidecar("a")]);
+    await registrations.registerService(serviceDefinition({ name: "a-sidecar-proxy", port: 9 }), "remote");
+    await registrations.deregisterService("a");
+    assert.deepEqual(portsOf("a"), [9]);
   });
 });
