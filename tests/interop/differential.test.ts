@@ -17,7 +17,7 @@ import { insist } from "../support/patience.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
 import { Likeness, maskPorts } from "./differential/likeness.ts";
-import { Side } from "./differential/side.ts";
+import { Side, secondSync } from "./differential/side.ts";
 import { readSteps, type Step } from "./differential/steps.ts";
 
 const found = findPeer("consul");
@@ -32,13 +32,6 @@ const settings = [
   "-grpc-port=-1",
   "-hcl=disable_update_check = true",
 ];
-
-/**
- * After its start, the real agent compares itself with the catalog twice: at once, and up to three
- * seconds after a leader has appeared. The second time it writes some services again, which moves
- * their indexes, so the steps must come after that.
- */
-const secondSync = /(?:(?:failed to sync remote state|Node info in sync)[\s\S]*){2}/;
 
 const cases = join(root, "tests/cases/differential");
 const files = readdirSync(cases)
@@ -89,10 +82,9 @@ describe("our agent and Consul 1.8.7, asked the same", { skip }, () => {
     const failed = (error: unknown) => `failed: ${error instanceof Error ? error.message : error}`;
     const [left, right] = await Promise.all([theirs.answer(step).catch(failed), ours.answer(step).catch(failed)]);
     if (step.act.kind === "command" && step.act.words[0] === "lock") await theirs.endLockSessions();
-    if (left.startsWith("failed: ") || right.startsWith("failed: ")) return `theirs: ${left}\nours: ${right}`;
-    const difference = likeness.difference(left, right);
-    if (step.differs === undefined) return difference;
-    return difference === undefined ? `no longer differs, though: ${step.differs}` : undefined;
+    if (left.startsWith("failed: ") || right.startsWith("failed: "))
+      return `${step.at}: ${step.text}\ntheirs: ${left}\nours: ${right}`;
+    return likeness.flaw(step, left, right);
   };
 
   for (const file of files)
@@ -101,7 +93,7 @@ describe("our agent and Consul 1.8.7, asked the same", { skip }, () => {
         const flaws: string[] = [];
         for (const step of steps) {
           const difference = await compare(step);
-          if (difference !== undefined) flaws.push(`${step.at}: ${step.text}\n${difference}\n`);
+          if (difference !== undefined) flaws.push(difference);
         }
         const report = process.env["DIFFERENTIAL_REPORT"];
         if (report !== undefined && flaws.length > 0) appendFileSync(report, `== ${title}\n${flaws.join("\n")}\n`);

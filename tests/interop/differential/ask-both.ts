@@ -42,9 +42,8 @@ export function askBoth({ consul, cases, flags, ignored = /^$/ }: Comparison): (
       const flaws: string[] = [];
       for (const step of steps) {
         const [left, right] = await Promise.all([theirs.answer(step), ours.answer(step)]);
-        const difference = likeness.difference(left.replace(ignored, ""), right.replace(ignored, ""));
-        if ((difference === undefined) !== (step.differs === undefined))
-          flaws.push(`${step.at}: ${step.text}\n${difference ?? `no longer differs, though: ${step.differs}`}\n`);
+        const flaw = likeness.flaw(step, left.replace(ignored, ""), right.replace(ignored, ""));
+        if (flaw !== undefined) flaws.push(flaw);
       }
       assert.ok(flaws.length === 0, `\n${flaws.join("\n")}`);
     });

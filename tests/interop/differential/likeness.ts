@@ -8,6 +8,8 @@
  * numbers differ. The agents write in different orders while they start, so all indexes from that
  * time count as one and the same: old.
  */
+import type { Step } from "./steps.ts";
+
 export interface Ports {
   readonly [name: string]: number;
 }
@@ -67,6 +69,13 @@ export class Likeness {
   constructor(theirs: Party, ours: Party) {
     this.#theirParty = theirs;
     this.#ourParty = ours;
+  }
+
+  /** Describes an unexpected difference, or a deliberate one that is missing. */
+  flaw(step: Step, theirs: string, ours: string): string | undefined {
+    const difference = this.difference(theirs, ours);
+    if ((difference === undefined) === (step.differs === undefined)) return undefined;
+    return `${step.at}: ${step.text}\n${difference ?? `no longer differs, though: ${step.differs}`}\n`;
   }
 
   /**

@@ -19,6 +19,13 @@ const slowMin = 3000;
  */
 const openMax = 2000;
 
+/**
+ * After its start, the real agent compares itself with the catalog twice: at once, and up to three
+ * seconds after a leader has appeared. The second time it writes some services again, which moves
+ * their indexes, so the steps must come after that.
+ */
+export const secondSync = /(?:(?:failed to sync remote state|Node info in sync)[\s\S]*){2}/;
+
 export class Side {
   readonly agent: RunningAgent;
   readonly #consul: string;

@@ -19,6 +19,7 @@
  *     keys                 only the words before " = " of a command's output
  *     head                 only the exit code and first line of a command, because our help has its own words
  *     differs REASON       a deliberate difference, which must exist
+ *     alone REASON         in mesh/: mixed pools take the step, but their answers are not compared
  */
 import type { RequestHead } from "./wire.ts";
 
@@ -33,6 +34,7 @@ export interface Step {
   readonly save: readonly { readonly name: string; readonly pattern: RegExp }[];
   readonly ignoring: readonly string[];
   readonly compare: "exact" | "unordered" | "shape" | "counts" | "keys" | "head";
+  readonly alone: string | undefined;
   readonly differs: string | undefined;
 }
 
@@ -83,6 +85,7 @@ function readStep(at: string, line: string, below: readonly string[]): Step {
   let until: RegExp | undefined;
   let ignoring: string[] = [];
   let compare: Step["compare"] = "exact";
+  let alone: string | undefined;
   let differs: string | undefined;
   for (const text of below) {
     const word = /^\S+/.exec(text)?.[0] ?? "";
@@ -96,6 +99,7 @@ function readStep(at: string, line: string, below: readonly string[]): Step {
     else if (word === "until") until = new RegExp(rest);
     else if (word === "ignoring") ignoring = rest.split(" ");
     else if (word === "unordered" || word === "shape" || word === "counts" || word === "keys" || word === "head") compare = word;
+    else if (word === "alone") alone = rest;
     else if (word === "differs") differs = rest;
     else if (word === "save") {
       const [name, what] = [rest.slice(0, rest.indexOf(" ")), rest.slice(rest.indexOf(" ") + 1)];
@@ -126,7 +130,7 @@ function readStep(at: string, line: string, below: readonly string[]): Step {
     }
     return { kind: "http", ...request(line) };
   })();
-  return { at, text: line, act, stdin: stdin.join("\n"), env, until, save, ignoring, compare, differs };
+  return { at, text: line, act, stdin: stdin.join("\n"), env, until, save, ignoring, compare, differs, alone };
 }
 
 /** Turns \r, \n and \xA0 into the bytes that they stand for. */
