@@ -8,9 +8,12 @@ async function load(): Promise<Certificates> {
 }
 
 export const certificates: Certificates = {
-  createKeys: async () => (await load()).createKeys(),
-  createAuthority: async (fields) => (await load()).createAuthority(fields),
+  createKeys: async (kind) => (await load()).createKeys(kind),
+  readKey: async (pem) => (await load()).readKey(pem),
+  createAuthority: async (fields, keys) => (await load()).createAuthority(fields, keys),
   issue: async (authority, publicKey, fields) => (await load()).issue(authority, publicKey, fields),
+  issueIntermediate: async (authority, publicKey, fields) => (await load()).issueIntermediate(authority, publicKey, fields),
+  crossSign: async (authority, cert, validity) => (await load()).crossSign(authority, cert, validity),
   createRequest: async (keys, fields) => (await load()).createRequest(keys, fields),
   readRequest: async (pem) => (await load()).readRequest(pem),
   describe: async (pem) => (await load()).describe(pem),

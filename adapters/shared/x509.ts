@@ -7,18 +7,24 @@ import type {
   CertificateFacts,
   Certificates,
   Credential,
+  KeyPair,
   LeafFields,
   Names,
+  Validity,
 } from "../../core/ports/certificates.ts";
 import { toHex } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { algorithmOf, createKeys, firstBlock, signingKey, toPem } from "./x509-keys.ts";
+import { algorithmOf, createKeys, firstBlock, kindOf, readKey, signingKey, toPem } from "./x509-keys.ts";
 
 const { digitalSignature, keyEncipherment, keyCertSign, cRLSign } = library.KeyUsageFlags;
 
 export const x509: Certificates = {
   createKeys,
+  readKey: (pem) => readKey(pem).catch(rejected("read the private key")),
   createAuthority,
+  issueIntermediate: (authority, publicKey, fields) =>
+    issueIntermediate(authority, publicKey, fields).catch(rejected("sign the certificate")),
+  crossSign: (authority, cert, validity) => crossSign(authority, cert, validity).catch(rejected("cross-sign the root")),
   issue: (authority, publicKey, fields) => issue(authority, publicKey, fields).catch(rejected("sign the certificate")),
   readRequest: (pem) => readRequest(pem).catch(rejected("accept the certificate request")),
   describe: (pem) => describe(pem).catch(rejected("read the certificate")),
@@ -34,48 +40,81 @@ export const x509: Certificates = {
   },
 };
 
-async function createAuthority(fields: AuthorityFields): Promise<Credential> {
-  const keys = await createKeys();
+async function createAuthority(fields: AuthorityFields, given?: KeyPair): Promise<Credential> {
+  const keys = given ?? (await createKeys());
   const publicKey = new library.PublicKey(keys.publicKey);
-  const keyId = await newKeyId(publicKey);
   const head = headOf(fields);
   const made = await library.X509CertificateGenerator.create({
     ...head,
     issuer: head.subject,
     publicKey,
     signingKey: await signingKey(keys.privateKey, publicKey),
-    extensions: [
-      new library.KeyUsagesExtension(digitalSignature | keyCertSign | cRLSign, true),
-      new library.BasicConstraintsExtension(true, undefined, true),
-      new library.SubjectKeyIdentifierExtension(keyId),
-      new library.AuthorityKeyIdentifierExtension(keyId),
-      ...alternativeNames(fields),
-      ...nameConstraints(fields.permittedDomains ?? []),
-    ],
+    signingAlgorithm: algorithmOf(publicKey),
+    extensions: withIssuer(await authorityExtensions(publicKey, fields), await newKeyId(publicKey)),
   });
   return { cert: toPem("CERTIFICATE", made.rawData), key: keys.privateKey };
 }
 
 async function issue(authority: Credential, publicKeyPem: string, fields: LeafFields): Promise<string> {
+  const publicKey = new library.PublicKey(publicKeyPem);
+  const usages = fields.usages.map((usage) => library.ExtendedKeyUsage[usage]);
+  return sign(authority, headOf(fields), publicKey, [
+    new library.KeyUsagesExtension(digitalSignature | keyEncipherment, true),
+    ...(usages.length === 0 ? [] : [new library.ExtendedKeyUsageExtension(usages)]),
+    new library.BasicConstraintsExtension(false, undefined, true),
+    new library.SubjectKeyIdentifierExtension(await newKeyId(publicKey)),
+    ...alternativeNames(fields),
+  ]);
+}
+
+async function issueIntermediate(authority: Credential, publicKeyPem: string, fields: AuthorityFields): Promise<string> {
+  const publicKey = new library.PublicKey(publicKeyPem);
+  return sign(authority, headOf(fields), publicKey, await authorityExtensions(publicKey, fields, 0));
+}
+
+async function crossSign(authority: Credential, cert: string, { notBefore, notAfter }: Validity): Promise<string> {
+  const { subjectName: subject, publicKey, extensions } = parse(cert);
+  return sign(authority, { subject, notBefore: new Date(notBefore), notAfter: new Date(notAfter) }, publicKey, [...extensions]);
+}
+
+async function authorityExtensions(
+  key: library.PublicKey,
+  fields: AuthorityFields,
+  pathLength?: number,
+): Promise<library.Extension[]> {
+  return [
+    new library.KeyUsagesExtension(digitalSignature | keyCertSign | cRLSign, true),
+    new library.BasicConstraintsExtension(true, pathLength, true),
+    new library.SubjectKeyIdentifierExtension(await newKeyId(key)),
+    ...alternativeNames(fields),
+    ...nameConstraints(fields.permittedDomains ?? []),
+  ];
+}
+
+/** Names the issuer's key after the subject's, if the issuer has an identifier for it. */
+function withIssuer(extensions: readonly library.Extension[], keyId: string): library.Extension[] {
+  const others = extensions.filter(({ type }) => type !== asn.id_ce_authorityKeyIdentifier);
+  const at = others.findIndex(({ type }) => type === asn.id_ce_subjectKeyIdentifier) + 1;
+  if (keyId !== "") others.splice(at, 0, new library.AuthorityKeyIdentifierExtension(keyId));
+  return others;
+}
+
+async function sign(
+  authority: Credential,
+  head: ReturnType<typeof headOf>,
+  publicKey: library.PublicKey,
+  extensions: readonly library.Extension[],
+): Promise<string> {
   const issuer = parse(authority.cert);
   if (issuer.getExtension(library.BasicConstraintsExtension)?.ca === false)
     throw new Error("the signer's certificate is not a CA's");
-  const publicKey = new library.PublicKey(publicKeyPem);
-  const usages = fields.usages.map((usage) => library.ExtendedKeyUsage[usage]);
   const made = await library.X509CertificateGenerator.create({
-    ...headOf(fields),
+    ...head,
     issuer: issuer.subjectName,
     publicKey,
     signingKey: await signingKey(authority.key, issuer.publicKey),
     signingAlgorithm: algorithmOf(issuer.publicKey),
-    extensions: [
-      new library.KeyUsagesExtension(digitalSignature | keyEncipherment, true),
-      ...(usages.length === 0 ? [] : [new library.ExtendedKeyUsageExtension(usages)]),
-      new library.BasicConstraintsExtension(false, undefined, true),
-      new library.SubjectKeyIdentifierExtension(await newKeyId(publicKey)),
-      ...(keyIdOf(issuer) === "" ? [] : [new library.AuthorityKeyIdentifierExtension(keyIdOf(issuer))]),
-      ...alternativeNames(fields),
-    ],
+    extensions: withIssuer(extensions, keyIdOf(issuer)),
   });
   if (!(await made.verify({ publicKey: issuer.publicKey, signatureOnly: true })))
     throw new Error("the CA's key does not belong to its certificate");
@@ -94,6 +133,7 @@ async function readRequest(pem: string): ReturnType<Certificates["readRequest"]>
 
 async function describe(pem: string): Promise<CertificateFacts> {
   const certificate = parse(pem);
+  const usages = certificate.getExtension(library.KeyUsagesExtension)?.usages ?? keyCertSign;
   return {
     ...byKind(generalNames(certificate.extensions)),
     notBefore: certificate.notBefore.getTime(),
@@ -101,6 +141,9 @@ async function describe(pem: string): Promise<CertificateFacts> {
     serial: certificate.serialNumber,
     keyId: keyIdOf(certificate),
     fingerprint: toHex(new Uint8Array(await certificate.getThumbprint("SHA-1"))),
+    publicKey: toPem("PUBLIC KEY", certificate.publicKey.rawData),
+    keyKind: kindOf(certificate.publicKey),
+    isAuthority: certificate.getExtension(library.BasicConstraintsExtension)?.ca === true && (usages & keyCertSign) !== 0,
   };
 }
 

@@ -29,6 +29,7 @@ import { agentAdmin } from "./acl/agent-admin.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { EventsApi, UserEvent } from "../api/events.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
+import type { CaApi } from "../api/ca.ts";
 import type { LocalApi } from "../api/local.ts";
 import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
@@ -117,6 +118,7 @@ export class Agent implements AgentApi {
   readonly snapshots?: SnapshotApi;
   readonly keyring?: KeyringApi;
   readonly invites: InvitesApi;
+  readonly ca: CaApi;
   readonly autopilot: AutopilotApi;
   readonly hooks: Hooks;
 
@@ -157,7 +159,7 @@ export class Agent implements AgentApi {
     const events = this.#createEvents();
     this.#role = this.#createRole(events);
     const { cluster } = this.#role;
-    const { autopilot, snapshots, keyring, invites } = guardedOperations(this, this.#role);
+    const { autopilot, snapshots, keyring, invites, ca } = guardedOperations(this, this.#role);
     // The servers of a client may have ACLs although the client has not.
     const needsTokens = config.acl.isEnabled || !config.server;
     const store = new LimitedStore(
@@ -175,6 +177,7 @@ export class Agent implements AgentApi {
     if (snapshots !== undefined) this.snapshots = snapshots;
     if (keyring !== undefined) this.keyring = keyring;
     this.invites = invites;
+    this.ca = ca;
 
     this.#registrations = this.#createRegistrations();
     this.local = this.#registrations;

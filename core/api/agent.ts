@@ -9,7 +9,7 @@
  *   acl-admin.ts changes of tokens, policies, roles and auth methods
  *   admit.ts · local-access.ts · elsewhere.ts   the checks of tokens outside the store
  *   changes.ts   the stream of changes
- *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts
+ *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts · ca.ts
  *   role.ts      a server or a client, as the agent uses it
  */
 import type { StringMap } from "../types/json.ts";
@@ -20,6 +20,7 @@ import type { AclApi, AgentTokensApi } from "./acl.ts";
 import type { AclAdminApi } from "./acl-admin.ts";
 import type { SnapshotApi } from "./archive.ts";
 import type { AutopilotApi } from "./autopilot.ts";
+import type { CaApi } from "./ca.ts";
 import type { ChangesOptions } from "./changes.ts";
 import type { ClusterApi } from "./cluster.ts";
 import type { Discovered } from "./discovery.ts";
@@ -54,6 +55,7 @@ export interface AgentApi {
   /** Absent on a client agent, because only servers manage the keys. */
   readonly keyring?: KeyringApi;
   readonly invites: InvitesApi;
+  readonly ca: CaApi;
   /** Absent if this agent cannot reach the settings of autopilot. */
   readonly autopilot?: AutopilotApi;
   /**

@@ -8,6 +8,7 @@ import type { Denials } from "../acl/denials.ts";
 import type { AclApi, AgentTokensApi } from "./acl.ts";
 import type { AclAdminApi } from "./acl-admin.ts";
 import type { AutopilotApi } from "./autopilot.ts";
+import type { CaApi } from "./ca.ts";
 import type { ClusterApi, Member } from "./cluster.ts";
 import type { InvitesApi } from "./invites.ts";
 import type { KeyringApi } from "./keyring.ts";
@@ -31,6 +32,7 @@ export interface Role {
   /** Undefined on a client, because only servers manage the keys of gossip. */
   readonly keyring: KeyringApi | undefined;
   readonly invites: InvitesApi;
+  readonly ca: CaApi;
   /**
    * Asks a server to gossip an encoded user event in the LAN pool of a datacenter. `name` is
    * without prefix. Rejects with `no-datacenter`, or with `rejected` and Consul's text if the event

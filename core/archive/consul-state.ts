@@ -10,6 +10,7 @@
  */
 import { hashSecret } from "../acl/secrets.ts";
 import type { AclTable, TokenRecord } from "../catalog/acl-records.ts";
+import type { CaRecord } from "../catalog/ca-records.ts";
 import type { Topic } from "../catalog/queries.ts";
 import type { AutopilotRecord } from "../catalog/records.ts";
 import { SnapshotWriter } from "../catalog/snapshot-writer.ts";
@@ -27,6 +28,7 @@ import { unpackedArgs } from "../rpc/packed.ts";
 import { type Bytes, concat, utf8 } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
+import { ConsulCa, caTypes } from "./consul-ca.ts";
 
 /** The limit for one record. A KV pair may be as large as Consul allows any request to be. */
 const recordBytesMax = 64 * 1024 * 1024;
@@ -66,7 +68,7 @@ const aclTopics: ReadonlyMap<string, Topic> = new Map([
  * Types of records that are dropped silently, because Proconsul keeps the data elsewhere, creates
  * it anew, or does not need it.
  */
-const makesAnew: ReadonlySet<number> = new Set([13, 14, 15, 21, 29, 30]);
+const makesAnew: ReadonlySet<number> = new Set([21, 29, 30]);
 /** Types of records that users created and would miss. */
 const missed: ReadonlyMap<number, string> = new Map([
   [legacyTokenType, "legacy ACL tokens"],
@@ -82,6 +84,8 @@ export interface ConsulStateSurvey {
   readonly indexes: readonly (readonly [Topic, LogIndex])[];
   /** Consul writes them after their tokens and binding rules, but the catalog needs them first. */
   readonly authMethods: readonly SizedRow[];
+  /** Consul has it in several records. */
+  readonly ca: CaRecord | undefined;
   /**
    * Records that Proconsul does not keep: their name, for example "prepared queries", and their
    * number.
@@ -104,11 +108,13 @@ export async function surveyConsulState(source: ByteSource): Promise<ConsulState
   let kvIndex = 0;
   const indexes: [Topic, LogIndex][] = [];
   const authMethods: SizedRow[] = [];
+  const authority = new ConsulCa();
   const leftBehind = new Map<string, number>();
   for await (const { type, value } of records(reader)) {
     // Throws for a malformed record now, before the restore begins.
     const rows = rowsOf(type, value);
     if (aclTypes.get(type) === "authMethods") authMethods.push(...rows);
+    if (caTypes.has(type)) await orRejected(async () => authority.add(type, value));
     // Consul's own last index does not cover autopilot records.
     for (const [table, row] of rows)
       if (table === "autopilot") lastIndex = Math.max(lastIndex, (row as AutopilotRecord).modifyIndex);
@@ -122,7 +128,12 @@ export async function surveyConsulState(source: ByteSource): Promise<ConsulState
     const name = missed.get(aclTypes.has(type) && rows.length === 0 ? legacyTokenType : type);
     if (name !== undefined) leftBehind.set(name, (leftBehind.get(name) ?? 0) + 1);
   }
-  return { lastIndex, kvIndex, indexes, authMethods, leftBehind };
+  const found = await orRejected(async () => authority.record());
+  if (found === "foreign") leftBehind.set("certificate authorities of another provider or key type", 1);
+  const ca = found === "foreign" ? undefined : found;
+  if (ca !== undefined) indexes.push([topics.ca, ca.modifyIndex]);
+  lastIndex = Math.max(lastIndex, ca?.modifyIndex ?? 0);
+  return { lastIndex, kvIndex, indexes, ca, authMethods, leftBehind };
 }
 
 /** Reads the same state again and yields it as frames of a catalog snapshot. */
@@ -137,6 +148,7 @@ export async function* translateConsulState(
   yield writer.begin(survey);
   for (const index of survey.indexes) yield* writer.row("indexes", index, rowBytes);
   for (const method of survey.authMethods) yield* writer.row(...method);
+  if (survey.ca !== undefined) yield* writer.row("ca", survey.ca, rowBytes);
   const findable = (token: TokenRecord): TokenRecord => ({ ...token, secretHash: hashSecret(crypto, token.secret) });
   for await (const { type, value } of records(reader))
     for (const [table, row, bytes] of rowsOf(type, value))
@@ -268,6 +280,7 @@ async function* records(reader: ValueReader): AsyncGenerator<{ readonly type: nu
 function isKnown(type: number): boolean {
   return (
     makesAnew.has(type) ||
+    caTypes.has(type) ||
     aclTypes.has(type) ||
     missed.has(type) ||
     (Object.values(recordType) as readonly number[]).includes(type)

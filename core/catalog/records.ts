@@ -186,22 +186,3 @@ export interface CheckedInstance extends ServiceInstance {
  * A time from the leader's clock. It arrives in commands, because the state machine has no clock.
  */
 export type LeaderTime = EpochMillis;
-
-/** The public part of a certificate authority. IDs are hexadecimal, with colons between bytes. */
-export interface CaRoot {
-  /** The certificate's fingerprint. */
-  readonly id: string;
-  readonly keyId: string;
-  /** A UUID. It names the trust domain. */
-  readonly clusterId: string;
-  /** PEM. */
-  readonly cert: string;
-}
-
-export interface CaFields {
-  readonly root: CaRoot;
-  /** The private key, as PEM. */
-  readonly key: string;
-}
-
-export interface CaRecord extends CaFields, Indexed {}

@@ -5,7 +5,8 @@ import type { ServiceConfig } from "../connect/service-config.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { JsonObject } from "../types/json.ts";
-import type { CaFields, CaRoot, Indexed } from "./records.ts";
+import type { CaFields, CaRootRecord, EarlyCaFields } from "./ca-records.ts";
+import type { Indexed } from "./records.ts";
 
 /** Absent texts are "". */
 export interface PreparedQuery {
@@ -44,7 +45,9 @@ export type RoutingCommand =
   /** "copy" is for replication: it displaces an intention between the same services. */
   | { readonly kind: "intentionPut"; readonly mode: "create" | "update" | "copy"; readonly intention: Intention }
   | { readonly kind: "intentionDelete"; readonly id: string }
-  | ({ readonly kind: "caCreate" } & CaFields);
+  | ({ readonly kind: "caCreate" } & EarlyCaFields)
+  /** `index` is the ModifyIndex that the record must have. */
+  | { readonly kind: "caReplace"; readonly ca: CaFields; readonly index: LogIndex };
 
 export type RoutingCommandOf<Kind extends RoutingCommand["kind"]> = Extract<RoutingCommand, { readonly kind: Kind }>;
 
@@ -68,8 +71,8 @@ export interface RoutingAnswers {
   readonly serviceConfig: ServiceConfig | "hidden";
   readonly intention: IntentionRecord | "hidden" | undefined;
   readonly intentions: readonly IntentionRecord[];
-  /** `activeId` names the root that signs, or is "". */
-  readonly caRoots: { readonly roots: readonly CaRoot[]; readonly activeId: string };
+  /** `activeId` names the root that signs. Both texts are "" while there is none. */
+  readonly caRoots: { readonly roots: readonly CaRootRecord[]; readonly activeId: string; readonly trustDomain: string };
 }
 
 /** Throws `permission-denied` for "hidden". */

@@ -8,7 +8,7 @@ import type { LogIndex } from "../types/ids.ts";
 import { finish } from "../types/steps.ts";
 import type { Command, CommandResult } from "./commands.ts";
 import { configEntries, configEntry, deleteConfigEntry, putConfigEntry, serviceConfig } from "./config-entries.ts";
-import { caRoots, createCa } from "./connect-ca.ts";
+import { caRoots, createCa, replaceCa } from "./connect-ca.ts";
 import { deleteIntention, intention, intentions, putIntention } from "./intentions.ts";
 import { deletePreparedQuery, preparedQueries, preparedQuery, putPreparedQuery } from "./prepared-queries.ts";
 import type { Evaluation } from "./queries.ts";
@@ -40,6 +40,8 @@ function apply(tables: Tables, index: LogIndex, command: RoutingCommand): Comman
       return { kind: "took", effect: deleteIntention(tables, index, command.id) };
     case "caCreate":
       return { kind: "took", effect: createCa(tables, index, command) };
+    case "caReplace":
+      return { kind: "took", effect: replaceCa(tables, index, command.ca, command.index) };
     default:
       return unreachable(command);
   }

@@ -8,9 +8,12 @@
  * records that it refers to must come before it, because commands rely on the catalog's invariants.
  */
 import { isStoredEntry } from "../connect/entry-rules.ts";
+import { configurationFault } from "../connect/ca-settings.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { conflictOf } from "./acl.ts";
 import type { AclRow } from "./acl-records.ts";
+import type { CaRecord } from "./ca-records.ts";
+import { completeCa } from "./connect-ca.ts";
 import { findIntention } from "./intentions.ts";
 import { conflictOfQuery } from "./prepared-queries.ts";
 import type { CheckRecord } from "./records.ts";
@@ -153,6 +156,26 @@ const intention: Shape = {
   updated: time,
 };
 
+/** A certificate may begin before 1970. */
+const date: Test = (value) => typeof value === "number" && time(Math.abs(value));
+const earlyRoot: Shape = { id: text, keyId: text, clusterId: text, cert: text };
+const caRoot = shaped({
+  ...earlyRoot,
+  ...indexed,
+  name: text,
+  intermediates: texts,
+  serial: (value) => typeof value === "string" && /^(0|[1-9]\d{0,19})$/.test(value) && wide(BigInt(value)),
+  notBefore: date,
+  notAfter: date,
+  keyKind: shaped({ type: text, bits: whole }),
+});
+const wholeCa = shaped({
+  root: caRoot,
+  intermediate: text,
+  retired: listOf(shaped({ root: caRoot, trustedUntil: date })),
+  configuration: shaped({ provider: text, config: object, state: textMap, isForced: flag, ...indexed }),
+});
+
 /** For each table whose rows are objects, the type of each field. */
 const objects: Readonly<Record<string, Shape>> = {
   nodes: {
@@ -169,7 +192,7 @@ const objects: Readonly<Record<string, Shape>> = {
   sessions: { ...session, ...indexed },
   coordinates: coordinate,
   autopilot: { ...autopilot, ...indexed },
-  ca: { root: shaped({ id: text, keyId: text, clusterId: text, cert: text }), key: text, ...indexed },
+  ca: { root: shaped(earlyRoot), key: text, ...indexed },
   preparedQueries: { ...preparedQuery, ...indexed },
   configEntries: { entry: isStoredEntry, ...indexed },
   intentions: { ...described, ...intention },
@@ -225,6 +248,10 @@ function referenceFault(table: string, row: unknown, tables: Tables): string | u
       return serviceId === "" || tables.services.get(foldedKey(node, serviceId)) !== undefined
         ? undefined
         : `a row of ${table} names a service that is not there`;
+    }
+    case "ca": {
+      const ca = completeCa(row as CaRecord);
+      return wholeCa(ca) ? configurationFault(ca.configuration) : "the row of ca is malformed";
     }
     case "kv": {
       const session = (row as readonly (string | undefined)[])[4];

@@ -23,6 +23,8 @@ import { aclTableNames, putAclRecord } from "./acl-tables.ts";
 import type { ChangeLogHead } from "./change-log.ts";
 import type { LoggedChange } from "./change-queue.ts";
 import type { Effect } from "./changes.ts";
+import type { CaRecord } from "./ca-records.ts";
+import { completeCa } from "./connect-ca.ts";
 import type { KvRecord, SessionRecord } from "./records.ts";
 import { checksOf } from "./sessions.ts";
 import { sizeOf } from "./size.ts";
@@ -375,6 +377,9 @@ export class SnapshotReader {
       case "restoring":
         // The frame's bytes may be reused, and these rows are the only ones that would keep them.
         for (const [id, bytes] of value as RestoringRow[]) this.#restoring.push([id, bytes.slice()]);
+        return;
+      case "ca":
+        for (const row of value as CaRecord[]) tables.ca.put(completeCa(row));
         return;
       default: {
         const name = plainTables.find((plain) => plain === table);

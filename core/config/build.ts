@@ -12,6 +12,7 @@ import type { HclObject } from "../hcl/hcl.ts";
 import type { Millis } from "../types/ids.ts";
 import { consulVersion } from "../version.ts";
 import { aclOf } from "./acl.ts";
+import { connectOf } from "./connect.ts";
 import { tlsOf } from "./tls.ts";
 import { type Expander, listenAddresses } from "./addresses.ts";
 import { atlasEntries, type AtlasOptions } from "./atlas.ts";
@@ -113,6 +114,7 @@ function listeners(values: Values, ports: AgentConfig["ports"], warnings: string
     dnsAddrs: listen("dns", ports.dns),
     dnsTlsAddrs: listen("dns_tls", ports.dnsTls),
     ...tlsOf(values, warnings),
+    connect: connectOf(values, warnings),
     unixSockets: {
       user: values.text("unix_sockets.user"),
       group: values.text("unix_sockets.group"),

@@ -6,6 +6,7 @@
 import type { ConfigEntry } from "../connect/config-entries.ts";
 import type { AclConfig } from "./acl.ts";
 import type { ListenAddress } from "./addresses.ts";
+import type { ConnectConfig } from "./connect.ts";
 import type { AutoEncryptConfig, TlsConfig } from "./tls.ts";
 import type { PluginEntry } from "./plugins.ts";
 import type { Retention } from "../catalog/changes.ts";
@@ -167,6 +168,7 @@ export interface AgentConfig {
   readonly acl: AclConfig;
   readonly tls: TlsConfig;
   readonly autoEncrypt: AutoEncryptConfig;
+  readonly connect: ConnectConfig;
 
   readonly gossipLan: GossipConfig;
   readonly gossipWan: GossipConfig;

@@ -36,8 +36,8 @@ interface Gap {
 /** Every key of the status "unbuilt" is in one of these. */
 export const gaps: readonly Gap[] = [
   {
-    keys: ["connect.enabled", "connect.enable_mesh_gateway_wan_federation"],
-    missing: "the service mesh (Connect) is not built yet; proxies get no certificates and no configuration",
+    keys: ["connect.enable_mesh_gateway_wan_federation"],
+    missing: "gateways carry no traffic, because that needs Envoy; the servers of all datacenters must reach each other",
   },
   {
     keys: ["ports.grpc", "ports.grpc_tls"],

@@ -2,9 +2,10 @@
  * The names and lifetimes in certificates. A cluster has up to two authorities:
  *
  *   manual.ts      the operator's, in files ──────► servers, clients and the command line
- *   automatic.ts   the servers' own, in the catalog ──► clients with `auto_encrypt`
+ *   automatic.ts   the servers' own, in the catalog ──► services, and clients with `auto_encrypt`
  *
- * Only the manual authority ever signs the name of a server.
+ * Only the manual authority ever signs the name of a server. spiffe.ts has the identities in the
+ * certificates of the servers' own, and ca-settings.ts has its configuration.
  */
 import type { Validity } from "../ports/certificates.ts";
 import type { Millis } from "../types/ids.ts";
@@ -17,6 +18,11 @@ const nameLengthMax = 253;
 /** `now` is the wall time. */
 export function validFor({ now, days }: { readonly now: number; readonly days: number }): Validity {
   return { notBefore: now - backdating, notAfter: now + days * day };
+}
+
+/** Like {@link validFor}, but `ttl` includes the backdating, as in Consul's leaves. */
+export function lasting(now: number, ttl: Millis): Validity {
+  return { notBefore: now - backdating, notAfter: now - backdating + ttl };
 }
 
 /** False for wildcards, and for a name that ends with a dot. */

@@ -30,11 +30,12 @@ import type { Clock, Logger } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import { aclHandlers } from "./acl.ts";
 import type { GrantsSource } from "./acl-resolve.ts";
-import { autoEncryptHandlers, type Signer } from "./auto-encrypt.ts";
+import { type Enroller, enrolHandler } from "./auto-encrypt.ts";
 import { autopilotHandlers } from "./autopilot.ts";
 import { catalogHandlers } from "./catalog.ts";
 import { changes, kvHistory } from "./changes.ts";
 import { configEntryHandlers } from "./config-entry.ts";
+import { caHandlers, type ServedCa } from "./connect-ca.ts";
 import { type CoordinateServer, coordinateHandlers } from "./coordinate.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
 import { healthHandlers } from "./health.ts";
@@ -61,8 +62,8 @@ export interface RpcEndpointsOptions extends SessionServer, StatusServer, Intern
   readonly keyring?: KeyringApi;
   /** Absent if join codes are not served. */
   readonly invites?: InvitesApi & Redeemer;
-  /** Absent without `auto_encrypt.allow_tls`. */
-  readonly signer?: Signer | undefined;
+  /** Absent if certificates are not served. */
+  readonly ca?: ServedCa & Enroller;
   /** Absent if repairs are not served. */
   readonly onRepair?: RoleOptions["onRepair"];
   readonly clock: Clock;
@@ -92,7 +93,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...operatorHandlers(cluster),
     ...readHandlers(options, usage, changes, kvHistory),
     ...statusHandlers(options),
-    ...autoEncryptHandlers(options, options.signer),
+    ...(options.ca === undefined ? [] : [...caHandlers(options, options.ca), enrolHandler(options.ca)]),
     ...(autopilot === undefined ? [] : autopilotHandlers(autopilot)),
     ...(keyring === undefined ? [] : keyringHandlers(keyring)),
     ...(options.invites === undefined ? [] : inviteHandlers(options.invites)),

@@ -2,7 +2,7 @@ import type { Command, CommandResult } from "../catalog/commands.ts";
 import type { QueryKind } from "../catalog/queries.ts";
 import { AgentError } from "../types/errors.ts";
 import { aclReadMethods } from "./acl-reads.ts";
-import { caRoots } from "./auto-encrypt.ts";
+import { caRoots } from "./connect-ca.ts";
 import { deregisterCall, nodes, nodeServices, registerCall, serviceInstances, services } from "./catalog.ts";
 import { changes, kvHistory } from "./changes.ts";
 import { configEntries, configEntry, deleteEntryCall, putEntryCall, serviceConfig } from "./config-entry.ts";

@@ -7,12 +7,9 @@ import { type NamedHandler, refusing, type Served } from "./method.ts";
 import { decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "./query-options.ts";
 import type { Struct } from "./wire-values.ts";
 
-/** Consul 1.8.7 gives these answers if Connect is switched off. */
-const connectDisabled = refusing("Connect must be enabled in order to use this endpoint");
 /** There can be no prepared queries here. */
 const queryNotFound = refusing("Query not found");
 
-const connectMethods = ["ConfigurationGet", "ConfigurationSet", "Roots", "Sign", "SignIntermediate"];
 const unbuilt = [
   "DiscoveryChain.Get",
   "FederationState.Apply",
@@ -33,7 +30,6 @@ const unbuilt = [
 
 /** Consul agents call these methods only if their configuration or a user asks for it. */
 const refusals: readonly NamedHandler[] = [
-  ...connectMethods.map((name) => [`ConnectCA.${name}`, connectDisabled] as const),
   ...["Execute", "ExecuteRemote", "Explain", "Get"].map((name) => [`PreparedQuery.${name}`, queryNotFound] as const),
   ...unbuilt.map((name) => [name, refusing(`${name} is not supported by this server`)] as const),
 ];

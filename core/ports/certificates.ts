@@ -1,16 +1,23 @@
 /**
- * Makes and reads X.509 certificates. Keys, certificates and requests are PEM texts. New keys are
- * on the curve P-256, as Consul's are. A text that cannot be read rejects with `rejected`.
+ * Makes and reads X.509 certificates. Keys, certificates and requests are PEM texts. A text that
+ * cannot be read rejects with `rejected`.
  */
 export interface Certificates {
-  createKeys(): Promise<KeyPair>;
-  /** Makes a key, and a self-signed certificate that may sign others. */
-  createAuthority(fields: AuthorityFields): Promise<Credential>;
+  /** Default: the curve P-256, as in Consul. */
+  createKeys(kind?: KeyKind): Promise<KeyPair>;
+  /** Finds the public half of a private key. Rejects if the key is weak. */
+  readKey(privateKey: string): Promise<KeyPair>;
+  /** Makes a self-signed certificate that may sign others. Default: with new keys. */
+  createAuthority(fields: AuthorityFields, keys?: KeyPair): Promise<Credential>;
   /**
    * Signs a certificate that may not sign others. The authority's key is ECDSA or RSA. Rejects if
    * that key does not belong to the authority's certificate.
    */
   issue(authority: Credential, publicKey: string, fields: LeafFields): Promise<string>;
+  /** Like `issue`, for a certificate that may sign leaves, but no further authorities. */
+  issueIntermediate(authority: Credential, publicKey: string, fields: AuthorityFields): Promise<string>;
+  /** Signs the subject, key and limits of another authority, so that its leaves lead to both. */
+  crossSign(authority: Credential, cert: string, validity: Validity): Promise<string>;
   /** Makes a certificate signing request (PKCS #10). */
   createRequest(keys: KeyPair, fields: Names & { readonly commonName: string }): Promise<string>;
   /**
@@ -20,6 +27,12 @@ export interface Certificates {
   readRequest(pem: string): Promise<Names & { readonly publicKey: string }>;
   /** Reads the first certificate of a text. Does not verify it. */
   describe(pem: string): Promise<CertificateFacts>;
+}
+
+/** "ec" with 256, 384 or 521 bits, or "rsa". */
+export interface KeyKind {
+  readonly type: string;
+  readonly bits: number;
 }
 
 export interface KeyPair {
@@ -71,4 +84,9 @@ export interface CertificateFacts extends Names, Validity {
   readonly keyId: string;
   /** SHA-1 of the certificate, by which Consul names a root. */
   readonly fingerprint: string;
+  /** Equal keys have equal texts, also in a {@link KeyPair}. */
+  readonly publicKey: string;
+  readonly keyKind: KeyKind;
+  /** Whether it may sign certificates. */
+  readonly isAuthority: boolean;
 }

@@ -22,8 +22,22 @@ describe("certificates", () => {
     );
     assert.deepEqual([judged.ca, judged.checkPrivateKey(createPrivateKey(keys.privateKey))], [false, true]);
     const { serial: _serial, keyId: _keyId, ...facts } = await certificates.describe(keys.privateKey + cert + authority.cert);
-    assert.deepEqual(facts, { ...names, ...validity, fingerprint: judged.fingerprint.replaceAll(":", "").toLowerCase() });
+    const key = { publicKey: keys.publicKey, keyKind: { type: "ec", bits: 256 }, isAuthority: false };
+    assert.deepEqual(facts, { ...names, ...validity, ...key, fingerprint: judged.fingerprint.replaceAll(":", "").toLowerCase() });
   });
+
+  for (const keyKind of [
+    { type: "ec", bits: 384 },
+    { type: "ec", bits: 521 },
+    { type: "rsa", bits: 2048 },
+  ])
+    it(`a key of the kind ${keyKind.type} ${keyKind.bits} is read back, and signs`, async () => {
+      const keys = await certificates.createKeys(keyKind);
+      assert.deepEqual(await certificates.readKey(keys.privateKey), keys);
+      const authority = await certificates.createAuthority({ ...validity, commonName: "root" }, keys);
+      assert.deepEqual((await certificates.describe(authority.cert)).keyKind, keyKind);
+      await certificates.crossSign(authority, (await newAuthority()).cert, validity);
+    });
 
   it("nothing is signed with a foreign key, a leaf or swapped files, and no error quotes a key", async () => {
     const [authority, keys] = await Promise.all([newAuthority(), certificates.createKeys()]);

@@ -7,6 +7,7 @@
  */
 import { Catalog } from "../../core/catalog/catalog.ts";
 import type { Command, TxnKvVerb, TxnOp } from "../../core/catalog/commands.ts";
+import { completeCa } from "../../core/catalog/connect-ca.ts";
 import { restoreChunkBytesMax } from "../../core/catalog/restoring.ts";
 import { txnOpsMax } from "../../core/catalog/txn.ts";
 import { encodeCommand, StateMachine } from "../../core/agent/server/state-machine.ts";
@@ -137,7 +138,13 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   configEntryDelete: () => [[putDefaults("web"), { kind: "configEntryDelete", entryKind: "service-defaults", name: "web" }]],
   intentionPut: () => [[putIntention("i", "web => db")]],
   intentionDelete: () => [[putIntention("i", "web => db"), { kind: "intentionDelete", id: "i" }]],
-  caCreate: () => [[{ kind: "caCreate", key: "k", root: { id: "i", keyId: "k", clusterId: "c", cert: "c" } }]],
+  caCreate: () => [[{ kind: "caCreate", ...ca }]],
+  caReplace: () => [
+    [
+      { kind: "caCreate", ...ca },
+      { kind: "caReplace", ca, index: new State().catalog.lastIndex + 1 },
+    ],
+  ],
   inviteCreate: () => [[invite]],
   inviteUse: () => [[invite, { kind: "inviteUse", id: "i", use: { claim: "c", node: "n" }, now: 0 }]],
   inviteRevoke: () => [[invite, { kind: "inviteRevoke", id: "i" }]],
@@ -150,6 +157,7 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   restoreDiscard: () => [[{ kind: "restoreDiscard", id: "r" }]],
   barrier: () => [[{ kind: "barrier" }]],
 };
+const ca = completeCa({ key: "k", root: { id: "i", keyId: "k", clusterId: "c", cert: "c" }, createIndex: 1, modifyIndex: 1 });
 const invite: Command = {
   kind: "inviteCreate",
   keys: { id: "i", requestKey: "k", verifier: "v" },

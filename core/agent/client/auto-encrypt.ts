@@ -11,7 +11,7 @@
 import type { RoleOptions } from "../../api/role.ts";
 import type { StoreApi } from "../../api/store.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { agentFields, unknownCluster } from "../../connect/automatic.ts";
+import { leafNames, unknownTrustDomain } from "../../connect/automatic.ts";
 import { type Enrolment, enrolCall } from "../../endpoints/auto-encrypt.ts";
 import { argsOf, type Call } from "../../endpoints/method.ts";
 import type { Certificates } from "../../ports/certificates.ts";
@@ -117,10 +117,10 @@ export class AutoEncrypt {
   async #enrol(server: Address): Promise<Held> {
     const { certificates, config, clock, random, tls, logger, ask, onAdopted } = this.#options;
     const { dnsSan, ipSan } = config.autoEncrypt;
-    const id = { clusterId: unknownCluster, datacenter: config.datacenter, node: config.nodeName };
+    const id = { trustDomain: unknownTrustDomain, datacenter: config.datacenter, node: config.nodeName };
     const names = { dnsNames: ["localhost", ...dnsSan], ipAddresses: ["127.0.0.1", "::1", ...ipSan] };
     const keys = await certificates.createKeys();
-    const request = await certificates.createRequest(keys, agentFields(id, names, clock.wall()));
+    const request = await certificates.createRequest(keys, leafNames(id, names));
     const { cert, roots, manualRoots, verifyServerHostname } = await ask(server, enrolCall(request));
     const { notBefore, notAfter } = await certificates.describe(cert);
     if (this.#stopping.aborted) throw new AgentError("closed", { message: "The agent has stopped" });
@@ -142,6 +142,7 @@ export class AutoEncrypt {
       if (cancel.aborted || clock.wall() >= renewAt) return;
       const read = await store.read<"caRoots">({ kind: "caRoots" }, { consistency: "stale", cancel }).catch(() => undefined);
       if (read?.answer.activeId !== rootId) return;
+      this.#options.tls.trustAlso(read.answer.roots.map(({ cert }) => cert));
     }
   }
 }

@@ -9,11 +9,13 @@ import type { AclApi } from "../../api/acl.ts";
 import type { AclAdminApi } from "../../api/acl-admin.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
+import type { CaApi } from "../../api/ca.ts";
 import type { InvitesApi } from "../../api/invites.ts";
 import type { Repair, Repaired } from "../../api/repair.ts";
 import type { Role, RoleOptions } from "../../api/role.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import { RemoteArchives } from "../../archive/remote.ts";
+import { remoteCa } from "../../endpoints/connect-ca.ts";
 import type { Logger } from "../../ports/mod.ts";
 import type { CallOutcome } from "../../serf/calls.ts";
 import type { Bytes } from "../../types/bytes.ts";
@@ -39,6 +41,7 @@ export class Client implements Role {
   readonly keyring = undefined;
   readonly autopilot: AutopilotApi;
   readonly invites: InvitesApi;
+  readonly ca: CaApi;
 
   readonly #options: RoleOptions;
   readonly #logger: Logger;
@@ -81,6 +84,7 @@ export class Client implements Role {
       health: (where) => store.groupHealth(where),
     };
     this.invites = store.invites();
+    this.ca = remoteCa(store);
     this.snapshots = new RemoteArchives({ connect: () => servers.connect(), datacenter: config.datacenter });
     this.cluster = new ClientCluster({ clock, config, logger, members, servers });
   }

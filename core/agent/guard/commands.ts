@@ -96,6 +96,7 @@ function needsOfRouting(command: RoutingCommand, rows: Rows): readonly Need[] | 
     case "intentionDelete":
       return onIntention(command.id, rows) ?? { kind: "took", effect: false };
     case "caCreate":
+    case "caReplace":
       throw onlyForServers(command.kind);
     default:
       return unreachable(command);

@@ -30,6 +30,8 @@ import { messageOf } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { AclAdmin } from "../acl/acl.ts";
+import { Authority } from "../ca/authority.ts";
+import { Ca } from "../ca/ca.ts";
 import { Founding } from "../founding/founding.ts";
 import { payloadNamed } from "../events/payload.ts";
 import { roleAcl } from "../guard/acl.ts";
@@ -39,6 +41,7 @@ import { GuardedStore } from "../guard/guard.ts";
 import { AclReplicator } from "../leader/acl-replication.ts";
 import { Autopilot } from "../leader/autopilot.ts";
 import { configEntryDuty } from "../leader/config-entries.ts";
+import { CaDuties } from "../leader/ca.ts";
 import { HealthWatch } from "../leader/health.ts";
 import { type Duty, LeaderDuties } from "../leader/leader.ts";
 import { Sessions } from "../leader/sessions.ts";
@@ -46,7 +49,6 @@ import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import { AutopilotOperations } from "./autopilot.ts";
-import { Ca } from "./ca.ts";
 import { Cluster } from "./cluster.ts";
 import { Datacenters } from "./datacenters.ts";
 import { serverGauges } from "./gauges.ts";
@@ -71,6 +73,7 @@ export class Server implements Role {
   readonly autopilot: AutopilotOperations;
   readonly keyring: KeyringOperations;
   readonly invites: Invites;
+  readonly ca: Ca;
   readonly snapshots: SnapshotApi | undefined;
 
   readonly #options: RoleOptions;
@@ -96,6 +99,7 @@ export class Server implements Role {
     this.autopilot = parts.autopilotOperations;
     this.keyring = parts.keyring;
     this.invites = parts.invites;
+    this.ca = parts.ca;
     this.snapshots = parts.snapshots;
   }
 
@@ -248,7 +252,6 @@ export class Server implements Role {
     this.#established = duties.establish(() => {
       this.#parts.store.onLeader();
       archives.onLeading();
-      void this.#parts.ca?.onLeading();
       this.#options.onLeaderChanged(formatAddress(members.serverAddress()));
     });
   }
@@ -316,6 +319,8 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   });
   const sessions = new Sessions({ ...given, clock: listeningClock(clock), catalog, group });
   const store = new ServerStore({ ...given, catalog, group, shared, sessions, requests, datacenters, metrics: storeMetrics });
+  const authority = new Authority({ ...given, catalog, store });
+  store.dependOn(authority);
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>
     fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
@@ -328,11 +333,12 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const health = new HealthWatch(caring);
   const replication = new AclReplicator({ ...given, catalog, group, store, datacenters });
   const aclDuties = new AclDuties({ ...given, catalog, group, replication });
-  const features: readonly Duty[] = [aclDuties, configEntryDuty({ ...given, group, store, datacenters })];
+  const caDuties = new CaDuties({ ...given, catalog, authority, datacenters });
+  const features: readonly Duty[] = [aclDuties, caDuties, configEntryDuty({ ...given, group, store, datacenters })];
   const duties = new LeaderDuties({ ...given, features, catalog, group, members, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
-  const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard };
+  const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard, authority };
   return { ...core, shared, sessions, store, autopilot, health, duties, aclDuties, replication };
 }
 
@@ -345,7 +351,7 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
   const keyring = new KeyringOperations({ ...parts, config });
   const invites = new Invites({ ...given, ...parts });
   const aclAdmin = new AclAdmin({ ...given, ...parts });
-  const ca = config.autoEncrypt.allowTls ? new Ca({ ...given, ...parts }) : undefined;
+  const ca = new Ca({ ...given, ...parts });
   const archives = new Archives({ ...given, ...parts, raft: group, onRestored: onCatalogDoubtful });
   const { compression } = runtime;
   const snapshots = compression && new RoutedArchives({ config, here: new ArchiveFiles(archives, compression), datacenters });
@@ -360,7 +366,7 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
     keyring,
     invites,
     aclAdmin,
-    signer: ca,
+    ca,
     raftStats: () => raftStatsOf(group),
     fireEvent: (name, payload) => members.fireEvent(name, payloadNamed(name, payload)),
   });

@@ -67,6 +67,13 @@ export interface ServerStoreOptions {
   readonly metrics: StoreMetrics;
 }
 
+/** Something that must be in the catalog before certain queries are answered. */
+interface Prerequisite {
+  holdsBack(kind: QueryKind): boolean;
+  /** A rejection is the answer to the query. */
+  prepare(): Promise<void>;
+}
+
 const allowedInCopy: ReadonlySet<Command["kind"]> = new Set([
   "barrier",
   "restoreBegin",
@@ -83,6 +90,7 @@ export class ServerStore implements StoreApi {
   readonly #freshness: Freshness;
   readonly #sender: WriteSender;
   readonly #receiver: WriteReceiver;
+  #prerequisite: Prerequisite | undefined;
 
   constructor(options: ServerStoreOptions) {
     const { clock, requests } = options;
@@ -94,6 +102,11 @@ export class ServerStore implements StoreApi {
       clock,
       write: (command) => this.#proposeStamped(command),
     });
+  }
+
+  /** The prerequisite writes through this store, so it arrives after the constructor. */
+  dependOn(prerequisite: Prerequisite): void {
+    this.#prerequisite = prerequisite;
   }
 
   now(): number {
@@ -112,6 +125,7 @@ export class ServerStore implements StoreApi {
   ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.read<Kind>(query, options);
+    if (this.#prerequisite?.holdsBack(query.kind)) await this.#prerequisite.prepare();
     return this.#options.metrics.timed(query, this.#options.clock, this.#read<Kind>(query, options, view));
   }
 
@@ -170,7 +184,7 @@ export class ServerStore implements StoreApi {
     consistency: Consistency,
     catalog: Pick<CatalogView, "isLong" | "evaluate"> = this.#options.catalog,
   ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
-    if (!this.#freshness.mayAnswerNow(consistency)) return undefined;
+    if (!this.#freshness.mayAnswerNow(consistency) || this.#prerequisite?.holdsBack(query.kind)) return undefined;
     // Only the rendering of a node's services takes long.
     if (query.kind !== "nodeServices" && catalog.isLong(query)) return undefined;
     const { index, answer, isNarrowed } = catalog.evaluate<Kind>(query);
@@ -184,6 +198,7 @@ export class ServerStore implements StoreApi {
   ): Promise<Shared<Rendered>> {
     const remote = this.#remote(request.options.datacenter);
     if (remote !== undefined) return remote.readShared(request, blocking);
+    if (this.#prerequisite?.holdsBack(request.query.kind)) await this.#prerequisite.prepare();
     const at = blocking !== undefined && blocking.minIndex > 0 ? "once" : "soon";
     await this.#freshness.reach(request.options.consistency, { cancel: blocking?.cancel, at });
     const shared = await this.#options.shared.read(request, blocking);

@@ -53,12 +53,16 @@ function withPortsInUse(agent: AgentApi): AgentConfig {
 }
 
 /** Consul 1.8 has one set of files. These are the server port's. */
-function encryption({ tls, autoEncrypt, limits }: AgentConfig): JsonObject {
+function encryption({ tls, autoEncrypt, connect, limits }: AgentConfig): JsonObject {
   return {
     AutoEncryptAllowTLS: autoEncrypt.allowTls,
     AutoEncryptDNSSAN: autoEncrypt.dnsSan,
     AutoEncryptIPSAN: autoEncrypt.ipSan,
     AutoEncryptTLS: autoEncrypt.tls,
+    // Any key may be given here, so any value may be a secret.
+    ConnectCAConfig: Object.fromEntries(Object.keys(connect.caConfig).map((key) => [key, "hidden"])),
+    ConnectCAProvider: connect.caProvider,
+    ConnectEnabled: connect.isEnabled,
     CAFile: tls.rpc.caFile,
     CAPath: tls.rpc.caPath,
     CertFile: tls.rpc.certFile,
@@ -310,9 +314,6 @@ const switchedOff: JsonObject = {
   Cache: { EntryFetchMaxBurst: 2, EntryFetchRate: Number.MAX_VALUE },
   CheckDeregisterIntervalMin: "1m0s",
   CheckReapInterval: "30s",
-  ConnectCAConfig: {},
-  ConnectCAProvider: "",
-  ConnectEnabled: false,
   ConnectMeshGatewayWANFederationEnabled: false,
   ConnectTestCALeafRootChangeSpread: "0s",
   ConsulCoordinateUpdateBatchSize: 128,

@@ -13,6 +13,7 @@ import { autopilotRoutes } from "./autopilot.ts";
 import { catalogRoutes } from "./catalog.ts";
 import { changesRoutes } from "./changes.ts";
 import { configRoutes } from "./config.ts";
+import { connectCaRoutes } from "./connect-ca.ts";
 import { coordinateRoutes } from "./coordinate.ts";
 import { eventRoutes } from "./event.ts";
 import { healthRoutes } from "./health.ts";
@@ -43,6 +44,7 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...needing("store", catalogRoutes(context)),
     ...needing("store", changesRoutes(context)),
     ...needing("store", configRoutes(context)),
+    ...connectCaRoutes(context),
     ...needing("store", coordinateRoutes(context)),
     ...needing("inside", eventRoutes(context)),
     ...needing("store", healthRoutes(context)),

@@ -16,8 +16,6 @@ export function notSupported(what: string): AgentError {
 const connectRoutes: readonly (readonly [string, ...Method[]])[] = [
   ["/v1/agent/connect/ca/roots", "GET"],
   ["/v1/agent/connect/ca/leaf/", "GET"],
-  ["/v1/connect/ca/configuration", "GET", "PUT"],
-  ["/v1/connect/ca/roots", "GET"],
   ["/v1/discovery-chain/", "GET", "POST"],
 ];
 

@@ -454,6 +454,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   dnsTlsAddrs: [],
   tls: { rpc: noTls, https: noTls, verifyOutgoing: false, verifyServerHostname: false, isForChecks: false, serverName: "" },
   autoEncrypt: { tls: false, allowTls: false, dnsSan: [], ipSan: [] },
+  connect: { isEnabled: true, caProvider: "", caConfig: {}, clusterId: "" },
   dnsAddrs: [{ host: "127.0.0.1", port: 8600 }],
   ports: {
     dns: 8600,

@@ -89,7 +89,7 @@ describe("auto_encrypt", () => {
       [requestOf({ uris: [uriOf("c1"), uriOf("c2")] }), /number of URIs: 2/],
       [requestOf({ uris: [uriOf("c1", "dc2")] }), /different datacenter/],
       ...[uriOf("c1/../c2"), uriOf("c1%00"), uriOf("%zz"), "spiffe://a.consul/ns/default/dc/dc1/svc/web"].map(
-        (uri) => [requestOf({ uris: [uri] }), /that of a client agent/, managementSecret] as const,
+        (uri) => [requestOf({ uris: [uri] }), /that of a client agent|expected format/, managementSecret] as const,
       ),
       ...serverNames.map((name) => [requestOf({ dnsNames: [name] }), /plain DNS names/, managementSecret] as const),
       [requestOf({ dnsNames: Array(65).fill("a") }), /more than 64 names/],
@@ -137,7 +137,7 @@ describe("auto_encrypt", () => {
     const shown = JSON.stringify(answers, (_, value) =>
       value instanceof Map ? [...value] : value instanceof Uint8Array ? Buffer.from(value).toString() : value,
     );
-    assert.deepEqual([shown.split("BEGIN CERTIFICATE").length - 1, shown.includes("PRIVATE KEY")], [5, false]);
+    assert.deepEqual([shown.split("BEGIN CERTIFICATE").length - 1, shown.includes("PRIVATE KEY")], [6, false]);
 
     await using other = await signer();
     const body = await (await agent.fetch("/v1/snapshot", { headers })).arrayBuffer();

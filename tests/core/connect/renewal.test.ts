@@ -13,7 +13,7 @@ const address = { host: "10.0.0.1", port: 8300 };
 async function client(servers: { root: string; refusal?: string | undefined; isReadable?: boolean }) {
   const clock = new VirtualClock();
   const adopted: string[] = [];
-  const roots = () => ({ roots: [], activeId: servers.root });
+  const roots = () => ({ roots: [], activeId: servers.root, trustDomain: "" });
   const certificates = {
     createKeys: async () => ({}),
     createRequest: async () => "",

@@ -105,7 +105,6 @@ const refusals: readonly (readonly [method: string, args: Encodable, text: strin
   ["Coordinate.Update", { ...dc, Node: "n", Coord: { ...coord, Error: Number.NaN } }, "invalid coordinate"],
   ["ACL.TokenRead", dc, "ACL support disabled"],
   ["ACL.PolicyResolve", dc, "ACL support disabled"],
-  ["ConnectCA.Roots", dc, "Connect must be enabled in order to use this endpoint"],
   ["PreparedQuery.Execute", { ...dc, QueryIDOrName: "q" }, "Query not found"],
 ];
 

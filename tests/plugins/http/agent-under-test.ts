@@ -23,6 +23,7 @@ import type { AgentApi } from "../../../core/api/agent.ts";
 import type { Blocking, ReadOptions, SharedRead, StoreApi } from "../../../core/api/store.ts";
 import type { Member } from "../../../core/api/cluster.ts";
 import { remoteInvites } from "../../../core/endpoints/invites.ts";
+import { remoteCa } from "../../../core/endpoints/connect-ca.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
 import type { LogFollow, Logger, LogLevel, Metrics } from "../../../core/ports/telemetry.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -107,6 +108,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     addresses: () => [],
     repair: { carryOut: () => Promise.reject(new Error("repairs need a pool: see repair.test.ts")) },
     invites: remoteInvites(() => Promise.reject(new Error("join codes need a server: see join-codes.test.ts"))),
+    ca: remoteCa({ call: () => Promise.reject(new Error("certificates need a server: see ca.test.ts")) }),
     events,
     snapshots: new RoutedArchives({
       here: new ArchiveFiles(

@@ -1,0 +1,158 @@
+/**
+ * A server as the certificate authority of services, and of clients with `auto_encrypt`.
+ *
+ *   request ──signing-limit.ts──► ca.ts ──► authority.ts ──► the record in the catalog
+ *                                                ▲ roots.ts: the record after a change
+ *              core/agent/leader/ca.ts ──────────┘ old roots, and the primary datacenter's
+ *
+ * Invariants
+ * - The key is in the catalog, so every server signs. No answer holds a key that a server made.
+ * - A leaf has one identity, and the caller may write that service or node.
+ * - The record changes as a whole, and only if nobody has changed it meanwhile.
+ */
+import { anonymous } from "../../acl/acl.ts";
+import type { AclApi } from "../../api/acl.ts";
+import type { CaApi, Issued } from "../../api/ca.ts";
+import type { ReadOptions, WriteOptions } from "../../api/store.ts";
+import type { CaRecord } from "../../catalog/ca-records.ts";
+import { rootsOf } from "../../catalog/connect-ca.ts";
+import { isPrimary } from "../../config/acl.ts";
+import { requireWritable } from "../../config/snapshot-copy.ts";
+import { leafNames, refusal, requestedId } from "../../connect/automatic.ts";
+import { type CaConfiguration, defaultCaConfiguration, settingsOf } from "../../connect/ca-settings.ts";
+import { lasting } from "../../connect/connect.ts";
+import { authorityUri, trustDomainFor } from "../../connect/spiffe.ts";
+import type { Enroller } from "../../endpoints/auto-encrypt.ts";
+import { remoteCa, type ServedCa } from "../../endpoints/connect-ca.ts";
+import type { Certificates } from "../../ports/certificates.ts";
+import type { Cancel } from "../../types/cancel.ts";
+import { sameData } from "../../types/same.ts";
+import type { Authority, AuthorityOptions } from "./authority.ts";
+import { newAuthorityNames, withColons } from "./roots.ts";
+import { SigningLimit } from "./signing-limit.ts";
+
+const requestLengthMax = 8 * 1024;
+
+interface CaOptions extends AuthorityOptions {
+  readonly acl: AclApi;
+  readonly authority: Authority;
+  readonly datacenters: { store(datacenter: string): Parameters<typeof remoteCa>[0] };
+}
+
+/** `sign` and `enrol` check the token. The callers of the other methods do that. */
+export class Ca implements ServedCa, Enroller {
+  readonly #options: CaOptions;
+  /** Callers without a token must not use up the turns of those with one. */
+  readonly #limits: Readonly<Record<"anonymous" | "known", SigningLimit>>;
+
+  constructor(options: CaOptions) {
+    const { clock } = options.runtime;
+    this.#options = options;
+    this.#limits = { anonymous: new SigningLimit(clock), known: new SigningLimit(clock) };
+  }
+
+  async sign(request: string, where: WriteOptions = {}): Promise<Issued> {
+    return this.#elsewhere(where)?.sign(request, where) ?? (await this.#issue(request, where, "anybody")).issued;
+  }
+
+  async enrol(request: string, where: WriteOptions): ReturnType<Enroller["enrol"]> {
+    const { currentConfig, tls } = this.#options;
+    if (!currentConfig().autoEncrypt.allowTls)
+      throw refusal("AutoEncrypt.AllowTLS must be enabled in order to use this endpoint");
+    const { issued, ca } = await this.#issue(request, where, "agent");
+    const { verifyServerHostname } = currentConfig().tls;
+    return { ...issued, roots: rootsOf(ca), rootsIndex: ca.modifyIndex, manualRoots: tls.authorities, verifyServerHostname };
+  }
+
+  async signIntermediate(request: string, cancel: Cancel): Promise<string> {
+    const { authority, currentConfig, store, logger } = this.#options;
+    const tools = authority.tools();
+    if (!isPrimary(currentConfig())) throw refusal("not the primary datacenter");
+    return this.#withRequest(request, "known", async ({ publicKey, uris }) => {
+      await store.fresh("default", cancel);
+      const { root, key, configuration } = await authority.record();
+      const own = authorityUri(trustDomainFor(root.clusterId));
+      if (!sameData(uris, [own])) throw refusal(`incoming CSR must have the one URI ${own}, but has: ${uris.join(", ")}`);
+      const validity = lasting(tools.clock.wall(), settingsOf(configuration).intermediateTtl);
+      const fields = { ...newAuthorityNames(tools, root.clusterId, "sec"), ...validity };
+      logger.log("info", "signing the CA certificate of a secondary datacenter", { name: fields.commonName });
+      return tools.certificates.issueIntermediate({ cert: root.cert, key }, publicKey, fields);
+    });
+  }
+
+  async configuration(where: ReadOptions): ReturnType<CaApi["configuration"]> {
+    const { authority, store } = this.#options;
+    const remote = this.#elsewhere(where);
+    if (remote !== undefined) return remote.configuration(where);
+    await store.fresh(where.consistency, where.cancel);
+    return (await authority.record()).configuration;
+  }
+
+  configure(configuration: CaConfiguration, where: WriteOptions = {}): Promise<void> {
+    return this.#elsewhere(where)?.configure(configuration, where) ?? this.#options.authority.configure(configuration);
+  }
+
+  async #issue(
+    request: string,
+    { token, cancel }: WriteOptions,
+    holder: "agent" | "anybody",
+  ): Promise<{ readonly issued: Issued; readonly ca: CaRecord }> {
+    const { authority, currentConfig, acl, catalog, store, logger } = this.#options;
+    const { certificates, clock } = authority.tools();
+    const { accessor } = await acl.resolve(token, cancel);
+    return this.#withRequest(
+      request,
+      accessor === anonymous.accessor ? "anonymous" : "known",
+      async ({ publicKey, ...names }) => {
+        const id = requestedId(names, currentConfig().datacenter);
+        if (holder === "agent" && id.kind !== "agent")
+          throw refusal(`SPIFFE ID in CSR must be that of a client agent: ${names.uris[0]}`);
+        // A follower must not sign for a token that the leader has revoked.
+        await store.fresh("default", cancel);
+        const [resource, name] = id.kind === "agent" ? (["node", id.node] as const) : (["service", id.service] as const);
+        acl.demand(await acl.resolve(token, cancel), { resource, action: "write", name });
+
+        // The clients of a secondary datacenter must get in even if the primary one signs nothing.
+        if (holder === "agent") await authority.create();
+        const ca = await authority.record();
+        const trustDomain = trustDomainFor(ca.root.clusterId);
+        if (id.kind === "service" && id.trustDomain !== trustDomain)
+          throw refusal(`SPIFFE ID in CSR from a different trust domain: ${id.trustDomain}, we are ${trustDomain}`);
+        const leaf = await certificates.issue({ cert: ca.intermediate || ca.root.cert, key: ca.key }, publicKey, {
+          ...leafNames({ ...id, trustDomain }, names),
+          ...lasting(clock.wall(), settingsOf(ca.configuration).leafTtl),
+          usages: ["clientAuth", "serverAuth"],
+        });
+        const { serial, notBefore, notAfter, uris } = await certificates.describe(leaf);
+        logger.log("debug", "signed a certificate", { [resource]: name, serial });
+        // Each certificate needs a higher index than the one before it.
+        await store.write({ kind: "barrier" });
+        await store.fresh("default", cancel);
+        const cert = [...ca.root.intermediates, leaf].reduceRight((chain, link) => `${chain}${link.trim()}\n`, "");
+        return {
+          ca,
+          issued: { cert, uri: uris[0] as string, serial: withColons(serial), notBefore, notAfter, index: catalog.lastIndex },
+        };
+      },
+    );
+  }
+
+  /** Reads a request and acts on it, within the limits. Its sender may have no certificate. */
+  #withRequest<Result>(
+    request: string,
+    sender: "anonymous" | "known",
+    act: (read: Awaited<ReturnType<Certificates["readRequest"]>>) => Promise<Result>,
+  ): Promise<Result> {
+    const { authority, catalog, currentConfig } = this.#options;
+    // The copy of a snapshot has the key of the real cluster.
+    requireWritable(currentConfig());
+    if (request.length > requestLengthMax) throw refusal(`CSR is longer than ${requestLengthMax} characters`);
+    const settings = settingsOf(catalog.ca?.configuration ?? defaultCaConfiguration);
+    return this.#limits[sender].run(settings, async () => act(await authority.tools().certificates.readRequest(request)));
+  }
+
+  #elsewhere({ datacenter }: WriteOptions): CaApi | undefined {
+    const { currentConfig, datacenters } = this.#options;
+    return datacenter && datacenter !== currentConfig().datacenter ? remoteCa(datacenters.store(datacenter)) : undefined;
+  }
+}

@@ -1,0 +1,53 @@
+/** The block `connect`. */
+import { idFault } from "../catalog/uuid.ts";
+import { type CaConfiguration, configurationFault, defaultCaConfiguration } from "../connect/ca-settings.ts";
+import { AgentError } from "../types/errors.ts";
+import type { JsonObject } from "../types/json.ts";
+import type { Values } from "./values.ts";
+
+export interface ConnectConfig {
+  /** Only the servers' setting counts. `auto_encrypt.allow_tls` implies it. */
+  readonly isEnabled: boolean;
+  /** `ca_provider`, as given. */
+  readonly caProvider: string;
+  /** `ca_config`, under the names that the HTTP API has. */
+  readonly caConfig: JsonObject;
+  /** "" leaves it to chance. */
+  readonly clusterId: string;
+}
+
+const apiNames: ReadonlyMap<string, string> = new Map([
+  ["csr_max_concurrent", "CSRMaxConcurrent"],
+  ["csr_max_per_second", "CSRMaxPerSecond"],
+  ["intermediate_cert_ttl", "IntermediateCertTTL"],
+  ["leaf_cert_ttl", "LeafCertTTL"],
+  ["private_key", "PrivateKey"],
+  ["private_key_bits", "PrivateKeyBits"],
+  ["private_key_type", "PrivateKeyType"],
+  ["root_cert", "RootCert"],
+  ["rotation_period", "RotationPeriod"],
+]);
+
+/** Throws `config-invalid`. */
+export function connectOf(values: Values, warnings: string[]): ConnectConfig {
+  const given: JsonObject = values.map("connect.ca_config");
+  const connect = {
+    isEnabled: values.flag("connect.enabled") || values.flag("auto_encrypt.allow_tls"),
+    caProvider: values.text("connect.ca_provider"),
+    caConfig: Object.fromEntries(Object.entries(given).map(([key, value]) => [apiNames.get(key.toLowerCase()) ?? key, value])),
+    clusterId: String(given["cluster_id"] ?? ""),
+  };
+  if (!connect.isEnabled || !values.flag("server")) return connect;
+  if (connect.clusterId !== "" && idFault(connect.clusterId) !== undefined)
+    throw new AgentError("config-invalid", { message: "connect.ca_config.cluster_id was supplied but was not a valid UUID" });
+  // A cluster that has its CA no longer reads these keys, so they do not stop the server.
+  const fault = configurationFault(firstCaConfiguration(connect));
+  if (fault !== undefined) warnings.push(`connect.ca_provider, connect.ca_config: no CA can be made of them: ${fault}`);
+  return connect;
+}
+
+/** The configuration with which a new authority begins. */
+export function firstCaConfiguration({ caProvider, caConfig }: ConnectConfig): CaConfiguration {
+  const { provider, config, isForced } = defaultCaConfiguration;
+  return { provider: caProvider || provider, config: { ...config, ...caConfig }, isForced };
+}

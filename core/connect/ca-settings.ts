@@ -1,0 +1,146 @@
+/** The configuration of the servers' authority: as an operator gives it, and as it takes effect. */
+import { formatDuration, parseDuration } from "../go/duration.ts";
+import { goQuote } from "../go/text.ts";
+import type { KeyKind } from "../ports/certificates.ts";
+import { AgentError, messageOf } from "../types/errors.ts";
+import type { Millis } from "../types/ids.ts";
+import { isObject, type Json, type JsonObject, type StringMap } from "../types/json.ts";
+
+export interface CaConfiguration {
+  readonly provider: string;
+  /** As given, unknown keys included. It may hold a private key. */
+  readonly config: JsonObject;
+  /** Belongs to the provider. A change must leave it out, or repeat it. */
+  readonly state?: StringMap | undefined;
+  /** Allows a new root that the old one does not sign. */
+  readonly isForced: boolean;
+}
+
+export interface CaSettings {
+  readonly leafTtl: Millis;
+  readonly intermediateTtl: Millis;
+  /** For the next key that the authority makes for itself. */
+  readonly keyKind: KeyKind;
+  /** PEM or "", as is the next. */
+  readonly privateKey: string;
+  readonly rootCert: string;
+  readonly crossSigns: boolean;
+  /** 0 sets no limit, here and in the next. */
+  readonly perSecondMax: number;
+  readonly concurrentMax: number;
+}
+
+export const defaultCaConfiguration: CaConfiguration = {
+  provider: "consul",
+  config: { IntermediateCertTTL: "8760h", LeafCertTTL: "72h", RotationPeriod: "2160h" },
+  isForced: false,
+};
+
+/** Consul's clients recognise this text. */
+export const stateIsReadOnly = "CA Provider State is read-only";
+
+const hour: Millis = 3_600_000;
+const year: Millis = 8760 * hour;
+const configLengthMax = 64 * 1024;
+
+/** Throws `rejected`, with Consul's text. */
+export function settingsOf({ provider, config }: CaConfiguration): CaSettings {
+  const fault = providerFault(provider);
+  if (fault !== undefined) throw new AgentError("rejected", { message: `could not initialize provider: ${fault}` });
+  try {
+    if (JSON.stringify(config).length > configLengthMax) throw new Error(`Config is longer than ${configLengthMax} characters`);
+    return checked(decoded(config));
+  } catch (error) {
+    throw new AgentError("rejected", { message: `error configuring provider: ${messageOf(error)}` });
+  }
+}
+
+/** The reason why a configuration cannot be used, or undefined. Does not look into keys. */
+export function configurationFault(configuration: CaConfiguration): string | undefined {
+  try {
+    settingsOf(configuration);
+    return undefined;
+  } catch (error) {
+    return messageOf(error);
+  }
+}
+
+/** The built-in provider has no state, but it echoes `test_state` for the tests of clients. */
+export function stateOf({ test_state: given }: JsonObject): StringMap | undefined {
+  if (!isObject(given)) return undefined;
+  return Object.fromEntries(Object.entries(given).filter((pair): pair is [string, string] => typeof pair[1] === "string"));
+}
+
+function providerFault(provider: string): string | undefined {
+  if (provider === "consul") return undefined;
+  if (provider !== "vault" && provider !== "aws-pca") return `unknown CA provider ${goQuote(provider)}`;
+  return `Proconsul has no CA provider "${provider}". Use "consul", which takes your own PrivateKey and RootCert`;
+}
+
+/** As in Consul, the case of a key does not matter, and a number may come as text. */
+function decoded(config: JsonObject): CaSettings {
+  const given = new Map(Object.entries(config).map(([key, value]) => [key.toLowerCase(), value]));
+  function read<Value>(key: string, convert: (value: Json) => Value, missing: Value): Value {
+    const value = config[key] ?? given.get(key.toLowerCase()) ?? null;
+    try {
+      return value === null ? missing : convert(value);
+    } catch (error) {
+      throw new Error(`error decoding config: 1 error(s) decoding:\n\n* error decoding '${key}': ${messageOf(error)}`);
+    }
+  }
+  // It has no effect in Consul either, but its clients parse it.
+  read("RotationPeriod", duration, 0);
+  return {
+    leafTtl: read("LeafCertTTL", duration, 72 * hour),
+    intermediateTtl: read("IntermediateCertTTL", duration, year),
+    keyKind: { type: read("PrivateKeyType", text, "ec"), bits: read("PrivateKeyBits", amount, 256) },
+    privateKey: read("PrivateKey", text, ""),
+    rootCert: read("RootCert", text, ""),
+    crossSigns: !read("DisableCrossSigning", flag, false),
+    perSecondMax: read("CSRMaxPerSecond", amount, 50),
+    concurrentMax: read("CSRMaxConcurrent", amount, 0),
+  };
+}
+
+function checked(settings: CaSettings): CaSettings {
+  const { leafTtl, intermediateTtl, privateKey, rootCert } = settings;
+  const { type, bits } = settings.keyKind;
+  const tooShort = "Intermediate Cert TTL must be greater or equal than";
+  const faults: readonly (readonly [boolean, string])[] = [
+    [privateKey === "" && rootCert !== "", "must provide a private key when providing a root cert"],
+    [leafTtl < hour, `leaf cert TTL must be greater or equal than ${formatDuration(hour)}`],
+    [leafTtl > year, `leaf cert TTL must be less than ${formatDuration(year)}`],
+    [intermediateTtl < 3 * hour, `${tooShort} 3h`],
+    [intermediateTtl < 3 * leafTtl, `${tooShort} 3 * LeafCertTTL (>=${formatDuration(3 * leafTtl)}).`],
+    [type !== "ec" && type !== "rsa", "private key type must be either 'ec' or 'rsa'"],
+    [type === "ec" && bits === 224, "TLS 1.3 has no EC keys of 224 bits. Use 256, 384 or 521"],
+    [type === "ec" && ![256, 384, 521].includes(bits), "EC key length must be one of (224, 256, 384, 521) bits"],
+    [type === "rsa" && bits !== 2048 && bits !== 4096, "RSA key length must be 2048 or 4096 bits"],
+  ];
+  for (const [applies, fault] of faults) if (applies) throw new Error(fault);
+  return settings;
+}
+
+/** A number counts nanoseconds. */
+function duration(value: Json): Millis {
+  if (typeof value !== "string") return amount(value) / 1e6;
+  const parsed = parseDuration(value);
+  if (parsed.kind === "invalid") throw new Error(parsed.problem);
+  return parsed.millis;
+}
+
+function amount(value: Json): number {
+  const number = typeof value === "object" ? Number.NaN : Number(value);
+  if (!(number >= 0 && number < 2 ** 63)) throw new Error("expected a number that is not negative");
+  return number;
+}
+
+function text(value: Json): string {
+  if (typeof value === "object") throw new Error("expected a string");
+  return String(value);
+}
+
+function flag(value: Json): boolean {
+  if (!/^(1|t|true|0|f|false|)$/i.test(text(value))) throw new Error("expected true or false");
+  return /^[1t]/i.test(text(value));
+}

@@ -1,0 +1,46 @@
+/** `consul connect ca set-config`: configures the certificate authority, and may rotate its root. */
+import { parseExactJson } from "../../../core/go/json.ts";
+import { jsonInOrder } from "../../../core/go/json-write.ts";
+import { type Bytes, text, utf8 } from "../../../core/types/bytes.ts";
+import { isObject } from "../../../core/types/json.ts";
+import { openOperatorApi } from "../api/api.ts";
+import { clientAndServerFlags } from "../client-flags.ts";
+import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+
+const flags = {
+  "config-file": { kind: "string", initial: "", help: "The JSON file with Provider and Config, as get-config prints it." },
+  "force-without-cross-signing": {
+    kind: "bool",
+    initial: false,
+    help: "Rotate even if the old root does not sign the new one. Connections may fail until all proxies have both.",
+  },
+  ...clientAndServerFlags,
+} as const;
+
+export const command = defineCommand({
+  usage: "consul connect ca set-config [options]",
+  description: `
+Replaces the configuration of the mesh's certificate authority. A change of PrivateKey or RootCert rotates the root.`,
+  examples: [{ purpose: "Apply an edited configuration", line: "consul connect ca set-config -config-file ca.json" }],
+  flags,
+  run,
+});
+
+async function run(call: Call<typeof flags>): Promise<number> {
+  const api = await openOperatorApi(call);
+  const path = call.flags["config-file"];
+  if (path === "") throw new CommandError("The -config-file flag is required");
+  const file = await orFail("Error reading config file", call.context.host.readFile(path));
+  const body = await orFail("Error parsing config file", bodyOf(file, call.flags["force-without-cross-signing"]));
+  await orFail("Error setting CA configuration", api.put("/v1/connect/ca/configuration", {}, body));
+  say(call.context, "Configuration updated!");
+  return 0;
+}
+
+/** Leaves unknown fields out, as Consul's command does. */
+async function bodyOf(file: Bytes, isForced: boolean): Promise<Bytes> {
+  const given = parseExactJson(text(file));
+  if (!isObject(given)) throw new Error("expected a JSON object");
+  const known = Object.entries(given).filter(([key]) => /^(Provider|Config|State|ForceWithoutCrossSigning)$/i.test(key));
+  return utf8(jsonInOrder({ ...Object.fromEntries(known), ...(isForced && { ForceWithoutCrossSigning: true }) }));
+}
