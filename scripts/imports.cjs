@@ -85,7 +85,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(acl|api|plugin|catalog|config|connect|definitions|watch|invites|go|hcl|codec|dns|ports|types|time|archive/format\\.ts|version\\.ts)",
+          "^core/(acl|api|plugin|catalog|config|connect|definitions|watch|invites|go|hcl|codec|dns|ports|types|time|archive/(format|tar)\\.ts|version\\.ts)",
       },
     ),
     rule(

@@ -37,6 +37,7 @@ export function createHost(clock: Clock, shortages: Shortages, parts: OutletPart
     memory: createMemoryGauge(),
 
     report: () => import("./host-report.ts").then(({ hostReport }) => hostReport()),
+    profiler: () => import("./profiler.ts").then(({ profiler }) => profiler),
     machineUuid: () => import("./host-report.ts").then(({ machineUuid }) => machineUuid()),
     readFile: (path) => inGoWords("open", path, async () => plain(await fs().promises.readFile(path))),
     writeFile: (path, content, mode) =>

@@ -201,7 +201,7 @@ const rows: readonly Row[] = [
   ["enable_acl_replication", "bool", false, "no", "built"],
   ["enable_agent_tls_for_checks", "bool", false, "yes", "built"],
   ["enable_central_service_config", "bool", false, "no", "built"],
-  ["enable_debug", "bool", false, "no", "unbuilt"],
+  ["enable_debug", "bool", false, "no", "built"],
   ["enable_script_checks", "bool", false, "no", "built", "enable-script-checks"],
   ["enable_local_script_checks", "bool", none, "no", "built", "enable-local-script-checks"],
   ["enable_syslog", "bool", false, "no", "built", "syslog"],

@@ -73,7 +73,6 @@ export const gaps: readonly Gap[] = [
     ],
     missing: "has no effect; this agent keeps its log in a format of its own, with checksums",
   },
-  { keys: ["enable_debug"], missing: "profiles of Go's runtime (/debug/pprof) do not exist here" },
   { keys: ["experiments"], missing: "Consul's experiments are not built" },
   { keys: ["limits.request_limits.mode"], missing: "limits for requests per second at servers are not built yet" },
   { keys: ["limits.rpc_client_timeout"], missing: "has no effect; a request ends with its client, or when its server is gone" },

@@ -1,5 +1,6 @@
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
+import type { Profiler } from "./profiler.ts";
 
 /**
  * The machine and the terminal, as the command line and the configuration need them. Paths have the
@@ -28,6 +29,8 @@ export interface Host {
    * is left out or rejects with `not-supported`.
    */
   report?(): Promise<HostReport>;
+  /** Left out where a program cannot look into itself. */
+  profiler?(): Promise<Profiler>;
 
   /** Rejects with Go's error text: "open nope.json: no such file or directory". */
   readFile(path: string): Promise<Bytes>;

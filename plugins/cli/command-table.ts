@@ -120,7 +120,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["do
   ["connect expose", "Open a service to the outside through a gateway"],
   ["connect proxy", "Run the built-in sidecar"],
   ["console", "Serve the web console for any cluster", () => load(import("./commands/console.ts"))],
-  ["debug", "Record what the agent does into an archive"],
+  ["debug", "Record what the agent does into an archive", () => load(import("./commands/debug.ts"))],
   ["discover", "Print the addresses that a provider finds", () => load(import("./commands/discover.ts"))],
   ["event", "Fire an event", () => load(import("./commands/event.ts"))],
   ["exec", "Run a command on many nodes", () => load(import("./commands/exec.ts"))],

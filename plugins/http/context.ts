@@ -34,7 +34,7 @@ export interface ApiContext {
   readonly metrics: Metrics;
   readonly hot: HotReads;
   /** Absent if the runtime cannot measure the machine. */
-  readonly host?: Pick<Host, "report">;
+  readonly host?: Pick<Host, "report" | "profiler" | "memory">;
   /** Absent if the runtime does not give access to its log. */
   readonly logFollow?: LogFollow;
   /**

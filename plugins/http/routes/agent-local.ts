@@ -4,9 +4,8 @@
 import { waitOf } from "../../../core/api/store.ts";
 import type { Caller } from "../../../core/acl/acl.ts";
 import { servicePermission } from "../../../core/api/local-access.ts";
-import type { CheckRecord, ServiceFields } from "../../../core/catalog/records.ts";
+import type { CheckRecord } from "../../../core/catalog/records.ts";
 import { inTurns } from "../../../core/time/turns.ts";
-import { toHex, utf8 } from "../../../core/types/bytes.ts";
 import { callerOf, narrowedHeaders, seesCheck, whileRightsLast } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
@@ -16,6 +15,7 @@ import { isPretty, parseWait, refuseNamespace } from "../query.ts";
 import { jsonHeaders, jsonReply, Refusal } from "../reply.ts";
 import { agentServiceJson, checkHead, checkKind } from "../shapes.ts";
 import { listBody } from "../shared.ts";
+import { contentHash } from "./content-hash.ts";
 import { checkFilter, serviceFilter } from "./filters.ts";
 
 export function agentLocalRoutes(context: ApiContext): readonly Route[] {
@@ -54,7 +54,7 @@ async function service(context: ApiContext, changes: LocalChanges, request: Http
     const entry = agent.local.services.get(id);
     if (entry === undefined) throw new Refusal(404, `unknown service ID: ${id}`);
     agent.acl.demand(caller, servicePermission(agent, "read", id));
-    const current = contentHash(context, entry.service);
+    const current = contentHash(entry.service);
     if (current !== hash || changes.now() >= deadline || request.cancel.aborted) {
       return jsonReply(agentServiceJson(entry.service, current), isPretty(request, agent), 200, [
         "X-Consul-Contenthash",
@@ -63,20 +63,6 @@ async function service(context: ApiContext, changes: LocalChanges, request: Http
     }
     await whileRightsLast(agent, request, caller, (cancel) => changes.wait(version, deadline, cancel));
   }
-}
-
-/**
- * Returns sixteen hexadecimal digits that change whenever the reply does. Consul computes other
- * digits from the same content.
- */
-function contentHash(context: ApiContext, fields: ServiceFields): string {
-  return toHex(
-    context.crypto
-      .sha256()
-      .update(utf8(agentServiceJson(fields, "")))
-      .digest()
-      .subarray(0, 8),
-  );
 }
 
 function checks(context: ApiContext, request: HttpRequest): Promise<HttpReply> {

@@ -16,6 +16,7 @@ import { configRoutes } from "./config.ts";
 import { connectCaRoutes } from "./connect-ca.ts";
 import { coordinateRoutes } from "./coordinate.ts";
 import { eventRoutes } from "./event.ts";
+import { debugRoutes } from "./debug.ts";
 import { healthRoutes } from "./health.ts";
 import { internalUiRoutes } from "./internal-ui.ts";
 import { inviteRoutes } from "./invites.ts";
@@ -37,6 +38,7 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...aclExplainRoutes(context),
     ...aclTemplateRoutes(context),
     ...agentControlRoutes(context),
+    ...debugRoutes(context),
     ...needing("inside", agentHealthRoutes(context)),
     ...needing("inside", agentLocalRoutes(context)),
     ...needing("inside", agentRegisterRoutes(context)),

@@ -1,8 +1,8 @@
 /**
  * Compares two answers, apart from values that must differ between two agents: UUIDs, Raft indexes,
- * ports, hashes and times.
+ * ports and times.
  *
- * Each such value of one agent corresponds to one of the other, for the whole run. UUIDs, hashes
+ * Each such value of one agent corresponds to one of the other, for the whole run. UUIDs
  * and ports are paired one to one; so are indexes, and their order must be the same. That way the
  * test compares "the index grew", "it is the index of that write" and "it stayed", although the
  * numbers differ. The agents write in different orders while they start, so all indexes from that
@@ -15,14 +15,13 @@ export interface Ports {
 }
 
 interface Token {
-  readonly kind: "uuid" | "index" | "hash";
+  readonly kind: "uuid" | "index";
   readonly value: string;
 }
 
 const patterns = [
   "(?<uuid>[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})",
   '(?<=(?:CreateIndex|ModifyIndex|"Index)": ?|^(?:CreateIndex|ModifyIndex) +|X-Consul-Index: |[Ii]ndex |index=)(?<index>\\d+)',
-  '(?<=ContentHash": ?"|Contenthash: )(?<hash>[0-9a-f]+)',
 ];
 const tokens = new RegExp(patterns.join("|"), "gm");
 const time = /\b\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?( \+0000 UTC|Z)?/g;

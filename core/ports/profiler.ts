@@ -1,0 +1,19 @@
+import type { Json } from "../types/json.ts";
+
+/**
+ * Looks into the running process. Results name functions and types, but hold no values, because
+ * the memory has tokens and keys. Callers run one recording of each kind at a time.
+ */
+export interface Profiler {
+  /** Samples the stack until `end` resolves. The result is a `.cpuprofile` of Chrome's DevTools. */
+  cpu(end: () => Promise<void>): Promise<Json>;
+  /**
+   * Describes the heap under `statistics`, after `end` has resolved. With V8, the result is also a
+   * `.heapprofile` of the objects that were made meanwhile and still live.
+   */
+  heap(end: () => Promise<void>): Promise<Json>;
+  /** Counts the sockets, timers and requests by kind, as far as the runtime knows them. */
+  resources(): Readonly<Record<string, number>>;
+  /** The processor time of the process so far, in milliseconds. */
+  cpuTime(): number;
+}

@@ -1,0 +1,78 @@
+/** `consul debug`: records the state, log, metrics and profiles of an agent into an archive. */
+import { formatDuration } from "../../../core/go/duration.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { utf8 } from "../../../core/types/bytes.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { isObject } from "../../../core/types/json.ts";
+import { type Api, openApi } from "../api/api.ts";
+import { clientFlags } from "../client-flags.ts";
+import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { allTargets, gather } from "../debug/debug.ts";
+import { type DebugFile, writeArchive, writeFolder } from "../debug/output.ts";
+
+const flags = {
+  archive: { kind: "bool", initial: true, help: "Write one .tar.gz. With false, write a directory." },
+  capture: { kind: "list", placeholder: "target", help: `Record only this: ${allTargets.join(", ")}. May be repeated.` },
+  duration: { kind: "duration", initial: 120_000, help: "How long to record." },
+  interval: { kind: "duration", initial: 30_000, help: "The time that each log and profile covers." },
+  output: { kind: "string", initial: "", placeholder: "path", help: "The path, without .tar.gz. Default: consul-debug-SECONDS." },
+  ...clientFlags,
+} as const;
+
+export const command = defineCommand({
+  usage: "consul debug [options]",
+  description: `
+Records an agent's settings, members, log, metrics, and profiles of processor and heap. An interrupt saves what has arrived.
+
+Profiles need enable_debug at the agent. With ACLs, the token needs agent:read, node:read and operator:read instead.`,
+  examples: [
+    { purpose: "Record two minutes for a bug report", line: "consul debug" },
+    { purpose: "Find out what keeps an agent busy", line: "consul debug -capture=pprof -duration=30s -archive=false" },
+  ],
+  flags,
+  run,
+});
+
+/** The folders of intervals are named by seconds. */
+const intervalMin: Millis = 1000;
+const invalid = "==> Capture validation failed";
+
+async function run(call: Call<typeof flags>): Promise<number> {
+  const { context, flags } = call;
+  const { duration, interval } = flags;
+  const [Duration, Interval] = [formatDuration(duration), formatDuration(interval)];
+  if (call.args.length > 0) throw new CommandError("==> debug: Too many arguments provided, expected 0");
+  if (interval < intervalMin) throw new CommandError(`${invalid}: interval must be at least ${formatDuration(intervalMin)}`);
+  if (duration < interval)
+    throw new CommandError(`${invalid}: duration (${Duration}) must be longer than interval (${Interval})`);
+  const targets = flags.capture.length > 0 ? flags.capture : allTargets;
+  const unknown = targets.find((target) => !allTargets.includes(target));
+  if (unknown !== undefined) throw new CommandError(`${invalid}: target not found: ${unknown}`);
+  const path = (flags.output || `consul-debug-${Math.floor(context.clock.wall() / 1000)}`) + (flags.archive ? ".tar.gz" : "");
+  if ((await orFail(invalid, context.host.stat(path))) !== undefined)
+    throw new CommandError(`${invalid}: output ${flags.archive ? "file" : "directory"} already exists: ${path}`);
+  const api = await openApi(call);
+  const version = await agentVersion(api);
+
+  say(context, "==> Starting debugger and capturing static information...");
+  const shown = { "Agent Version": version, Interval, Duration, Output: path, Capture: targets.join(", ") };
+  for (const [name, value] of Object.entries(shown)) say(context, `${name.padStart(18)}: '${value}'`);
+  const cancel = new CancelSource();
+  for (const signal of ["SIGINT", "SIGTERM"] as const) context.host.onSignal(signal, () => cancel.abort(), cancel);
+  async function* files(): AsyncGenerator<DebugFile> {
+    const index = { Version: 1, AgentVersion: version, Interval, Duration, Targets: targets };
+    yield { name: "index.json", content: utf8(JSON.stringify(index, undefined, "\t")) };
+    yield* gather({ context, api, targets, duration, interval, cancel });
+  }
+  const write = flags.archive ? writeArchive : writeFolder;
+  await orFail("Archive creation failed", write(context, path, files())).finally(() => cancel.abort());
+  say(context, `    Saved debug archive: ${path}`);
+  return 0;
+}
+
+async function agentVersion(api: Api): Promise<string> {
+  const self = await orFail(`${invalid}: error querying target agent`, api.getJson("/v1/agent/self"));
+  const version = isObject(self) && isObject(self["Config"]) ? self["Config"]["Version"] : undefined;
+  if (typeof version !== "string") throw new CommandError(`${invalid}: agent response did not contain version key`);
+  return version;
+}

@@ -1,0 +1,37 @@
+/** Writes the files of `consul debug` as they arrive. */
+import { tarEnd, tarHeader, tarPadding } from "../../../core/archive/tar.ts";
+import { type ByteTransform, inPieces, through } from "../../../core/codec/byte-transform.ts";
+import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
+import type { CliContext } from "../context.ts";
+
+export interface DebugFile {
+  /** A relative path. */
+  readonly name: string;
+  readonly content: Bytes;
+}
+
+/** The files tell much about the network. */
+const ownerOnly = 0o600;
+
+export async function writeFolder({ host }: CliContext, folder: string, files: AsyncIterable<DebugFile>): Promise<void> {
+  for await (const { name, content } of files) {
+    const path = `${folder}/${name}`;
+    await host.makeDirectory(path.slice(0, path.lastIndexOf("/")));
+    await host.writeFile(path, content, ownerOnly);
+  }
+}
+
+/** Writes a .tar.gz. */
+export async function writeArchive({ host, clock }: CliContext, path: string, files: AsyncIterable<DebugFile>): Promise<void> {
+  async function* tar(): AsyncGenerator<Bytes> {
+    for await (const { name, content } of files) {
+      yield tarHeader({ name, size: content.length }, clock.wall() / 1000);
+      yield* inPieces(content);
+      yield* inPieces(tarPadding(content.length));
+    }
+    yield tarEnd;
+  }
+  await host.writeFile(path, emptyBytes, ownerOnly);
+  for await (const piece of through(new CompressionStream("gzip") as unknown as ByteTransform, tar()))
+    await host.appendFile(path, piece);
+}
