@@ -38,6 +38,7 @@ describe("defaults", () => {
       devMode: false,
       bootstrap: true,
       dataDir: "/var/x",
+      connect: { ...devConfig.connect, isEnabled: false },
       bindAddr: "0.0.0.0",
       advertiseAddr: "192.0.2.2",
       advertiseAddrWan: "192.0.2.2",

@@ -30,6 +30,11 @@ class Leader {
     const { catalog, acl } = this;
     const connect = { isEnabled: true, caConfig: lifetimes };
     const config = { datacenter: primary ? "dc2" : "dc1", acl, connect, autoEncrypt: {} };
+    const write = async (command: Command) => {
+      const result = catalog.apply(catalog.lastIndex + 1, command);
+      catalog.watches.flush();
+      return result;
+    };
     const options = {
       catalog,
       clock,
@@ -38,7 +43,7 @@ class Leader {
       runtime: { certificates, clock, crypto: createCrypto() },
       logger: { log: () => {} },
       tokens: { get: () => "" },
-      store: { fresh: async () => {}, write: async (command: Command) => catalog.apply(catalog.lastIndex + 1, command) },
+      store: { fresh: async () => {}, write },
       datacenters: { store: () => primary },
     };
     this.authority = new Authority(options as never);
