@@ -11,7 +11,7 @@ const skip = "missing" in found ? found.missing : false;
 if (skip !== false) console.log(`SKIPPED: ${skip}`);
 
 const encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
-const config = { ...aclConfig, encrypt, node_name: "n1" };
+const config = { connect: { enabled: true }, ...aclConfig, encrypt, node_name: "n1" };
 
 async function holds(fetch: Fetch, rows: readonly Row[]): Promise<void> {
   const subject = new Subject(fetch);
