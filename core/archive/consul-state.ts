@@ -21,6 +21,7 @@ import { type ByteSource, ValueReader } from "../codec/value-stream.ts";
 import { decodeAclRecord, isLegacyToken } from "../endpoints/acl-wire.ts";
 import { decodeAutopilot } from "../endpoints/autopilot.ts";
 import { requestedEntry } from "../endpoints/entry-wire.ts";
+import { decodeIntention } from "../endpoints/intention-wire.ts";
 import { indexField, stringMapField } from "../endpoints/wire-values.ts";
 import { decodeCheck, decodeCoordinateEntry, decodeKv, decodeServiceRecord, decodeSession } from "../endpoints/wire-records.ts";
 import type { Crypto } from "../ports/crypto.ts";
@@ -42,6 +43,7 @@ const recordType = {
   tombstone: 5,
   coordinates: 6,
   autopilot: 9,
+  intention: 12,
   index: 16,
   configEntry: 22,
 } as const;
@@ -75,7 +77,6 @@ const missed: ReadonlyMap<number, string> = new Map([
   [7, "prepared queries"],
   [10, "network areas"],
   [11, "legacy ACL bootstrap state"],
-  [12, "intentions"],
 ]);
 
 export interface ConsulStateSurvey {
@@ -185,6 +186,10 @@ function rowsOf(type: number, value: Value): readonly SizedRow[] {
         const record = requestedEntry(new Fields(unpackedArgs(value)));
         return [["configEntries", record, JSON.stringify(record).length]];
       }
+      case recordType.intention: {
+        const row = decodeIntention(new Fields(value));
+        return [["intentions", row, JSON.stringify(row).length]];
+      }
       case recordType.tombstone: {
         const { key, modifyIndex } = decodeKv(new Fields(value));
         return [["tombstones", [key, modifyIndex], rowBytes]];
@@ -252,6 +257,8 @@ function topicOf(key: string): Topic | undefined {
       return topics.configEntries;
     case "service_last_extinction":
       return topics.extinctions;
+    case "connect-intentions":
+      return topics.intentions;
     default:
       return key.startsWith("service.") ? topics.service(key.slice("service.".length)) : aclTopics.get(key);
   }

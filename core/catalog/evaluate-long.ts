@@ -9,6 +9,7 @@ import type { Steps } from "../types/steps.ts";
 import { atLeastOne } from "./at-least-one.ts";
 import { areEntriesLong, configEntries } from "./config-entries.ts";
 import { type Dump, dump, nodeInfo } from "./dumps.ts";
+import { areIntentionsLong, intentionMatch, intentions } from "./evaluate-intentions.ts";
 import { evaluate, keyGroups } from "./evaluate.ts";
 import { isAclListLong, longAclList } from "./evaluate-acl.ts";
 import { checksInState, findNode, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./evaluate-catalog.ts";
@@ -43,6 +44,9 @@ export function isLong(tables: Tables, query: Query): boolean {
       );
     case "changes":
       return areChangesLong(tables, query);
+    case "intentions":
+    case "intentionMatch":
+      return areIntentionsLong(tables, query);
     case "configEntries":
       return areEntriesLong(tables, query);
     case "nodes":
@@ -100,6 +104,10 @@ export function evaluateLong(tables: Tables, query: Query, sight?: Sight): LongE
       return dumping(dump(tables, query, true, sight));
     case "txnRead":
       return readLongTxn(tables, query.ops);
+    case "intentions":
+      return selecting(intentions(tables.frozen(), query, sight));
+    case "intentionMatch":
+      return selecting(intentionMatch(tables.frozen(), query));
     case "nodeServices":
       return selecting(asItem(nodeServices(tables.frozen(), query, sight)));
     case "nodeInfo": {

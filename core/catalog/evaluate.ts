@@ -7,10 +7,10 @@
  */
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
-import { finish } from "../types/steps.ts";
 import { nodeInfo, wholeDump } from "./dumps.ts";
 import { findSession } from "./kv.ts";
-import type { Answers, Evaluation, Query, QueryKind, QueryOf, Selecting, Topic } from "./queries.ts";
+import { finished } from "./plain-table.ts";
+import type { Answers, Evaluation, Query, QueryKind, QueryOf, Topic } from "./queries.ts";
 import type { KvRecord } from "./records.ts";
 import { Refusal } from "./refusal.ts";
 import { atLeastOne } from "./at-least-one.ts";
@@ -104,10 +104,6 @@ function evaluateAny(tables: Tables, query: Query, sight?: Sight): Evaluation<An
 
 function isAclQuery(query: Query): query is AclQuery {
   return query.kind.startsWith("acl");
-}
-
-function finished<Answer>({ answer, ...selecting }: Selecting<Answer>): Evaluation<Answer> {
-  return { ...selecting, answer: finish(answer) };
 }
 
 function session(tables: Tables, id: string, sight?: Sight): Evaluation<Answers["session"]> {

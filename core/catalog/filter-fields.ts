@@ -1,4 +1,5 @@
 /** The selectors that filter expressions can use for each kind of result, under Consul's names. */
+import { type Intention, precedenceOf } from "../connect/intentions.ts";
 import type {
   CheckRecord,
   CheckedInstance,
@@ -194,4 +195,19 @@ export const nodeInfoFields: FieldTable<NodeInfo> = {
   Meta: textMap((info) => info.node.meta),
   Services: records((info) => info.services, serviceFields),
   Checks: records((info) => info.checks, checkFields),
+};
+
+export const intentionFields: FieldTable<Intention> = {
+  ID: text(({ id }) => id),
+  Description: text(({ description }) => description),
+  SourceNS: text(({ source }) => source.namespace),
+  SourceName: text(({ source }) => source.name),
+  DestinationNS: text(({ destination }) => destination.namespace),
+  DestinationName: text(({ destination }) => destination.name),
+  SourceType: text(() => "consul"),
+  Action: text(({ action, permissions }) => (permissions.length > 0 ? "" : action)),
+  DefaultAddr: text(({ defaultAddress }) => defaultAddress),
+  DefaultPort: integer(({ defaultPort }) => defaultPort),
+  Meta: textMap(({ meta }) => meta),
+  Precedence: integer(precedenceOf),
 };

@@ -1,8 +1,9 @@
 /** The common parts of tables that have one topic for all their rows. */
 import type { LogIndex } from "../types/ids.ts";
 import { sameData } from "../types/same.ts";
+import { finish } from "../types/steps.ts";
 import { atLeastOne } from "./at-least-one.ts";
-import type { Evaluation, Topic } from "./queries.ts";
+import type { Evaluation, Selecting, Topic } from "./queries.ts";
 import type { Indexed } from "./records.ts";
 import type { Tables } from "./tables.ts";
 
@@ -19,4 +20,8 @@ export function successorOf<Fields extends object>(
 /** An answer that only `topic` changes. */
 export function underTopic<Answer>(tables: Tables, topic: Topic, answer: Answer): Evaluation<Answer> {
   return { index: atLeastOne(tables.maxIndex(topic)), answer, wakes: [topic], stales: [] };
+}
+
+export function finished<Answer>({ answer, ...selecting }: Selecting<Answer>): Evaluation<Answer> {
+  return { ...selecting, answer: finish(answer) };
 }

@@ -1,6 +1,6 @@
 /** The records, commands and queries of routing.ts. */
 import type { ConfigEntry, EntryKind } from "../connect/config-entries.ts";
-import type { Intention } from "../connect/intentions.ts";
+import type { Ends, Intention, IntentionEnd, Side } from "../connect/intentions.ts";
 import type { ServiceConfig } from "../connect/service-config.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
@@ -42,9 +42,17 @@ export type RoutingCommand =
   | { readonly kind: "preparedQueryDelete"; readonly id: string }
   | ({ readonly kind: "configEntryPut"; readonly entry: ConfigEntry } & EntryTerms)
   | ({ readonly kind: "configEntryDelete"; readonly entryKind: EntryKind; readonly name: string } & EntryTerms)
-  /** "copy" is for replication: it displaces an intention between the same services. */
-  | { readonly kind: "intentionPut"; readonly mode: "create" | "update" | "copy"; readonly intention: Intention }
+  /** Of an intention between the same services, "upsert" keeps the ID. "copy" is for replication. */
+  | { readonly kind: "intentionPut"; readonly mode: "create" | "update" | "upsert" | "copy"; readonly intention: Intention }
   | { readonly kind: "intentionDelete"; readonly id: string }
+  | ({ readonly kind: "intentionDeleteBetween" } & Ends)
+  /** Replaces all intentions to `destination`. `index` is as for an entry. */
+  | {
+      readonly kind: "intentionsReplace";
+      readonly destination: IntentionEnd;
+      readonly intentions: readonly Intention[];
+      readonly index?: LogIndex;
+    }
   | ({ readonly kind: "caCreate" } & EarlyCaFields)
   /** `index` is the ModifyIndex that the record must have. */
   | { readonly kind: "caReplace"; readonly ca: CaFields; readonly index: LogIndex };
@@ -59,7 +67,10 @@ export type RoutingQuery =
   | { readonly kind: "configEntries"; readonly entryKind: EntryKind | ""; readonly filter?: string }
   | { readonly kind: "serviceConfig"; readonly name: string; readonly upstreams: readonly string[] }
   | { readonly kind: "intention"; readonly id: string }
-  | { readonly kind: "intentions" }
+  /** `isForEntries` needs a right to the destination. Consul's servers obey only `filter`. */
+  | { readonly kind: "intentions"; readonly filter?: string; readonly between?: Ends; readonly isForEntries?: boolean }
+  | { readonly kind: "intentionMatch"; readonly side: Side; readonly ends: readonly IntentionEnd[] }
+  | ({ readonly kind: "intentionCheck"; readonly defaultAction: Intention["action"] } & Ends)
   | { readonly kind: "caRoots" };
 
 /** "hidden" stands for a record that the reader may not see. Consul denies such a request. */
@@ -71,6 +82,9 @@ export interface RoutingAnswers {
   readonly serviceConfig: ServiceConfig | "hidden";
   readonly intention: IntentionRecord | "hidden" | undefined;
   readonly intentions: readonly IntentionRecord[];
+  /** For each end, the intentions that apply to it, in order of precedence. */
+  readonly intentionMatch: readonly (readonly IntentionRecord[])[];
+  readonly intentionCheck: boolean;
   /** `activeId` names the root that signs. Both texts are "" while there is none. */
   readonly caRoots: { readonly roots: readonly CaRootRecord[]; readonly activeId: string; readonly trustDomain: string };
 }

@@ -1,5 +1,5 @@
 /** The tables of routing.ts. */
-import type { Intention } from "../connect/intentions.ts";
+import type { Ends } from "../connect/intentions.ts";
 import type { Journal } from "./journal.ts";
 import { type ConfigEntryRecord, type IntentionRecord, isNamed, type PreparedQueryRecord } from "./routing-records.ts";
 import { foldedKey, Table } from "./table.ts";
@@ -17,10 +17,13 @@ export function configEntryTable(journal: Journal) {
 }
 
 export function intentionTable(journal: Journal) {
-  return new Table<IntentionRecord, "id">(journal, intentionKey, { id: ({ id }) => idKey(id) });
+  return new Table<IntentionRecord, "id" | "source">(journal, intentionKey, {
+    id: ({ id }) => idKey(id),
+    source: ({ source }) => foldedKey(source.namespace, source.name),
+  });
 }
 
 /** The intentions of one destination are next to one another. */
-export function intentionKey({ source, destination }: Pick<Intention, "source" | "destination">): string {
+export function intentionKey({ source, destination }: Ends): string {
   return foldedKey(destination.namespace, destination.name, source.namespace, source.name);
 }

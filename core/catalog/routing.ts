@@ -5,11 +5,12 @@
  */
 import { unreachable } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
-import { finish } from "../types/steps.ts";
 import type { Command, CommandResult } from "./commands.ts";
 import { configEntries, configEntry, deleteConfigEntry, putConfigEntry, serviceConfig } from "./config-entries.ts";
 import { caRoots, createCa, replaceCa } from "./connect-ca.ts";
-import { deleteIntention, intention, intentions, putIntention } from "./intentions.ts";
+import { intention, intentionCheck, intentionMatch, intentions } from "./evaluate-intentions.ts";
+import { deleteIntention, findIntention, intentionBetween, putIntention, replaceIntentions } from "./intentions.ts";
+import { finished } from "./plain-table.ts";
 import { deletePreparedQuery, preparedQueries, preparedQuery, putPreparedQuery } from "./prepared-queries.ts";
 import type { Evaluation } from "./queries.ts";
 import type { RoutingAnswers, RoutingCommand, RoutingQuery } from "./routing-records.ts";
@@ -37,7 +38,11 @@ function apply(tables: Tables, index: LogIndex, command: RoutingCommand): Comman
     case "intentionPut":
       return { kind: "stored", id: putIntention(tables, index, command) };
     case "intentionDelete":
-      return { kind: "took", effect: deleteIntention(tables, index, command.id) };
+      return { kind: "took", effect: deleteIntention(tables, index, findIntention(tables, command.id)) };
+    case "intentionDeleteBetween":
+      return { kind: "took", effect: deleteIntention(tables, index, intentionBetween(tables, command)) };
+    case "intentionsReplace":
+      return { kind: "took", effect: replaceIntentions(tables, index, command) };
     case "caCreate":
       return { kind: "took", effect: createCa(tables, index, command) };
     case "caReplace":
@@ -59,16 +64,18 @@ export function evaluateRouting(
       return preparedQueries(tables, sight);
     case "configEntry":
       return configEntry(tables, query, sight);
-    case "configEntries": {
-      const { answer, ...evaluation } = configEntries(tables, query, sight);
-      return { ...evaluation, answer: finish(answer) };
-    }
+    case "configEntries":
+      return finished(configEntries(tables, query, sight));
     case "serviceConfig":
       return serviceConfig(tables, query, sight);
     case "intention":
       return intention(tables, query.id, sight);
     case "intentions":
-      return intentions(tables, sight);
+      return finished(intentions(tables, query, sight));
+    case "intentionMatch":
+      return finished(intentionMatch(tables, query));
+    case "intentionCheck":
+      return intentionCheck(tables, query);
     case "caRoots":
       return caRoots(tables);
     default:
@@ -81,6 +88,8 @@ const globalKinds: ReadonlySet<Command["kind"]> = new Set([
   "configEntryDelete",
   "intentionPut",
   "intentionDelete",
+  "intentionDeleteBetween",
+  "intentionsReplace",
 ]);
 
 /** True if the primary datacenter carries the command out, and the others copy its effect. */

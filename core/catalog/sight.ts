@@ -87,9 +87,10 @@ export class Sight {
     if (row !== undefined) this.#count(row.modifyIndex);
   }
 
-  /** A right to either end is enough. */
-  intention({ source, destination, modifyIndex }: IntentionRecord): boolean {
-    const isShown = this.visibility.shows("intention", source.name) || this.#shows("intention", destination.name);
+  /** A right to either end is enough, but an entry must show all its sources or none. */
+  intention({ source, destination, modifyIndex }: IntentionRecord, isForEntry = false): boolean {
+    const isShown =
+      (!isForEntry && this.visibility.shows("intention", source.name)) || this.#shows("intention", destination.name);
     return isShown && this.#count(modifyIndex);
   }
 

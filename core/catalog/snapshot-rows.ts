@@ -9,6 +9,7 @@
  */
 import { isStoredEntry } from "../connect/entry-rules.ts";
 import { configurationFault } from "../connect/ca-settings.ts";
+import { areStoredPermissions } from "../connect/intention-permissions.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { conflictOf } from "./acl.ts";
 import type { AclRow } from "./acl-records.ts";
@@ -151,6 +152,10 @@ const intention: Shape = {
   source: intentionEnd,
   destination: intentionEnd,
   action: oneOf("allow", "deny"),
+  permissions: areStoredPermissions,
+  defaultAddress: text,
+  defaultPort: Number.isSafeInteger,
+  hash: text,
   meta: mapOf(text),
   created: time,
   updated: time,

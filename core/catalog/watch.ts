@@ -37,6 +37,8 @@ export const topics = {
   /** The config entries of all kinds that have this name. It has no index. */
   entriesOf: (name: string): Topic => `entries:${name.toLowerCase()}`,
   intentions: "intentions",
+  /** Has no index. The name keeps its case. */
+  intentionsTo: (name: string): Topic => `intentions:${name}`,
   acl: (table: AclTable): Topic => `acl:${table}`,
   /** Its index is the reset index of the ACLs' bootstrap. */
   aclBootstrap: "acl-bootstrap",

@@ -15,6 +15,8 @@ export interface AclConfig {
   /** Holds the policies, the roles and the global tokens. The agent's own unless one is named. */
   readonly primaryDatacenter: string;
   readonly defaultPolicy: "allow" | "deny";
+  /** `default_intention_policy`, which also holds without ACLs. */
+  readonly intentionPolicy: "allow" | "deny" | "";
   /** Decides while the servers that know a token cannot be reached. */
   readonly downPolicy: "allow" | "deny" | "extend-cache" | "async-cache";
   /** How long an agent relies on a record that it had to ask for. */
@@ -42,9 +44,14 @@ export function keepsTokens(config: Placed): boolean {
   return isPrimary(config) || config.acl.replicatesTokens;
 }
 
+/** Decides about a connection to which no intention applies. */
+export function defaultIntentionAction({ intentionPolicy, isEnabled, defaultPolicy }: AclConfig): "allow" | "deny" {
+  return intentionPolicy || (isEnabled ? defaultPolicy : "allow");
+}
+
 const roleTtlDefault: Millis = 30_000;
 
-/** validate.ts refuses other words for the two policies. */
+/** validate.ts refuses other words for the policies. */
 export function aclOf(values: Values): AclConfig {
   const first = (...keys: readonly string[]): string => keys.map((key) => values.text(key)).find((text) => text !== "") ?? "";
   const ttl = (key: string, missing: Millis): Millis => (values.text(key) === "" ? missing : values.millis(key));
@@ -52,6 +59,7 @@ export function aclOf(values: Values): AclConfig {
     isEnabled: values.flag("acl.enabled", values.text("acl_datacenter") !== ""),
     primaryDatacenter: first("primary_datacenter", "acl_datacenter", "datacenter").toLowerCase(),
     defaultPolicy: first("acl.default_policy", "acl_default_policy") as AclConfig["defaultPolicy"],
+    intentionPolicy: values.text("default_intention_policy") as AclConfig["intentionPolicy"],
     downPolicy: first("acl.down_policy", "acl_down_policy") as AclConfig["downPolicy"],
     tokenTtl: ttl("acl.token_ttl", values.millis("acl_ttl")),
     policyTtl: values.millis("acl.policy_ttl"),

@@ -386,7 +386,7 @@ const laterRows: readonly Row[] = [
   ["cloud.auth_url", "string", "", "no", "idle"],
   ["cloud.scada_address", "string", "", "no", "idle"],
   ["connect.enable_serverless_plugin", "bool", false, "no", "idle"],
-  ["default_intention_policy", "string", "", "no", "idle"],
+  ["default_intention_policy", "string", "", "no", "built"],
   // This agent takes every key that Consul 1.8 takes, so there is nothing to disable.
   ["disable_kv_key_validation", "bool", false, "no", "idle"],
   ["dns_config.recursor_strategy", "string", "sequential", "yes", "built"],

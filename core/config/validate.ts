@@ -97,6 +97,8 @@ function checkAtStart(role: "server" | "client", settings: Settings): void {
   refuseUnless(protocol <= protocolMax, `${failed}Protocol version '${protocol}' too high. ${range}`);
   const defaultPolicy = (settings.get("acl.default_policy") ?? settings.get("acl_default_policy")) as string;
   refuseUnless(["allow", "deny"].includes(defaultPolicy), `${failed}Unsupported default ACL policy: ${defaultPolicy}`);
+  const intentionPolicy = (settings.get("default_intention_policy") ?? "") as string;
+  refuseUnless(["", "allow", "deny"].includes(intentionPolicy), 'default_intention_policy must be "allow" or "deny"');
   const downPolicy = (settings.get("acl.down_policy") ?? settings.get("acl_down_policy")) as string;
   refuseUnless(
     ["allow", "deny", "extend-cache", "async-cache"].includes(downPolicy),

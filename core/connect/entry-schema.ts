@@ -89,6 +89,36 @@ export const entryShapes: Readonly<Record<EntryKind, StructShape>> = {
   "terminating-gateway": struct({ ...head, Services: shown(list(linkedService)), ...meta }),
 };
 
+const headerRule = struct({
+  Name: text,
+  Present: flag,
+  Exact: text,
+  Prefix: text,
+  Suffix: text,
+  Contains: text,
+  Regex: text,
+  Invert: flag,
+  IgnoreCase: flag,
+});
+const requestRule = struct({ PathExact: text, PathPrefix: text, PathRegex: text, Header: list(headerRule), Methods: list(text) });
+export const permissionsShape = struct({ Permissions: list(struct({ Action: text, HTTP: requestRule })) });
+const intentionSource = struct({
+  Name: text,
+  Namespace: text,
+  Action: text,
+  ...permissionsShape.fields,
+  Precedence: count,
+  Type: text,
+  Description: text,
+  LegacyMeta: map(text),
+  LegacyID: text,
+  LegacyCreateTime: text,
+  LegacyUpdateTime: text,
+});
+
+/** This kind is a view of another table: see service-intentions.ts. */
+export const serviceIntentionsShape = struct({ ...head, Sources: list(intentionSource), ...meta });
+
 /** The fields that entries of all kinds have. */
 export const commonShape = struct({ ...head, ...meta });
 

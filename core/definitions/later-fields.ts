@@ -9,11 +9,12 @@
 import type { LaterFields } from "../go/json-decode.ts";
 
 const notBuilt = (feature: string): string => `${feature} are not supported by this agent`;
+const partition = { neutral: "default", refusal: "Partitions are a Consul Enterprise feature" };
 
 /** In every body. There is one namespace and one partition, which are both called "default". */
 export const tenancy: LaterFields = {
   Namespace: { neutral: "default" },
-  Partition: { neutral: "default", refusal: "Partitions are a Consul Enterprise feature" },
+  Partition: partition,
 };
 
 export const laterNode: LaterFields = {
@@ -38,6 +39,14 @@ export const laterRegistration: LaterFields = {
   WriteRequest: { informs: true },
 };
 
+export const laterIntention: LaterFields = {
+  SourcePartition: partition,
+  DestinationPartition: partition,
+  SourcePeer: { refusal: notBuilt("Cluster peerings") },
+  SourceSamenessGroup: { refusal: "Sameness groups are a Consul Enterprise feature" },
+  JWT: { refusal: notBuilt("Intentions that demand a JWT") },
+};
+
 export const laterProxy: LaterFields = {
   AccessLogs: { refusal: notBuilt("Access logs of proxies") },
   EnvoyExtensions: { refusal: notBuilt("Extensions of Envoy") },
@@ -49,7 +58,7 @@ export const laterProxy: LaterFields = {
 
 export const laterUpstream: LaterFields = {
   CentrallyConfigured: { informs: true },
-  DestinationPartition: { neutral: "default", refusal: "Partitions are a Consul Enterprise feature" },
+  DestinationPartition: partition,
   DestinationPeer: { refusal: notBuilt("Cluster peerings") },
   DestinationPort: { refusal: notBuilt("Upstreams with named ports") },
   LocalBindSocketMode: { refusal: notBuilt("Upstreams behind Unix sockets") },

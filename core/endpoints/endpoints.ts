@@ -39,6 +39,7 @@ import { caHandlers, type ServedCa } from "./connect-ca.ts";
 import { type CoordinateServer, coordinateHandlers } from "./coordinate.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
 import { healthHandlers } from "./health.ts";
+import { intentionHandlers } from "./intention.ts";
 import { type InternalServer, internalHandlers } from "./internal.ts";
 import { inviteHandlers, type Redeemer } from "./invites.ts";
 import { keyringHandlers } from "./keyring.ts";
@@ -89,6 +90,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...sessionHandlers(options),
     ...txnHandlers(options),
     ...coordinateHandlers({ ...options, coordinates }),
+    ...intentionHandlers(options),
     ...internalHandlers(options),
     ...operatorHandlers(cluster),
     ...readHandlers(options, usage, changes, kvHistory),

@@ -8,6 +8,7 @@ import { changes, kvHistory } from "./changes.ts";
 import { configEntries, configEntry, deleteEntryCall, putEntryCall, serviceConfig } from "./config-entry.ts";
 import { coordinate, coordinateCall, coordinates } from "./coordinate.ts";
 import { checkedInstances, checksInState, checksSince, nodeChecks, serviceChecks } from "./health.ts";
+import { intentionCall, intentionReadMethods } from "./intention.ts";
 import { nodeDump, nodeInfo, serviceDump } from "./internal.ts";
 import { kvCall, kvGet, kvKeys, kvList } from "./kvs.ts";
 import type { Call } from "./method.ts";
@@ -16,14 +17,7 @@ import { createSessionCall, destroySessionCall, nodeSessions, session, sessions 
 import { txnCall, txnRead } from "./txn.ts";
 import { usage } from "./usage.ts";
 
-type OnlyAtServers =
-  | "preparedQuery"
-  | "preparedQueries"
-  | "aclGrants"
-  | "aclExpiring"
-  | "intention"
-  | "intentions"
-  | "aclResetIndex";
+type OnlyAtServers = "preparedQuery" | "preparedQueries" | "aclGrants" | "aclExpiring" | "aclResetIndex";
 
 /**
  * The query `byAddress` is missing, because it takes two calls: `nodes` and `instancesByAddress`.
@@ -50,6 +44,7 @@ export const readMethods: {
   checksSince,
   checkedInstances,
   nodeInfo,
+  ...intentionReadMethods,
   nodeDump,
   serviceDump,
   session,
@@ -82,6 +77,11 @@ export function callsFor(command: Command): readonly Call<CommandResult>[] {
       return [putEntryCall(command)];
     case "configEntryDelete":
       return [deleteEntryCall(command)];
+    case "intentionPut":
+    case "intentionDelete":
+    case "intentionDeleteBetween":
+    case "intentionsReplace":
+      return [intentionCall(command)];
     case "kv":
       return [kvCall(command.op)];
     case "sessionCreate":

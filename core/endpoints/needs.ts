@@ -29,6 +29,7 @@ const table: Readonly<Record<string, Needs>> = {
   Coordinate: "store",
   "Coordinate.ListDatacenters": "open",
   Health: "store",
+  Intention: "store",
   "Internal.Changes": "store",
   "Internal.EventFire": (args) => permissionsTo.fire(args.text("Name")),
   "Internal.KeyringOperation": (args) => permissionsTo.useKeyring(args.text("Operation")),

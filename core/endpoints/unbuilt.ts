@@ -16,11 +16,6 @@ const unbuilt = [
   "FederationState.Get",
   "FederationState.List",
   "FederationState.ListMeshGateways",
-  "Intention.Apply",
-  "Intention.Check",
-  "Intention.Get",
-  "Intention.Match",
-  "Intention.Test",
   "Internal.EventFire",
   "Internal.GatewayServiceDump",
   "Internal.KeyringOperation",
@@ -38,7 +33,6 @@ export function unbuiltHandlers(served: Served): readonly NamedHandler[] {
   return [
     ...refusals,
     ["PreparedQuery.List", emptyList(served, { Queries: null })],
-    ["Intention.List", emptyList(served, { Intentions: [] })],
     ["Catalog.GatewayServices", emptyList(served, { Services: null })],
   ];
 }

@@ -33,6 +33,13 @@ export function* filtered<Item>(items: readonly Item[], matches: (item: Item) =>
   return found;
 }
 
+/** Keeps the items of a long answer, in which undefined asks for a pause. */
+export function* collected<Item>(items: Iterable<Item | undefined>): Steps<Item[]> {
+  const all: Item[] = [];
+  for (const item of items) if (item === undefined || all.push(item) % rowsBetweenPauses === 0) yield;
+  return all;
+}
+
 /** Items that are sorted before the first pause. */
 const sortedAtOnceMax = 1024;
 /** Items that are merged between two pauses. */

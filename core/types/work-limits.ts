@@ -21,6 +21,9 @@ export const shortBytesMax = 1024 * 1024;
 /** An answer with the changes after a cursor ends at this size. A slow reader holds on to it. */
 export const changesPageBytes = 4 * 1024 * 1024;
 
+/** The names in one match of intentions. */
+export const matchedNamesMax = 64;
+
 /** Room for trees of keys. `bytes` counts all values together. */
 export interface TreeLimits {
   readonly rows: number;
@@ -87,6 +90,9 @@ export const appliedTreesMax: TreeLimits = { rows: shortRowsMax, bytes: 8 * 1024
 export const effectsPerTxnMax = 5000;
 /** Checks in one registration. */
 export const checksPerEntryMax = 1000;
+/** The intentions of one destination, which one entry replaces. */
+export const intentionsPerDestinationMax = 1000;
+export const intentionsBytesMax = 512 * 1024;
 /** Locks of a session that are released with one entry. */
 export const locksPerEntryMax = 500;
 /** Rows that are deleted with one entry, where a node or check has many. */

@@ -7,7 +7,7 @@ import type { QueryKind } from "../../core/catalog/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { Blocking, Consistency, ReadMeta, Shared, SharedRead } from "../../core/api/store.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import type { Steps } from "../../core/types/steps.ts";
+import { finish, type Steps } from "../../core/types/steps.ts";
 import type { HttpReply } from "./extension.ts";
 import type { SharedBody } from "./gzip.ts";
 import { type JsonList, jsonObjectPieces, type JsonParts, jsonPieces } from "../../core/go/json-write.ts";
@@ -108,6 +108,16 @@ export function* renderedObject<Item>(
     yield;
   }
   return rendered(200, yield* joined(pieces), meta(), consistency);
+}
+
+export type RenderLong<Item> = (items: Iterable<Item | undefined>, meta: () => ReadMeta, pretty: boolean) => Steps<RenderedBody>;
+
+/** Renders short answers with the same steps as long ones. */
+export function renderers<Item>(renderLong: RenderLong<Item>) {
+  return {
+    renderLong,
+    render: (items: readonly Item[], meta: ReadMeta, pretty: boolean) => finish(renderLong(items, () => meta, pretty)),
+  };
 }
 
 /** The JSON of a list of any length. */

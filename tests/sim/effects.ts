@@ -12,6 +12,7 @@ import { restoreChunkBytesMax } from "../../core/catalog/restoring.ts";
 import { txnOpsMax } from "../../core/catalog/txn.ts";
 import { encodeCommand, StateMachine } from "../../core/agent/server/state-machine.ts";
 import { StoreMetrics } from "../../core/agent/server/store-metrics.ts";
+import { endOf } from "../../core/connect/intentions.ts";
 import { entryCommand } from "../../core/raft/messages.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
@@ -137,6 +138,12 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   configEntryPut: () => [[putDefaults("web")]],
   configEntryDelete: () => [[putDefaults("web"), { kind: "configEntryDelete", entryKind: "service-defaults", name: "web" }]],
   intentionPut: () => [[putIntention("i", "web => db")]],
+  intentionDeleteBetween: () => [
+    [putIntention("i", "web => db"), { kind: "intentionDeleteBetween", source: endOf("web"), destination: endOf("db") }],
+  ],
+  intentionsReplace: () => [
+    [putIntention("i", "web => db"), { kind: "intentionsReplace", destination: endOf("db"), intentions: [] }],
+  ],
   intentionDelete: () => [[putIntention("i", "web => db"), { kind: "intentionDelete", id: "i" }]],
   caCreate: () => [[{ kind: "caCreate", ...ca }]],
   caReplace: () => [

@@ -15,7 +15,16 @@ export function putDefaults(service: string): RoutingCommandOf<"configEntryPut">
 /** `ends` is "source => destination". */
 export function putIntention(id: string, ends: string): RoutingCommandOf<"intentionPut"> {
   const end = (at: number) => ({ namespace: "default", name: ends.split(" => ")[at] ?? "" });
-  const rest = { description: "", meta: {}, created: 0, updated: 0 };
+  const rest = {
+    description: "",
+    meta: {},
+    permissions: [],
+    defaultAddress: "",
+    defaultPort: 0,
+    hash: "",
+    created: 0,
+    updated: 0,
+  };
   return {
     kind: "intentionPut",
     mode: "create",

@@ -89,10 +89,13 @@ function needsOfRouting(command: RoutingCommand, rows: Rows): readonly Need[] | 
     case "intentionPut": {
       const { intention, mode } = command;
       if (mode === "copy") throw onlyForServers("copying an intention");
-      const replaced = mode === "create" ? [] : onIntention(intention.id, rows);
+      const replaced = mode === "update" ? onIntention(intention.id, rows) : [];
       if (replaced === undefined) return { kind: "rejected", message: nonExistent("intention", intention.id) };
       return [toWrite("intention", intention.destination.name), ...replaced];
     }
+    case "intentionDeleteBetween":
+    case "intentionsReplace":
+      return [toWrite("intention", command.destination.name)];
     case "intentionDelete":
       return onIntention(command.id, rows) ?? { kind: "took", effect: false };
     case "caCreate":

@@ -169,6 +169,7 @@ export class GuardedStore implements StoreApi {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       if (terms.demands === "server") throw onlyForServers(query.kind);
       if (terms.demands !== undefined) this.#options.acl.demand(caller, terms.demands);
+      for (const permission of terms.demandsEach ?? []) this.#options.acl.demand(caller, permission);
       const made = await answer(caller, this.#viewFor(caller, terms), attempt === 0);
       const rights = caller.access.id;
       caller = this.#resolver.resolveNow(secret, "stale") ?? (await this.#resolver.resolve(secret, cancel, "stale"));

@@ -11,6 +11,8 @@ export interface Terms {
   readonly lacksDepartures?: true;
   /** The query is denied without this permission. No token has "server". */
   readonly demands?: Permission | "server";
+  /** Replaces `demands` in a query about several names. */
+  readonly demandsEach?: readonly Permission[];
   /** The answer is narrowed unless the reader may read all of these. "secret" always narrows. */
   readonly rows: readonly (Subject | "secret")[];
   /** All keys of the answer begin with this. */
@@ -107,6 +109,10 @@ function termsOfRouting(query: RoutingQuery): Terms {
     case "intention":
     case "intentions":
       return { rows: ["intention"] };
+    case "intentionMatch":
+      return { demandsEach: query.ends.map(({ name }) => ({ resource: "intention", action: "read", name })), rows: none };
+    case "intentionCheck":
+      return { demands: { resource: "service", action: "read", name: query.destination.name }, rows: none };
     case "caRoots":
       return { rows: none };
     default:
@@ -119,7 +125,8 @@ function listing(prefix: string, demandsKeyList: boolean): Terms {
   return demandsKeyList ? { ...terms, demands: { resource: "key", action: "list", name: prefix } } : terms;
 }
 
-export function mayAsk(access: Access, { demands }: Terms): boolean {
+export function mayAsk(access: Access, { demands, demandsEach }: Terms): boolean {
+  if (demandsEach !== undefined) return demandsEach.every((permission) => access.decide(permission).isAllowed);
   return demands === undefined || (demands !== "server" && access.allows(demands.resource, demands.action, demands.name));
 }
 

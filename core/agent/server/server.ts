@@ -43,6 +43,7 @@ import { Autopilot } from "../leader/autopilot.ts";
 import { configEntryDuty } from "../leader/config-entries.ts";
 import { CaDuties } from "../leader/ca.ts";
 import { HealthWatch } from "../leader/health.ts";
+import { intentionDuty } from "../leader/intentions.ts";
 import { type Duty, LeaderDuties } from "../leader/leader.ts";
 import { Sessions } from "../leader/sessions.ts";
 import { KeyringOperations } from "../members/keyring.ts";
@@ -334,7 +335,12 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const replication = new AclReplicator({ ...given, catalog, group, store, datacenters });
   const aclDuties = new AclDuties({ ...given, catalog, group, replication });
   const caDuties = new CaDuties({ ...given, catalog, authority, datacenters });
-  const features: readonly Duty[] = [aclDuties, caDuties, configEntryDuty({ ...given, group, store, datacenters })];
+  const features: readonly Duty[] = [
+    aclDuties,
+    intentionDuty({ ...given, group, store, datacenters }),
+    caDuties,
+    configEntryDuty({ ...given, group, store, datacenters }),
+  ];
   const duties = new LeaderDuties({ ...given, features, catalog, group, members, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 

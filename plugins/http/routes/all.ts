@@ -5,6 +5,7 @@ import type { Route } from "../extension.ts";
 import { aclRoutes } from "./acl.ts";
 import { aclExplainRoutes } from "./acl-explain.ts";
 import { aclTemplateRoutes } from "./acl-templates.ts";
+import { authorizeRoutes } from "./agent-authorize.ts";
 import { agentControlRoutes } from "./agent-control.ts";
 import { agentHealthRoutes } from "./agent-health.ts";
 import { agentLocalRoutes } from "./agent-local.ts";
@@ -18,12 +19,14 @@ import { coordinateRoutes } from "./coordinate.ts";
 import { eventRoutes } from "./event.ts";
 import { debugRoutes } from "./debug.ts";
 import { healthRoutes } from "./health.ts";
+import { intentionRoutes } from "./intentions.ts";
 import { internalUiRoutes } from "./internal-ui.ts";
 import { inviteRoutes } from "./invites.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
 import { operatorRoutes } from "./operator.ts";
 import { repairRoutes } from "./repair.ts";
+import { serviceIntentionsView } from "./service-intentions.ts";
 import { sessionRoutes } from "./session.ts";
 import { sinceRoutes } from "./since.ts";
 import { snapshotRoutes } from "./snapshot.ts";
@@ -42,14 +45,16 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...needing("inside", agentHealthRoutes(context)),
     ...needing("inside", agentLocalRoutes(context)),
     ...needing("inside", agentRegisterRoutes(context)),
+    ...needing("inside", authorizeRoutes(context)),
     ...needing("inside", autopilotRoutes(context)),
     ...needing("store", catalogRoutes(context)),
     ...needing("store", changesRoutes(context)),
-    ...needing("store", configRoutes(context)),
+    ...needing("store", configRoutes(context, new Map([serviceIntentionsView(context)]))),
     ...connectCaRoutes(context),
     ...needing("store", coordinateRoutes(context)),
     ...needing("inside", eventRoutes(context)),
     ...needing("store", healthRoutes(context)),
+    ...needing("store", intentionRoutes(context)),
     ...needing("store", internalUiRoutes(context)),
     ...needing("inside", inviteRoutes(context)),
     ...needing("inside", keyringRoutes(context)),

@@ -39,7 +39,7 @@ const laterKinds: ReadonlySet<string> = new Set(
 );
 
 /** `views` has the kinds that are kept in another table. */
-export function configRoutes(context: ApiContext, views: ReadonlyMap<string, EntryView> = new Map()): readonly Route[] {
+export function configRoutes(context: ApiContext, views: ReadonlyMap<string, EntryView>): readonly Route[] {
   const viewOf = (kind: string, code: "bad-request" | "rejected"): EntryView => {
     const view = isEntryKind(kind) ? storedView(context, kind) : views.get(kind);
     if (view === undefined) throw new AgentError(code, { message: `invalid config entry kind: ${kind}` });
@@ -131,7 +131,8 @@ function list(context: ApiContext, request: HttpRequest, entryKind: EntryKind | 
   });
 }
 
-function reading({ agent }: ApiContext, request: HttpRequest) {
+/** The options of a shared read that has no header about its consistency. */
+export function reading({ agent }: ApiContext, request: HttpRequest) {
   return { parameters: readParameters(request, agent), showConsistency: false, errorsCarryIndex: false };
 }
 

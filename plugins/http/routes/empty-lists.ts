@@ -12,17 +12,11 @@ import { readParameters, refuseNamespace } from "../query.ts";
 import { jsonBody } from "../reply.ts";
 import { rendered } from "../shared.ts";
 
-const emptyLists = [
-  "/v1/connect/intentions",
-  "/v1/exported-services",
-  "/v1/imported-services",
-  "/v1/peerings",
-  "/v1/query",
-] as const;
+const emptyLists = ["/v1/exported-services", "/v1/imported-services", "/v1/peerings", "/v1/query"] as const;
 
 /** `elsewhere` answers the other methods of the same paths. */
 export function emptyListRoutes(context: ApiContext, elsewhere: (request: HttpRequest) => HttpReply): readonly Route[] {
-  const writable: ReadonlySet<string> = new Set(["/v1/connect/intentions", "/v1/query"]);
+  const writable: ReadonlySet<string> = new Set(["/v1/query"]);
   return [
     ...emptyLists.map(
       (path): Route => ({

@@ -2,15 +2,14 @@
 import type { CheckedInstance } from "../../../core/catalog/records.ts";
 import { jsonArray, jsonInOrder, type JsonParts } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import type { ReadMeta } from "../../../core/api/store.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
-import { finish, type Steps } from "../../../core/types/steps.ts";
+import type { Steps } from "../../../core/types/steps.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { type ReadParameters, readParameters, refuseNamespace } from "../query.ts";
 import { jsonBody, Refusal } from "../reply.ts";
 import { nodeInfoJson, nodeInfoParts } from "../shapes.ts";
-import { rendered, type RenderedBody, renderedList, renderedObject, withoutIndex } from "../shared.ts";
+import { rendered, renderedList, renderedObject, withoutIndex, type RenderLong, renderers } from "../shared.ts";
 import { catalogOverview } from "./catalog-overview.ts";
 import { requiredName } from "./selection.ts";
 import { type Summary, summaries, summaryFields } from "./service-summary.ts";
@@ -100,16 +99,6 @@ function topology(context: ApiContext, request: HttpRequest, parameters: ReadPar
     parameters,
     ...renderers(asObject<CheckedInstance>((found) => serviceTopology(found, { name, datacenter }))),
   });
-}
-
-type RenderLong<Item> = (items: Iterable<Item | undefined>, meta: () => ReadMeta, pretty: boolean) => Steps<RenderedBody>;
-
-/** Renders short answers with the same steps as long ones. */
-function renderers<Item>(renderLong: RenderLong<Item>) {
-  return {
-    renderLong,
-    render: (items: readonly Item[], meta: ReadMeta, pretty: boolean) => finish(renderLong(items, () => meta, pretty)),
-  };
 }
 
 function asObject<Item>(sumUp: (items: Iterable<Item | undefined>) => Steps<JsonParts>): RenderLong<Item> {

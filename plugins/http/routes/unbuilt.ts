@@ -20,11 +20,7 @@ const connectRoutes: readonly (readonly [string, ...Method[]])[] = [
 ];
 
 const refusedRoutes: readonly (readonly [string, ...Method[]])[] = [
-  ["/v1/agent/connect/authorize", "POST"],
   ["/v1/catalog/gateway-services/", "GET"],
-  ["/v1/connect/intentions/match", "GET"],
-  ["/v1/connect/intentions/check", "GET"],
-  ["/v1/connect/intentions/", "GET", "PUT", "DELETE"],
   ["/v1/internal/federation-states", "GET"],
   ["/v1/internal/federation-states/mesh-gateways", "GET"],
   ["/v1/internal/federation-state/", "GET"],

@@ -117,7 +117,7 @@ describe("what a server refuses, in Consul's words", () => {
 
   it("what is not built is refused by name", async () => {
     const served = await servedCatalog();
-    for (const method of ["Intention.Apply", "PreparedQuery.Apply", "Internal.EventFire"])
+    for (const method of ["PreparedQuery.Apply", "Internal.EventFire"])
       await assert.rejects(ask(served, method, dc), { message: `${method} is not supported by this server` });
   });
 });

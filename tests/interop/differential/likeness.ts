@@ -24,7 +24,7 @@ const patterns = [
   '(?<=(?:CreateIndex|ModifyIndex|"Index)": ?|^(?:CreateIndex|ModifyIndex) +|X-Consul-Index: |[Ii]ndex |index=)(?<index>\\d+)',
 ];
 const tokens = new RegExp(patterns.join("|"), "gm");
-const time = /\b\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?( \+0000 UTC|Z)?/g;
+const time = /\b\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?( \+0000 UTC|Z)?|\w+day, \d\d-\w{3}-\d\d [\d:]{8}/g;
 
 function tokenise(text: string, ports: Ports): { text: string; tokens: Token[] } {
   const found: Token[] = [];

@@ -1,4 +1,5 @@
-import { type CopiedList, tableCopy } from "../../../../core/agent/leader/table-copy.ts";
+import { copiedIntentions } from "../../../../core/agent/leader/intentions.ts";
+import { tableCopy } from "../../../../core/agent/leader/table-copy.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command } from "../../../../core/catalog/commands.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
@@ -65,14 +66,6 @@ describe("a secondary datacenter", () => {
   it("copies only the difference, and nothing from a narrowed list", async () => {
     const [primary, secondary] = [filled(), filled()];
     primary.apply({ kind: "intentionDelete", id: "b" }, putIntention("c", "api => db"));
-    const list: CopiedList<"intentions"> = {
-      query: { kind: "intentions" },
-      keyOf: ({ id }) => id,
-      commandsFor: ({ changed, gone }) => [
-        ...changed.map((intention): Command => ({ kind: "intentionPut", mode: "copy", intention })),
-        ...gone.map(({ id }): Command => ({ kind: "intentionDelete", id })),
-      ],
-    };
     const parts = {
       clock: secondary.clock,
       store: secondary.store,
@@ -80,7 +73,7 @@ describe("a secondary datacenter", () => {
       datacenters: { store: () => primary.guard },
     };
     const round = (token: string) =>
-      tableCopy(parts, list, { ...as(token), datacenter: "", cancel: new CancelSource() }).update();
+      tableCopy(parts, copiedIntentions, { ...as(token), datacenter: "", cancel: new CancelSource() }).update();
     const before = secondary.catalog.lastIndex;
     await assert.rejects(round("t"), /replication token/);
     await round("all");

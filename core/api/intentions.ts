@@ -1,0 +1,82 @@
+/** Turns requests about intentions into commands, for the HTTP API and the server port alike. */
+import type { RoutingCommandOf } from "../catalog/routing-records.ts";
+import { idLookupFault } from "../catalog/uuid.ts";
+import { type IntentionDraft, intentionOf } from "../connect/intention-rules.ts";
+import type { Intention } from "../connect/intentions.ts";
+import type { DestinationDraft } from "../connect/service-intentions.ts";
+import { goQuote } from "../go/text.ts";
+import type { Clock, Crypto } from "../ports/mod.ts";
+import { Turns } from "../time/turns.ts";
+import { AgentError, messageOf } from "../types/errors.ts";
+import type { LogIndex } from "../types/ids.ts";
+
+/** The sources of IDs and times. */
+export interface Stamping {
+  readonly clock: Clock;
+  readonly crypto: Crypto;
+}
+
+/** Real agents compare the whole text. */
+export const intentionNotFound = "Intention not found";
+
+/** Throws `rejected`, as all functions here do. */
+export function intentionPut(
+  { clock, crypto }: Stamping,
+  mode: "create" | "update" | "upsert",
+  draft: IntentionDraft,
+): RoutingCommandOf<"intentionPut"> {
+  if (mode === "create" && draft.id !== "") throw rejected("ID must be empty when creating a new intention");
+  if (mode === "update") checkId(draft.id);
+  if (mode !== "upsert" && draft.permissions.length > 0)
+    throw rejected("Permissions must not be set when using the legacy APIs. Use /v1/connect/intentions/exact");
+  const intention = intentionOf(mode === "upsert" ? { ...draft, id: "" } : draft, crypto, clock.wall());
+  return { kind: "intentionPut", mode, intention };
+}
+
+export function intentionDelete(id: string): RoutingCommandOf<"intentionDelete"> {
+  checkId(id);
+  return { kind: "intentionDelete", id };
+}
+
+/** The error for a deletion that found nothing. */
+export function notDeleted(id: string): AgentError {
+  return rejected(`Cannot delete non-existent intention: '${id}'`);
+}
+
+/** `index` is the ModifyIndex that the entry must have. */
+export async function intentionsReplace(
+  { clock, crypto }: Stamping,
+  { destination, drafts }: DestinationDraft,
+  index: LogIndex | undefined,
+): Promise<RoutingCommandOf<"intentionsReplace">> {
+  const turns = new Turns(clock);
+  const intentions: Intention[] = [];
+  for (const draft of drafts) {
+    try {
+      intentions.push(intentionOf({ ...draft, id: "", destination }, crypto, clock.wall()));
+    } catch (error) {
+      throw rejected(`Sources[${intentions.length}]: ${messageOf(error)}`);
+    }
+    if (turns.over) await turns.next();
+  }
+  return { kind: "intentionsReplace", destination, intentions, ...(index !== undefined && { index }) };
+}
+
+export function checkSourceType(type: string): void {
+  if (type !== "consul") throw rejected(`unsupported SourceType: ${goQuote(type)}`);
+}
+
+/** Consul's text if `id` is no UUID. */
+export function intentionIdFault(id: string): string | undefined {
+  const fault = idLookupFault(id);
+  return fault && `failed intention lookup: index error: ${fault}`;
+}
+
+function checkId(id: string): void {
+  const fault = intentionIdFault(id);
+  if (fault !== undefined) throw rejected(`Intention lookup failed: ${fault}`);
+}
+
+function rejected(message: string): AgentError {
+  return new AgentError("rejected", { message });
+}

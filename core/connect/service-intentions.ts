@@ -1,0 +1,79 @@
+/** The config entry `service-intentions`: a view of all intentions that have one destination. */
+import { AgentError } from "../types/errors.ts";
+import { type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
+import { sameData } from "../types/same.ts";
+import { intentionsBytesMax, intentionsPerDestinationMax } from "../types/work-limits.ts";
+import { decodeStruct } from "./entry-decode.ts";
+import { serviceIntentionsShape } from "./entry-schema.ts";
+import type { IntentionDraft } from "./intention-rules.ts";
+import { endOf, type Intention, type IntentionEnd, precedenceOf } from "./intentions.ts";
+
+export const intentionsKind = "service-intentions";
+
+type Source = Partial<
+  Record<"Name" | "Namespace" | "Action" | "Type" | "Description", string> & { Permissions: JsonObject[]; LegacyMeta: StringMap }
+>;
+type Entry = Partial<{ Name: string; Meta: StringMap; Sources: readonly Source[] }>;
+
+export interface DestinationDraft {
+  readonly destination: IntentionEnd;
+  readonly drafts: readonly IntentionDraft[];
+}
+
+/** Each intention gets the entry's Meta. Throws `bad-request` or `rejected`. */
+export function decodeServiceIntentions(json: Json): DestinationDraft {
+  const { Name = "", Meta = {}, Sources = [] } = decodeStruct(serviceIntentionsShape, json, "user") as Entry;
+  if (Name === "") throw invalid("Name is required");
+  if (Sources.length === 0) throw invalid("At least one source is required");
+  checkSourceCount(Sources.length);
+  if (JSON.stringify(Sources).length + Sources.length * JSON.stringify([Name, Meta]).length > intentionsBytesMax)
+    throw invalid(`The entry is larger than ${intentionsBytesMax} bytes. Its Name and Meta count once for each source`);
+  const destination = endOf(Name);
+  const drafts = Sources.map((source) => ({
+    id: "",
+    source: endOf(source.Name ?? "", source.Namespace),
+    destination,
+    sourceType: source.Type ?? "",
+    action: source.Action ?? "",
+    permissions: source.Permissions ?? [],
+    description: source.Description ?? "",
+    meta: source.LegacyMeta ?? Meta,
+    defaultAddress: "",
+    defaultPort: 0,
+  }));
+  return { destination, drafts };
+}
+
+/** Throws `rejected`. */
+export function checkSourceCount(count: number): void {
+  if (count > intentionsPerDestinationMax) throw invalid(tooManySources);
+}
+
+/** `intentions` are in order of precedence. The entry has a Meta if all of them have the same. */
+export function serviceIntentionsOf(name: string, intentions: readonly Intention[]): JsonObject {
+  const meta = intentions[0]?.meta ?? {};
+  const isShared = intentions.every((intention) => sameData(intention.meta, meta));
+  const sources = intentions.map((intention) =>
+    withoutEmpty({
+      Name: intention.source.name,
+      Namespace: intention.source.namespace === "default" ? "" : intention.source.namespace,
+      ...ruleFields(intention),
+      Precedence: precedenceOf(intention),
+      Type: "consul",
+      Description: intention.description,
+      LegacyMeta: isShared ? {} : intention.meta,
+    }),
+  );
+  return withoutEmpty({ Kind: intentionsKind, Name: name, Sources: sources, Meta: isShared ? meta : {} });
+}
+
+/** JSON shows either an action or permissions. */
+export function ruleFields({ action, permissions }: Intention): JsonObject {
+  return permissions.length > 0 ? { Permissions: permissions } : { Action: action };
+}
+
+export const tooManySources = `A destination may have at most ${intentionsPerDestinationMax} intentions. Use the source "*"`;
+
+function invalid(message: string): AgentError {
+  return new AgentError("rejected", { message });
+}

@@ -1,0 +1,89 @@
+/** Intentions in the bodies of requests and replies. */
+import type { IntentionRecord } from "../../../core/catalog/routing-records.ts";
+import { decodePermissions } from "../../../core/connect/intention-permissions.ts";
+import type { IntentionDraft } from "../../../core/connect/intention-rules.ts";
+import { endFields, precedenceOf, readEnds } from "../../../core/connect/intentions.ts";
+import { ruleFields } from "../../../core/connect/service-intentions.ts";
+import { laterIntention } from "../../../core/definitions/later-fields.ts";
+import { readJson } from "../../../core/go/json.ts";
+import { any, custom, decode, int, map, safeInt, string, struct, uint64 } from "../../../core/go/json-decode.ts";
+import { jsonInOrder, jsonStringMap } from "../../../core/go/json-write.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import type { Json } from "../../../core/types/json.ts";
+import { fields, number, stringMap, text } from "../bodies.ts";
+import type { HttpRequest } from "../extension.ts";
+import { Refusal } from "../reply.ts";
+import { timeJson } from "../times.ts";
+
+/** Has room for the fullest Meta, also if it is escaped. */
+const bodyBytesMax = 256 * 1024;
+
+const intentionBody = custom(
+  struct(
+    "struct { Hash string; CreatedAt string; UpdatedAt string; *structs.Alias }",
+    {
+      ID: string,
+      Description: string,
+      SourceNS: string,
+      SourceName: string,
+      DestinationNS: string,
+      DestinationName: string,
+      SourceType: string,
+      Action: string,
+      Permissions: any,
+      DefaultAddr: string,
+      DefaultPort: safeInt,
+      Meta: map(string),
+      Precedence: int,
+      CreatedAt: string,
+      UpdatedAt: string,
+      Hash: string,
+      CreateIndex: uint64,
+      ModifyIndex: uint64,
+    },
+    laterIntention,
+  ),
+);
+
+/** Rejects with {@link Refusal}. */
+export async function readDraft(request: HttpRequest): Promise<IntentionDraft> {
+  const bytes = await request.body(bodyBytesMax);
+  try {
+    const body = fields(decode(intentionBody, readJson(bytes), { unknownFields: "refuse" })) ?? {};
+    return {
+      id: text(body["ID"]),
+      ...readEnds((name) => text(body[name])),
+      sourceType: text(body["SourceType"]),
+      action: text(body["Action"]),
+      permissions: decodePermissions((body["Permissions"] ?? null) as Json, "user"),
+      description: text(body["Description"]),
+      meta: stringMap(body["Meta"]) ?? {},
+      defaultAddress: text(body["DefaultAddr"]),
+      defaultPort: number(body["DefaultPort"]),
+    };
+  } catch (error) {
+    if (!(error instanceof AgentError)) throw error;
+    if (request.method === "POST") throw new Refusal(500, `Failed to decode request body: ${error.message}`);
+    throw new Refusal(400, `Bad request: Request decode failed: ${error.message}`);
+  }
+}
+
+export function intentionJson(row: IntentionRecord): string {
+  const head = jsonInOrder({
+    ID: row.id,
+    Description: row.description,
+    ...endFields(row),
+    ...ruleFields(row),
+    DefaultAddr: row.defaultAddress,
+    DefaultPort: row.defaultPort,
+  });
+  const tail = jsonInOrder({
+    Precedence: precedenceOf(row),
+    CreatedAt: timeJson(row.created),
+    UpdatedAt: timeJson(row.updated),
+    Hash: row.hash,
+    CreateIndex: row.createIndex,
+    ModifyIndex: row.modifyIndex,
+  });
+  return `${head.slice(0, -1)},"Meta":${jsonStringMap(row.meta)},${tail.slice(1)}`;
+}

@@ -1,0 +1,124 @@
+import { copiedIntentions } from "../../../../core/agent/leader/intentions.ts";
+import type { Command } from "../../../../core/catalog/commands.ts";
+import type { Query } from "../../../../core/catalog/queries.ts";
+import { Fields } from "../../../../core/codec/fields.ts";
+import { decode, encode } from "../../../../core/codec/msgpack.ts";
+import { endOf } from "../../../../core/connect/intentions.ts";
+import { decodeIntention, encodeIntention } from "../../../../core/endpoints/intention-wire.ts";
+import { sameData } from "../../../../core/types/same.ts";
+import { intentionsPerDestinationMax } from "../../../../core/types/work-limits.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { putIntention } from "../../../support/routing-records.ts";
+import { settle } from "../../../support/virtual-clock.ts";
+import { Rig } from "./rig.ts";
+
+const matchOf = (...names: string[]): Query => ({
+  kind: "intentionMatch",
+  side: "destination",
+  ends: names.map((name) => endOf(name)),
+});
+const idsIn = ({ catalog }: Rig) =>
+  catalog
+    .evaluate({ kind: "intentions" })
+    .answer.map(({ id }) => id)
+    .join();
+const row = (id: string, action: "allow" | "deny") => ({
+  ...putIntention(id, "a => b").intention,
+  action,
+  createIndex: 1,
+  modifyIndex: 2,
+});
+
+function filled(): Rig {
+  const rig = new Rig();
+  rig.grant("web", "service:web:write");
+  rig.grant("upper", 'service "DB" { policy = "write" intentions = "write" }');
+  rig.apply(putIntention("a", "web => db"), putIntention("b", "api => web"));
+  return rig;
+}
+
+describe("intentions", () => {
+  const byNames = (name: string): readonly Command[] => [
+    { ...putIntention("c", `web => ${name}`), mode: "upsert" },
+    { kind: "intentionDeleteBetween", source: endOf("web"), destination: endOf(name) },
+    { kind: "intentionsReplace", destination: endOf(name), intentions: [] },
+    { kind: "intentionsReplace", destination: endOf(name), intentions: [putIntention("c", "web => db").intention] },
+  ];
+
+  it("of db cannot be changed with the right to DB", async () => {
+    const rig = filled();
+    for (const command of byNames("db")) await assert.rejects(rig.guard.write(command, { token: "upper" }), /Permission denied/);
+    const before = rig.catalog.evaluate({ kind: "intentions" });
+    for (const command of byNames("DB")) await rig.guard.write(command, { token: "upper" });
+    assert.deepEqual(rig.catalog.evaluate({ kind: "intentions" }), before);
+    await rig.guard.write(putIntention("c", "* => DB"), { token: "upper" });
+    assert.equal(idsIn(rig), "b,a,c");
+    const check = { kind: "intentionCheck", source: endOf("x"), destination: endOf("db"), defaultAction: "allow" } as const;
+    assert.equal(rig.catalog.evaluate<"intentionCheck">(check).answer, true);
+  });
+
+  it("are matched only with a right to every name, and form entries only with one to the destination", async () => {
+    const rig = filled();
+    await assert.rejects(rig.read("web", matchOf("web", "db")), /'intention:read' on "db"/);
+    const found = await rig.guard.read<"intentions">(
+      { kind: "intentions", isForEntries: true },
+      { consistency: "default", token: "web" },
+    );
+    assert.equal(found.answer.map(({ id }) => id).join(), "b");
+  });
+
+  for (const query of [matchOf("web"), { kind: "intentions" } as const])
+    it(`${query.kind}: a reader with few rights sleeps through other changes, and wakes at a removal`, async () => {
+      const rig = filled();
+      const { index } = (await rig.read("web", query)).meta;
+      const waiting = rig.read("web", query, index);
+      for (const command of [putIntention("c", "x => y"), { kind: "intentionDelete", id: "b" } as const]) {
+        await settle();
+        rig.apply(command);
+      }
+      assert.equal((await waiting).meta.index, rig.catalog.lastIndex);
+      assert.equal((await rig.peer().read("web", query)).meta.index, rig.catalog.lastIndex);
+    });
+
+  it("of one destination are limited, and read in turns", async () => {
+    const rig = filled();
+    const intentions = Array.from(
+      { length: intentionsPerDestinationMax },
+      (_, at) => putIntention(`i${at}`, `s${at} => web`).intention,
+    );
+    assert.deepEqual(rig.apply({ kind: "intentionsReplace", destination: endOf("web"), intentions }), {
+      kind: "took",
+      effect: true,
+    });
+    assert.equal(rig.apply(putIntention("more", "more => web"))?.kind, "rejected");
+    for (const query of [matchOf("web"), { kind: "intentions" } as const]) {
+      const items = [...(rig.catalog.evaluateLong(query)?.items() ?? [])].filter((item) => item !== undefined);
+      assert.deepEqual(items, rig.catalog.evaluate<Query["kind"]>(query).answer);
+    }
+  });
+
+  it("cross the wire unchanged, so that a secondary copies each only once", () => {
+    const permissions = [{ Action: "allow", HTTP: { Header: [{ Name: "a", Present: true }] } }];
+    const sent = {
+      ...row("a", "deny"),
+      permissions,
+      meta: JSON.parse('{"__proto__":"x"}'),
+      hash: "AQID",
+      created: 1_800_000_000_123,
+    };
+    assert.ok(sameData(decodeIntention(new Fields(decode(encode(encodeIntention(sent))))), sent));
+  });
+
+  it("are copied with new denials first, and old denials last", () => {
+    const commands = copiedIntentions.commandsFor({
+      changed: [row("2", "allow"), row("1", "deny")],
+      gone: [row("4", "deny"), row("3", "allow")],
+    });
+    assert.equal(
+      JSON.stringify(commands)
+        .match(/(?<="id":")\d/g)
+        ?.join(),
+      "1,2,3,4",
+    );
+  });
+});

@@ -1,0 +1,95 @@
+/** The forms of intentions that came after Consul 1.8, at a server and through the wire at a client. */
+import { after, before } from "node:test";
+import { createCluster } from "../../support/embedded.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { insist } from "../../support/patience.ts";
+
+const permissions = [{ Action: "allow", HTTP: { PathPrefix: "/v1", Methods: ["GET"] } }];
+
+describe("intentions by names", () => {
+  let cluster: Awaited<ReturnType<typeof createCluster>>;
+  before(async () => {
+    cluster = await createCluster({ servers: 1, clients: 1, config: { default_intention_policy: "deny" } });
+  });
+  after(() => cluster.stop());
+
+  for (const role of ["servers", "clients"] as const) {
+    /** The JSON of the answer, or the status and text of an error. */
+    const ask = async (line: string, body?: object) => {
+      const [method = "", path] = line.split(" ");
+      const reply = await cluster[role][0]?.fetch(`/v1/${path}`, { method, ...(body && { body: JSON.stringify(body) }) });
+      const text = (await reply?.text()) ?? "";
+      return reply?.ok ? JSON.parse(text) : `${reply?.status} ${text}`;
+    };
+    const exact = `connect/intentions/exact?source=web&destination=${role}`;
+    const entry = `config/service-intentions/${role}`;
+    const head = { Kind: "service-intentions", Name: role };
+    const verdict = async (reason: RegExp) => {
+      const question = { Target: role, ClientCertURI: "spiffe://a.consul/ns/default/dc/dc1/svc/web" };
+      const { Authorized } = await insist(
+        () => ask("POST agent/connect/authorize", question),
+        ({ Reason }) => reason.test(Reason),
+      );
+      assert.deepEqual(await ask(`GET ${exact.replace("exact", "check")}`), { Allowed: Authorized });
+      return Authorized;
+    };
+
+    it(`${role}: exact creates, changes and deletes, and authorize follows`, async () => {
+      assert.equal(await verdict(/^Default intention policy/), false);
+      assert.equal(await ask(`PUT ${exact}`, { Action: "allow", SourcePeer: "", DestinationPartition: "default" }), true);
+      const first = await ask(`GET ${exact}`);
+      assert.equal(await verdict(/^Matched intention: ALLOW/), true);
+      await ask(`PUT ${exact}`, first);
+      assert.deepEqual(await ask(`GET connect/intentions/${first.ID}`), first);
+      await ask(`PUT ${exact}`, { Permissions: permissions });
+      const { ID, Action, Permissions, Hash } = await ask(`GET ${exact}`);
+      assert.deepEqual([ID, Action, Permissions, Hash === first.Hash], [first.ID, undefined, permissions, false]);
+      assert.equal(await verdict(/^Matched L7 intention/), false);
+      assert.deepEqual([await ask(`DELETE ${exact}`), await ask(`DELETE ${exact}`)], [true, true]);
+      assert.equal(await ask(`GET ${exact}`), "404 Intention not found");
+      assert.equal(await ask(`GET connect/intentions/${ID}`), "404 Intention not found");
+    });
+
+    it(`${role}: an entry replaces the destination's intentions, and ?cas cannot undo a removal`, async () => {
+      await ask(`PUT ${exact}`, { Action: "allow" });
+      await ask(`PUT ${exact.replace("web", "old")}`, { Action: "allow" });
+      const { ID } = await ask(`GET ${exact}`);
+      const given = {
+        ...head,
+        meta: [{ by: "ci" }],
+        sources: [
+          { name: "*", action: "deny" },
+          { name: "web", permissions },
+        ],
+      };
+      assert.deepEqual([await ask("PUT config?cas=0", given), await ask("PUT config", given)], [false, true]);
+      const read = await ask(`GET ${entry}`);
+      assert.deepEqual(read.Sources, [
+        { Name: "web", Permissions: permissions, Precedence: 9, Type: "consul" },
+        { Name: "*", Action: "deny", Precedence: 8, Type: "consul" },
+      ]);
+      assert.equal(await ask(`PUT config?cas=${read.ModifyIndex}`, read), true);
+      assert.deepEqual(await ask("GET config/service-intentions?filter=Meta.by==ci"), [read]);
+      assert.deepEqual(await ask("GET config/service-intentions?filter=Meta.by==me"), []);
+      assert.equal(await ask(`DELETE connect/intentions/${ID}`), true);
+      assert.equal(await ask(`PUT config?cas=${read.ModifyIndex}`, read), false);
+      assert.equal(await ask(`DELETE ${entry}?cas=${read.ModifyIndex}`), false);
+      await ask(`DELETE ${entry}`);
+      assert.match(await ask(`GET ${entry}`), /^404 Config entry not found/);
+    });
+
+    it(`${role}: a bad source keeps the whole entry out, and no condition is dropped`, async () => {
+      const good = { Name: "web", Action: "allow" };
+      for (const [source, fault] of [
+        [good, /defines "web" more than once/],
+        [{ Name: "a" }, /Sources\[1\].*Action must be set/s],
+        [{ ...good, Name: "a", Peer: "east" }, /Sources\[1\].Peer/],
+        [{ ...good, Name: "a", Permissions: permissions }, /Action must be omitted/],
+        [{ Name: "a", Permissions: [{ Action: "deny", HTTP: { PathExact: "x" } }] }, /doesn't start with/],
+      ] as const)
+        assert.match(await ask("PUT config", { ...head, Sources: [good, source] }), fault);
+      assert.match(await ask(`PUT ${exact}`, { Action: "allow", JWT: { Providers: [{ Name: "a" }] } }), /^400 .*JWT/);
+      assert.deepEqual(await ask("GET connect/intentions"), []);
+    });
+  }
+});
