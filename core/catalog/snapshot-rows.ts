@@ -7,9 +7,10 @@
  * not exceed the snapshot's own, because everything written later must have a higher index. The
  * records that it refers to must come before it, because commands rely on the catalog's invariants.
  */
+import { isStored } from "../connect/entry-decode.ts";
 import { isStoredEntry } from "../connect/entry-rules.ts";
 import { configurationFault } from "../connect/ca-settings.ts";
-import { areStoredPermissions } from "../connect/intention-permissions.ts";
+import { decodePermissions } from "../connect/intention-permissions.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { conflictOf } from "./acl.ts";
 import type { AclRow } from "./acl-records.ts";
@@ -152,7 +153,7 @@ const intention: Shape = {
   source: intentionEnd,
   destination: intentionEnd,
   action: oneOf("allow", "deny"),
-  permissions: areStoredPermissions,
+  permissions: (value) => isStored(value, decodePermissions),
   defaultAddress: text,
   defaultPort: Number.isSafeInteger,
   hash: text,

@@ -7,6 +7,7 @@ import { parseBool, parseFloat64, parseInt64 } from "../go/numbers.ts";
 import { errorList, goQuote, setOwn, wellFormed } from "../go/text.ts";
 import { AgentError } from "../types/errors.ts";
 import { isEmpty, isObject, type Json, type JsonObject } from "../types/json.ts";
+import { sameData } from "../types/same.ts";
 import type { ConfigEntry, EntryKind } from "./config-entries.ts";
 import { entryShapes, isEntryKind, type Shape, type StructShape, zeroOf } from "./entry-schema.ts";
 
@@ -44,6 +45,16 @@ export function statedKind(json: Json): string {
 export function entryKindOf(kind: string): EntryKind {
   if (!isEntryKind(kind)) throw undecodable(`invalid config entry kind: ${kind}`);
   return kind;
+}
+
+/** True if `decode` leaves `value` as it is. */
+export function isStored<Stored>(value: unknown, decode: (json: Json, author: Author) => Stored): value is Stored {
+  try {
+    return sameData(decode(value as Json, "agent"), value);
+  } catch (error) {
+    if (error instanceof AgentError) return false;
+    throw error;
+  }
 }
 
 /** Leaves out empty fields. Throws `bad-request` with all problems. */

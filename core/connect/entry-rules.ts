@@ -6,9 +6,8 @@ import { errorList, goQuote } from "../go/text.ts";
 import { utf8 } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Json, StringMap } from "../types/json.ts";
-import { sameData } from "../types/same.ts";
 import { type ConfigEntry, type Listener, type Route, storedName } from "./config-entries.ts";
-import { decodeEntry } from "./entry-decode.ts";
+import { decodeEntry, isStored } from "./entry-decode.ts";
 
 type Faults = Generator<string, void, undefined>;
 
@@ -35,15 +34,10 @@ export function checkedEntry(decoded: ConfigEntry): ConfigEntry {
  * True if `value` has the type of a stored entry. The rules are not checked, because Consul keeps
  * a few entries that they refuse.
  */
-export function isStoredEntry(value: unknown): boolean {
-  try {
-    const entry = decodeEntry(value as Json, "agent");
-    const holders = "Listeners" in entry ? (entry.Listeners ?? []) : "Services" in entry ? [entry] : [];
-    return sameData(entry, value) && holders.every(({ Services = [] }) => Services.every(({ Name }) => Name !== undefined));
-  } catch (error) {
-    if (error instanceof AgentError) return false;
-    throw error;
-  }
+export function isStoredEntry(entry: unknown): boolean {
+  if (!isStored(entry, decodeEntry)) return false;
+  const holders = "Listeners" in entry ? (entry.Listeners ?? []) : "Services" in entry ? [entry] : [];
+  return holders.every(({ Services = [] }) => Services.every(({ Name }) => Name !== undefined));
 }
 
 function normalised(entry: ConfigEntry): ConfigEntry {

@@ -1,7 +1,7 @@
 /** The rules about HTTP requests that an intention may have instead of an action. */
 import { goQuote } from "../go/text.ts";
 import type { Json, JsonObject } from "../types/json.ts";
-import { decodeStruct, isStored } from "./entry-decode.ts";
+import { decodeStruct } from "./entry-decode.ts";
 import { permissionsShape } from "./entry-schema.ts";
 
 const pathKeys = ["PathExact", "PathPrefix", "PathRegex"];
@@ -12,10 +12,6 @@ const methods = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "CONNECT", "OP
 export function decodePermissions(given: Json, author: "user" | "agent"): readonly JsonObject[] {
   if (given === null) return [];
   return (decodeStruct(permissionsShape, { Permissions: given }, author)["Permissions"] ?? []) as readonly JsonObject[];
-}
-
-export function areStoredPermissions(value: unknown): boolean {
-  return isStored(value, decodePermissions);
 }
 
 /** The permissions must be decoded. */

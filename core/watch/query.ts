@@ -25,11 +25,13 @@ export interface WatchQuery {
   readonly newsSince?: (shown: ExactJson, seen: bigint) => ExactJson;
   /** Each answer holds only the changes since the index, so the index must never be given up. */
   readonly isStream?: boolean;
+  /** The answer has no index. The next query waits for a change of its ContentHash. */
+  readonly blocksByHash?: boolean;
 }
 
 /**
  * Takes the parameters that belong to `type`. Throws `AgentError("config-invalid")` with Consul's
- * text. Types that exist in Consul but are not built yet are refused by name.
+ * text. The types of Connect are only for Consul's Go library, and the callers refuse them.
  */
 export function watchQuery(type: string, parameters: WatchParameters): WatchQuery {
   switch (type) {
@@ -67,10 +69,13 @@ export function watchQuery(type: string, parameters: WatchParameters): WatchQuer
     }
     case "changes":
       return { path: "/v1/changes", query: changesQuery(parameters), show: (answer) => answer ?? [], isStream: true };
-    case "connect_roots":
-    case "connect_leaf":
     case "agent_service":
-      throw invalid(`Watch type ${type} is not supported yet by Proconsul`);
+      return {
+        path: `/v1/agent/service/${needed(parameters, "service_id")}`,
+        query: {},
+        show: watchShapes.service,
+        blocksByHash: true,
+      };
     default:
       throw invalid(`Unsupported watch type: ${type}`);
   }

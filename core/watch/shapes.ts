@@ -108,6 +108,11 @@ export const watchShapes = {
   nodes: (answer: ExactJson | undefined): ExactJson => list(nodeFields, answer),
   checks: (answer: ExactJson | undefined): ExactJson => list(checkFields, answer),
   events: (answer: ExactJson | undefined): ExactJson => list(eventFields, answer),
+  service: (answer: ExactJson | undefined): ExactJson =>
+    shape(
+      serviceFields.filter((field) => !indexes.includes(field)),
+      answer,
+    ),
   instances: (answer: ExactJson | undefined): ExactJson => list(entryFields, answer),
   tagsByService: (answer: ExactJson | undefined): ExactJson => (isObject(answer) ? sorted(answer) : null),
 } as const;

@@ -12,7 +12,7 @@
  * the pace: the next query is sent only when the consumer asks for the next content.
  */
 import { jsonInOrder } from "../go/json-write.ts";
-import type { ExactJson } from "../types/json.ts";
+import { type ExactJson, isObject } from "../types/json.ts";
 import type { QueryParameters } from "../go/url.ts";
 import { parseExactJson } from "../go/json.ts";
 import { type Clock, pause } from "../ports/clock.ts";
@@ -62,12 +62,16 @@ export interface News {
  */
 export async function* followState({ watch, ask, clock, cancel, onFailure }: FollowOptions): AsyncGenerator<News> {
   let index = 0n;
+  let hash = "";
   let last: string | undefined;
   let failures = 0;
   while (!cancel.aborted) {
     let answer: News;
     try {
-      answer = read(await ask(index > 0n ? { ...watch.query, index: String(index) } : watch.query), watch);
+      answer = read(
+        await ask({ ...watch.query, ...(index > 0n && { index: String(index) }), ...(hash !== "" && { hash }) }),
+        watch,
+      );
     } catch (error) {
       if (cancel.aborted) return;
       failures++;
@@ -79,7 +83,9 @@ export async function* followState({ watch, ask, clock, cancel, onFailure }: Fol
     }
     if (cancel.aborted) return;
     failures = 0;
-    if (answer.index === index) await pause(clock, unchangedPause, cancel);
+    const seenHash = hash;
+    if (watch.blocksByHash === true && isObject(answer.shown)) hash = String(answer.shown["ContentHash"] ?? "");
+    if (answer.index === index && hash === seenHash) await pause(clock, unchangedPause, cancel);
     const seen = index;
     if (watch.isStream === true) {
       index = answer.index;
@@ -97,11 +103,12 @@ export async function* followState({ watch, ask, clock, cancel, onFailure }: Fol
 
 /** Throws errors with the text of Consul's client. */
 function read({ status, index, body }: WatchAnswer, watch: WatchQuery): News {
-  if (status !== 200 && status !== 404) throw failed(`Unexpected response code: ${status} (${text(body)})`);
+  const hasIndex = watch.blocksByHash !== true;
+  if (status !== 200 && !(status === 404 && hasIndex)) throw failed(`Unexpected response code: ${status} (${text(body)})`);
   const reached = index !== undefined && /^\d{1,20}$/.test(index) ? BigInt(index) : 0n;
   // Without an index the next query would not block. So such an answer counts as a failure, and the
   // next query waits longer and longer.
-  if (reached < 1n) throw failed("the answer has no X-Consul-Index");
+  if (hasIndex && reached < 1n) throw failed("the answer has no X-Consul-Index");
   if (status === 404) return { index: reached, shown: watch.show(undefined) };
   const content = strictText(body);
   if (content === undefined) throw failed("The answer is not valid UTF-8: is this the address of a Consul agent?");

@@ -10,7 +10,6 @@ import { string, struct } from "../../../core/go/json-decode.ts";
 import { jsonInOrder } from "../../../core/go/json-write.ts";
 import { callerOf } from "../access.ts";
 import { readBody, rejected, text } from "../bodies.ts";
-import { cacheHeaders } from "../cached.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty, readToken, refuseNamespace } from "../query.ts";
@@ -36,7 +35,7 @@ async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<H
   const source = sourceOf(text(body["ClientCertURI"]));
   agent.acl.demand(await callerOf(agent, request), { resource: "service", action: "write", name: target });
   const token = readToken(request);
-  const found = await agent.cache.read<"intentionMatch">(
+  const found = await agent.store.read<"intentionMatch">(
     { kind: "intentionMatch", side: "destination", ends: [endOf(target)] },
     { consistency: "stale", cancel: request.cancel, ...(token !== undefined && { token }) },
   );
@@ -45,7 +44,7 @@ async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<H
   const deciding = decidingFor(source, matched);
   const { acl } = agent.config;
   const verdict = { Authorized: (deciding?.action ?? defaultIntentionAction(acl)) === "allow", Reason: reasonOf(deciding, acl) };
-  return jsonReply(jsonInOrder(verdict), isPretty(request, agent), 200, cacheHeaders(found));
+  return jsonReply(jsonInOrder(verdict), isPretty(request, agent));
 }
 
 function sourceOf(uri: string): IntentionEnd {

@@ -550,6 +550,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
     isEnabled: false,
     primaryDatacenter: "dc1",
     defaultPolicy: "allow",
+    intentionPolicy: "",
     downPolicy: "extend-cache",
     tokenTtl: 30_000,
     policyTtl: 30_000,

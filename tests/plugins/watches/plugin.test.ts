@@ -82,13 +82,15 @@ class Scene {
   async #answer(request: DirectRequest): Promise<DirectResponse> {
     const token = request.header("x-consul-token");
     this.asked.push(`${request.target}${token === undefined ? "" : ` as ${token}`}`);
-    const seen = Number(/index=(\d+)/.exec(request.target)?.[1] ?? "0");
+    const seen = Number(/(?:index|hash)=(\d+)/.exec(request.target)?.[1] ?? "0");
     if (seen === this.#index) {
       await new Promise<void>((resolve, reject) => {
         this.#waiting.push(resolve);
         request.cancel.addEventListener("abort", () => reject(new Error("cancelled")));
       });
     }
+    if (request.target.startsWith("/v1/agent/"))
+      return { status: 200, headers: [], body: utf8(`{"ContentHash":"${this.#index}"}`) };
     const body = utf8(JSON.stringify([{ Key: "a", Value: "eA==", ModifyIndex: this.#index, Flags: 7 }]));
     return { status: 200, headers: ["X-Consul-Index", String(this.#index)], body };
   }
@@ -137,6 +139,20 @@ describe("watches of the configuration", () => {
       })),
     );
     assert.deepEqual(scene.log, Array(2).fill("debug agent: watch handler output watch_handler=./go,now output=done"));
+    await scene.host.stop(500);
+  });
+
+  it("a service of the agent is followed by its hash", async () => {
+    const scene = await started({ type: "agent_service", service_id: "web", args: ["./go"] });
+    await scene.change();
+    assert.deepEqual(
+      scene.asked,
+      ["", "?hash=1", "?hash=2"].map((query) => `/v1/agent/service/web${query}`),
+    );
+    assert.deepEqual(
+      scene.commands.map(({ command }) => JSON.parse(text(command.stdin as Uint8Array)).ContentHash),
+      ["1", "2"],
+    );
     await scene.host.stop(500);
   });
 
