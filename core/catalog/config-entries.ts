@@ -5,6 +5,8 @@ import { resolveServiceConfig } from "../connect/service-config.ts";
 import { filterBudget } from "../types/budget.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { filtered } from "../types/steps.ts";
+import { checkEntries, type EntryChange } from "./entry-checks.ts";
+import { markLinks } from "./gateways.ts";
 import { selectorsOf } from "./entry-fields.ts";
 import { compileFilter } from "./filter.ts";
 import { successorOf, underTopic } from "./plain-table.ts";
@@ -26,8 +28,7 @@ export function putConfigEntry(tables: Tables, index: LogIndex, command: Routing
   const after = successorOf(before, { entry }, index);
   if (after === undefined) return true;
   tables.configEntries.put(after);
-  tables.touch(topics.entriesOf(entry.Name));
-  tables.bump(topics.configEntries, index);
+  afterChange(tables, index, { before: before?.entry, after: entry }, command.isCopy);
   return true;
 }
 
@@ -37,9 +38,18 @@ export function deleteConfigEntry(tables: Tables, index: LogIndex, command: Rout
   const before = tables.configEntries.get(key);
   if (before === undefined || (command.index !== undefined && command.index !== before.modifyIndex)) return false;
   tables.configEntries.delete(key);
-  tables.touch(topics.entriesOf(command.name));
-  tables.bump(topics.configEntries, index);
+  afterChange(tables, index, { before: before.entry, after: undefined }, command.isCopy);
   return true;
+}
+
+function afterChange(tables: Tables, index: LogIndex, change: EntryChange, isCopy = false): void {
+  if (!isCopy) checkEntries(tables, change);
+  tables.bump(topics.configEntries, index);
+  for (const entry of [change.before, change.after]) {
+    if (entry === undefined) continue;
+    tables.touch(topics.entriesOf(entry.Name));
+    markLinks(tables, entry, index);
+  }
 }
 
 export function configEntry(tables: Tables, query: QueryOf<"configEntry">, sight?: Sight): Evaluation<Answers["configEntry"]> {

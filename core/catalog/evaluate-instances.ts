@@ -1,10 +1,12 @@
 /** Reads of the instances of a service, with or without the checks that apply to them. */
-import { unreachable } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
+import { shortRowsMax } from "../types/work-limits.ts";
 import { atLeastOne } from "./at-least-one.ts";
 import { nearTopics } from "./evaluate-catalog.ts";
 import { checkedInstanceFields, instanceFields } from "./filter-fields.ts";
+import { type Gateways, gatewayServices, gatewaysOf } from "./gateways.ts";
+import type { GatewayInstance, GatewayLinkRecord } from "./routing-records.ts";
 import type { Answers, Evaluation, QueryOf, Selecting, ServiceSelection, Topic } from "./queries.ts";
 import type { CheckedInstance, NodeRecord, ServiceInstance, ServiceRecord } from "./records.ts";
 import { hasTags, select } from "./select.ts";
@@ -15,6 +17,7 @@ import type { Sight } from "./sight.ts";
 
 const nodesAndServices: readonly Topic[] = [topics.nodes, topics.services];
 const nodesServicesAndChecks: readonly Topic[] = [topics.nodes, topics.services, topics.checks];
+const gatewayKindOf = { connect: "terminating-gateway", ingress: "ingress-gateway" } as const;
 const nodeOf = (instance: ServiceInstance): string => instance.service.node;
 const isShown = (instance: ServiceInstance, sight: Sight): boolean => sight.instance(instance);
 
@@ -23,7 +26,7 @@ export function serviceInstances(
   query: QueryOf<"serviceInstances">,
   sight?: Sight,
 ): Selecting<Answers["serviceInstances"]> {
-  const found = find(tables, query);
+  const found = find(tables, query, sight);
   const { index, stales } = indexOf(tables, found, nodesAndServices);
   return {
     index,
@@ -39,7 +42,7 @@ export function checkedInstances(
   query: QueryOf<"checkedInstances">,
   sight?: Sight,
 ): Selecting<Answers["checkedInstances"]> {
-  const found = find(tables, query);
+  const found = find(tables, query, sight);
   const { index, stales } = indexOf(tables, found, nodesServicesAndChecks);
   return {
     index,
@@ -47,6 +50,38 @@ export function checkedInstances(
     wakes: [...found.awaited, ...found.names.map(topics.service)],
     stales: [...stales, ...nearTopics(query.near)],
   };
+}
+
+export function areInstancesLong(tables: Tables, query: ServiceSelection): boolean {
+  if (query.through === undefined) return tables.services.exceeds(shortRowsMax, "name", foldedKey(query.service));
+  return tables.services.size > shortRowsMax && find(tables, query).rows.length > shortRowsMax;
+}
+
+/** The instances of the services behind a gateway, once for each link. */
+export function gatewayDump(tables: Tables, gateway: string, sight?: Sight): Selecting<Answers["gatewayDump"]> {
+  const { index, answer, wakes, stales } = gatewayServices(tables, gateway, sight);
+  return {
+    index: Math.max(index, tables.maxIndex(...nodesServicesAndChecks)),
+    answer: linkedInstances(tables, answer, sight),
+    wakes: [...new Set([...wakes, ...nodesServicesAndChecks])],
+    stales,
+  };
+}
+
+function* linkedInstances(
+  tables: Tables,
+  links: Steps<readonly GatewayLinkRecord[]>,
+  sight?: Sight,
+): Steps<readonly GatewayInstance[]> {
+  const dump: GatewayInstance[] = [];
+  for (const record of yield* links) {
+    const query = { kind: "checkedInstances", service: record.link.Service.Name, passingOnly: false } as const;
+    const instances = yield* checkedInstances(tables, query, sight).answer;
+    if (instances.length === 0) dump.push(record);
+    for (const instance of instances) dump.push({ ...record, instance });
+    yield;
+  }
+  return dump;
 }
 
 function* instancesOf(
@@ -99,27 +134,43 @@ interface Found {
   readonly rows: readonly ServiceRecord[];
   /**
    * The services whose indexes count: those of the rows or, if there are no rows, the requested
-   * one. Empty when there can never be rows.
+   * one. Empty if there is no instance of an ingress gateway.
    */
   readonly names: readonly string[];
   /** Further topics that change when a new instance appears, with indexes of their own. */
   readonly awaited: readonly Topic[];
+  readonly gateways?: Gateways;
 }
 
-function find(tables: Tables, { service, through }: ServiceSelection): Found {
-  switch (through) {
-    case undefined:
-      return { rows: tables.services.by("name", foldedKey(service)), names: [service], awaited: [] };
-    case "connect": {
-      const rows = tables.services.by("connect", foldedKey(service));
-      return { rows, names: rows.length > 0 ? namesOf(rows) : [service], awaited: [topics.connect(service)] };
-    }
-    case "ingress":
-      // Config entries tell which gateways serve a service, and this catalog has no config entries.
-      return { rows: [], names: [], awaited: [] };
-    default:
-      return unreachable(through);
-  }
+function find(tables: Tables, { service, through }: ServiceSelection, sight?: Sight): Found {
+  if (through === undefined) return { rows: tables.services.by("name", foldedKey(service)), names: [service], awaited: [] };
+  const gateways = gatewaysOf(tables, service, gatewayKindOf[through]);
+  if (sight?.visibility.shows("service", service) === true) sight.indexMin = tables.maxIndex(...gateways.indexed);
+  const ofGateways = gateways.entries.flatMap((row) => {
+    // Hidden instances are dropped later. The entry counts, because it shapes the answer.
+    sight?.configEntry(row);
+    return tables.services.by("name", foldedKey(row.entry.Name));
+  });
+  if (through === "ingress") return { rows: ofGateways, names: namesOf(ofGateways), awaited: gateways.wakes, gateways };
+  const rows = tables.services.by("connect", foldedKey(service)).concat(ofGateways);
+  return {
+    rows,
+    names: rows.length > 0 ? namesOf(rows) : [service],
+    awaited: [topics.connect(service), ...gateways.wakes],
+    gateways,
+  };
+}
+
+interface Position {
+  readonly index: LogIndex;
+  readonly stales: readonly Topic[];
+}
+
+function indexOf(tables: Tables, found: Found, wider: readonly Topic[]): Position {
+  const own = indexOfServices(tables, found, wider);
+  if (found.gateways === undefined) return own;
+  const { indexed } = found.gateways;
+  return { index: Math.max(own.index, tables.maxIndex(...indexed)), stales: [...own.stales, ...indexed] };
 }
 
 /**
@@ -128,11 +179,7 @@ function find(tables: Tables, { service, through }: ServiceSelection): Found {
  * which exists when the service is registered but not in the mesh. Otherwise it is the index of the
  * `wider` tables.
  */
-function indexOf(
-  tables: Tables,
-  found: Found,
-  wider: readonly Topic[],
-): { readonly index: LogIndex; readonly stales: readonly Topic[] } {
+function indexOfServices(tables: Tables, found: Found, wider: readonly Topic[]): Position {
   if (found.names.length === 0) return { index: 1, stales: [] };
   const own = tables.maxIndex(...found.names.map(topics.service), ...found.awaited);
   if (found.rows.length > 0) return { index: atLeastOne(own), stales: [] };

@@ -14,8 +14,9 @@ import { evaluate, keyGroups } from "./evaluate.ts";
 import { isAclListLong, longAclList } from "./evaluate-acl.ts";
 import { checksInState, findNode, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./evaluate-catalog.ts";
 import { areChangesLong, kvHistory, longChanges } from "./evaluate-changes.ts";
-import { checkedInstances, serviceInstances } from "./evaluate-instances.ts";
+import { areInstancesLong, checkedInstances, gatewayDump, serviceInstances } from "./evaluate-instances.ts";
 import { isCostly } from "./filter.ts";
+import { areLinksLong, gatewayServices } from "./gateways.ts";
 import type { FrozenKv } from "./kv-table.ts";
 import { shortBytesMax, shortRowsMax } from "../types/work-limits.ts";
 import type { LongEvaluation, Query, QueryOf, Selecting } from "./queries.ts";
@@ -78,7 +79,10 @@ export function isLong(tables: Tables, query: Query): boolean {
       return tables.nodes.size + tables.services.size + tables.checks.size > shortRowsMax;
     case "serviceInstances":
     case "checkedInstances":
-      return tables.services.exceeds(shortRowsMax, query.through === "connect" ? "connect" : "name", foldedKey(query.service));
+      return areInstancesLong(tables, query);
+    case "gatewayServices":
+    case "gatewayDump":
+      return areLinksLong(tables, query.gateway, query.kind === "gatewayDump");
     case "txnRead":
       return isLongTxn(tables, query.ops);
     case "aclTokens":
@@ -126,6 +130,10 @@ export function evaluateLong(tables: Tables, query: Query, sight?: Sight): LongE
       return selecting(serviceChecks(tables.frozen(), query, sight));
     case "nodeChecks":
       return selecting(nodeChecks(tables.frozen(), query, sight));
+    case "gatewayServices":
+      return selecting(gatewayServices(tables.frozen(), query.gateway, sight));
+    case "gatewayDump":
+      return selecting(gatewayDump(tables.frozen(), query.gateway, sight));
     case "serviceInstances":
       return selecting(serviceInstances(tables.frozen(), query, sight));
     case "checkedInstances":

@@ -17,7 +17,8 @@ import { atLeastOne } from "./at-least-one.ts";
 import { evaluateAcl } from "./evaluate-acl.ts";
 import { checksInState, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./evaluate-catalog.ts";
 import { changes, kvHistory } from "./evaluate-changes.ts";
-import { byAddress, checkedInstances, serviceInstances } from "./evaluate-instances.ts";
+import { byAddress, checkedInstances, gatewayDump, serviceInstances } from "./evaluate-instances.ts";
+import { gatewayServices } from "./gateways.ts";
 import { checksSince } from "./since.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
@@ -74,6 +75,10 @@ function evaluateAny(tables: Tables, query: Query, sight?: Sight): Evaluation<An
       return finished(checksInState(tables, query, sight));
     case "checkedInstances":
       return finished(checkedInstances(tables, query, sight));
+    case "gatewayServices":
+      return finished(gatewayServices(tables, query.gateway, sight));
+    case "gatewayDump":
+      return finished(gatewayDump(tables, query.gateway, sight));
     case "checksSince":
       return finished(checksSince(tables, query, sight));
     case "nodeInfo":

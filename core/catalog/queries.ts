@@ -21,7 +21,7 @@ import type {
   ServiceRecord,
   SessionRecord,
 } from "./records.ts";
-import type { RoutingAnswers, RoutingQuery } from "./routing-records.ts";
+import type { GatewayInstance, GatewayLinkRecord, RoutingAnswers, RoutingQuery } from "./routing-records.ts";
 import type { StringMap } from "../types/json.ts";
 
 /** Options of all reads of nodes, services and checks. */
@@ -60,6 +60,8 @@ export type Query =
   | ({ readonly kind: "serviceChecks"; readonly service: string } & Selection)
   | ({ readonly kind: "checksInState"; readonly state: string } & Selection)
   | ({ readonly kind: "checkedInstances"; readonly passingOnly: boolean } & ServiceSelection)
+  | { readonly kind: "gatewayServices"; readonly gateway: string }
+  | { readonly kind: "gatewayDump"; readonly gateway: string }
   /** "" selects every node or service. The checks of a service include those of its nodes. */
   | { readonly kind: "checksSince"; readonly node: string; readonly service: string }
   /** One node with its services and checks, by its exact name. */
@@ -88,8 +90,8 @@ export interface ServiceSelection extends Selection {
   /** All these tags must be present. Case is ignored. */
   readonly tags?: readonly string[];
   /**
-   * "connect": proxies for the service, and its native instances. "ingress": gateways that are
-   * bound to it.
+   * "connect": proxies for the service, its native instances and its terminating gateways.
+   * "ingress": its ingress gateways.
    */
   readonly through?: "connect" | "ingress";
 }
@@ -116,6 +118,8 @@ export interface Answers extends AclAnswers, RoutingAnswers {
   readonly serviceChecks: readonly CheckRecord[];
   readonly checksInState: readonly CheckRecord[];
   readonly checkedInstances: readonly CheckedInstance[];
+  readonly gatewayServices: readonly GatewayLinkRecord[];
+  readonly gatewayDump: readonly GatewayInstance[];
   readonly checksSince: readonly CheckSince[];
   readonly nodeInfo: NodeInfo | undefined;
   readonly nodeDump: readonly NodeInfo[];

@@ -1,12 +1,14 @@
 /** The records, commands and queries of routing.ts. */
 import type { ConfigEntry, EntryKind } from "../connect/config-entries.ts";
+import type { ChainRequest, DiscoveryChain } from "../connect/discovery-chain.ts";
+import type { GatewayLink } from "../connect/gateways.ts";
 import type { Ends, Intention, IntentionEnd, Side } from "../connect/intentions.ts";
 import type { ServiceConfig } from "../connect/service-config.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { JsonObject } from "../types/json.ts";
 import type { CaFields, CaRootRecord, EarlyCaFields } from "./ca-records.ts";
-import type { Indexed } from "./records.ts";
+import type { CheckedInstance, Indexed } from "./records.ts";
 
 /** Absent texts are "". */
 export interface PreparedQuery {
@@ -26,6 +28,16 @@ export interface PreparedQueryRecord extends PreparedQuery, Indexed {}
 
 export interface ConfigEntryRecord extends Indexed {
   readonly entry: ConfigEntry;
+}
+
+/** Both indexes are the ModifyIndex of the gateway's entry. */
+export interface GatewayLinkRecord extends Indexed {
+  readonly link: GatewayLink;
+}
+
+export interface GatewayInstance extends GatewayLinkRecord {
+  /** Absent if the linked service has none. */
+  readonly instance?: CheckedInstance;
 }
 
 interface EntryTerms {
@@ -65,6 +77,7 @@ export type RoutingQuery =
   | { readonly kind: "configEntry"; readonly entryKind: EntryKind; readonly name: string }
   /** "" selects all kinds. */
   | { readonly kind: "configEntries"; readonly entryKind: EntryKind | ""; readonly filter?: string }
+  | ({ readonly kind: "discoveryChain" } & ChainRequest)
   | { readonly kind: "serviceConfig"; readonly name: string; readonly upstreams: readonly string[] }
   | { readonly kind: "intention"; readonly id: string }
   /** `isForEntries` needs a right to the destination. Consul's servers obey only `filter`. */
@@ -79,6 +92,7 @@ export interface RoutingAnswers {
   readonly preparedQueries: readonly PreparedQueryRecord[];
   readonly configEntry: ConfigEntryRecord | "hidden" | undefined;
   readonly configEntries: readonly ConfigEntryRecord[];
+  readonly discoveryChain: DiscoveryChain;
   readonly serviceConfig: ServiceConfig | "hidden";
   readonly intention: IntentionRecord | "hidden" | undefined;
   readonly intentions: readonly IntentionRecord[];

@@ -1,4 +1,6 @@
 /** The tables of routing.ts. */
+import { servicesNamedBy } from "../connect/config-entries.ts";
+import { statedLinks } from "../connect/gateways.ts";
 import type { Ends } from "../connect/intentions.ts";
 import type { Journal } from "./journal.ts";
 import { type ConfigEntryRecord, type IntentionRecord, isNamed, type PreparedQueryRecord } from "./routing-records.ts";
@@ -12,8 +14,12 @@ export function preparedQueryTable(journal: Journal) {
   });
 }
 
+/** The index "named" finds entries by a service that they lead to, and then by their kind. */
 export function configEntryTable(journal: Journal) {
-  return new Table<ConfigEntryRecord>(journal, ({ entry }) => foldedKey(entry.Kind, entry.Name), {});
+  return new Table<ConfigEntryRecord, "named">(journal, ({ entry }) => foldedKey(entry.Kind, entry.Name), {
+    named: ({ entry }) =>
+      [...servicesNamedBy(entry), ...statedLinks(entry).map(({ Service }) => Service.Name)].map((name) => foldedKey(name)),
+  });
 }
 
 export function intentionTable(journal: Journal) {

@@ -8,6 +8,7 @@ import type { LogIndex } from "../types/ids.ts";
 import type { Command, CommandResult } from "./commands.ts";
 import { configEntries, configEntry, deleteConfigEntry, putConfigEntry, serviceConfig } from "./config-entries.ts";
 import { caRoots, createCa, replaceCa } from "./connect-ca.ts";
+import { discoveryChain } from "./discovery-chain.ts";
 import { intention, intentionCheck, intentionMatch, intentions } from "./evaluate-intentions.ts";
 import { deleteIntention, findIntention, intentionBetween, putIntention, replaceIntentions } from "./intentions.ts";
 import { finished } from "./plain-table.ts";
@@ -66,6 +67,8 @@ export function evaluateRouting(
       return configEntry(tables, query, sight);
     case "configEntries":
       return finished(configEntries(tables, query, sight));
+    case "discoveryChain":
+      return discoveryChain(tables, query);
     case "serviceConfig":
       return serviceConfig(tables, query, sight);
     case "intention":

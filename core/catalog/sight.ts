@@ -7,7 +7,15 @@ import type { Effect } from "./changes.ts";
 import type { TxnResult } from "./commands.ts";
 import type { CoordinateEntry } from "./queries.ts";
 import type { CheckRecord, NodeInfo, NodeRecord, ServiceInstance, ServiceRecord, SessionRecord } from "./records.ts";
-import { type ConfigEntryRecord, type IntentionRecord, isNamed, type PreparedQueryRecord } from "./routing-records.ts";
+import {
+  type ConfigEntryRecord,
+  type GatewayLinkRecord,
+  type IntentionRecord,
+  isNamed,
+  type PreparedQueryRecord,
+} from "./routing-records.ts";
+
+const fnvPrime = 16_777_619;
 
 export type Subject = "key" | "node" | "service" | "session" | "query" | "intention";
 
@@ -25,6 +33,8 @@ export class Sight {
   readonly visibility: Visibility;
   /** True once a row was hidden. */
   isNarrowed = false;
+  /** Rows may have come or gone up to this index, without a ModifyIndex or departure that tells. */
+  indexMin = 0;
   #rows = 0;
   #latest = 0;
   #places = 0;
@@ -76,6 +86,14 @@ export class Sight {
 
   session(session: SessionRecord): boolean {
     return this.#shows("session", session.node) && this.#count(session.modifyIndex);
+  }
+
+  /** The links of a wildcard change under the same index, so their names go into the digest. */
+  gatewayLink({ link: { Service, Port }, modifyIndex }: GatewayLinkRecord): boolean {
+    if (!this.#shows("service", Service.Name)) return false;
+    const name = `${Service.Name}:${Port}`;
+    for (let at = 0; at < name.length; at++) this.#places = Math.imul(this.#places ^ name.charCodeAt(at), fnvPrime);
+    return this.#count(modifyIndex);
   }
 
   configEntry({ entry, modifyIndex }: ConfigEntryRecord): boolean {

@@ -10,8 +10,9 @@ import type { Journal } from "./journal.ts";
 
 /**
  * Returns the index part of a row's key. A row for which it returns undefined is not in that index.
+ * With a list, the row is found under each of its items.
  */
-export type KeyOf<Row> = (row: Row) => string | undefined;
+export type KeyOf<Row> = (row: Row) => string | readonly string[] | undefined;
 
 export class Table<Row, Index extends string = never> {
   readonly #journal: Journal;
@@ -108,8 +109,10 @@ export class Table<Row, Index extends string = never> {
     for (const { keyOf, rows } of this.#indexes) {
       const old = before === undefined ? undefined : keyOf(before);
       const now = after === undefined ? undefined : keyOf(after);
-      if (old !== undefined && old !== now) rows.delete(`${old}\0${key}`);
-      if (now !== undefined) rows.set(`${now}\0${key}`, after as Row);
+      if (typeof old === "object") for (const each of old) rows.delete(`${each}\0${key}`);
+      else if (old !== undefined && old !== now) rows.delete(`${old}\0${key}`);
+      if (typeof now === "object") for (const each of now) rows.set(`${each}\0${key}`, after as Row);
+      else if (now !== undefined) rows.set(`${now}\0${key}`, after as Row);
     }
   }
 }

@@ -69,6 +69,9 @@ export const topics = {
   instances: (name: string): Topic => `instances:${name.toLowerCase()}`,
   /** Proxies and native instances that represent a service. */
   connect: (name: string): Topic => `connect:${name.toLowerCase()}`,
+  /** The config entries of all gateways, and of those that name this service. */
+  gateways: "gateways",
+  gatewaysOf: (name: string): Topic => `gateways:${name.toLowerCase()}`,
   serviceChecks: (name: string): Topic => `service-checks:${name.toLowerCase()}`,
   checksInState: (status: string): Topic => `check-state:${status}`,
   session: (key: string): Topic => `session:${key}`,

@@ -33,6 +33,9 @@ const struct = (fields: StructShape["fields"]): StructShape => ({ kind: "struct"
 const optional = (fields: StructShape["fields"]): Shape => ({ ...struct(fields), isOptional: true });
 const shown = (shape: Shape): Shape => ({ ...shape, isAlwaysShown: true });
 
+/** The parts of shapes, for data that is derived from entries. */
+export const shapes = { text, flag, port, duration, list, map, struct, optional, shown };
+
 const head = { Kind: shown(text), Name: shown(text) };
 const meta = { Meta: map(text) };
 const destination = { Service: text, ServiceSubset: text, Namespace: text };

@@ -38,6 +38,8 @@ import { configEntryHandlers } from "./config-entry.ts";
 import { caHandlers, type ServedCa } from "./connect-ca.ts";
 import { type CoordinateServer, coordinateHandlers } from "./coordinate.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
+import { discoveryChain } from "./discovery-chain.ts";
+import { gatewayDump, gatewayServices } from "./gateways.ts";
 import { healthHandlers } from "./health.ts";
 import { intentionHandlers } from "./intention.ts";
 import { type InternalServer, internalHandlers } from "./internal.ts";
@@ -93,7 +95,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...intentionHandlers(options),
     ...internalHandlers(options),
     ...operatorHandlers(cluster),
-    ...readHandlers(options, usage, changes, kvHistory),
+    ...readHandlers(options, usage, changes, kvHistory, discoveryChain, gatewayServices, gatewayDump),
     ...statusHandlers(options),
     ...(options.ca === undefined ? [] : [...caHandlers(options, options.ca), enrolHandler(options.ca)]),
     ...(autopilot === undefined ? [] : autopilotHandlers(autopilot)),

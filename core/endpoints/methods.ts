@@ -7,6 +7,8 @@ import { deregisterCall, nodes, nodeServices, registerCall, serviceInstances, se
 import { changes, kvHistory } from "./changes.ts";
 import { configEntries, configEntry, deleteEntryCall, putEntryCall, serviceConfig } from "./config-entry.ts";
 import { coordinate, coordinateCall, coordinates } from "./coordinate.ts";
+import { discoveryChain } from "./discovery-chain.ts";
+import { gatewayDump, gatewayServices } from "./gateways.ts";
 import { checkedInstances, checksInState, checksSince, nodeChecks, serviceChecks } from "./health.ts";
 import { intentionCall, intentionReadMethods } from "./intention.ts";
 import { nodeDump, nodeInfo, serviceDump } from "./internal.ts";
@@ -43,6 +45,9 @@ export const readMethods: {
   checksInState,
   checksSince,
   checkedInstances,
+  discoveryChain,
+  gatewayServices,
+  gatewayDump,
   nodeInfo,
   ...intentionReadMethods,
   nodeDump,

@@ -11,13 +11,11 @@ import type { Struct } from "./wire-values.ts";
 const queryNotFound = refusing("Query not found");
 
 const unbuilt = [
-  "DiscoveryChain.Get",
   "FederationState.Apply",
   "FederationState.Get",
   "FederationState.List",
   "FederationState.ListMeshGateways",
   "Internal.EventFire",
-  "Internal.GatewayServiceDump",
   "Internal.KeyringOperation",
   "PreparedQuery.Apply",
   "Status.RaftStats",
@@ -33,7 +31,6 @@ export function unbuiltHandlers(served: Served): readonly NamedHandler[] {
   return [
     ...refusals,
     ["PreparedQuery.List", emptyList(served, { Queries: null })],
-    ["Catalog.GatewayServices", emptyList(served, { Services: null })],
   ];
 }
 

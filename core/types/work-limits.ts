@@ -17,6 +17,7 @@ export const turnMax: Millis = 2;
 /** Answers up to this size are short: they are evaluated and rendered within a few milliseconds. */
 export const shortRowsMax = 2000;
 export const shortBytesMax = 1024 * 1024;
+export const shortLinksMax = 500;
 
 /** An answer with the changes after a cursor ends at this size. A slow reader holds on to it. */
 export const changesPageBytes = 4 * 1024 * 1024;
@@ -88,6 +89,11 @@ export const compilationsMax = 4096;
 export const appliedTreesMax: TreeLimits = { rows: shortRowsMax, bytes: 8 * 1024 * 1024 };
 /** Services, checks and locks that go with what a transaction deletes. About 50 ms. */
 export const effectsPerTxnMax = 5000;
+/** The work for one discovery chain. A route, split or failover target takes about five steps. */
+export const chainStepsMax = 5000;
+export const splitterDepthMax = 16;
+/** The work for all chains that one change of a config entry affects. */
+export const entryCheckStepsMax = 50_000;
 /** Checks in one registration. */
 export const checksPerEntryMax = 1000;
 /** The intentions of one destination, which one entry replaces. */

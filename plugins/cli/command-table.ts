@@ -117,7 +117,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["do
   ["connect ca set-config", "Change the authority's configuration", () => load(import("./commands/connect-ca-set-config.ts"))],
   ["connect envoy", "Run Envoy as a sidecar"],
   ["connect envoy pipe-bootstrap", "Internal to connect envoy"],
-  ["connect expose", "Open a service to the outside through a gateway"],
+  ["connect expose", "Open a service to the outside through a gateway", () => load(import("./commands/connect-expose.ts"))],
   ["connect proxy", "Run the built-in sidecar"],
   ["console", "Serve the web console for any cluster", () => load(import("./commands/console.ts"))],
   ["debug", "Record what the agent does into an archive", () => load(import("./commands/debug.ts"))],

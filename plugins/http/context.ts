@@ -154,5 +154,6 @@ function sharedRead<Kind extends QueryKind>(
 
 function remember(context: ApiContext, request: HttpRequest, read: ReplyRead): void {
   const split = splitBlocking(request.target);
-  if (split !== undefined) context.hot.remember(split.target, read);
+  // The target alone does not say what a request with a body has asked.
+  if (split !== undefined && request.method === "GET") context.hot.remember(split.target, read);
 }

@@ -60,6 +60,9 @@ export function termsOf(query: Query, demandsKeyList: boolean): Terms {
     case "checkedInstances":
     case "serviceChecks":
       return { rows: ofCatalog, about: ["service", query.service] };
+    case "gatewayServices":
+    case "gatewayDump":
+      return { demands: { resource: "service", action: "read", name: query.gateway }, rows: ofCatalog, lacksDepartures: true };
     case "nodeServices":
     case "nodeChecks":
     case "nodeInfo":
@@ -104,6 +107,8 @@ function termsOfRouting(query: RoutingQuery): Terms {
     case "configEntry":
       if (query.kind === "configEntry" && query.entryKind === "proxy-defaults") return { rows: none };
       return { demands: { resource: "service", action: "read", name: query.name }, rows: ["service"] };
+    case "discoveryChain":
+      return { demands: { resource: "service", action: "read", name: query.service }, rows: none };
     case "configEntries":
       return { rows: ["service"] };
     case "intention":

@@ -184,7 +184,7 @@ export class View implements CatalogView, Visibility {
     const { digest } = sight;
     const before = this.#shown.get(key);
     if (before?.digest === digest) return before.index;
-    const own = Math.max(sight.latest, departed() ?? whole);
+    const own = Math.max(sight.latest, sight.indexMin, departed() ?? whole);
     // A hidden node can change an answer, by making the beginning of a visible ID ambiguous.
     const index = before !== undefined && own <= before.index ? Math.max(before.index, whole) : own;
     this.#shown.set(key, { digest, index });

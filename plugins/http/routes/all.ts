@@ -16,6 +16,7 @@ import { changesRoutes } from "./changes.ts";
 import { configRoutes } from "./config.ts";
 import { connectCaRoutes } from "./connect-ca.ts";
 import { coordinateRoutes } from "./coordinate.ts";
+import { discoveryChainRoutes } from "./discovery-chain.ts";
 import { eventRoutes } from "./event.ts";
 import { debugRoutes } from "./debug.ts";
 import { healthRoutes } from "./health.ts";
@@ -52,6 +53,7 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...needing("store", configRoutes(context, new Map([serviceIntentionsView(context)]))),
     ...connectCaRoutes(context),
     ...needing("store", coordinateRoutes(context)),
+    ...needing("store", discoveryChainRoutes(context)),
     ...needing("inside", eventRoutes(context)),
     ...needing("store", healthRoutes(context)),
     ...needing("store", intentionRoutes(context)),

@@ -2,6 +2,8 @@
 import { catalogCheckType } from "../../../core/definitions/check-kind.ts";
 import type { Answers, ItemOf } from "../../../core/catalog/queries.ts";
 import type { ServiceInstance } from "../../../core/catalog/records.ts";
+import { shapedJson } from "../../../core/connect/entry-json.ts";
+import { linkShape } from "../../../core/connect/gateways.ts";
 import type { WriteOptions } from "../../../core/api/store.ts";
 import {
   checkFields,
@@ -60,6 +62,11 @@ export function catalogRoutes(context: ApiContext): readonly Route[] {
       path: "/v1/catalog/connect/",
       methods: ["GET"],
       handle: (request) => instances(context, request, discovery(request), "connect"),
+    },
+    {
+      path: "/v1/catalog/gateway-services/",
+      methods: ["GET"],
+      handle: (request) => gatewayServices(context, request, discovery(request)),
     },
     { path: "/v1/catalog/node/", methods: ["GET"], handle: (request) => node(context, request, discovery(request), "map") },
     {
@@ -121,6 +128,22 @@ function instances(
       rendered(200, jsonBody(jsonArray(answer.map(seen.instance), serviceNodeJson), pretty), meta, consistency),
     list: { write: (instance: ServiceInstance) => serviceNodeJson(seen.instance(instance)) },
   });
+}
+
+function gatewayServices(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+  return serveShared<"gatewayServices">(context, request, {
+    query: { kind: "gatewayServices", gateway: requiredName(request, "Missing gateway name") },
+    parameters,
+    showConsistency: true,
+    errorsCarryIndex: true,
+    render: (links, meta, pretty, consistency) =>
+      rendered(200, jsonBody(links.length === 0 ? "null" : jsonArray(links, linkJson), pretty), meta, consistency),
+    list: { write: linkJson },
+  });
+}
+
+function linkJson({ link, createIndex, modifyIndex }: ItemOf<"gatewayServices">): string {
+  return `${shapedJson(linkShape, link).slice(0, -1)},"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}}`;
 }
 
 function node(context: ApiContext, request: HttpRequest, parameters: ReadParameters, layout: "map" | "list"): Promise<HttpReply> {

@@ -1,5 +1,6 @@
 /** /v1/internal/ui/: the lists that the web UI shows. */
 import type { CheckedInstance } from "../../../core/catalog/records.ts";
+import type { GatewayInstance } from "../../../core/catalog/routing-records.ts";
 import { jsonArray, jsonInOrder, type JsonParts } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
@@ -12,7 +13,7 @@ import { nodeInfoJson, nodeInfoParts } from "../shapes.ts";
 import { rendered, renderedList, renderedObject, withoutIndex, type RenderLong, renderers } from "../shared.ts";
 import { catalogOverview } from "./catalog-overview.ts";
 import { requiredName } from "./selection.ts";
-import { type Summary, summaries, summaryFields } from "./service-summary.ts";
+import { gatewaySummaries, type Summary, summaries, summaryFields } from "./service-summary.ts";
 import { serviceTopology } from "./service-topology.ts";
 
 type Page = (context: ApiContext, request: HttpRequest, parameters: ReadParameters) => Promise<HttpReply>;
@@ -31,6 +32,7 @@ export function internalUiRoutes(context: ApiContext): readonly Route[] {
     route("/v1/internal/ui/nodes", nodes),
     route("/v1/internal/ui/node/", node),
     route("/v1/internal/ui/services", services),
+    route("/v1/internal/ui/gateway-services-nodes/", gatewayServices),
     route("/v1/internal/ui/catalog-overview", overview),
     route("/v1/internal/ui/service-topology/", topology),
   ];
@@ -71,6 +73,22 @@ function services(context: ApiContext, request: HttpRequest, parameters: ReadPar
     parameters,
     ...renderers<CheckedInstance>((found, meta, pretty) =>
       renderedList(summaries(found), meta, summaryList, { pretty, consistency: undefined }),
+    ),
+  });
+}
+
+function gatewayServices(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+  const { config } = context.agent;
+  const datacenter = parameters.options.datacenter ?? config.datacenter;
+  const zones = [config.domain, config.altDomain]
+    .filter((domain) => domain !== "")
+    .map((domain) => `ingress.${datacenter}.${domain}`);
+  return serveShared<"gatewayDump">(context, request, {
+    ...shared,
+    query: { kind: "gatewayDump", gateway: requiredName(request, "Missing gateway name") },
+    parameters,
+    ...renderers<GatewayInstance>((found, meta, pretty) =>
+      renderedList(gatewaySummaries(found, zones), meta, summaryList, { pretty, consistency: undefined }),
     ),
   });
 }

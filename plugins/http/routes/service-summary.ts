@@ -1,5 +1,6 @@
 /** Sums up the instances of each service, for the lists of /v1/internal/ui/. */
 import type { CheckedInstance, ServiceRecord } from "../../../core/catalog/records.ts";
+import type { GatewayInstance } from "../../../core/catalog/routing-records.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
 import { rowsBetweenPauses, sorted } from "../../../core/types/steps.ts";
@@ -18,26 +19,59 @@ export interface Summary {
   readonly sources: Set<string>;
   /** The number of checks by status. The checks of a node count once for each instance on it. */
   readonly checks: Map<string, number>;
+  /** The hosts and ports at which an ingress gateway offers the service. */
+  readonly addresses: Set<string>;
 }
+
+type Summaries = Generator<Summary | undefined, void, undefined>;
 
 /**
  * Returns the services sorted by name. Yields undefined wherever an instance is undefined, and after
  * many instances, so that other work can go on.
  */
-export function* summaries(instances: Iterable<CheckedInstance | undefined>): Generator<Summary | undefined, void, undefined> {
+export function* summaries(instances: Iterable<CheckedInstance | undefined>): Summaries {
   const byName = new Map<string, Summary>();
   let seen = 0;
   for (const instance of instances) {
     if (instance === undefined || ++seen % rowsBetweenPauses === 0) yield undefined;
-    if (instance === undefined) continue;
-    const name = instance.service.service;
-    let summary = byName.get(name);
-    if (summary === undefined) {
-      summary = { name, kind: "", tags: new Set(), nodes: [], proxyFor: new Set(), sources: new Set(), checks: new Map() };
-      byName.set(name, summary);
-    }
-    addTo(summary, instance);
+    if (instance !== undefined) addTo(summaryOf(byName, instance.service.service), instance);
   }
+  yield* inOrder(byName);
+}
+
+/** Likewise for the services behind a gateway. DNS finds an ingress gateway in each of `zones`. */
+export function* gatewaySummaries(dump: Iterable<GatewayInstance | undefined>, zones: readonly string[]): Summaries {
+  const byName = new Map<string, Summary>();
+  for (const item of dump) {
+    yield undefined;
+    if (item === undefined) continue;
+    const { Service, Port, Hosts = zones.map((zone) => `${Service.Name}.${zone}`) } = item.link;
+    const summary = summaryOf(byName, Service.Name);
+    if (Port !== undefined) for (const host of Hosts) summary.addresses.add(`${host}:${Port}`);
+    if (item.instance !== undefined) addTo(summary, item.instance);
+  }
+  yield* inOrder(byName);
+}
+
+function summaryOf(byName: Map<string, Summary>, name: string): Summary {
+  let summary = byName.get(name);
+  if (summary === undefined) {
+    summary = {
+      name,
+      kind: "",
+      tags: new Set(),
+      nodes: [],
+      proxyFor: new Set(),
+      sources: new Set(),
+      checks: new Map(),
+      addresses: new Set(),
+    };
+    byName.set(name, summary);
+  }
+  return summary;
+}
+
+function* inOrder(byName: ReadonlyMap<string, Summary>): Summaries {
   yield* yield* sorted([...byName.values()], (left, right) => compareAsUtf8(left.name, right.name));
 }
 
@@ -53,19 +87,19 @@ function addTo(summary: Summary, { node: { node: name }, service, checks }: Chec
 }
 
 /** The fields of a summary, in the order of Consul 1.8. */
-export function summaryFields({ name, kind, tags, nodes, proxyFor, sources, checks }: Summary): JsonObject {
+export function summaryFields({ name, kind, tags, nodes, proxyFor, sources, checks, addresses }: Summary): JsonObject {
   return {
     ...(kind !== "" && { Kind: kind }),
     Name: name,
     Tags: tags.size === 0 ? null : [...tags].sort(compareAsUtf8),
-    Nodes: nodes,
+    Nodes: nodes.length === 0 ? null : nodes,
     InstanceCount: nodes.length,
     ...(proxyFor.size > 0 && { ProxyFor: [...proxyFor] }),
     ChecksPassing: checks.get("passing") ?? 0,
     ChecksWarning: checks.get("warning") ?? 0,
     ChecksCritical: checks.get("critical") ?? 0,
     ExternalSources: sources.size === 0 ? null : [...sources],
-    GatewayConfig: {},
+    GatewayConfig: addresses.size === 0 ? {} : { Addresses: [...addresses] },
   };
 }
 

@@ -16,15 +16,12 @@ export function notSupported(what: string): AgentError {
 const connectRoutes: readonly (readonly [string, ...Method[]])[] = [
   ["/v1/agent/connect/ca/roots", "GET"],
   ["/v1/agent/connect/ca/leaf/", "GET"],
-  ["/v1/discovery-chain/", "GET", "POST"],
 ];
 
 const refusedRoutes: readonly (readonly [string, ...Method[]])[] = [
-  ["/v1/catalog/gateway-services/", "GET"],
   ["/v1/internal/federation-states", "GET"],
   ["/v1/internal/federation-states/mesh-gateways", "GET"],
   ["/v1/internal/federation-state/", "GET"],
-  ["/v1/internal/ui/gateway-services-nodes/", "GET"],
   ["/v1/query/", "GET", "PUT", "DELETE"],
 ];
 

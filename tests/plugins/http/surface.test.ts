@@ -307,7 +307,7 @@ describe("failures", () => {
       return [response.status, await response.text()];
     };
     assert.deepEqual(await answer("/v1/acl/tokens"), [401, "ACL support disabled"]);
-    for (const target of ["/v1/agent/connect/ca/leaf/web", "/v1/discovery-chain/web"])
+    for (const target of ["/v1/agent/connect/ca/leaf/web"])
       assert.deepEqual(await answer(target), [500, "Connect must be enabled in order to use this endpoint"]);
   });
 

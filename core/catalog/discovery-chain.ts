@@ -1,0 +1,30 @@
+/** The discovery chain of a service, compiled from the stored config entries. */
+import type { ConfigEntry, EntryKind } from "../connect/config-entries.ts";
+import type { DiscoveryChain, FindEntry } from "../connect/discovery-chain.ts";
+import { compileChain } from "../connect/discovery-chain-compiler.ts";
+import { trustDomainOf } from "./connect-ca.ts";
+import { underTopic } from "./plain-table.ts";
+import type { Evaluation, QueryOf, Topic } from "./queries.ts";
+import { foldedKey } from "./table.ts";
+import type { Tables } from "./tables.ts";
+import { topics } from "./watch.ts";
+
+/** Only the entries of services in the chain wake its readers. */
+export function discoveryChain(tables: Tables, query: QueryOf<"discoveryChain">): Evaluation<DiscoveryChain> {
+  const wakes = new Set<Topic>();
+  const stored = entryFinder(tables);
+  const find: FindEntry = (kind, name) => {
+    wakes.add(topics.entriesOf(name));
+    return stored(kind, name);
+  };
+  const { chain } = compileChain(query, { find, trustDomain: trustDomainOf(tables) });
+  return { ...underTopic(tables, topics.configEntries, chain), wakes: [...wakes], stales: [topics.configEntries, topics.ca] };
+}
+
+/** Names match in exact case, as in ACL rules: a right to "DB" must neither show nor steer "db". */
+export function entryFinder(tables: Tables): FindEntry {
+  return <Kind extends EntryKind>(kind: Kind, name: string) => {
+    const entry = tables.configEntries.get(foldedKey(kind, name))?.entry;
+    return entry?.Name === name ? (entry as ConfigEntry<Kind>) : undefined;
+  };
+}

@@ -1,0 +1,52 @@
+/** Links between a gateway and the services behind it, as the gateway's config entry states them. */
+import type { ConfigEntry } from "./config-entries.ts";
+import { shapes } from "./entry-schema.ts";
+
+export const gatewayKinds = ["ingress-gateway", "terminating-gateway"] as const;
+export type GatewayKind = (typeof gatewayKinds)[number];
+
+/** In place of a service's name: all typical services that have an instance. */
+export const wildcard = "*";
+
+/** Under Consul's key names. An empty field is absent. */
+export type GatewayLink = {
+  readonly Gateway: { readonly Name: string };
+  readonly Service: { readonly Name: string };
+  readonly GatewayKind: GatewayKind;
+  readonly Port?: number;
+  readonly Hosts?: readonly string[];
+  readonly FromWildcard?: true;
+} & Readonly<Partial<Record<"Protocol" | "CAFile" | "CertFile" | "KeyFile" | "SNI", string>>>;
+
+/** Wildcards are not expanded. Entries of other kinds have no links. */
+export function statedLinks(entry: ConfigEntry): readonly GatewayLink[] {
+  const Gateway = { Name: entry.Name };
+  if (entry.Kind === "terminating-gateway")
+    return (entry.Services ?? []).map(({ Name, ...tls }) => ({ Gateway, Service: { Name }, GatewayKind: entry.Kind, ...tls }));
+  if (entry.Kind !== "ingress-gateway") return [];
+  return (entry.Listeners ?? []).flatMap(({ Services = [], ...listener }) =>
+    Services.map(({ Name, Hosts }) => ({
+      Gateway,
+      Service: { Name },
+      GatewayKind: entry.Kind,
+      ...listener,
+      ...(Hosts && { Hosts }),
+    })),
+  );
+}
+
+const { text, flag, port, list, struct } = shapes;
+
+export const linkShape = struct({
+  Gateway: struct({ Name: text }),
+  Service: struct({ Name: text }),
+  GatewayKind: text,
+  Port: port,
+  Protocol: text,
+  Hosts: list(text),
+  CAFile: text,
+  CertFile: text,
+  KeyFile: text,
+  SNI: text,
+  FromWildcard: flag,
+});

@@ -1,0 +1,23 @@
+/** DiscoveryChain.Get. */
+import { chainShape, type DiscoveryChain, overridesShape } from "../connect/discovery-chain.ts";
+import { AgentError } from "../types/errors.ts";
+import { decodeShaped, encodeShaped } from "./entry-wire.ts";
+import type { ReadMethod } from "./read-method.ts";
+
+export const discoveryChain: ReadMethod<"discoveryChain"> = {
+  method: "DiscoveryChain.Get",
+  kind: "discoveryChain",
+  encode: ({ service, compileIn, overrides }) => ({
+    Name: service,
+    EvaluateInDatacenter: compileIn,
+    ...encodeShaped(overridesShape, overrides),
+  }),
+  decode(fields, datacenter) {
+    const service = fields.text("Name");
+    if (service === "") throw new AgentError("rejected", { message: "Must provide service name" });
+    const compileIn = fields.text("EvaluateInDatacenter") || datacenter;
+    return { kind: "discoveryChain", service, compileIn, useIn: datacenter, overrides: decodeShaped(overridesShape, fields.map) };
+  },
+  encodeAnswer: (chain) => ({ Chain: encodeShaped(chainShape, chain) }),
+  decodeAnswer: (fields) => decodeShaped(chainShape, fields.value("Chain")) as DiscoveryChain,
+};

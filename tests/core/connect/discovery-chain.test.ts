@@ -1,0 +1,177 @@
+/**
+ * Runs tests/cases/connect against the catalog, and tests what is too large for a script.
+ *
+ *   write KIND NAME [HCL]      delete KIND NAME       register NAME [KIND]      deregister NAME
+ *   chain NAME [HCL]           overrides, and compile_dc
+ *   links GATEWAY              connect NAME           ingress NAME
+ *
+ * After each write, all earlier reads are repeated. A changed answer must have woken its readers,
+ * and must have a higher index.
+ */
+import type { Command } from "../../../core/catalog/commands.ts";
+import type { Query, QueryKind } from "../../../core/catalog/queries.ts";
+import type { EntryKind } from "../../../core/connect/config-entries.ts";
+import { type DiscoveryChain, overridesShape } from "../../../core/connect/discovery-chain.ts";
+import { decodeStruct } from "../../../core/connect/entry-decode.ts";
+import { parseEntry } from "../../../core/connect/entry-rules.ts";
+import { parseHcl } from "../../../core/hcl/hcl.ts";
+import type { JsonObject } from "../../../core/types/json.ts";
+import { sameData } from "../../../core/types/same.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { registration, serviceFields } from "../../support/registration.ts";
+import { runBlocks } from "../../support/script.ts";
+import { Rig } from "../agent/guard/rig.ts";
+
+const hcl = (words: readonly string[]) => parseHcl(words.join(" ")) as JsonObject;
+
+function commandOf(line: string): Command | undefined {
+  const [verb, first = "", second = "", ...rest] = line.split(/\s+/);
+  if (verb === "write") return { kind: "configEntryPut", entry: parseEntry({ Kind: first, Name: second, ...hcl(rest) }) };
+  if (verb === "delete") return { kind: "configEntryDelete", entryKind: first as EntryKind, name: second };
+  if (verb === "register") return registration("n1", { service: serviceFields(first, { kind: second }) });
+  return verb === "deregister" ? { kind: "deregister", node: "n1", serviceId: first, now: 0 } : undefined;
+}
+
+function queryOf(line: string): Query {
+  const [verb, service = "", ...rest] = line.split(/\s+/);
+  if (verb === "links") return { kind: "gatewayServices", gateway: service };
+  if (verb === "connect" || verb === "ingress") return { kind: "checkedInstances", service, through: verb, passingOnly: false };
+  assert.equal(verb, "chain");
+  const given = hcl(rest);
+  const overrides = decodeStruct(overridesShape, given, "agent");
+  return { kind: "discoveryChain", service, compileIn: String(given["compile_dc"] ?? "dc1"), useIn: "dc1", overrides };
+}
+
+function drawn(chain: DiscoveryChain, key: string, label: string): readonly string[] {
+  const node = chain.Nodes[key];
+  assert.ok(node !== undefined, key);
+  const target = (id: string): string => {
+    const { MeshGateway, External, SNI } = chain.Targets[id] ?? assert.fail(id);
+    return `${id}${MeshGateway ? ` (gateway ${MeshGateway.Mode})` : ""}${External ? ` (external ${SNI})` : ""}`;
+  };
+  if (node.Type === "resolver") {
+    const { Target, Failover, ConnectTimeout } = node.Resolver;
+    return [`${label} → ${[Target, ...(Failover?.Targets ?? [])].map(target).join(", else ")} within ${ConnectTimeout}`];
+  }
+  const below =
+    node.Type === "router"
+      ? node.Routes.flatMap(({ Definition, NextNode }) => drawn(chain, NextNode, Definition.Match?.HTTP?.PathPrefix ?? "any"))
+      : node.Splits.flatMap(({ Weight = 0, NextNode }) => drawn(chain, NextNode, `${Weight}%`));
+  return [`${label} → ${key}`, ...below.map((line) => `  ${line}`)];
+}
+
+function printed({ catalog }: Rig, query: Query): readonly string[] {
+  if (query.kind === "discoveryChain") {
+    const { answer } = catalog.evaluate<"discoveryChain">(query);
+    return drawn(answer, answer.StartNode, answer.Protocol + (answer.CustomizationHash ? ", customized" : ""));
+  }
+  const names =
+    query.kind === "gatewayServices"
+      ? catalog
+          .evaluate<"gatewayServices">(query)
+          .answer.map(({ link }) => `${link.Service.Name}${link.Port ? `:${link.Port}` : ""}${link.FromWildcard ? "*" : ""}`)
+      : catalog.evaluate<"checkedInstances">(query as never).answer.map(({ service }) => service.id);
+  return [names.join(" ") || "none"];
+}
+
+/** Returns the text of a refusal, or "". */
+function write(rig: Rig, ...lines: readonly string[]): string {
+  const results = lines.map((line) => rig.apply(commandOf(line) as Command));
+  return results.find((result) => result?.kind === "rejected")?.message ?? "";
+}
+
+runBlocks("connect", () => {
+  const rig = new Rig();
+  // An empty table reports the index 1, so the first write of a script must come later.
+  rig.apply(registration("n1"));
+  const asked = new Set<string>();
+  const watch = (line: string) => {
+    const before = rig.catalog.evaluate<QueryKind>(queryOf(line));
+    const follower = rig.catalog.watches.follow(before.wakes);
+    return () => {
+      const after = rig.catalog.evaluate<QueryKind>(queryOf(line));
+      if (!sameData(before.answer, after.answer)) assert.ok(follower.changed && after.index > before.index, line);
+      follower.close();
+    };
+  };
+  const run = (line: string): readonly string[] => {
+    if (commandOf(line) === undefined) {
+      asked.add(line);
+      return printed(rig, queryOf(line));
+    }
+    const checks = [...asked].map(watch);
+    const refusal = write(rig, line);
+    for (const check of checks) check();
+    return refusal === "" ? [] : [`refused: ${refusal}`];
+  };
+  // An indented line continues the one before it.
+  return (lines) =>
+    lines
+      .join("\n")
+      .split(/\n(?! )/)
+      .filter((line) => line !== "")
+      .flatMap(run);
+});
+
+const times = (count: number, line: (at: number) => string) => Array.from({ length: count }, (_, at) => line(at));
+const allHttp = 'write proxy-defaults global config { protocol = "http" }';
+
+describe("discovery chains", () => {
+  it("are refused if splitters nest too deeply, or multiply", () => {
+    const deep = times(17, (at) => `write service-splitter s${at + 1} splits { weight = 100 service = "s${at}" }`);
+    assert.match(write(new Rig(), allHttp, ...deep), /"s17" has more than 16 routers and splitters/);
+    const halves = (at: number) => `splits { weight = 50 service = "a${at}" } splits { weight = 50 service = "b${at}" }`;
+    const doubling = times(22, (at) => `write service-splitter ${"ab"[at % 2]}${(at >> 1) + 1} ${halves(at >> 1)}`);
+    assert.match(write(new Rig(), allHttp, ...doubling), /is too large/);
+  });
+
+  it("are checked only if a write affects them, and only so many", () => {
+    const rig = new Rig();
+    const failover = `failover "*" { datacenters = [${times(500, (at) => `"dc${at}"`)}] }`;
+    assert.equal(write(rig, ...times(30, (at) => `write service-resolver s${at} ${failover}`)), "");
+    assert.equal(write(rig, "write proxy-defaults global config { other = 1 }"), "");
+    assert.match(write(rig, allHttp), /too many discovery chains/);
+  });
+
+  it("do not wake for the entries of other services", () => {
+    const rig = new Rig();
+    const follower = rig.catalog.watches.follow(rig.catalog.evaluate<QueryKind>(queryOf("chain web")).wakes);
+    write(rig, 'write service-defaults db protocol = "http"');
+    assert.equal(follower.changed, false);
+  });
+});
+
+describe("a reader with few rights", () => {
+  function linked(): Rig {
+    const rig = new Rig();
+    rig.grant("t", "node_prefix::read service:out:read service:OUT2:read service:db:read");
+    write(rig, "register out terminating-gateway", "register db", "register secret");
+    write(rig, ...["out", "out2"].map((name) => `write terminating-gateway ${name} services { name = "*" }`));
+    return rig;
+  }
+
+  it("sees only links between services that it may read, also in a long list", async () => {
+    const rig = linked();
+    const links = async (line: string) => (await rig.read("t", queryOf(line))).rendered;
+    const short = await links("links out");
+    assert.deepEqual(JSON.stringify(short.answer).match(/db|secret/g), ["db"]);
+    for (const line of ["links OUT2", "connect secret"]) assert.deepEqual((await links(line)).answer, []);
+    write(rig, ...times(500, (at) => `register s${at}`));
+    const long = links("links out");
+    await rig.clock.advance(100);
+    assert.deepEqual(await long, { answer: short.answer, isLong: true });
+  });
+
+  for (const removal of ["delete terminating-gateway out", "deregister db"])
+    for (const line of ["links out", "connect db"])
+      it(`of "${line}" learns of "${removal}", at any server`, async () => {
+        const rig = linked();
+        const { index } = (await rig.read("t", queryOf(line))).meta;
+        const waiting = rig.read("t", queryOf(line), index);
+        await rig.clock.advance(1);
+        write(rig, removal);
+        await rig.clock.advance(1);
+        for (const { meta, rendered } of [await waiting, await rig.peer().read("t", queryOf(line))])
+          assert.deepEqual([rendered.answer, meta.index > index], [[], true]);
+      });
+});
