@@ -1,9 +1,9 @@
 /** Collects the rules of a token from its policies, identities, templated policies and roles. */
-import type { Grants, PolicyRecord, RuleSources } from "../catalog/acl-records.ts";
+import type { Grants, PolicyRecord, RuleSources, TokenRecord } from "../catalog/acl-records.ts";
 import { AgentError } from "../types/errors.ts";
 import { type Steps, visitAll } from "../types/steps.ts";
 import { hasNames, type Rule, resources } from "./access.ts";
-import { parseRules } from "./rules.ts";
+import { parseRules, type Syntax } from "./rules.ts";
 import { templates } from "./templates.ts";
 
 /** One origin of a token's rules. */
@@ -42,7 +42,7 @@ export function countsIn({ datacenters }: Source, datacenter: string): boolean {
 
 /** The sources of the token itself, and then those of its roles, for all datacenters. */
 export function* sourcesOf({ token, roles, policies }: Grants): Steps<readonly Source[]> {
-  for (const policy of policies) if (!parses.has(policy)) parses.set(policy, yield* parsed(policy));
+  for (const policy of policies) if (!parses.has(policy)) parses.set(policy, yield* parsed(policy.rules, "current"));
   const byId = new Map(policies.map((policy) => [policy.id.toLowerCase(), policy]));
   const from = (holder: RuleSources, role: string): Source[] => [
     ...holder.policies
@@ -67,11 +67,19 @@ export function* sourcesOf({ token, roles, policies }: Grants): Steps<readonly S
     }),
   ];
   const sources = from(token, "");
+  const own = ownRulesOf(token);
+  if (own !== "")
+    sources.push({ kind: "policy", name: "(legacy rules)", role: "", datacenters: [], rules: yield* parsed(own, "legacy") });
   for (const role of roles) {
     yield;
     sources.push(...from(role, role.name));
   }
   return sources;
+}
+
+/** The rules inside a legacy token, as far as they count. */
+export function ownRulesOf({ legacy }: TokenRecord): string {
+  return legacy === undefined || legacy.type === "management" ? "" : legacy.rules;
 }
 
 function filled(template: string, name: string): readonly Rule[] {
@@ -81,10 +89,10 @@ function filled(template: string, name: string): readonly Rule[] {
 /** Records are immutable, so all tokens of a policy share one parse. */
 const parses = new WeakMap<PolicyRecord, Source["rules"]>();
 
-function* parsed(policy: PolicyRecord): Steps<Source["rules"]> {
+function* parsed(rules: string, syntax: Syntax): Steps<Source["rules"]> {
   yield;
   try {
-    return yield* parseRules(policy.rules);
+    return yield* parseRules(rules, syntax);
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
     return undefined;

@@ -10,12 +10,15 @@ export function rulesText(rules: readonly Rule[]): string {
     const { resource, name, isPrefix, level } = rule;
     if (!hasNames(resource)) return `${resource} = "${level}"`;
     const intentions = resource === "service" ? levels.get(subjectOf({ ...rule, resource: "intention" })) : undefined;
-    // HCL takes everything from "${" on literally, even a closing quote.
-    const quoted = goQuote(name).replaceAll("${", "\\u0024{");
-    return `${resource}${isPrefix ? "_prefix" : ""} ${quoted} { policy = "${level}"${intentions ? ` intentions = "${intentions}"` : ""} }`;
+    return `${resource}${isPrefix ? "_prefix" : ""} ${hclQuote(name)} { policy = "${level}"${intentions ? ` intentions = "${intentions}"` : ""} }`;
   };
   return rules
     .filter(({ resource }) => resource !== "intention")
     .map(lineOf)
     .join("\n");
+}
+
+/** HCL takes everything from "${" on literally, even a closing quote. So that is escaped, too. */
+export function hclQuote(text: string): string {
+  return goQuote(text).replaceAll("${", "\\u0024{");
 }

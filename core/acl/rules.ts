@@ -36,14 +36,19 @@ interface Block {
   readonly resource: BlockResource;
   /** The resource, with or without "_prefix". */
   readonly word: string;
+  readonly isPrefix: boolean;
   readonly name: string;
+  readonly position: HclPosition;
   readonly policy: string;
   readonly intentions: string;
 }
 
+/** In "legacy", from before Consul 1.4, each name is a prefix; "_prefix" and `acl` are unknown. */
+export type Syntax = "current" | "legacy";
+
 /** Returns the rules unmerged. Throws `rejected`, in Consul's words. */
-export function* parseRules(text: string): Steps<readonly Rule[]> {
-  const { plain, blocks } = yield* decode(text);
+export function* parseRules(text: string, syntax: Syntax = "current"): Steps<readonly Rule[]> {
+  const { plain, blocks } = yield* decodeRules(text, syntax);
   const rules: Rule[] = [];
   for (const [resource, written] of plain) {
     if (written === "") continue;
@@ -55,9 +60,9 @@ export function* parseRules(text: string): Steps<readonly Rule[]> {
 }
 
 function rulesOfBlock(block: Block): Rule[] {
-  const { resource, word, name, policy, intentions } = block;
+  const { resource, word, isPrefix, name, policy, intentions } = block;
   const level = levelOf(resource, policy) ?? refuse(`Invalid ${word} policy: ${asGoPrints(block)}`);
-  const rule = { resource, name, isPrefix: word !== resource, level };
+  const rule = { resource, name, isPrefix, level };
   if (intentions === "") return [rule];
   const second = levelOf("intention", intentions) ?? refuse(`Invalid ${word} intentions policy: ${asGoPrints(block)}`);
   return [rule, { ...rule, resource: "intention", level: second }];
@@ -76,7 +81,9 @@ function asGoPrints({ resource, name, policy, intentions }: Block): string {
   return `&acl.${fields.join(", ")}}`;
 }
 
-function* decode(text: string) {
+/** Returns the rules as they were written, with unchecked levels. Throws `rejected`. */
+export function* decodeRules(text: string, syntax: Syntax) {
+  const isLegacy = syntax === "legacy";
   try {
     if (text.length > policyCharactersMax)
       refuse(`longer than ${policyCharactersMax} characters; split them into several policies`);
@@ -84,13 +91,14 @@ function* decode(text: string) {
       ? yield* Body.of(yield* parseJsonTree(text), "root", (token) => parseJson(token.text) as string)
       : yield* Body.of(yield* parseHclFile(text), "root", stringOf);
     const plain = new Map<Resource, string>();
-    for (const resource of plainResources) plain.set(resource, yield* root.text(resource));
+    for (const resource of plainResources) if (!isLegacy || resource !== "acl") plain.set(resource, yield* root.text(resource));
     const blocks: Block[] = [];
     for (const resource of Object.keys(goTypes) as BlockResource[]) {
-      for (const word of [resource, `${resource}_prefix`]) {
-        for (const { name, body } of yield* root.blocks(word)) {
+      for (const word of isLegacy ? [resource] : [resource, `${resource}_prefix`]) {
+        for (const { name, position, body } of yield* root.blocks(word)) {
           const policy = yield* body.text("Policy");
-          blocks.push({ resource, word, name, policy, intentions: resource === "service" ? yield* body.text("Intentions") : "" });
+          const intentions = resource === "service" ? yield* body.text("Intentions") : "";
+          blocks.push({ resource, word, isPrefix: isLegacy || word !== resource, name, position, policy, intentions });
           yield;
         }
       }
@@ -143,7 +151,7 @@ class Body {
   }
 
   /** Reads both `word "name" { … }` and `word { "name" { … } }`. */
-  *blocks(word: string): Steps<{ readonly name: string; readonly body: Body }[]> {
+  *blocks(word: string): Steps<{ readonly name: string; readonly position: HclPosition; readonly body: Body }[]> {
     const named = (this.#items.get(word) ?? []).flatMap((item) => {
       const { keys, value } = item;
       if (keys.length > 0) return [item];
@@ -153,8 +161,9 @@ class Body {
     });
     const blocks = [];
     for (const [at, item] of named.entries()) {
-      const name = this.#textOf(item.keys[0] as HclToken);
-      blocks.push({ name, body: yield* Body.of(fieldsOf(item), `${this.#path}.${word}[${at}]`, this.#unquote) });
+      const position = item.keys[0] as HclToken;
+      const name = this.#textOf(position);
+      blocks.push({ name, position, body: yield* Body.of(fieldsOf(item), `${this.#path}.${word}[${at}]`, this.#unquote) });
       yield;
     }
     return blocks;

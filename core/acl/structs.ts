@@ -65,7 +65,7 @@ export function readStruct<Table extends AclTable>(table: Table, from: StructRea
   return shapes[table].read(from);
 }
 
-/** Throws `rejected` for a token with rules of its own, as they were before Consul 1.4. */
+/** Throws `rejected` for a token with rules of its own: only the legacy API writes those. */
 export function readDraft(table: AclTable, from: StructReader): AclDraft {
   for (const field of table === "tokens" ? ["Rules", "Type"] : [])
     if (from.text(field) !== "") throw new AgentError("rejected", { message: `${field} cannot be specified for this token` });
@@ -79,6 +79,7 @@ const shapes: { readonly [Table in AclTable]: Shape<Table> } = {
       ...withoutEmpty({ SecretID: token.secret }),
       Description: token.description,
       ...writeSources(token, token.roles, to),
+      ...withoutEmpty({ Type: token.legacy?.type ?? "", Rules: token.legacy?.rules ?? "" }),
       Local: token.isLocal,
       ...withoutEmpty({ AuthMethod: token.authMethod }),
       ...(token.expires !== undefined && { ExpirationTime: to.time(token.expires) }),
@@ -95,6 +96,7 @@ const shapes: { readonly [Table in AclTable]: Shape<Table> } = {
       authMethod: from.text("AuthMethod"),
       created: from.time("CreateTime") ?? 0,
       expires: from.time("ExpirationTime"),
+      ...((from.text("Type") || from.text("Rules")) !== "" && { legacy: { type: from.text("Type"), rules: from.text("Rules") } }),
       hash: from.hash("Hash"),
     }),
   },

@@ -1,5 +1,6 @@
 /** Changes tokens, policies, roles, auth methods and binding rules. The store reads them. */
 import type { Permission } from "../acl/access.ts";
+import type { LegacyDraft, LegacyToken } from "../acl/legacy.ts";
 import type { Explanation, Suggestion } from "../acl/questions.ts";
 import type { AclDraft } from "../acl/structs.ts";
 import type { AclRecords, AclTable, TokenRecord } from "../catalog/acl-records.ts";
@@ -15,7 +16,7 @@ export interface AclAdminApi {
   perform<Request extends AclRequest>(request: Request, options?: Partial<ReadOptions>): Promise<AclResults[Request["kind"]]>;
 }
 
-/** The first three need "acl:write", and the others no permission. */
+/** The first three need "acl:write", and the next five no permission. */
 export type AclRequest =
   /** Creates a record, or replaces it as a whole. */
   | ({ readonly kind: "put" } & AclDraft)
@@ -31,7 +32,15 @@ export type AclRequest =
   /** Reads the caller's token. With `blocking`, it first waits for a change. */
   | { readonly kind: "self"; readonly blocking?: Omit<Blocking, "cancel"> }
   | { readonly kind: "replication" }
+  | LegacyRequest
   | AclQuestion;
+
+/** The API from before Consul 1.4. All need "acl:write". */
+export type LegacyRequest =
+  /** Creates or replaces the token with the draft's secret, and returns the secret. */
+  | ({ readonly kind: "legacyPut" } & LegacyDraft)
+  | { readonly kind: "legacyDelete"; readonly secret: string }
+  | { readonly kind: "legacyList"; readonly blocking?: Omit<Blocking, "cancel"> };
 
 /** The `accessor` "" stands for the caller's token. Any other token needs "acl:read". */
 export type AclQuestion =
@@ -54,6 +63,9 @@ export interface AclResults {
   readonly self: { readonly token: TokenRecord | undefined; readonly index: LogIndex };
   /** Undefined in the primary datacenter. */
   readonly replication: AclReplication | undefined;
+  readonly legacyPut: string;
+  readonly legacyDelete: undefined;
+  readonly legacyList: { readonly tokens: readonly LegacyToken[]; readonly index: LogIndex };
   readonly authorize: readonly boolean[];
   readonly explain: Explanation;
   readonly suggest: Suggestion;

@@ -18,7 +18,7 @@ import { topics } from "../catalog/watch.ts";
 import { Fields } from "../codec/fields.ts";
 import { Malformed, type Value } from "../codec/msgpack.ts";
 import { type ByteSource, ValueReader } from "../codec/value-stream.ts";
-import { decodeAclRecord, isLegacyToken } from "../endpoints/acl-wire.ts";
+import { decodeAclRecord } from "../endpoints/acl-wire.ts";
 import { decodeAutopilot } from "../endpoints/autopilot.ts";
 import { requestedEntry } from "../endpoints/entry-wire.ts";
 import { decodeIntention } from "../endpoints/intention-wire.ts";
@@ -202,9 +202,9 @@ function rowsOf(type: number, value: Value): readonly SizedRow[] {
   }
 }
 
-/** Empty for a legacy token. */
+/** Empty for a legacy token to which Consul's leader has not given an accessor. */
 function aclRows(table: AclTable, fields: Fields): readonly SizedRow[] {
-  if (table === "tokens" && isLegacyToken(fields)) return [];
+  if (table === "tokens" && fields.text("AccessorID") === "") return [];
   const record = decodeAclRecord(table, fields);
   return [[table, record, JSON.stringify(record).length]];
 }

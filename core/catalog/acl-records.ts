@@ -46,6 +46,11 @@ export interface TokenRecord extends Replicated, RuleSources {
   readonly created: EpochMillis;
   /** The catalog has no clock, so readers must hide a token from this moment on. */
   readonly expires: EpochMillis | undefined;
+  /**
+   * Present if the API from before Consul 1.4 can show the token. `rules` have that API's syntax.
+   * They do not count for the type "management", whose token links to the built-in policy.
+   */
+  readonly legacy?: { readonly type: string; readonly rules: string };
 }
 
 export interface PolicyRecord extends Replicated {

@@ -217,6 +217,7 @@ const objects: Readonly<Record<string, Shape>> = {
     authMethod: text,
     created: time,
     expires: optional(time),
+    legacy: optional(shaped({ type: text, rules: text })),
   },
 };
 

@@ -9,7 +9,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import { inTurns } from "../time/turns.ts";
 import { utf8 } from "../types/bytes.ts";
-import { decodeAclRecord, encodeAclRecord, isLegacyToken, wireNames } from "./acl-wire.ts";
+import { decodeAclRecord, encodeAclRecord, wireNames } from "./acl-wire.ts";
 import { type Call, type NamedHandler, readCall, type Served } from "./method.ts";
 import { decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "./query-options.ts";
 import { listAnswers, type ReadMethod, readHandler, readHandlers } from "./read-method.ts";
@@ -69,14 +69,12 @@ type BatchTable = "tokens" | "policies" | "roles";
 
 /**
  * Reads whole records; in the lists of Consul's servers, rules and secrets are missing. Leaves out
- * unknown IDs and legacy tokens.
+ * unknown IDs.
  */
 export function batchCall<Table extends BatchTable>(table: Table, ids: readonly string[]): Call<readonly AclRecords[Table][]> {
   const names = wireNames[table];
   return readCall(`ACL.${names.one}BatchRead`, { [names.ids]: ids }, (reply) =>
-    structs(new Fields(reply), names.many)
-      .filter((fields) => table !== "tokens" || !isLegacyToken(fields))
-      .map((fields) => decodeAclRecord(table, fields)),
+    structs(new Fields(reply), names.many).map((fields) => decodeAclRecord(table, fields)),
   );
 }
 

@@ -9,7 +9,7 @@ import type { RpcHandler } from "../rpc/server.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { batchCall } from "./acl-reads.ts";
-import { decodeAclRecord, encodeAclRecord, isLegacyToken, wireNames } from "./acl-wire.ts";
+import { decodeAclRecord, encodeAclRecord, wireNames } from "./acl-wire.ts";
 import { type Call, readCall } from "./method.ts";
 import { decodeQueryOptions, encodeQueryMeta } from "./query-options.ts";
 import { indexField, pointer, type Struct } from "./wire-values.ts";
@@ -66,7 +66,7 @@ export function ownTokenCall(secret: string): Call<AclResults["self"]> {
   return readCall("ACL.TokenRead", { TokenID: secret, TokenIDType: "secret" }, (reply) => {
     const fields = new Fields(reply);
     const found = pointer(fields, "Token");
-    const token = found === undefined || isLegacyToken(found) ? undefined : decodeAclRecord("tokens", found);
+    const token = found === undefined ? undefined : decodeAclRecord("tokens", found);
     return { token, index: indexField(fields, "Index") };
   });
 }
@@ -103,7 +103,7 @@ export function resolveHandler(source: GrantsSource, table: LinkedTable): RpcHan
   };
 }
 
-/** The index is the token's own, so it tells nothing about other tokens. */
-function metaAt(index: LogIndex): Struct {
+/** An answer about one token has that token's own index, which tells nothing about others. */
+export function metaAt(index: LogIndex): Struct {
   return encodeQueryMeta({ index, knownLeader: true, lastContact: 0 });
 }

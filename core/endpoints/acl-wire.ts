@@ -40,8 +40,11 @@ export function encodeAclRecord<Table extends AclTable>(table: Table, record: Ac
 
 /** Throws `Malformed`. The `secretHash` of a token is "". */
 export function decodeAclRecord<Table extends AclTable>(table: Table, fields: Fields): AclRecords[Table] {
-  const indexes = { createIndex: indexField(fields, "CreateIndex"), modifyIndex: indexField(fields, "ModifyIndex") };
-  return { ...readStruct(table, wireReader(fields)), ...indexes } as AclRecords[Table];
+  return { ...readStruct(table, wireReader(fields)), ...decodeIndexes(fields) } as AclRecords[Table];
+}
+
+export function decodeIndexes(fields: Fields) {
+  return { createIndex: indexField(fields, "CreateIndex"), modifyIndex: indexField(fields, "ModifyIndex") };
 }
 
 /**
@@ -56,14 +59,6 @@ export function encodeDraft(draft: AclDraft): Struct {
 export function decodeDraft(table: AclTable, fields: Fields): AclDraft {
   const expiry = fields.value("ExpirationTime") ?? fields.value("KeptExpirationTime");
   return readDraft(table, wireReader(new Fields(new Map(fields.map).set("ExpirationTime", expiry))));
-}
-
-/**
- * Whether a token is of the kind from before Consul 1.4. It must not be used without its rules,
- * because they may deny what the default policy allows.
- */
-export function isLegacyToken(token: Fields): boolean {
-  return token.text("Rules") !== "" || token.text("AccessorID") === "";
 }
 
 const wireWriter: StructWriter<Encodable> = {

@@ -4,6 +4,7 @@ import { Fields } from "../codec/fields.ts";
 import type { Encodable, Value } from "../codec/msgpack.ts";
 import type { Clock } from "../ports/clock.ts";
 import { unreachable } from "../types/errors.ts";
+import { legacyCall, legacyHandlers } from "./acl-legacy.ts";
 import { questionCall, questionHandlers } from "./acl-questions.ts";
 import { aclReadHandlers } from "./acl-reads.ts";
 import { type GrantsSource, ownTokenCall, ownTokenHandler, resolveHandler } from "./acl-resolve.ts";
@@ -44,6 +45,10 @@ export function aclCall(request: AclRequest, secret = ""): Call<unknown> {
       return { ...ownTokenCall(secret), blocking: request.blocking };
     case "replication":
       return readCall("ACL.ReplicationStatus", {}, (reply) => decodeReplication(new Fields(reply)));
+    case "legacyPut":
+    case "legacyDelete":
+    case "legacyList":
+      return legacyCall(request);
     case "authorize":
     case "explain":
     case "suggest":
@@ -60,14 +65,13 @@ export function aclHandlers(
   admin: AclAdminApi & GrantsSource,
 ): readonly NamedHandler[] {
   const { acl, datacenter } = served.config();
-  const removed = refusing("The legacy ACL system was removed: use tokens and policies");
   const handlers: readonly NamedHandler[] = [
     ...requestHandlers(admin),
     ...questionHandlers(admin),
     ...aclReadHandlers(served, ownTokenHandler(admin, datacenter)),
     ["ACL.PolicyResolve", resolveHandler(admin, "policies")],
     ["ACL.RoleResolve", resolveHandler(admin, "roles")],
-    ...["Apply", "Bootstrap", "Get", "GetPolicy", "List"].map((name): NamedHandler => [`ACL.${name}`, removed]),
+    ...legacyHandlers(admin, served.clock),
   ];
   return acl.isEnabled ? handlers : handlers.map(([method]) => [method, refusing("ACL support disabled")]);
 }

@@ -97,6 +97,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["do
   ["acl token list", "List tokens", token("list")],
   ["acl token read", "Show a token", token("read")],
   ["acl token update", "Change a token", token("update")],
+  ["acl translate-rules", "Translate rules from before Consul 1.4", () => load(import("./commands/acl-translate-rules.ts"))],
   ["agent", "Run an agent, server or client", () => load(import("./commands/agent.ts"))],
   ["catalog", "Nodes, services and datacenters the servers know", "group"],
   ["catalog datacenters", "List datacenters", () => load(import("./commands/catalog-datacenters.ts"))],

@@ -64,6 +64,14 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
       const { SecretID } = await call("PUT token", { Roles: [{ Name: "agent" }] });
       const status = async (secret: string) => (await client.request("GET", `/v1/agent/self?token=${secret}`)).status;
       assert.deepEqual([await status(SecretID), await status(""), await status("unknown")], [200, 403, 403]);
+
+      const legacy = { ID: "before-1.4", Name: "old", Type: "client", Rules: 'agent "cli" { policy = "read" }' };
+      assert.deepEqual(await call("PUT create", legacy), { ID: legacy.ID });
+      assert.equal(await status(legacy.ID), 200);
+      for (const path of [`info/${legacy.ID}`, "list"])
+        assert.equal((await call<AclJson[]>(`GET ${path}`)).find(({ ID }) => ID === legacy.ID)?.["Rules"], legacy.Rules);
+      await call(`PUT destroy/${legacy.ID}`);
+      assert.deepEqual(await call(`GET info/${legacy.ID}`), []);
     });
 
   it("its secondary datacenter follows our primary one, and sends its writes there", async () => {
@@ -84,22 +92,41 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
     assert.equal((await there("GET token/self", undefined, token.SecretID))["Policies"], undefined);
   });
 
-  it("its archive brings all records, names legacy tokens, and keeps the bootstrap used up", async () => {
+  it("its archive brings all records, also legacy tokens, and keeps the bootstrap used up", async () => {
     const [from, to] = [apiOf(theirs()), apiOf(ours())];
     const login = await trustedLogin(from, "moved");
     const token = await from("POST login", login);
-    await from("PUT create", { ID: "old", Type: "client", Rules: 'key "" { policy = "deny" }' });
+    await from("PUT create", { ID: "old", Type: "client", Rules: 'key "app" { policy = "write" }' });
+    await eventually(
+      "it has an accessor",
+      async () => (await from("GET token/self", undefined, "old")).AccessorID !== "",
+      () => theirs().output,
+    );
     const file = `${temporaryFolder()}/archive`;
     assert.equal((await theirs().consul(["snapshot", "save", file])).code, 0);
-    assert.match((await ours().consul(["snapshot", "restore", file])).stderr, /legacy ACL tokens/);
-    assert.equal((await ours().consul(["snapshot", "restore", "-partial", file])).stderr, "");
+    assert.equal((await ours().consul(["snapshot", "restore", file])).stderr, "");
     for (const path of ["roles", "binding-rules", "auth-method/moved"])
       assert.deepEqual(await to(`GET ${path}`), await from(`GET ${path}`));
     const policies = (await to<AclJson[]>("GET policies")).filter((policy) => policy["Name"] !== "builtin/global-read-only");
     assert.deepEqual(policies, await from("GET policies"));
     assert.equal((await to("GET token/self", undefined, token.SecretID)).AccessorID, token.AccessorID);
     assert.deepEqual((await to("POST login", login))["ServiceIdentities"], [{ ServiceName: "web" }]);
-    await assert.rejects(to("GET token/self", undefined, "old"), /403/);
+    assert.deepEqual(await to("GET info/old"), await from("GET info/old"));
     await assert.rejects(to("PUT bootstrap"), /403 .*no longer allowed/);
+  });
+
+  it("a legacy token keeps its secret and its rights through Consul's guide to upgrading it", async () => {
+    const call = apiOf(ours());
+    await call("PUT create", { ID: "aged", Rules: 'key "app" { policy = "write" }\nkey_prefix "" { policy = "write" }' });
+    const writes = () =>
+      Promise.all(["app/a", "b"].map(async (key) => (await ours().request("PUT", `/v1/kv/${key}?token=aged`)).status));
+    const acl = (line: string) => ours().consul(["acl", ...line.split(" ")]);
+    const { AccessorID } = await call("GET token/self", undefined, "aged");
+    assert.deepEqual(await writes(), [200, 403]);
+    assert.equal((await acl("translate-rules -token-secret aged")).stdout, 'key_prefix "app" {\n  policy = "write"\n}\n');
+    assert.equal((await acl(`policy create -name=aged -from-token=${AccessorID}`)).stderr, "");
+    assert.match((await acl(`token update -id=${AccessorID} -policy-name=aged`)).stderr, /Rules cannot be specified/);
+    assert.equal((await acl(`token update -id=${AccessorID} -policy-name=aged -upgrade-legacy`)).stderr, "");
+    assert.deepEqual([await writes(), await call("GET info/aged")], [[200, 403], []]);
   });
 });

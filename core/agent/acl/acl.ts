@@ -9,25 +9,28 @@
  *   drafts.ts   checks of all records     tokens.ts   those of tokens     sources.ts   links, identities
  *   records.ts  look-ups and built-ins    login-token.ts                  bootstrap.ts
  *   questions.ts     authorize, explain and suggest
+ *   legacy.ts        tokens with rules of their own, as before Consul 1.4
  *   own-change.ts    blocking reads of the caller's token
  *   agent-admin.ts   adds the tokens of the agent, on servers and on clients
  */
 import { anonymous, type Caller } from "../../acl/acl.ts";
 import { unknownToken } from "../../acl/denial.ts";
 import type { AclApi } from "../../api/acl.ts";
-import type { AclAdminApi, AclReplication, AclRequest, AclRequestOf, AclResults } from "../../api/acl-admin.ts";
+import type { AclAdminApi, AclReplication, AclRequest, AclRequestOf, AclResults, LegacyRequest } from "../../api/acl-admin.ts";
 import type { Consistency, ReadOptions, StoreApi } from "../../api/store.ts";
-import type { AclCommand, AclFields, AclRecords, AclTable, Grants, TokenRecord } from "../../catalog/acl-records.ts";
+import type { AclCommand, AclFields, AclRecords, AclRow, AclTable, Grants, TokenRecord } from "../../catalog/acl-records.ts";
 import { idFault } from "../../catalog/uuid.ts";
 import { isPrimary, keepsTokens } from "../../config/acl.ts";
 import { aclCall } from "../../endpoints/acl.ts";
 import { type Call, refused } from "../../endpoints/method.ts";
 import type { Runtime } from "../../ports/mod.ts";
+import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, messageOf, unreachable } from "../../types/errors.ts";
 import { tokenForElsewhere } from "../../api/elsewhere.ts";
 import type { Logins } from "../login/login.ts";
 import { bootstrap, type BootstrapGround } from "./bootstrap.ts";
 import { checkedDraft, type DraftGround } from "./drafts.ts";
+import { legacyToken, listLegacy } from "./legacy.ts";
 import { loginToken } from "./login-token.ts";
 import { ownChange, type OwnChangeGround } from "./own-change.ts";
 import type { QuestionGround } from "./questions.ts";
@@ -40,7 +43,7 @@ export interface AclAdminOptions extends Omit<DraftGround, "logins">, BootstrapG
   readonly config: DraftGround["config"] & OwnChangeGround["config"];
   readonly runtime: Runtime;
   /** The store without its guard. */
-  readonly store: Pick<StoreApi, "write"> & { fresh(consistency: Consistency): Promise<void> };
+  readonly store: Pick<StoreApi, "write" | "readShared"> & { fresh(consistency: Consistency): Promise<void> };
   readonly group: QuestionGround["group"] & { isLeader(): boolean };
   readonly calls: QuestionGround["calls"] & { atLeader<Reply>(call: Call<Reply>): Promise<Reply> };
   readonly datacenters: {
@@ -78,7 +81,7 @@ export class AclAdmin implements AclAdminApi {
     await store.fresh("default");
     if (!isPrimary(config) && this.#isGlobal(request, token))
       return this.#forward(config.acl.primaryDatacenter, request, options);
-    return this.#performHere(request, token || anonymous.secret);
+    return this.#performHere(request, token || anonymous.secret, options.cancel);
   }
 
   /** Undefined unless a token that is valid here has this secret. */
@@ -108,11 +111,15 @@ export class AclAdmin implements AclAdminApi {
     }
   }
 
-  async #performHere(request: Exclude<AclRequest, { readonly kind: "self" }>, secret: string): Promise<unknown> {
+  async #performHere(request: Exclude<AclRequest, { readonly kind: "self" }>, secret: string, cancel?: Cancel): Promise<unknown> {
     const { config, group, calls, replication } = this.#options;
     switch (request.kind) {
       case "put":
-        return this.#put(request, secret);
+        return this.#put(
+          secret,
+          () => find(this.#options, request.table, request.record.id),
+          () => checkedDraft(this.#options, request),
+        );
       case "delete":
         return this.#delete(request, await this.#writer(secret));
       case "clone":
@@ -129,6 +136,10 @@ export class AclAdmin implements AclAdminApi {
         return this.#stored("tokens", await bootstrap(this.#options, request.secret, (command) => this.#write(command)));
       case "replication":
         return group.isLeader() ? replication?.status() : calls.atLeader(aclCall(request, undefined));
+      case "legacyPut":
+      case "legacyDelete":
+      case "legacyList":
+        return this.#performLegacy(request, secret, cancel);
       case "authorize":
       case "explain":
       case "suggest":
@@ -137,6 +148,26 @@ export class AclAdmin implements AclAdminApi {
       default:
         return unreachable(request);
     }
+  }
+
+  async #performLegacy(request: LegacyRequest, secret: string, cancel?: Cancel): Promise<unknown> {
+    const ground = this.#options;
+    await this.#writer(secret);
+    if (request.kind === "legacyList") {
+      const listed = await listLegacy(ground.store, { minIndex: 0, wait: 0, ...request.blocking, ...(cancel && { cancel }) });
+      await this.#writer(secret);
+      return listed;
+    }
+    const current = () => findBySecret(ground, request.secret);
+    if (request.kind === "legacyPut") {
+      const row = async () => ({ table: "tokens", record: await legacyToken(ground, request, current()) }) as const;
+      return ((await this.#put(secret, current, row)) as TokenRecord).secret;
+    }
+    const id = current()?.id;
+    if (id === anonymous.accessor)
+      throw new AgentError("permission-denied", { message: "Permission denied: Cannot delete anonymous token" });
+    if (id !== undefined) await this.#write({ kind: "aclDelete", table: "tokens", id });
+    return undefined;
   }
 
   /**
@@ -157,7 +188,7 @@ export class AclAdmin implements AclAdminApi {
     const table = "table" in request ? request.table : undefined;
     if (request.kind === "login" || table === "authMethods" || table === "bindingRules")
       return local("Token replication is required for auth methods to function");
-    return table !== undefined;
+    return table !== undefined || request.kind.startsWith("legacy");
   }
 
   async #forward(datacenter: string, request: AclRequest, options: Partial<ReadOptions>): Promise<unknown> {
@@ -172,11 +203,16 @@ export class AclAdmin implements AclAdminApi {
     return caller;
   }
 
-  async #put(draft: AclRequestOf<"put">, secret: string): Promise<AclRecords[AclTable]> {
+  /** Replaces the `current` record, if there is one, with the `checked` one. */
+  async #put(
+    secret: string,
+    current: () => AclRecords[AclTable] | undefined,
+    checked: () => Promise<AclRow>,
+  ): Promise<AclRecords[AclTable]> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       await this.#writer(secret);
-      const index = find(this.#options, draft.table, draft.record.id)?.modifyIndex ?? 0;
-      const row = await checkedDraft(this.#options, draft);
+      const index = current()?.modifyIndex ?? 0;
+      const row = await checked();
       if (await this.#write({ kind: "aclPut", index, ...row })) return this.#stored(row.table, row.record.id);
     }
     throw refused("Cannot write the ACL record, because other requests keep changing it. Try again");

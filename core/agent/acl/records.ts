@@ -100,11 +100,9 @@ export function newToken({ crypto, clock }: Ground, given: Partial<AclFields<"to
   });
 }
 
-export function managementToken(
-  ground: Ground,
-  given: { readonly description: string; readonly secret: string },
-): AclFields<"tokens"> {
-  return newToken(ground, { ...given, policies: [{ id: globalManagement.id, name: globalManagement.name }] });
+export function managementToken(ground: Ground, given: Partial<AclFields<"tokens">>): AclFields<"tokens"> {
+  const policies = [{ id: globalManagement.id, name: globalManagement.name }];
+  return newToken(ground, { legacy: { type: "management", rules: "" }, ...given, policies });
 }
 
 /**

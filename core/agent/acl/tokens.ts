@@ -26,6 +26,7 @@ export function clonedToken(ground: Ground, { id, description }: AclRequestOf<"c
   const original = findValid(ground, id);
   if (original === undefined) throw unknownToken();
   if (original.authMethod !== "") throw refused("Cannot clone a token created from an auth method");
+  if (original.legacy?.rules) throw refused("Cannot clone a legacy ACL with this endpoint");
   const { isLocal, expires } = original;
   return newToken(ground, { ...rightsOf(ground, original), isLocal, expires, description: description || original.description });
 }
@@ -79,7 +80,7 @@ function replaced(ground: Ground, { record, ttl = 0 }: Draft): Token {
   if (record.isLocal !== before.isLocal) throw refused(`cannot toggle local mode of ${id}`);
   if (record.authMethod !== "" && record.authMethod !== before.authMethod) throw refused(`Cannot change AuthMethod of ${id}`);
   if (ttl !== 0 || (record.expires ?? before.expires) !== before.expires) throw refused(`Cannot change expiration time of ${id}`);
-  const { createIndex: _created, modifyIndex: _modified, ...kept } = before;
+  const { createIndex: _created, modifyIndex: _modified, legacy: _upgraded, ...kept } = before;
   return hashed(ground.crypto, { ...kept, description, ...rightsOf(ground, record) });
 }
 

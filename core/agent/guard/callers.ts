@@ -2,7 +2,7 @@
 import type { Access } from "../../acl/access.ts";
 import { anonymous, type Caller } from "../../acl/acl.ts";
 import { accessOf } from "../../acl/compile.ts";
-import { rulesOf } from "../../acl/grants.ts";
+import { ownRulesOf, rulesOf } from "../../acl/grants.ts";
 import type { Grants, PolicyRecord, TokenRecord } from "../../catalog/acl-records.ts";
 import type { AclConfig } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -84,7 +84,11 @@ export class Callers {
   }
 
   #keyOf(grants: Grants): string {
-    return JSON.stringify([grants.policies.map((policy) => this.#serialOf(policy)), identityLists(grants)]);
+    return JSON.stringify([
+      grants.policies.map((policy) => this.#serialOf(policy)),
+      identityLists(grants),
+      ownRulesOf(grants.token),
+    ]);
   }
 
   #serialOf(policy: PolicyRecord): number {
@@ -100,7 +104,10 @@ function identityLists({ token, roles }: Grants): readonly (readonly unknown[])[
 
 function charactersOf(grants: Grants): number {
   const identities = identityLists(grants).reduce((sum, { length }) => sum + length, 0);
-  return grants.policies.reduce((sum, { rules }) => sum + rules.length, identities * identityCharacters);
+  return grants.policies.reduce(
+    (sum, { rules }) => sum + rules.length,
+    identities * identityCharacters + ownRulesOf(grants.token).length,
+  );
 }
 
 export function hasExpired(token: Pick<TokenRecord, "expires"> | undefined, clock: Pick<Clock, "wall">): boolean {

@@ -34,7 +34,11 @@ function tokenLines(token: Fields, withMeta: boolean): readonly string[] {
     "Expiration Time": goTime(ExpirationTime),
   };
   const values = { AccessorID, SecretID, Description, Local, ...origin, Legacy, ...metaOf(token, withMeta) };
-  return [...labelled(widths.token, values), ...sourceLines(token)];
+  return [
+    ...labelled(widths.token, values),
+    ...sourceLines(token),
+    ...(token["Rules"] ? ["Rules:", ...textOf(token["Rules"]).split("\n")] : []),
+  ];
 }
 
 /** Turns RFC 3339 into the form in which Go prints a time. */

@@ -1,8 +1,10 @@
 /** `consul acl policy`: named sets of rules. */
 import { text } from "../../../core/types/bytes.ts";
-import { descriptionFlag, type Fields, listFlag, noMergeFlag, textFlag } from "../acl/acl.ts";
+import { descriptionFlag, type Fields, listFlag, noMergeFlag, switchFlag, textFlag } from "../acl/acl.ts";
 import { policies } from "../acl/kinds.ts";
+import { legacyRulesOf, translated } from "../acl/legacy.ts";
 import { type AclCall, byIdOrName, creating, deleting, demandFlags, listing, merged, reading, updating } from "../acl/verbs.ts";
+import { CommandError } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
 
 const chooser = byIdOrName(policies);
@@ -28,11 +30,19 @@ export const commands = {
         "Take the rules from a file": "-name=shop -rules=@shop.hcl",
         "Allow reading all keys": `-name=readers -rules='key_prefix "" { policy = "read" }'`,
       },
-      flags,
+      flags: {
+        ...flags,
+        "from-token": textFlag("Translate the rules of this token from before Consul 1.4: its AccessorID, @file, or -.", "id"),
+        "token-secret": switchFlag("-from-token gives the SecretID."),
+      },
     },
-    (call) => {
+    async (call) => {
       demandFlags(call.flags, "name");
-      return fields(call);
+      const { rules, "from-token": from, "token-secret": isSecret } = call.flags;
+      if (from === "") return fields(call);
+      if (rules !== "") throw new CommandError("Cannot specify both -rules and -from-token");
+      const legacy = await legacyRulesOf(call.api, text(await readDataArgument(call.context, from)), isSecret);
+      return { ...(await fields(call)), Rules: translated(legacy) };
     },
   ),
   read: reading(policies, chooser),

@@ -109,6 +109,7 @@ const updateFlags = {
   "append-role-id": listFlag("Add this role.", "id"),
   "append-service-identity": listFlag("Add this service identity.", "service[:dc,dc]"),
   "append-node-identity": listFlag("Add this node identity.", "node:dc"),
+  "upgrade-legacy": switchFlag("Remove the rules that a token from before Consul 1.4 has inside."),
   "merge-policies": switchFlag("Keep the present policies."),
   "merge-roles": switchFlag("Keep the present roles."),
   "merge-service-identities": switchFlag("Keep the present service identities."),
@@ -117,6 +118,7 @@ const updateFlags = {
 
 async function changes(call: AclCall<typeof updateFlags>, before: Fields): Promise<Fields> {
   const { flags, given } = call;
+  if (flags["upgrade-legacy"] && !before["Rules"]) throw new CommandError("Can't use -upgrade-legacy on a non-legacy token");
   const has = (prefix: string) => [...given].some((name) => name.startsWith(prefix));
   const appends = (stem: string) => {
     if (has(stem) && has(`append-${stem}`))
@@ -137,6 +139,7 @@ async function changes(call: AclCall<typeof updateFlags>, before: Fields): Promi
   const keepsUnnamed = ["accessor-id", "append-", "replace-"].some(has);
   return {
     ...withoutEmpty({ Description: flags.description }),
+    ...(flags["upgrade-legacy"] && { Rules: "" }),
     ...updatedSources(before, sources, (list) => extended[list] || (keepsUnnamed && !(list in sources))),
   };
 }

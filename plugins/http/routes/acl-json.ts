@@ -27,13 +27,17 @@ import { Refusal } from "../reply.ts";
 import { timeJson, zeroTime } from "../times.ts";
 
 export function recordJson<Table extends AclTable>(table: Table, record: AclRecords[Table]): JsonObject {
-  return writeStruct(table, record, jsonWriter);
+  const written = writeStruct(table, record, jsonWriter);
+  if (table !== "tokens") return written;
+  // Only RPC carries the type of a legacy token.
+  const { Type: _, ...shown } = written;
+  return shown;
 }
 
 /** A record in a list, without the rules of a policy and the configuration of an auth method. */
 export function listedJson(table: AclTable, record: AclRecords[AclTable]): JsonObject {
-  const { Rules: _rules, Config: _config, ...listed } = recordJson(table, record);
-  if (!("rules" in record)) return listed;
+  const { Rules, Config: _config, ...listed } = recordJson(table, record);
+  if (!("rules" in record)) return Rules === undefined ? listed : { ...listed, Legacy: true };
   return { ID: record.id, Name: record.name, Description: record.description, Datacenters: null, ...listed };
 }
 

@@ -105,7 +105,7 @@ export async function readExpanded(context: ApiContext, request: HttpRequest): P
 }
 
 /** A server without tokens of its own reads those of the primary datacenter. */
-function parametersOf({ agent }: ApiContext, request: HttpRequest, table: AclTable): ReadParameters {
+export function parametersOf({ agent }: ApiContext, request: HttpRequest, table: AclTable): ReadParameters {
   const { config } = agent;
   const parameters = readParameters(request, agent);
   if (table !== "tokens" || !config.server || keepsTokens(config) || parameters.options.datacenter) return parameters;

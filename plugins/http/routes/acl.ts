@@ -1,19 +1,17 @@
 /** /v1/acl/: tokens, policies, roles, auth methods and binding rules; bootstrap, login and logout. */
 import { unknownToken } from "../../../core/acl/denial.ts";
 import { type AclDraft, readDraft } from "../../../core/acl/structs.ts";
-import { type AclRequest, writeReplication } from "../../../core/api/acl-admin.ts";
-import { waitOf } from "../../../core/api/store.ts";
+import { writeReplication } from "../../../core/api/acl-admin.ts";
 import type { AclTable } from "../../../core/catalog/acl-records.ts";
-import { jsonInOrder } from "../../../core/go/json-write.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import type { Json, StringMap } from "../../../core/types/json.ts";
+import type { StringMap } from "../../../core/types/json.ts";
 import { jsonBodyBytesMax } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Method, Route } from "../extension.ts";
-import { isPretty, readParameters, refuseNamespace, writeOptions } from "../query.ts";
-import { jsonReply, Refusal, textReply } from "../reply.ts";
-import { metaHeaders } from "../shared.ts";
+import { readParameters, refuseNamespace } from "../query.ts";
+import { Refusal, textReply } from "../reply.ts";
 import { timeJson } from "../times.ts";
+import { headersAt, perform, reply, waitingOf } from "./acl-calls.ts";
 import { badRequest, bootstrapBody, decodeBody, loginBody, recordBodies, recordJson } from "./acl-json.ts";
 import { readExpanded, readList, readRecord } from "./acl-reads.ts";
 
@@ -38,20 +36,16 @@ const collections: readonly Collection[] = [
   { table: "bindingRules", one: "binding-rule", many: "binding-rules", noun: "binding rule", struct: "BindingRule", id: "ID" },
 ];
 
-const legacyRoutes: Readonly<Record<string, Method>> = {
-  create: "PUT",
-  update: "PUT",
-  "destroy/": "PUT",
-  "info/": "GET",
-  "clone/": "PUT",
-  list: "GET",
-  "rules/translate": "POST",
-  "rules/translate/": "GET",
-};
-const removed = textReply(
-  410,
-  "Endpoint for the legacy ACL system was removed in Consul 1.11. Use /v1/acl/token and /v1/acl/policy",
-);
+const legacyRoutes = [
+  ["create", "PUT", "inside"],
+  ["update", "PUT", "inside"],
+  ["destroy/", "PUT", "inside"],
+  ["info/", "GET", "open"],
+  ["clone/", "PUT", "inside"],
+  ["list", "GET", "inside"],
+  ["rules/translate", "POST", { resource: "acl", action: "read" }],
+  ["rules/translate/", "GET", "store"],
+] as const;
 
 export function aclRoutes(context: ApiContext): readonly Route[] {
   const route = (
@@ -92,7 +86,9 @@ export function aclRoutes(context: ApiContext): readonly Route[] {
     route("replication", ["GET"], "open", async (request) =>
       reply(context, request, writeReplication(await perform(context, request, { kind: "replication" }), timeJson)),
     ),
-    ...Object.entries(legacyRoutes).map(([path, method]) => route(path, [method], "open", () => removed)),
+    ...legacyRoutes.map(([path, method, needs]) =>
+      route(path, [method], needs, async (request) => (await import("./acl-legacy.ts")).handlers[path](context, request)),
+    ),
   ]);
 }
 
@@ -138,10 +134,10 @@ async function clone(context: ApiContext, request: HttpRequest): Promise<HttpRep
 
 async function self(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { options, blocking } = readParameters(request, context.agent);
-  const waiting = blocking && { blocking: { minIndex: blocking.minIndex, wait: waitOf(context.agent.config, blocking.wait) } };
+  const waiting = waitingOf(context, blocking);
   const { token, index } = await context.agent.aclAdmin.perform({ kind: "self", ...waiting }, options);
   if (token === undefined) throw unknownToken();
-  return reply(context, request, recordJson("tokens", token), metaHeaders({ index, knownLeader: true, lastContact: 0 }));
+  return reply(context, request, recordJson("tokens", token), headersAt(index));
 }
 
 async function bootstrap(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
@@ -163,12 +159,4 @@ async function login(context: ApiContext, request: HttpRequest): Promise<HttpRep
 
 async function draftOf(request: HttpRequest, { table, struct }: Collection): Promise<AclDraft> {
   return readDraft(table, decodeBody(await request.body(jsonBodyBytesMax), recordBodies[table], `${struct} decoding failed`));
-}
-
-function perform<Request extends AclRequest>({ agent }: ApiContext, request: HttpRequest, asked: Request) {
-  return agent.aclAdmin.perform(asked, writeOptions(request, agent));
-}
-
-function reply({ agent }: ApiContext, request: HttpRequest, body: Json, headers: readonly string[] = []): HttpReply {
-  return jsonReply(jsonInOrder(body), isPretty(request, agent), 200, headers);
 }

@@ -1,0 +1,49 @@
+/** Makes and lists the tokens of the API from before Consul 1.4. Throws with Consul's texts. */
+import { type LegacyDraft, type LegacyToken, legacyTokens } from "../../acl/legacy.ts";
+import { parseRules } from "../../acl/rules.ts";
+import type { AclResults } from "../../api/acl-admin.ts";
+import { readKey } from "../../api/read-key.ts";
+import type { Blocking, StoreApi } from "../../api/store.ts";
+import type { AclFields, TokenRecord } from "../../catalog/acl-records.ts";
+import { refused } from "../../endpoints/method.ts";
+import { inTurns } from "../../time/turns.ts";
+import { AgentError, messageOf } from "../../types/errors.ts";
+import { hiddenSecret } from "../guard/catalog-resolver.ts";
+import { find, type Ground, managementToken, newToken } from "./records.ts";
+
+/** Consul's agents take the first three for built-in policies. */
+const reservedSecrets = ["allow", "deny", "manage", hiddenSecret];
+
+/** The token that replaces `before`, which has the draft's secret. */
+export async function legacyToken(
+  ground: Ground,
+  { secret, name, type, rules }: LegacyDraft,
+  before: TokenRecord | undefined,
+): Promise<AclFields<"tokens">> {
+  if (type !== "client" && type !== "management") throw refused("Invalid ACL Type");
+  if (before !== undefined && before.legacy === undefined)
+    throw refused("Cannot use legacy endpoint to modify a non-legacy token");
+  if (reservedSecrets.includes(secret))
+    throw new AgentError("permission-denied", { message: "Permission denied: Cannot modify root ACL" });
+  if (find(ground, "tokens", secret) !== undefined) throw refused("Invalid Token: the ID is an AccessorID, which is public");
+  await inTurns(ground.clock, parseRules(rules, "legacy")).catch((error: unknown) => {
+    throw refused(`ACL rule compilation failed: ${messageOf(error)}`);
+  });
+  const kept = before && { id: before.id, created: before.created };
+  return (type === "client" ? newToken : managementToken)(ground, {
+    ...kept,
+    secret,
+    description: name,
+    legacy: { type, rules },
+  });
+}
+
+/** `store` has no guard. The caller checks "acl:write" before and after the wait. */
+export async function listLegacy(store: Pick<StoreApi, "readShared">, blocking: Blocking): Promise<AclResults["legacyList"]> {
+  const [query, options] = [{ kind: "aclTokens", isLocal: false }, { consistency: "default" }] as const;
+  const { meta, rendered } = await store.readShared<"aclTokens", readonly LegacyToken[]>(
+    { key: readKey(query, options, ["rpc", "legacy"]), query, options, render: legacyTokens },
+    blocking,
+  );
+  return { tokens: rendered, index: meta.index };
+}

@@ -1,0 +1,27 @@
+/** Finds rules from before Consul 1.4, and translates them. */
+import { translateRules } from "../../../core/acl/translate.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import { finish } from "../../../core/types/steps.ts";
+import type { Api } from "../api/api.ts";
+import { CommandError, orFail } from "../command.ts";
+import { listOf, textOf } from "./acl.ts";
+import { tokens } from "./kinds.ts";
+import { completeId, readRecord } from "./records.ts";
+
+/** The token's own rules. `id` is its secret, or its accessor or the beginning of that. */
+export async function legacyRulesOf(api: Api, id: string, isSecret: boolean): Promise<string> {
+  const token = isSecret
+    ? listOf(await orFail("Error reading token", api.getJson(`/v1/acl/info/${id.trim()}`)))[0]
+    : await readRecord(api, tokens, await completeId(api, tokens, id.trim()));
+  const rules = textOf(token?.["Rules"]);
+  if (rules === "") throw new CommandError("Token is not a legacy token with rules");
+  return rules;
+}
+
+export function translated(rules: string): string {
+  try {
+    return finish(translateRules(rules));
+  } catch (error) {
+    throw new CommandError(`Error translating rules: ${messageOf(error)}`);
+  }
+}

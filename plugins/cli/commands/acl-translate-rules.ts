@@ -1,0 +1,32 @@
+/** `consul acl translate-rules`: rules from before Consul 1.4 in today's syntax. */
+import { text } from "../../../core/types/bytes.ts";
+import { switchFlag } from "../acl/acl.ts";
+import { legacyRulesOf, translated } from "../acl/legacy.ts";
+import { openApi } from "../api/api.ts";
+import { allSharedFlags } from "../client-flags.ts";
+import { CommandError, defineCommand, say } from "../command.ts";
+import { readDataArgument } from "../data-argument.ts";
+
+export const command = defineCommand({
+  usage: "consul acl translate-rules [options] TRANSLATE",
+  description: "Translates rules from before Consul 1.4. TRANSLATE is the text itself, @file, or - for standard input.",
+  examples: [
+    { purpose: "Translate a file", line: "consul acl translate-rules @rules.hcl" },
+    { purpose: "Translate the rules of a token", line: "consul acl translate-rules -token-accessor 429cd746" },
+  ],
+  flags: {
+    "token-accessor": switchFlag("TRANSLATE is the AccessorID of a token with rules."),
+    "token-secret": switchFlag("TRANSLATE is the SecretID of a token with rules."),
+    ...allSharedFlags,
+  },
+  async run(call) {
+    const { "token-accessor": isAccessor, "token-secret": isSecret } = call.flags;
+    const [argument, ...more] = call.args;
+    if (isAccessor && isSecret) throw new CommandError("Error - cannot specify both -token-secret and -token-accessor");
+    if (argument === undefined) throw new CommandError("Error! Missing TRANSLATE argument");
+    if (more.length > 0) throw new CommandError(`Error! Too many arguments: expected 1 got ${call.args.length}`);
+    const given = text(await readDataArgument(call.context, argument));
+    say(call.context, translated(isAccessor || isSecret ? await legacyRulesOf(await openApi(call), given, isSecret) : given));
+    return 0;
+  },
+});

@@ -1,0 +1,113 @@
+/** The ACL API from before Consul 1.4. acl.ts has its routes, and loads this at their first use. */
+import { unknownToken } from "../../../core/acl/denial.ts";
+import { type LegacyDraft, legacyTokens, readLegacy, writeLegacy } from "../../../core/acl/legacy.ts";
+import { translateRules } from "../../../core/acl/translate.ts";
+import type { AclResults } from "../../../core/api/acl-admin.ts";
+import { string, struct, uint64 } from "../../../core/go/json-decode.ts";
+import { jsonInOrder } from "../../../core/go/json-write.ts";
+import { inTurns } from "../../../core/time/turns.ts";
+import { text, utf8 } from "../../../core/types/bytes.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import { visitAll } from "../../../core/types/steps.ts";
+import { jsonBodyBytesMax } from "../bodies.ts";
+import type { ApiContext } from "../context.ts";
+import type { HttpReply, HttpRequest } from "../extension.ts";
+import { isPretty, readParameters } from "../query.ts";
+import { jsonReply, Refusal, textReply } from "../reply.ts";
+import { headersAt, perform, reply, waitingOf } from "./acl-calls.ts";
+import { badRequest, decodeBody } from "./acl-json.ts";
+import { parametersOf } from "./acl-reads.ts";
+
+const body = struct("structs.ACL", {
+  ID: string,
+  Name: string,
+  Type: string,
+  Rules: string,
+  CreateIndex: uint64,
+  ModifyIndex: uint64,
+});
+
+export const handlers = {
+  create: async (context, request) => put(context, request, await draftOf(request)),
+
+  async update(context, request) {
+    const draft = await draftOf(request);
+    if (draft.secret === "") throw new Refusal(400, "ACL ID must be set");
+    return put(context, request, draft);
+  },
+
+  async "destroy/"(context, request) {
+    await perform(context, request, { kind: "legacyDelete", secret: secretIn(request) });
+    return reply(context, request, true);
+  },
+
+  "info/": async (context, request) => listReply(context, request, await named(context, request)),
+
+  async "clone/"(context, request) {
+    const [original] = (await named(context, request)).tokens;
+    if (original === undefined) throw new Refusal(403, "Permission denied");
+    return put(context, request, { ...original, secret: "" });
+  },
+
+  async list(context, request) {
+    const { agent } = context;
+    const { options, blocking } = readParameters(request, agent);
+    return listReply(
+      context,
+      request,
+      await agent.aclAdmin.perform({ kind: "legacyList", ...waitingOf(context, blocking) }, options),
+    );
+  },
+
+  "rules/translate": async (context, request) => translated(context, text(await request.body(jsonBodyBytesMax))),
+
+  async "rules/translate/"(context, request) {
+    if (request.rest === "") throw badRequest("Missing token ID");
+    const { options } = parametersOf(context, request, "tokens");
+    const { meta, answer } = await context.agent.store.read<"aclToken">({ kind: "aclToken", id: request.rest }, options);
+    if (answer === undefined) throw unknownToken();
+    if (!answer.legacy?.rules) throw new Refusal(500, "The specified token does not have any rules set");
+    const rules = await translated(context, answer.legacy.rules);
+    return { ...rules, headers: [...rules.headers, ...headersAt(meta.index)] };
+  },
+} satisfies Record<string, (context: ApiContext, request: HttpRequest) => Promise<HttpReply>>;
+
+async function draftOf(request: HttpRequest): Promise<LegacyDraft> {
+  const given = await request.body(jsonBodyBytesMax);
+  const draft = readLegacy(decodeBody(given.length === 0 ? utf8("{}") : given, body, "Request decode failed"));
+  return { ...draft, type: draft.type || "client" };
+}
+
+async function put(context: ApiContext, request: HttpRequest, draft: LegacyDraft): Promise<HttpReply> {
+  return reply(context, request, { ID: await perform(context, request, { kind: "legacyPut", ...draft }) });
+}
+
+function secretIn({ rest }: HttpRequest): string {
+  if (rest === "") throw new Refusal(400, "Missing ACL");
+  return rest;
+}
+
+/** Needs no right, because the path has the token's secret. */
+async function named(context: ApiContext, request: HttpRequest): Promise<AclResults["legacyList"]> {
+  const { options, blocking } = readParameters(request, context.agent);
+  const asked = { kind: "self", ...waitingOf(context, blocking) } as const;
+  const { token, index } = await context.agent.aclAdmin.perform(asked, { ...options, token: secretIn(request) });
+  return { tokens: legacyTokens([token]), index };
+}
+
+async function listReply({ agent, clock }: ApiContext, request: HttpRequest, { tokens, index }: AclResults["legacyList"]) {
+  const items: string[] = [];
+  await inTurns(
+    clock,
+    visitAll(tokens, (token) => items.push(jsonInOrder(writeLegacy(token)))),
+  );
+  return jsonReply(`[${items.join()}]`, isPretty(request, agent), 200, headersAt(index));
+}
+
+async function translated({ clock }: ApiContext, rules: string): Promise<HttpReply> {
+  try {
+    return textReply(200, await inTurns(clock, translateRules(rules)));
+  } catch (error) {
+    throw badRequest(messageOf(error));
+  }
+}
