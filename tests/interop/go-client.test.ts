@@ -34,7 +34,6 @@ function runAlone(tests: string, name: string, agent: string): Promise<Finished>
       GO_CONSUL: agent,
       // The certificates of the tests name their host as Go before 1.15 allowed.
       GODEBUG: "x509ignoreCN=0",
-
       TMPDIR: temporaryFolder(),
     },
   });
@@ -49,6 +48,12 @@ async function runWithAgent(tests: string, name: string, agent: string): Promise
     const finished = await runAlone(tests, name, agent);
     if (finished.code === 0 || attempt === attemptsMax || !finished.stdout.includes("api unavailable")) return finished;
   }
+}
+
+/** The only step that fails with our agent, for the words of an alert (docs/differences.md). */
+function checkKnownFailure(output: string): void {
+  assert.deepEqual(output.match(/(?<=--- FAIL: \w+\/)\S+/g), ["client_without_cert,_validation"], output);
+  assert.match(output, /remote error: tls: certificate required/);
 }
 
 function namesOf(tests: string): readonly string[] {
@@ -68,8 +73,10 @@ describe("the official Go client", { concurrency }, () => {
     if ("missing" in tests) return skipAll(goPackage, tests.missing);
     if ("missing" in consul) return skipAll(goPackage, consul.missing);
     for (const name of namesOf(tests.path)) {
-      it(`${goPackage}: ${name}`, { skip }, async () => {
+      const differs = name === "TestAPI_ClientTLSOptions" && consul.path === consulPath;
+      it(`${goPackage}: ${name}${differs ? " fails only for the words of one alert" : ""}`, { skip }, async () => {
         const { code, stdout, stderr } = await runWithAgent(tests.path, name, consul.path);
+        if (differs) return checkKnownFailure(stdout);
         assert.ok(code === 0 && stdout.includes(`--- PASS: ${name} `), stdout + stderr);
       });
     }

@@ -42,6 +42,8 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
     put("service/deregister/", async (request) => {
       refuseNamespace(request);
       if (request.rest === "") throw rejected("ServiceID missing");
+      // Clients of Consul 1.8 clean up without looking. With ACLs, they get an error there, too.
+      if (!agent.config.acl.isEnabled && !local.services.has(request.rest)) return local.deregisterService(request.rest);
       const permit = await demand(context, request, () => [servicePermission(agent, "write", request.rest)]);
       await local.deregisterService(request.rest, permit);
     }),
