@@ -8,6 +8,7 @@ import { jsonInOrder } from "../../../core/go/json-write.ts";
 import { inTurns } from "../../../core/time/turns.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
+import type { LogIndex } from "../../../core/types/ids.ts";
 import { visitAll } from "../../../core/types/steps.ts";
 import { jsonBodyBytesMax } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
@@ -44,9 +45,10 @@ export const handlers = {
   "info/": async (context, request) => listReply(context, request, await named(context, request)),
 
   async "clone/"(context, request) {
-    const [original] = (await named(context, request)).tokens;
-    if (original === undefined) throw new Refusal(403, "Permission denied");
-    return put(context, request, { ...original, secret: "" });
+    const { tokens, index } = await named(context, request);
+    const [original] = tokens;
+    if (original === undefined) return withIndex(textReply(403, "Permission denied"), index);
+    return withIndex(await put(context, request, { ...original, secret: "" }), index);
   },
 
   async list(context, request) {
@@ -67,8 +69,7 @@ export const handlers = {
     const { meta, answer } = await context.agent.store.read<"aclToken">({ kind: "aclToken", id: request.rest }, options);
     if (answer === undefined) throw unknownToken();
     if (!answer.legacy?.rules) throw new Refusal(500, "The specified token does not have any rules set");
-    const rules = await translated(context, answer.legacy.rules);
-    return { ...rules, headers: [...rules.headers, ...headersAt(meta.index)] };
+    return withIndex(await translated(context, answer.legacy.rules), meta.index);
   },
 } satisfies Record<string, (context: ApiContext, request: HttpRequest) => Promise<HttpReply>>;
 
@@ -80,6 +81,10 @@ async function draftOf(request: HttpRequest): Promise<LegacyDraft> {
 
 async function put(context: ApiContext, request: HttpRequest, draft: LegacyDraft): Promise<HttpReply> {
   return reply(context, request, { ID: await perform(context, request, { kind: "legacyPut", ...draft }) });
+}
+
+function withIndex(answer: HttpReply, index: LogIndex): HttpReply {
+  return { ...answer, headers: [...answer.headers, ...headersAt(index)] };
 }
 
 function secretIn({ rest }: HttpRequest): string {
