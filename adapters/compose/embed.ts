@@ -41,6 +41,12 @@ const othersMax: Millis = 10_000;
 /** The pause between two tries to reach the catalog. */
 const othersPause: Millis = 50;
 
+/** `sidecar: {}` registers a sidecar with all defaults. */
+interface GivenService extends Partial<Omit<ServiceDefinition, "checks" | "sidecar" | "isSidecar">> {
+  readonly checks?: readonly Partial<CheckDefinition>[];
+  readonly sidecar?: GivenService | undefined;
+}
+
 export interface CreateAgentOptions {
   /** Same keys as in a configuration file: `{ node_name: "a", datacenter: "dc2" }`. */
   readonly config?: Readonly<Record<string, unknown>>;
@@ -84,12 +90,7 @@ export interface AgentHandle {
    * `dataDir` they are kept, as if they were registered over HTTP.
    */
   readonly local: {
-    registerService(
-      definition: Partial<Omit<ServiceDefinition, "checks">> & {
-        readonly name: string;
-        readonly checks?: readonly Partial<CheckDefinition>[];
-      },
-    ): Promise<void>;
+    registerService(definition: GivenService & { readonly name: string }): Promise<void>;
     deregisterService(id: string): Promise<void>;
     registerCheck(definition: Partial<CheckDefinition> & { readonly name: string }): Promise<void>;
     deregisterCheck(id: string): Promise<void>;
@@ -186,11 +187,7 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
     history: (key, where) => historyOf(agent.store, key, where),
     api: agent,
     local: {
-      registerService: (definition) =>
-        agent.local.registerService(
-          serviceDefinition({ ...definition, checks: (definition.checks ?? []).map(checkDefinition) }),
-          "remote",
-        ),
+      registerService: (definition) => agent.local.registerService(completed(definition), "remote"),
       deregisterService: (id) => agent.local.deregisterService(id),
       registerCheck: (definition) => agent.local.registerCheck(checkDefinition(definition), "remote"),
       deregisterCheck: (id) => agent.local.deregisterCheck(id),
@@ -301,4 +298,8 @@ function defaults(options: CreateAgentOptions, listen: Listen): Record<string, u
   const ports = listen === "configured" ? {} : { ports: { http: 0, dns: 0, server: 0, serf_lan: 0, serf_wan: 0 } };
   const alone = options.joinCode || options.config?.["join_code"] ? {} : { server: true, bind_addr: "127.0.0.1" };
   return { ...alone, ...data, ...ports, client_addr: "127.0.0.1" };
+}
+
+function completed({ checks = [], sidecar, ...fields }: GivenService): ServiceDefinition {
+  return serviceDefinition({ ...fields, checks: checks.map(checkDefinition), sidecar: sidecar && completed(sidecar) });
 }

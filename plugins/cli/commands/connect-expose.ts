@@ -71,7 +71,8 @@ async function readGateway(api: Api, name: string): Promise<Gateway> {
   }
 }
 
-function withService({ context, flags }: Call<typeof flags>, listeners: readonly Listener[], name: string): readonly Listener[] {
+function withService(call: Call<typeof flags>, listeners: readonly Listener[], name: string): readonly Listener[] {
+  const { context, flags } = call;
   const listener = listeners.find(({ Port }) => Port === flags.port);
   const { Protocol = flags.protocol, Services = [] } = listener ?? {};
   if (Protocol !== flags.protocol)

@@ -29,7 +29,7 @@ function commandOf(line: string): Command | undefined {
   if (verb === "write") return { kind: "configEntryPut", entry: parseEntry({ Kind: first, Name: second, ...hcl(rest) }) };
   if (verb === "delete") return { kind: "configEntryDelete", entryKind: first as EntryKind, name: second };
   if (verb === "register") return registration("n1", { service: serviceFields(first, { kind: second }) });
-  return verb === "deregister" ? { kind: "deregister", node: "n1", serviceId: first, now: 0 } : undefined;
+  return verb === "deregister" ? { kind: "deregister", node: "n1", serviceId: first, checkId: undefined, now: 0 } : undefined;
 }
 
 function queryOf(line: string): Query {
