@@ -24,23 +24,30 @@ export const inspection: Pick<Tls, "expiryOf" | "isPair"> = {
 };
 
 /** A peer without a certificate, or with one that the handshake has not verified. */
-export const unverifiedPeer: PeerCertificate = { isFor: () => false, isFrom: () => false };
+export const unverifiedPeer: PeerCertificate = { isFor: () => false, isFrom: () => false, uris: () => [] };
 
 /** Reads the chain at the first question, because most connections are asked none. */
 export function peerOf(socket: TLSSocket): PeerCertificate {
   let chain: readonly X509Certificate[] | undefined;
-  const holds = (claim: (chain: readonly X509Certificate[]) => boolean): boolean => {
+  const ask = <Answer>(otherwise: Answer, question: (chain: readonly X509Certificate[]) => Answer): Answer => {
     try {
       chain ??= chainOf(socket);
-      return claim(chain);
+      return question(chain);
     } catch {
-      return false; // a certificate that cannot be read proves nothing
+      return otherwise; // a certificate that cannot be read proves nothing
     }
   };
   return {
-    isFor: (name) => holds(([leaf]) => leaf?.checkHost(name, { subject: "never", partialWildcards: false }) !== undefined),
-    isFrom: (authorities) => holds((links) => pathTo(links, authorities) !== undefined),
+    isFor: (name) => ask(false, ([leaf]) => leaf?.checkHost(name, { subject: "never", partialWildcards: false }) !== undefined),
+    isFrom: (authorities) => ask(false, (links) => pathTo(links, authorities) !== undefined),
+    uris: () => ask([], ([leaf]) => urisIn(leaf?.subjectAltName ?? "")),
   };
+}
+
+/** The runtime lists names as `DNS:a, URI:b`, and writes one with a comma or a quote as JSON. */
+function urisIn(names: string): readonly string[] {
+  const uris = names.split(", ").flatMap((name) => /^URI:(.*)$/s.exec(name)?.[1] ?? []);
+  return uris.map((uri) => (uri.startsWith('"') ? JSON.parse(uri) : uri));
 }
 
 /** The certificates that the peer has shown, its own first. */

@@ -89,12 +89,14 @@ export interface TlsOptions {
 
 export type TlsVersion = "TLSv1.2" | "TLSv1.3";
 
-/** Narrows what the handshake has verified. Both answers are false if it has verified nothing. */
+/** Narrows what the handshake has verified. If that is nothing, answers are false or empty. */
 export interface PeerCertificate {
   /** Whether one of its alternative names covers this DNS name. */
   isFor(name: string): boolean;
   /** Whether its signatures lead to one of these authorities (PEM). Dates are not looked at. */
   isFrom(authorities: readonly string[]): boolean;
+  /** The URIs among its alternative names. */
+  uris(): readonly string[];
 }
 
 export interface SecureStream extends ByteStream {
