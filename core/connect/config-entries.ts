@@ -5,6 +5,7 @@
  *   JSON, HCL ──entry-decode.ts──► entry ──entry-rules.ts──► stored entry ──entry-json.ts──► JSON
  *
  * entry-schema.ts has the fields as data, and service-config.ts the effect of defaults on a proxy.
+ * discovery-chain.ts and gateways.ts have the routes and links that follow from entries.
  */
 import type { JsonObject, StringMap } from "../types/json.ts";
 

@@ -92,7 +92,7 @@ export const effectsPerTxnMax = 5000;
 /** The work for one discovery chain. A route, split or failover target takes about five steps. */
 export const chainStepsMax = 5000;
 export const splitterDepthMax = 16;
-/** The work for all chains that one change of a config entry affects. */
+/** The work for all chains that one change of a config entry affects. About 100 ms. */
 export const entryCheckStepsMax = 50_000;
 /** Checks in one registration. */
 export const checksPerEntryMax = 1000;

@@ -58,9 +58,10 @@ function withoutSource(value: Value): Value {
 }
 
 const unrecorded = ["Coordinate.Node", "Txn.Read", "Operator.Usage", "KVS.History", "Internal.Changes", "Health.ChecksSince"];
-// The methods of ACLs and of the CA have no recordings. tests/interop calls them at real agents.
+// The methods of ACLs and of routing have no recordings. tests/interop calls them at real agents.
 const reads = [...Object.values(readMethods), nodeServiceList].filter(
-  ({ method }) => !unrecorded.includes(method) && !/^(ACL|ConnectCA)\./.test(method),
+  ({ method }) =>
+    !unrecorded.includes(method) && !/^(ACL|ConnectCA|ConfigEntry|DiscoveryChain|Intention|PreparedQuery)\.|Gateway/.test(method),
 ) as unknown as readonly ReadMethod[];
 
 describe("recorded reads", () => {
