@@ -82,6 +82,8 @@ export async function handshake(
     if (options.endsWithoutAlert) endWithoutAlert(socket, ground);
     demandSuite(socket, options);
     const peer = await verifiedPeer(clock, socket, options, trusted);
+    const refusal = options.verifyPeer ? options.refusal?.(peer) : undefined;
+    if (refusal !== undefined) throw new Error(refusal);
     if (socket.destroyed) throw new Error("EOF");
     return { socket, peer };
   } catch (error) {

@@ -72,6 +72,8 @@ export interface TlsOptions {
   readonly protocols?: readonly string[];
   /** Refuses a peer without a certificate signed by `caPem`. */
   readonly verifyPeer: boolean;
+  /** With `verifyPeer`: returns a reason to refuse a peer whose signatures are good. */
+  readonly refusal?: (peer: PeerCertificate) => string | undefined;
   /** A server asks for a certificate even without `verifyPeer`, and takes any or none. */
   readonly asksPeer?: boolean;
   /**

@@ -1,5 +1,6 @@
 /** Decides which certificate is shown to whom, and which are accepted. A policy never changes. */
 import type { SurfaceTls } from "../config/tls.ts";
+import { parseSpiffe } from "../connect/spiffe.ts";
 import type { PeerCertificate, TlsOptions } from "../ports/streams.ts";
 import type { Certificate, Identity, Loaded } from "./files.ts";
 
@@ -32,6 +33,7 @@ export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Polic
   const rpc = showing(config.rpc, loaded.rpc.identity ?? adopted?.identity);
   const https = showing(config.https, loaded.https.identity ?? adopted?.identity);
   const serverRoots = [...pemsOf(loaded.rpc.authorities), ...(adopted?.roots ?? [])];
+  const httpsRoots = pemsOf(loaded.https.authorities);
   return {
     dialing: { ...rpc, caPem: serverRoots, verifyPeer: config.verifyOutgoing },
     verifyServerHostname: config.verifyServerHostname || adopted?.verifyServerHostname === true,
@@ -44,7 +46,12 @@ export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Polic
         asksPeer: serverRoots.length > 0,
       },
       stranger: rpc,
-      https: { ...https, caPem: [...pemsOf(loaded.https.authorities), ...callerRoots], verifyPeer: config.https.verifyIncoming },
+      https: {
+        ...https,
+        caPem: [...httpsRoots, ...callerRoots],
+        verifyPeer: config.https.verifyIncoming,
+        refusal: (peer) => meshRefusal(peer, callerRoots.length > 0 ? httpsRoots : undefined),
+      },
       dns: https,
     },
   };
@@ -59,11 +66,24 @@ export function refusalOf(policy: Policy, peer: PeerCertificate | undefined, ser
   if (!verifyPeer) return undefined;
   if (peer === undefined) return "Non-TLS connection attempted with VerifyIncoming set";
   if (serverName === undefined)
-    return peer.isFrom(caPem) ? undefined : "refused a caller without a certificate of a known authority";
+    return peer.isFrom(caPem)
+      ? meshRefusal(peer, policy.dialing.caPem)
+      : "refused a caller without a certificate of a known authority";
   if (!peer.isFrom(policy.dialing.caPem)) return "refused a Raft connection: its certificate is not from ca_file or ca_path";
   if (policy.verifyServerHostname && !peer.isFor(serverName))
     return `refused a Raft connection: its certificate is not valid for ${serverName}`;
-  return undefined;
+  return meshRefusal(peer, undefined);
+}
+
+/**
+ * The servers' own authority also signs for services, which must not pass for agents. `manualRoots`
+ * are the authorities in files. Undefined says that the peer is known to be from one of them.
+ */
+function meshRefusal(peer: PeerCertificate, manualRoots: readonly string[] | undefined): string | undefined {
+  const kinds = peer.uris().map((uri) => parseSpiffe(uri)?.kind);
+  if (kinds.includes("service")) return "refused a caller with the certificate of a service";
+  if (manualRoots === undefined || (kinds.length === 1 && kinds[0] === "agent") || peer.isFrom(manualRoots)) return undefined;
+  return "refused a caller whose certificate from the CA of Connect names no agent";
 }
 
 function showing({ versionMin, cipherSuites }: SurfaceTls, identity: Identity | undefined): TlsOptions {

@@ -28,6 +28,8 @@ const limits = { clock: runtime.clock, timeout: patience };
 /** `mesh` stands for the authority of auto_encrypt. */
 const [ours, foreign, mesh] = [await testAuthority(), await testAuthority(), await testAuthority()];
 const client = await ours.issue({ role: "client" });
+const agentId = "spiffe://a.consul/agent/client/dc/dc1/id/c1";
+const serviceId = "spiffe://a.consul/ns/default/dc/dc1/svc/web";
 
 interface Scene {
   readonly folder: string;
@@ -109,7 +111,7 @@ describe("the server port", () => {
   scene("lets only a server's certificate speak Raft (CVE-2021-37219)", async ({ start }) => {
     const agent = await start(verifyAll);
     (agent.api as Agent).tls.trustAlso([mesh.ca]);
-    const posing = await mesh.issue({ role: "server" });
+    const posing = await mesh.identify(agentId);
     const server = await ours.issue({ role: "server" });
     // biome-ignore format: a table
     const table = [
@@ -123,6 +125,10 @@ describe("the server port", () => {
       ["a server of dc2", showing(await ours.issue({ role: "server", datacenter: "dc2" })), { calls: true, raft: false }],
       ["auto_encrypt with a server's name", showing(posing), { calls: true, raft: false }],
       ["the same, with our authority appended", showing({ ...posing, cert: posing.cert + ours.ca }), { calls: true, raft: false }],
+      ["a service", showing(await mesh.identify(serviceId)), { calls: false, raft: false }],
+      ["a service that also names an agent", showing(await mesh.identify(serviceId, agentId)), { calls: false, raft: false }],
+      ["a service, if Connect has our authority", showing(await ours.identify(serviceId)), { calls: false, raft: false }],
+      ["no identity from Connect", showing(await mesh.identify()), { calls: false, raft: false }],
       ["a server", showing(server), { calls: true, raft: true }],
     ] as const;
     for (const [who, tls, expected] of table) {
@@ -224,6 +230,14 @@ describe("HTTPS", () => {
     const plain = await connect(agent, "https");
     plain.write(utf8("GET /v1/kv/a HTTP/1.1\r\nHost: localhost\r\n\r\n"));
     assert.match(text(await readAll(plain)), /^HTTP\/1.0 400 .*Client sent an HTTP request to an HTTPS server/s);
+  });
+
+  scene("takes the certificates of auto_encrypt, but not those of services", async ({ start }) => {
+    const agent = await start({ ports, tls: { https: { verify_incoming: true } } });
+    (agent.api as Agent).tls.trustAlso([mesh.ca]);
+    const callers = [client, await mesh.identify(agentId), await mesh.identify(serviceId), await mesh.identify()];
+    const outcomes = await Promise.all(callers.map((own) => succeeds(https(agent, "/v1/status/leader", showing(own)))));
+    assert.deepEqual(outcomes, [true, true, false, false]);
   });
 
   scene("counts an unfinished handshake against its client's limit (CVE-2020-7219)", async ({ start }) => {

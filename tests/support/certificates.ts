@@ -10,6 +10,8 @@ export interface TestAuthority {
   readonly ca: string;
   /** Defaults: "dc1", "consul" and 365 days. With negative `days` the certificate has expired. */
   issue(fields: Pick<RoleFields, "role"> & Partial<RoleFields> & { readonly days?: number }): Promise<Credential>;
+  /** A certificate with these URIs that also has the name of a server. */
+  identify(...uris: readonly string[]): Promise<Credential>;
 }
 
 export async function testAuthority(): Promise<TestAuthority> {
@@ -17,6 +19,11 @@ export async function testAuthority(): Promise<TestAuthority> {
   const authority = await createAgentAuthority({ certificates, crypto: createCrypto() }, lasting(1825));
   return {
     ca: authority.cert,
+    async identify(...uris) {
+      const { publicKey, privateKey: key } = await certificates.createKeys();
+      const fields = { commonName: "any", dnsNames: ["server.dc1.consul"], uris, usages: [], ...lasting(1) };
+      return { cert: await certificates.issue(authority, publicKey, fields), key };
+    },
     issue: ({ days = 365, ...fields }) =>
       issueForRole(certificates, authority, { datacenter: "dc1", domain: "consul", ...lasting(days), ...fields }),
   };

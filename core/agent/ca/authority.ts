@@ -6,6 +6,7 @@ import type { Consistency, StoreApi } from "../../api/store.ts";
 import type { CaFields, CaRecord } from "../../catalog/ca-records.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { rootsOf } from "../../catalog/connect-ca.ts";
+import type { QueryKind } from "../../catalog/queries.ts";
 import { topics } from "../../catalog/watch.ts";
 import { isPrimary } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -56,7 +57,7 @@ export class Authority {
   }
 
   /** Whether the store must wait for {@link prepare} before it answers such a query. */
-  holdsBack(kind: string): boolean {
+  holdsBack(kind: QueryKind): boolean {
     if (kind !== "caRoots" && kind !== "discoveryChain") return false;
     const { catalog, currentConfig } = this.#options;
     this.#hasReaders = currentConfig().connect.isEnabled;
