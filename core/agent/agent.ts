@@ -11,7 +11,7 @@
  *
  *   local/    what was registered here        checks/    is it healthy        events/   small messages to all
  *   members/  gossip                          server/ or client/  the role    leader/, founding/  parts of a server
- *   repair/   changes at another agent        newcomer/  a join code, before the start
+ *   repair/   changes at another agent        newcomer/  a join code, before the start      cache/  answers kept in memory
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.
@@ -44,6 +44,7 @@ import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { AgentMetrics, metricsSettings } from "./metrics.ts";
 import { AntiEntropy } from "./local/anti-entropy.ts";
+import { AgentCache } from "./cache/cache.ts";
 import { ChecksDriver } from "./checks/driver.ts";
 import { Client } from "./client/client.ts";
 import { CoordinateSender } from "./local/coordinate.ts";
@@ -110,6 +111,7 @@ export class Agent implements AgentApi {
   readonly aclAdmin: AclAdminApi;
   readonly tokens: AgentTokens;
   readonly store: StoreApi;
+  readonly cache: AgentCache;
   readonly local: LocalApi;
   readonly tls: AgentTls;
   readonly cluster: RoleCluster;
@@ -170,6 +172,7 @@ export class Agent implements AgentApi {
     );
     this.store = store;
     this.acl = config.acl.isEnabled ? agentAcl(this.#role.acl, { ...runtime, config, tokens: this.tokens }) : withoutAcls;
+    this.cache = new AgentCache({ ...given, random: random.fork("cache"), store, acl: this.acl, config: () => this.#config });
     this.aclAdmin = agentAdmin(this.#role.aclAdmin, this.tokens);
     this.cluster = cluster;
     this.events = events;
@@ -365,6 +368,7 @@ export class Agent implements AgentApi {
     this.#antiEntropy.stop();
     this.#coordinateSender.stop();
     this.#registrations.stop();
+    this.cache.stop();
     this.#role.quiesce();
     await this.#plugins.stop(pluginStopDeadline);
     const { clock } = this.#dependencies.runtime;

@@ -3,6 +3,7 @@
  * this interface. A server answers from its own catalog, and a client agent asks a server.
  *
  *   store.ts     queries and commands of the catalog, in any datacenter
+ *   cache.ts     answers that this agent keeps in memory
  *   local.ts     this agent's own services and checks
  *   cluster.ts   members, joining, leaving, the leader
  *   acl.ts       the rights of callers, and the agent's own tokens
@@ -21,6 +22,7 @@ import type { AclAdminApi } from "./acl-admin.ts";
 import type { SnapshotApi } from "./archive.ts";
 import type { AutopilotApi } from "./autopilot.ts";
 import type { CaApi } from "./ca.ts";
+import type { CacheApi } from "./cache.ts";
 import type { ChangesOptions } from "./changes.ts";
 import type { ClusterApi } from "./cluster.ts";
 import type { Discovered } from "./discovery.ts";
@@ -46,6 +48,7 @@ export interface AgentApi {
   readonly tokens: AgentTokensApi;
   readonly tls: Pick<AgentTls, "serving">;
   readonly store: StoreApi;
+  readonly cache: CacheApi;
   readonly local: LocalApi;
   readonly cluster: ClusterApi;
   readonly events: EventsApi;

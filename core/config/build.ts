@@ -136,6 +136,8 @@ function dns(values: Values, host: Expander) {
     dns: {
       allowStale: values.flag("dns_config.allow_stale"),
       maxStale: values.millis("dns_config.max_stale"),
+      useCache: values.flag("dns_config.use_cache"),
+      cacheMaxAge: values.millis("dns_config.cache_max_age"),
       aRecordLimit: values.number("dns_config.a_record_limit"),
       udpAnswerLimit: values.number("dns_config.udp_answer_limit"),
       disableCompression: values.flag("dns_config.disable_compression"),
@@ -200,6 +202,10 @@ function http(values: Values) {
       responseHeaders: values.map("http_config.response_headers"),
       useCache: values.flag("http_config.use_cache"),
       unprintableCharFilter: !values.flag("disable_http_unprintable_char_filter"),
+    },
+    cache: {
+      fetchRate: values.number("cache.entry_fetch_rate", Number.POSITIVE_INFINITY),
+      fetchMaxBurst: values.number("cache.entry_fetch_max_burst"),
     },
     limits: {
       httpMaxConnsPerClient: values.number("limits.http_max_conns_per_client"),

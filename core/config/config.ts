@@ -84,6 +84,8 @@ export interface AgentConfig {
     readonly useCache: boolean;
     readonly unprintableCharFilter: boolean;
   };
+  /** How often one entry of the cache may ask the servers: per second, and at once. */
+  readonly cache: { readonly fetchRate: number; readonly fetchMaxBurst: number };
   readonly limits: {
     readonly httpMaxConnsPerClient: number;
     readonly kvMaxValueSize: number;
@@ -241,6 +243,9 @@ export type { ListenAddress };
 export interface DnsConfig {
   readonly allowStale: boolean;
   readonly maxStale: Millis;
+  readonly useCache: boolean;
+  /** How long the result of a prepared query is used if `useCache` is set. 0 allows any age. */
+  readonly cacheMaxAge: Millis;
   readonly aRecordLimit: number;
   readonly udpAnswerLimit: number;
   readonly disableCompression: boolean;

@@ -52,7 +52,6 @@ export const gaps: readonly Gap[] = [
   { keys: ["peering.enabled"], missing: "cluster peering, a feature of the service mesh, is not built yet" },
   { keys: ["locality.region"], missing: "routing by locality, a feature of the service mesh, is not built yet" },
   { keys: ["cloud.resource_id"], missing: "HashiCorp's cloud platform is not supported" },
-  { keys: ["dns_config.use_cache"], missing: "DNS answers are never cached; each one is made from the current catalog" },
   { keys: ["log_sublevels"], missing: "levels for parts of the log are not built yet; log_level applies to all" },
   {
     keys: configKeys

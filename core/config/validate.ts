@@ -45,6 +45,7 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
     "Network segments are not supported in this version of Consul",
   );
   checkDns(config);
+  checkCache(config.cache);
   checkSnapshotCopy(config);
   checkBootstrap(config, warnings);
   checkLimits(config, options.host);
@@ -120,6 +121,11 @@ function checkUi(config: AgentConfig, settings: Settings): void {
       "If trying to use your own web UI resources, use the ui-dir flag.\n" +
       "The web UI is included in the binary so use ui to enable it",
   );
+}
+
+function checkCache({ fetchRate, fetchMaxBurst }: AgentConfig["cache"]): void {
+  refuseUnless(fetchMaxBurst > 0, `cache.entry_fetch_max_burst must be strictly positive, was: ${fetchMaxBurst}`);
+  refuseUnless(fetchRate > 0, `cache.entry_fetch_rate must be strictly positive, was: ${fetchRate}`);
 }
 
 function checkDns(config: AgentConfig): void {

@@ -35,8 +35,8 @@ export class Values {
   flag(key: string, missing = false): boolean {
     return (this.#settings.get(key) as boolean | undefined) ?? missing;
   }
-  number(key: string): number {
-    return (this.#settings.get(key) ?? 0) as number;
+  number(key: string, missing = 0): number {
+    return (this.#settings.get(key) ?? missing) as number;
   }
   millis(key: string): Millis {
     return this.#durations.get(key) ?? 0;

@@ -49,6 +49,11 @@ export class AgentError extends Error {
   }
 }
 
+/** Whether something that was thrown is an {@link AgentError} with this code. */
+export function failedWith(error: unknown, code: ErrorCode): boolean {
+  return error instanceof AgentError && error.code === code;
+}
+
 /** Consul's error when the datacenter, or a server in it, is not known. */
 export function noPathToDatacenter(): AgentError {
   return new AgentError("no-datacenter", { message: "No path to datacenter" });

@@ -107,6 +107,10 @@ export const rowsPerEntryMax = 100;
 export const listedTreesMax: TreeLimits = { rows: 1000, bytes: 2 * 1024 * 1024 };
 /** Old changes, and old versions, that one entry forgets after their limit was lowered. */
 export const forgottenPerEntryMax = 10_000;
+/** The agent's cache keeps so many watched answers, and as many fetched ones (docs/cache.md). */
+export const cacheEntriesMax = 2048;
+export const cacheBytesMax = 64 * 1024 * 1024;
+
 /** A larger change is not remembered, because it must fit into one frame of a snapshot. */
 export const changeBytesMax = 16 * 1024 * 1024;
 /** The most versions that can be kept of one key. They are read in one turn. */

@@ -1,9 +1,11 @@
 /**
  * Reads the catalog for DNS. It uses this agent's own copy if that can answer, and asks a server
- * otherwise. All questions about a service share one list of its instances.
+ * or the agent's cache otherwise. All questions about a service share one list of its instances.
  */
 import type { Answers, QueryKind, QueryOf } from "../../core/catalog/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
+import { sizeOf } from "../../core/catalog/size.ts";
+import { stalenessOf } from "../../core/api/cache.ts";
 import { readKey } from "../../core/api/read-key.ts";
 import type { Consistency } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
@@ -67,6 +69,7 @@ export class CatalogReads {
       if (share === undefined) this.#ofList.set(instances, view);
       return view;
     };
+    if (usesCache(target.datacenter, settings)) return this.#cachedView(query, target.datacenter, make, settings);
     if (!isOwn(target.datacenter, settings)) return then(this.read(query, target.datacenter, settings), (answer) => make(answer));
     return this.#view(query, make, (view) => view.instances.length > 0, settings);
   }
@@ -74,14 +77,40 @@ export class CatalogReads {
   nodeView(name: string, datacenter: string, settings: Settings): Eventually<NodeView> {
     const query: QueryOf<"nodeServices"> = { kind: "nodeServices", node: name };
     const make = (found: Answers["nodeServices"], share?: Share): NodeView => ({ node: found?.node, share });
+    if (usesCache(datacenter, settings)) return this.#cachedView(query, datacenter, make, settings);
     if (!isOwn(datacenter, settings)) return then(this.read(query, datacenter, settings), (answer) => make(answer));
     return this.#view(query, make, (view) => view.node !== undefined, settings);
   }
 
   /** The view that the agent shares under `key`, if it is fresh. */
   sharedNow<View extends SharedView>(key: string, settings: Settings): View | undefined {
-    const shared = this.#parts.agent.store.sharedNow<View>(key, consistencyOf(settings), this.#token);
-    return shared !== undefined && shared.meta.lastContact <= settings.config.dns.maxStale ? shared.rendered : undefined;
+    const { store, cache } = this.#parts.agent;
+    const { useCache, maxStale } = settings.config.dns;
+    const shared = useCache
+      ? cache.sharedNow<View>(key, this.#token)
+      : store.sharedNow<View>(key, consistencyOf(settings), this.#token);
+    return shared !== undefined && stalenessOf(shared) <= maxStale ? shared.rendered : undefined;
+  }
+
+  /** Returns the view from the agent's cache, or from the leader if that is beyond `max_stale`. */
+  #cachedView<Kind extends QueryKind, View extends SharedView>(
+    query: QueryOf<Kind>,
+    datacenter: string,
+    make: (answer: Answers[Kind], share?: Share) => View,
+    settings: Settings,
+  ): Eventually<View> {
+    const options = { consistency: consistencyOf(settings), datacenter, token: this.#token };
+    const key = readKey(query, options, rendering);
+    const shared = this.sharedNow<View>(key, settings);
+    if (shared !== undefined) return shared;
+    const render = (answer: Answers[Kind]) => Object.assign(make(answer, { key }), { bytes: sizeOf(answer) });
+    return this.#parts.agent.cache
+      .readShared({ key, query, options, render })
+      .then(async (found) =>
+        this.#tooStale(stalenessOf(found), settings)
+          ? make(await this.#readLater(query, datacenter, "default", settings))
+          : found.rendered,
+      );
   }
 
   /**
@@ -164,6 +193,11 @@ export class CatalogReads {
 
 function consistencyOf(settings: Settings): Consistency {
   return settings.config.dns.allowStale ? "stale" : "default";
+}
+
+/** A server has its own datacenter in memory already. */
+function usesCache(datacenter: string, settings: Settings): boolean {
+  return settings.config.dns.useCache && !(settings.config.server && isOwn(datacenter, settings));
 }
 
 /** Whether `datacenter` is this agent's own. "" also means the agent's own. */

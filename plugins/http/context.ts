@@ -2,8 +2,9 @@
 import type { Cancel } from "../../core/types/cancel.ts";
 import type { Answers, ItemOf, QueryKind, QueryOf } from "../../core/catalog/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
+import { stalenessOf } from "../../core/api/cache.ts";
 import { readKey } from "../../core/api/read-key.ts";
-import type { Blocking, ReadMeta, ReadOptions } from "../../core/api/store.ts";
+import type { Blocking, Consistency, ReadMeta, ReadOptions } from "../../core/api/store.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
@@ -88,30 +89,20 @@ export async function serveShared<Kind extends QueryKind>(
   options: SharedOptions<Kind>,
 ): Promise<HttpReply> {
   const { parameters } = options;
-  const { agent } = context;
   const { token } = parameters.options;
-  const showCache = options.cacheable === true && parameters.cached && agent.config.http.useCache;
+  const isCached = options.cacheable === true && parameters.cached;
   // A cached answer may be old, so any server may give it, even without a leader.
-  const consistency = showCache ? "stale" : parameters.consistency;
-  const read = sharedRead(context, request, options, consistency, parameters.consistency);
+  const consistency = isCached ? "stale" : parameters.consistency;
+  const read = sharedRead(context, request, options, { consistency, said: parameters.consistency, isCached });
   const blocking = parameters.blocking ?? notBlocking(request);
-  const hit = showCache && agent.store.sharedNow(read.key, consistency, token) !== undefined;
   const mayFallBack = options.staleWithoutLeader === true && consistency !== "stale";
   try {
     let shared = await read.read(blocking, token);
-    if (parameters.maxStale > 0 && shared.meta.lastContact > parameters.maxStale) {
-      shared = await sharedRead(context, request, options, "default", "default").read(blocking, token);
-    } else if (parameters.maxStale === 0 && !showCache && !request.query.has("token") && !mayFallBack)
-      remember(context, request, read);
+    if (parameters.maxStale > 0 && stalenessOf(shared) > parameters.maxStale) {
+      shared = await sharedRead(context, request, options, fromLeader).read(blocking, token);
+    } else if (parameters.maxStale === 0 && !request.query.has("token") && !mayFallBack) remember(context, request, read);
     const { status, body } = shared.rendered;
-    const headers = currentHeaders(shared);
-    const cacheHeaders = hit ? ["X-Cache", "HIT", "Age", "0"] : ["X-Cache", "MISS"];
-    return {
-      status,
-      headers: showCache ? [...headers, ...cacheHeaders] : headers,
-      body,
-      rendered: shared.rendered,
-    } as SharedReply;
+    return { status, headers: currentHeaders(shared), body, rendered: shared.rendered } as SharedReply;
   } catch (error) {
     if (mayFallBack && error instanceof AgentError && error.code === "no-leader")
       return serveShared(context, request, { ...options, parameters: { ...parameters, consistency: "stale", maxStale: 0 } });
@@ -126,12 +117,20 @@ export function notBlocking({ cancel }: { readonly cancel: Cancel }): Blocking {
   return { minIndex: 0, wait: 0, cancel };
 }
 
+interface Source {
+  readonly consistency: Consistency;
+  /** The consistency that the reply names. */
+  readonly said: Consistency;
+  readonly isCached: boolean;
+}
+
+const fromLeader: Source = { consistency: "default", said: "default", isCached: false };
+
 function sharedRead<Kind extends QueryKind>(
   context: ApiContext,
   request: HttpRequest,
   options: SharedOptions<Kind>,
-  consistency: ReadParameters["consistency"],
-  said: ReadParameters["consistency"],
+  { consistency, said, isCached }: Source,
 ): ReplyRead {
   const pretty = isPretty(request, context.agent);
   const shown = options.showConsistency ? effectiveConsistency(said) : undefined;
@@ -141,15 +140,19 @@ function sharedRead<Kind extends QueryKind>(
   const { query, layout = "", list, parts, renderLong } = options;
   const route = request.path.slice(0, request.path.length - request.rest.length);
   const onError = (error: unknown): HttpReply => errorReply(error, options.errorsCarryIndex ? unknownMeta : []);
-  return replyRead<Kind>(context.agent, onError, {
-    key: readKey(query, asked, ["http", route, layout, shown ?? "", pretty]),
-    query,
-    options: asked,
-    render: (answer, meta) => options.render(answer, meta, pretty, shown),
-    ...(renderLong && { renderLong: (items, meta) => renderLong(items, meta, pretty) }),
-    ...(parts && { renderLong: (items, meta) => renderedObject(items, meta, parts, { pretty, consistency: shown }) }),
-    ...(list && { renderLong: (items, meta) => renderedList(items, meta, list, { pretty, consistency: shown }) }),
-  });
+  return replyRead<Kind>(
+    context.agent,
+    { onError, isCached },
+    {
+      key: readKey(query, asked, ["http", route, layout, shown ?? "", pretty]),
+      query,
+      options: asked,
+      render: (answer, meta) => options.render(answer, meta, pretty, shown),
+      ...(renderLong && { renderLong: (items, meta) => renderLong(items, meta, pretty) }),
+      ...(parts && { renderLong: (items, meta) => renderedObject(items, meta, parts, { pretty, consistency: shown }) }),
+      ...(list && { renderLong: (items, meta) => renderedList(items, meta, list, { pretty, consistency: shown }) }),
+    },
+  );
 }
 
 function remember(context: ApiContext, request: HttpRequest, read: ReplyRead): void {

@@ -13,7 +13,7 @@
  * both.
  */
 import type { AgentConfig } from "../../core/config/config.ts";
-import type { Shared, WriteOptions } from "../../core/api/store.ts";
+import type { WriteOptions } from "../../core/api/store.ts";
 import type { DirectRequest, DirectResponse } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
@@ -30,7 +30,7 @@ import type { QueryValues } from "./query-string.ts";
 import type { RouteMetrics } from "./request-metrics.ts";
 import { booleanReply, errorReply } from "./reply.ts";
 import { type KvChange, kvOp, writeKv } from "./routes/kv.ts";
-import { currentHeaders, type RenderedBody, type ReplyRead } from "./shared.ts";
+import { currentHeaders, type FoundBody, type ReplyRead } from "./shared.ts";
 import { parseTarget } from "./target.ts";
 
 type Answer = DirectResponse | Promise<DirectResponse> | undefined;
@@ -84,11 +84,11 @@ export class DirectApi {
   }
 
   #get(request: DirectRequest): Answer {
-    const { agent, hot, logger } = this.#context;
+    const { hot, logger } = this.#context;
     const read = hot.get(request.target);
     if (read === undefined) return this.#getBlocking(request);
     const begun = this.#context.clock.monotonic();
-    const shared = agent.store.sharedNow<RenderedBody>(read.key, read.consistency, headerToken(request));
+    const shared = read.now(headerToken(request));
     if (shared === undefined) return this.#wait(request, read, 0, 0);
     if (logger.enabled("debug")) logFinished(this.#context, request, 0);
     const answer = this.#answer(request, shared);
@@ -128,7 +128,7 @@ export class DirectApi {
     }
   }
 
-  #answer(request: DirectRequest, shared: Shared<RenderedBody>): DirectResponse | Promise<DirectResponse> {
+  #answer(request: DirectRequest, shared: FoundBody): DirectResponse | Promise<DirectResponse> {
     const { status, body } = shared.rendered;
     const current = currentHeaders(shared);
     const headers = this.#app.withExtra(current, this.#extra);

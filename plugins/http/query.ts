@@ -7,6 +7,7 @@ import { goQuote } from "../../core/go/text.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { Blocking, Consistency, ReadOptions, WriteOptions } from "../../core/api/store.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { cacheControlOf } from "./cache.ts";
 import type { HttpRequest } from "./extension.ts";
 import { parseUint64 } from "../../core/go/numbers.ts";
 import { Refusal } from "./reply.ts";
@@ -18,7 +19,7 @@ export interface ReadParameters {
   readonly options: ReadOptions;
   readonly consistency: Consistency;
   readonly blocking: Blocking | undefined;
-  /** Whether a cached answer will do. */
+  /** Whether a cached answer will do, and `http_config.use_cache` allows one. */
   readonly cached: boolean;
   readonly filter: string;
   /** If a stale answer is older than this, the leader is asked instead. 0 allows any age. */
@@ -32,7 +33,8 @@ export interface ReadParameters {
 export function readParameters(request: HttpRequest, agent: AgentApi, scope: "discovery" | "other" = "other"): ReadParameters {
   const { query } = request;
   const { consistency, cached, maxStale } = readConsistency(request, agent, scope);
-  checkCacheControl(request);
+  // Only cached reads use this header, but Consul refuses an invalid one everywhere.
+  cacheControlOf(request);
   const datacenter = readDatacenter(request, agent);
   const token = readToken(request);
   return {
@@ -44,7 +46,7 @@ export function readParameters(request: HttpRequest, agent: AgentApi, scope: "di
     },
     consistency,
     blocking: readBlocking(request),
-    cached,
+    cached: cached && agent.config.http.useCache,
     filter: query.get("filter"),
     maxStale,
   };
@@ -75,18 +77,6 @@ function readConsistency(request: HttpRequest, agent: AgentApi, scope: "discover
   if (cached && consistent) throw new Refusal(400, "Cannot specify ?cached with ?consistent, conflicting semantics.");
   const consistency: Consistency = stale ? "stale" : consistent ? "consistent" : "default";
   return { consistency, cached, maxStale };
-}
-
-/** Only cached reads use this header, but Consul refuses an invalid one everywhere. */
-function checkCacheControl(request: HttpRequest): void {
-  const header = request.header("cache-control");
-  if (header === undefined || header === "") return;
-  for (const part of header.toLowerCase().split(",")) {
-    const [name, value] = part.trim().split("=");
-    if ((name === "max-age" || name === "stale-if-error") && !/^[+-]?\d+$/.test(value ?? "")) {
-      throw new Refusal(400, "Invalid Cache-Control header.");
-    }
-  }
 }
 
 function readBlocking(request: HttpRequest): Blocking | undefined {

@@ -5,9 +5,11 @@
  */
 import type { QueryKind } from "../../core/catalog/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
+import type { Cached } from "../../core/api/cache.ts";
 import type { Blocking, Consistency, ReadMeta, Shared, SharedRead } from "../../core/api/store.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { finish, type Steps } from "../../core/types/steps.ts";
+import { cacheHeaders } from "./cache.ts";
 import type { HttpReply } from "./extension.ts";
 import type { SharedBody } from "./gzip.ts";
 import { type JsonList, jsonObjectPieces, type JsonParts, jsonPieces } from "../../core/go/json-write.ts";
@@ -27,25 +29,31 @@ export interface RenderedBody extends SharedBody {
   readonly ownHeaders: readonly string[];
 }
 
-/** A shared read whose result is a reply. It hides the kind of the query. */
+/** A reply from the store or from the cache. */
+export type FoundBody = Shared<RenderedBody> | Cached<RenderedBody>;
+
+/** A shared read whose result is a reply. It hides the kind of the query, and who answers it. */
 export interface ReplyRead {
-  readonly key: string;
-  readonly consistency: Consistency;
-  read(blocking: Blocking, token: string | undefined): Promise<Shared<RenderedBody>>;
+  /** Returns the reply if it is ready. */
+  now(token: string | undefined): FoundBody | undefined;
+  read(blocking: Blocking, token: string | undefined): Promise<FoundBody>;
   onError(error: unknown): HttpReply;
 }
 
 export function replyRead<Kind extends QueryKind>(
-  agent: AgentApi,
-  onError: ReplyRead["onError"],
+  { store, cache }: AgentApi,
+  { onError, isCached }: { readonly onError: ReplyRead["onError"]; readonly isCached: boolean },
   shared: SharedRead<Kind, RenderedBody>,
 ): ReplyRead {
+  const { key, options } = shared;
   return {
-    key: shared.key,
-    consistency: shared.options.consistency,
     onError,
-    read: (blocking, token) =>
-      agent.store.readShared(token === undefined ? shared : { ...shared, options: { ...shared.options, token } }, blocking),
+    now: (token) =>
+      isCached ? cache.sharedNow<RenderedBody>(key, token) : store.sharedNow<RenderedBody>(key, options.consistency, token),
+    read(blocking, token) {
+      const request = token === undefined ? shared : { ...shared, options: { ...options, token } };
+      return isCached ? cache.readShared(request, blocking) : store.readShared(request, blocking);
+    },
   };
 }
 
@@ -167,7 +175,11 @@ export const unknownMeta: readonly string[] = [
 /**
  * Returns the current headers. If nothing has changed, that is the same array as in the rendering.
  */
-export function currentHeaders({ meta, rendered }: Shared<RenderedBody>): readonly string[] {
+export function currentHeaders(found: FoundBody): readonly string[] {
+  return "isHit" in found ? withCurrentMeta(found).concat(cacheHeaders(found)) : withCurrentMeta(found);
+}
+
+function withCurrentMeta({ meta, rendered }: Shared<RenderedBody>): readonly string[] {
   const made = rendered.meta;
   if (
     rendered.fixedHeaders === true ||

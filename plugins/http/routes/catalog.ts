@@ -20,6 +20,7 @@ import {
 } from "../bodies.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import { type ApiContext, serveShared } from "../context.ts";
+import { cacheControlOf, cacheHeaders } from "../cache.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import type { DecodedFields } from "../../../core/go/json-decode.ts";
 import { jsonArray, type JsonParts, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
@@ -45,8 +46,11 @@ export function catalogRoutes(context: ApiContext): readonly Route[] {
       needs: "open",
       methods: ["GET"],
       async handle(request) {
-        const known = (await agent.cluster.currentDatacenters?.()) ?? agent.cluster.datacenters();
-        return jsonReply(jsonStrings(known), isPretty(request, agent));
+        const load = async () => (await agent.cluster.currentDatacenters?.()) ?? agent.cluster.datacenters();
+        const isCached = request.query.has("cached") && readParameters(request, agent).cached;
+        if (!isCached) return jsonReply(jsonStrings(await load()), isPretty(request, agent));
+        const found = await agent.cache.fetch("datacenters", cacheControlOf(request), load);
+        return jsonReply(jsonStrings(found.value), isPretty(request, agent), 200, cacheHeaders(found));
       },
     },
     // This is the only read of the catalog that accepts a namespace, because nodes do not belong to

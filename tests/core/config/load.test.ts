@@ -475,6 +475,8 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   recursors: [],
   dns: {
     allowStale: true,
+    useCache: false,
+    cacheMaxAge: 0,
     maxStale: 87600 * 3600 * 1000,
     aRecordLimit: 0,
     udpAnswerLimit: 3,
@@ -498,6 +500,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
     useCache: true,
     unprintableCharFilter: true,
   },
+  cache: { fetchRate: Number.POSITIVE_INFINITY, fetchMaxBurst: 2 },
   limits: {
     httpMaxConnsPerClient: 200,
     kvMaxValueSize: 524288,

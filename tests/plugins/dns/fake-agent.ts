@@ -12,6 +12,8 @@ import { formatIp, parseUnmappedIp } from "../../../core/go/ip.ts";
 
 const dnsDefaults: DnsConfig = {
   allowStale: true,
+  useCache: false,
+  cacheMaxAge: 0,
   maxStale: 87_600 * 3_600_000,
   aRecordLimit: 0,
   udpAnswerLimit: 3,

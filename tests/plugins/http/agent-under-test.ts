@@ -7,6 +7,7 @@ import { noAclAdmin } from "../../support/acl.ts";
 import { withoutAcls } from "../../../core/api/acl.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { compression } from "../../../adapters/shared/compression.ts";
+import { AgentCache } from "../../../core/agent/cache/cache.ts";
 import { Events } from "../../../core/agent/events/events.ts";
 import { LocalState } from "../../../core/agent/local/local.ts";
 import { Archives, ArchiveFiles } from "../../../core/archive/archive.ts";
@@ -95,16 +96,18 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     },
   });
   let eventTime = 1;
+  const tokens: AgentApi["tokens"] = { get: () => "", toSend: (given) => given ?? "", set: async () => {} };
   const agent = {
     config,
     nodeId,
     version: "1.8.7",
     store,
+    cache: new AgentCache({ store, clock, random, tokens, acl: withoutAcls, metrics: silentMetrics, config: () => config }),
     local,
     cluster: createCluster(),
     acl: withoutAcls,
     aclAdmin: noAclAdmin,
-    tokens: { get: () => "", toSend: (given) => given ?? "", set: async () => {} },
+    tokens,
     addresses: () => [],
     repair: { carryOut: () => Promise.reject(new Error("repairs need a pool: see repair.test.ts")) },
     invites: remoteInvites(() => Promise.reject(new Error("join codes need a server: see join-codes.test.ts"))),

@@ -1,0 +1,134 @@
+/**
+ * The agent's cache.
+ *
+ *   read, readShared ─┬─ at a server, its own datacenter ──► the store's shared reads: no second copy
+ *                     └─ else ──► watched.ts ──► watch.ts ──► one blocking read for each entry
+ *   follow ────────────────────────────────────► watch.ts
+ *   fetch ──────────────────────► fetched.ts     values that grow old until somebody wants a newer one
+ *
+ *   shelf.ts   holds entries within a number, a size and an idle time
+ *
+ * An entry belongs to one secret, and ends as soon as a server denies that secret. An unused cache
+ * has no timer and makes no call.
+ */
+import type { AclApi, AgentTokensApi } from "../../api/acl.ts";
+import type { Answered, CacheApi, Cached, FetchTerms, Freshness } from "../../api/cache.ts";
+import { readKey } from "../../api/read-key.ts";
+import type { Blocking, ReadOptions, SharedRead } from "../../api/store.ts";
+import type { Answers, QueryKind, QueryOf } from "../../catalog/queries.ts";
+import { sizeOf } from "../../catalog/size.ts";
+import type { Counter, Metrics } from "../../ports/telemetry.ts";
+import { abortWith, CancelSource } from "../../time/cancel-source.ts";
+import { secretOrAnonymous } from "../guard/resolver.ts";
+import { FetchedValues } from "./fetched.ts";
+import { watch, type WatchParts } from "./watch.ts";
+import { type SizedRead, WatchedReads } from "./watched.ts";
+
+export interface CacheParts extends WatchParts {
+  readonly tokens: Pick<AgentTokensApi, "get">;
+  readonly acl: Pick<AclApi, "resolve">;
+  readonly metrics: Metrics;
+}
+
+export class AgentCache implements CacheApi {
+  readonly #parts: CacheParts;
+  readonly #watched: WatchedReads;
+  readonly #fetched: FetchedValues;
+  readonly #stopping = new CancelSource();
+  readonly #hits: Counter;
+  readonly #misses: Counter;
+
+  constructor(parts: CacheParts) {
+    this.#parts = parts;
+    this.#watched = new WatchedReads(parts);
+    this.#fetched = new FetchedValues(parts.clock);
+    this.#hits = parts.metrics.counter("cache.hit");
+    this.#misses = parts.metrics.counter("cache.miss");
+  }
+
+  async read<Kind extends QueryKind>(
+    query: QueryOf<Kind>,
+    options: ReadOptions,
+    blocking?: Blocking,
+  ): Promise<Answered<Kind> & Freshness> {
+    const { cancel } = options;
+    const patience = { minIndex: 0, wait: 0, ...(cancel && { cancel }), ...blocking };
+    const { rendered, ...found } = await this.readShared(plainRead<Kind>(query, options), patience);
+    return { ...found, answer: rendered.answer };
+  }
+
+  async readShared<Kind extends QueryKind, Rendered extends { readonly bytes: number }>(
+    request: SharedRead<Kind, Rendered>,
+    blocking: Blocking = { minIndex: 0, wait: 0 },
+  ): Promise<Cached<Rendered>> {
+    const { key, options } = request;
+    const kept = this.#kept(key, options.token) as Cached<Rendered> | undefined;
+    if (kept !== undefined && (blocking.minIndex <= 0 || kept.meta.index > blocking.minIndex)) return this.#counted(kept);
+    const { server, datacenter } = this.#parts.config();
+    const isHere = server && (options.datacenter || datacenter) === datacenter;
+    const shared = await (isHere || this.#stopping.aborted
+      ? this.#parts.store.readShared({ ...request, options: { ...options, consistency: "stale" } }, blocking)
+      : this.#watched.wait(this.#secretOf(options.token), request as unknown as SizedRead, blocking));
+    return this.#counted({ meta: shared.meta, rendered: shared.rendered as Rendered, isHit: false, age: 0 });
+  }
+
+  sharedNow<Rendered extends object>(key: string, token?: string): Cached<Rendered> | undefined {
+    const kept = this.#kept(key, token) as Cached<Rendered> | undefined;
+    return kept && this.#counted(kept);
+  }
+
+  follow<Kind extends QueryKind>(
+    query: QueryOf<Kind>,
+    options: ReadOptions,
+    onAnswer: (found: Answered<Kind>) => void,
+    onError: (error: unknown) => void,
+  ): () => void {
+    const cancel = new CancelSource();
+    const end = abortWith(this.#stopping, cancel);
+    // A follower keeps its answer itself, and the store merges the waits of equal followers.
+    void watch(this.#parts, plainRead<Kind>(query, options), {
+      cancel,
+      onAnswer: ({ meta, rendered }) => onAnswer({ meta, answer: rendered.answer }),
+      onError,
+    });
+    return end;
+  }
+
+  async fetch<Value>(key: string, terms: FetchTerms, load: () => Promise<Value>): Promise<{ readonly value: Value } & Freshness> {
+    // No watch tells that the token has lost a right, so each request looks.
+    const { access } = await this.#parts.acl.resolve(terms.token);
+    return this.#counted(await this.#fetched.fetch(this.#secretOf(terms.token), `${access.id}\n${key}`, terms, load));
+  }
+
+  /** Ends all watches, and rejects waiting reads with `closed`. */
+  stop(): void {
+    this.#stopping.abort();
+    this.#watched.stop();
+    this.#fetched.stop();
+  }
+
+  #kept(key: string, token: string | undefined): Cached<object> | undefined {
+    const watched = this.#watched.now(this.#secretOf(token), key);
+    if (watched !== undefined) return watched;
+    const own = this.#parts.store.sharedNow(key, "stale", token);
+    return own && { meta: own.meta, rendered: own.rendered, isHit: true, age: 0 };
+  }
+
+  /** Never empty, so that a watch keeps its rights when the agent gets another default token. */
+  #secretOf(token: string | undefined): string {
+    return secretOrAnonymous(token || this.#parts.tokens.get("default"));
+  }
+
+  #counted<Found extends Freshness>(found: Found): Found {
+    (found.isHit ? this.#hits : this.#misses).add(1);
+    return found;
+  }
+}
+
+/** A shared read whose rendering is the answer itself. It outlives its first caller's `cancel`. */
+function plainRead<Kind extends QueryKind>(
+  query: QueryOf<Kind>,
+  { cancel: _, ...options }: ReadOptions,
+): SharedRead<Kind, { readonly answer: Answers[Kind]; readonly bytes: number }> {
+  return { key: readKey(query, options, ["cache"]), query, options, render: (answer) => ({ answer, bytes: sizeOf(answer) }) };
+}

@@ -1,0 +1,68 @@
+/** Values that no watch can follow. Each grows old until a caller asks for a younger one. */
+import type { FetchTerms, Freshness } from "../../api/cache.ts";
+import { sizeOf } from "../../catalog/size.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { failedWith } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+import { type Named, Shelf } from "./shelf.ts";
+
+interface Entry extends Named {
+  loaded: { readonly value: unknown; readonly at: Millis } | undefined;
+  loading: Promise<unknown> | undefined;
+}
+
+type Fetched<Value> = { readonly value: Value } & Freshness;
+
+export class FetchedValues {
+  readonly #clock: Clock;
+  readonly #shelf: Shelf<Entry>;
+  #isStopped = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#shelf = new Shelf(clock);
+  }
+
+  async fetch<Value>(secret: string, key: string, terms: FetchTerms, load: () => Promise<Value>): Promise<Fetched<Value>> {
+    const { maxAge = Number.POSITIVE_INFINITY, staleIfError = 0 } = terms;
+    const entry = this.#shelf.get(secret, key) ?? this.#shelf.add({ secret, key, loaded: undefined, loading: undefined });
+    const young = this.#youngerThan<Value>(maxAge, entry);
+    if (young !== undefined) return young;
+    entry.loading ??= this.#load(entry, load).finally(() => {
+      entry.loading = undefined;
+    });
+    try {
+      return { value: (await entry.loading) as Value, isHit: false, age: 0 };
+    } catch (error) {
+      const stale = this.#youngerThan<Value>(staleIfError, entry);
+      if (stale === undefined) throw error;
+      return stale;
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const entry of this.#shelf.entries()) this.#shelf.delete(entry);
+  }
+
+  #youngerThan<Value>(limit: Millis, { loaded }: Entry): Fetched<Value> | undefined {
+    if (loaded === undefined) return undefined;
+    const age = this.#clock.monotonic() - loaded.at;
+    return age < limit ? { value: loaded.value as Value, isHit: true, age } : undefined;
+  }
+
+  async #load(entry: Entry, load: () => Promise<unknown>): Promise<unknown> {
+    try {
+      const value = await load();
+      entry.loaded = { value, at: this.#clock.monotonic() };
+      this.#shelf.weigh(entry, sizeOf(value));
+      return value;
+    } catch (error) {
+      // These two are answers and no outages, so the old value must not stand in for them.
+      if (failedWith(error, "permission-denied") || failedWith(error, "not-found")) entry.loaded = undefined;
+      throw error;
+    } finally {
+      if (entry.loaded === undefined || this.#isStopped) this.#shelf.delete(entry);
+    }
+  }
+}

@@ -1,0 +1,67 @@
+/** Follows one read of the store with blocking queries, through errors and restores. */
+import type { Shared, SharedRead, StoreApi } from "../../api/store.ts";
+import type { QueryKind } from "../../catalog/queries.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import { type Clock, pause } from "../../ports/clock.ts";
+import { between, type Random } from "../../ports/random.ts";
+import { RateLimit } from "../../time/rate-limit.ts";
+import type { Cancel } from "../../types/cancel.ts";
+import type { LogIndex, Millis } from "../../types/ids.ts";
+
+export interface WatchParts {
+  readonly store: Pick<StoreApi, "readShared" | "sharedNow">;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly config: () => Pick<AgentConfig, "cache" | "server" | "datacenter" | "defaultQueryTime" | "maxQueryTime">;
+}
+
+export interface Watcher<Rendered extends object> {
+  readonly cancel: Cancel;
+  readonly onAnswer: (shared: Shared<Rendered>) => void;
+  readonly onError: (error: unknown) => void;
+}
+
+/** The pause after a round in vain doubles between these, and up to as much is added at random. */
+const retryMin: Millis = 50;
+const retryMax: Millis = 8000;
+/** A blocking read that ends sooner, and without a higher index, was in vain. */
+const roundMin: Millis = 1000;
+
+/** Resolves when the watcher is cancelled, and does not call it after that. */
+export async function watch<Kind extends QueryKind, Rendered extends object>(
+  { store, clock, random, config }: WatchParts,
+  request: SharedRead<Kind, Rendered>,
+  { cancel, onAnswer, onError }: Watcher<Rendered>,
+): Promise<void> {
+  const limit = new RateLimit(config().cache.fetchMaxBurst, clock.monotonic());
+  let seen: LogIndex = 0;
+  let minIndex: LogIndex = 0;
+  let retry = retryMin;
+  while (!cancel.aborted) {
+    const begun = clock.monotonic();
+    const { fetchRate, fetchMaxBurst } = config().cache;
+    if (!limit.take(begun, fetchRate, fetchMaxBurst)) {
+      await pause(clock, Math.min(1000 / fetchRate, retryMax), cancel);
+      continue;
+    }
+    const shared = await store.readShared(request, { minIndex, wait: 0, cancel }).catch((error: unknown) => {
+      if (!cancel.aborted) onError(error);
+      return undefined;
+    });
+    if (cancel.aborted) return;
+    // A lower index is news after a restore. A server without a leader is merely behind.
+    if (shared !== undefined && (shared.meta.index >= seen || shared.meta.knownLeader)) {
+      seen = shared.meta.index;
+      onAnswer(shared);
+      if (minIndex === 0 || seen > minIndex || clock.monotonic() - begun >= roundMin) {
+        if (minIndex > 0) retry = retryMin;
+        minIndex = Math.max(1, seen);
+        continue;
+      }
+    }
+    await pause(clock, between(random, retry, 2 * retry), cancel);
+    retry = Math.min(2 * retry, retryMax);
+    // The next read does not block: it shows at once that the servers are back, and in what state.
+    minIndex = 0;
+  }
+}

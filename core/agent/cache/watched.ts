@@ -1,0 +1,129 @@
+/**
+ * Renderings that watches keep fresh. Blocking reads wait here, and cost the servers nothing.
+ *
+ *   first read ──► empty ──answer──► fresh ──error──► ageing ──answer──► fresh
+ *                    └─ error, or nobody waits ──► gone ◄── a denial or an eviction, in any state
+ */
+import type { Cached } from "../../api/cache.ts";
+import { type Blocking, type Shared, type SharedRead, waitOf } from "../../api/store.ts";
+import type { QueryKind } from "../../catalog/queries.ts";
+import { CancelSource } from "../../time/cancel-source.ts";
+import { Turns } from "../../time/turns.ts";
+import { type Terms, type Waiter, Waiters } from "../../time/waiters.ts";
+import { AgentError, failedWith } from "../../types/errors.ts";
+import type { LogIndex, Millis } from "../../types/ids.ts";
+import { type Named, Shelf } from "./shelf.ts";
+import { watch, type WatchParts } from "./watch.ts";
+
+type Sized = { readonly bytes: number };
+export type SizedRead = SharedRead<QueryKind, Sized>;
+
+interface Patience extends Terms {
+  readonly minIndex: LogIndex;
+}
+
+interface Entry extends Named {
+  readonly request: SizedRead;
+  readonly waiters: Set<Waiter<Entry, Patience, Shared<Sized>>>;
+  readonly cancel: CancelSource;
+  hit: Cached<Sized> | undefined;
+  /** When the watch began to fail. Undefined while it works. */
+  failedAt: Millis | undefined;
+}
+
+export class WatchedReads {
+  readonly #parts: WatchParts;
+  readonly #shelf: Shelf<Entry>;
+  readonly #waiters: Waiters<Entry, Patience, Shared<Sized>>;
+
+  constructor(parts: WatchParts) {
+    this.#parts = parts;
+    this.#shelf = new Shelf(parts.clock, (entry) => this.#onEvicted(entry));
+    this.#waiters = new Waiters({
+      clock: parts.clock,
+      onDue: (now) => this.#onDue(now),
+      onCancelled: (entry) => {
+        if (entry.hit === undefined && entry.waiters.size === 0) this.#end(entry, undefined);
+      },
+    });
+  }
+
+  now(secret: string, key: string): Cached<Sized> | undefined {
+    const entry = this.#shelf.get(secret, key);
+    if (entry?.hit === undefined || entry.failedAt === undefined) return entry?.hit;
+    return { ...entry.hit, age: this.#parts.clock.monotonic() - entry.failedAt };
+  }
+
+  /** Waits for the first answer or for a newer one. The caller has looked at {@link now} before. */
+  wait(secret: string, request: SizedRead, { minIndex, wait, cancel }: Blocking): Promise<Shared<Sized>> {
+    const refusal = this.#waiters.refusal(cancel);
+    if (refusal !== undefined) return Promise.reject(refusal);
+    const { clock, config } = this.#parts;
+    const entry = this.#shelf.get(secret, request.key) ?? this.#begin(secret, request);
+    return this.#waiters.add(entry, { minIndex, cancel, deadline: clock.monotonic() + waitOf(config(), wait) });
+  }
+
+  stop(): void {
+    const closed = new AgentError("closed", { message: "The agent is shutting down" });
+    for (const entry of this.#shelf.entries()) this.#end(entry, closed);
+    this.#waiters.stop();
+  }
+
+  #begin(secret: string, asked: SizedRead): Entry {
+    const request = { ...asked, options: { ...asked.options, token: secret } };
+    const cancel = new CancelSource();
+    const entry: Entry = { secret, key: request.key, request, cancel, waiters: new Set(), hit: undefined, failedAt: undefined };
+    void watch(this.#parts, request, {
+      cancel,
+      onAnswer: (shared) => this.#onAnswer(entry, shared),
+      onError: (error) => {
+        if (entry.hit === undefined || failedWith(error, "permission-denied")) this.#end(entry, error);
+        else entry.failedAt ??= this.#parts.clock.monotonic();
+      },
+    });
+    return this.#shelf.add(entry);
+  }
+
+  #onAnswer(entry: Entry, shared: Shared<Sized>): void {
+    const { meta, rendered } = shared;
+    const wentBack = entry.hit !== undefined && meta.index < entry.hit.meta.index;
+    entry.hit = { meta, rendered, isHit: true, age: 0 };
+    entry.failedAt = undefined;
+    for (const waiter of entry.waiters) {
+      const { minIndex } = waiter.terms;
+      if (!wentBack && minIndex > 0 && meta.index <= minIndex) continue;
+      this.#waiters.free(waiter);
+      waiter.resolve(shared);
+    }
+    this.#shelf.weigh(entry, rendered.bytes);
+  }
+
+  #onDue(now: Millis): void {
+    const turns = new Turns(this.#parts.clock);
+    for (let late = this.#waiters.late(now); late !== undefined && !turns.over; late = this.#waiters.late(now)) {
+      const { entry, terms } = late;
+      this.#waiters.free(late);
+      // A short wait may end before the first answer. The store bounds the time for that answer.
+      const deadline = now + this.#parts.config().maxQueryTime;
+      late.resolve(entry.hit ?? this.#waiters.add(entry, { ...terms, minIndex: 0, deadline }));
+    }
+  }
+
+  /** Hands the waiters to the store, so that a full cache costs speed and nothing else. */
+  #onEvicted(entry: Entry): void {
+    const { store, clock } = this.#parts;
+    entry.cancel.abort();
+    for (const waiter of entry.waiters) {
+      const { minIndex, deadline, cancel } = waiter.terms;
+      const wait = Math.max(1, deadline - clock.monotonic());
+      this.#waiters.free(waiter);
+      waiter.resolve(store.readShared(entry.request, { minIndex, wait, ...(cancel && { cancel }) }));
+    }
+  }
+
+  #end(entry: Entry, error: unknown): void {
+    this.#shelf.delete(entry);
+    entry.cancel.abort();
+    this.#waiters.rejectAll(entry, error);
+  }
+}

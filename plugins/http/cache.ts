@@ -1,0 +1,28 @@
+/** The headers of the agent's cache: Cache-Control in requests, X-Cache and Age in replies. */
+import type { FetchTerms, Freshness } from "../../core/api/cache.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import type { HttpRequest } from "./extension.ts";
+import { Refusal } from "./reply.ts";
+
+export function cacheHeaders({ isHit, age }: Freshness): string[] {
+  return isHit ? ["X-Cache", "HIT", "Age", String(Math.trunc(age / 1000))] : ["X-Cache", "MISS"];
+}
+
+/** Ignores unknown directives and negative times, as Consul does. Throws {@link Refusal}. */
+export function cacheControlOf(request: HttpRequest): Omit<FetchTerms, "token"> {
+  let maxAge: Millis | undefined;
+  let staleIfError: Millis | undefined;
+  let mustRevalidate = false;
+  for (const directive of request.header("cache-control")?.toLowerCase().split(",") ?? []) {
+    const [name, value = ""] = directive.trim().split("=");
+    if (name === "max-age") maxAge = millisOf(value);
+    else if (name === "stale-if-error") staleIfError = millisOf(value);
+    else if (name === "must-revalidate") mustRevalidate = true;
+  }
+  return { maxAge: mustRevalidate ? 0 : maxAge, staleIfError };
+}
+
+function millisOf(seconds: string): Millis | undefined {
+  if (!/^[+-]?\d+$/.test(seconds)) throw new Refusal(400, "Invalid Cache-Control header.");
+  return Number(seconds) < 0 ? undefined : 1000 * Number(seconds);
+}
