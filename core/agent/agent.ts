@@ -52,6 +52,7 @@ import { Events } from "./events/events.ts";
 import { Denials } from "../acl/denials.ts";
 import { agentAcl } from "./guard/acl.ts";
 import { withDefaultToken } from "./guard/token-store.ts";
+import { Leaves } from "./leaves/leaves.ts";
 import { LimitedStore } from "./limited-store.ts";
 import { LocalState } from "./local/local.ts";
 import { createPersisted } from "./local/persisted.ts";
@@ -121,6 +122,7 @@ export class Agent implements AgentApi {
   readonly keyring?: KeyringApi;
   readonly invites: InvitesApi;
   readonly ca: CaApi;
+  readonly leaves: Leaves;
   readonly autopilot: AutopilotApi;
   readonly hooks: Hooks;
 
@@ -181,6 +183,7 @@ export class Agent implements AgentApi {
     if (keyring !== undefined) this.keyring = keyring;
     this.invites = invites;
     this.ca = ca;
+    this.leaves = new Leaves(this, runtime);
 
     this.#registrations = this.#createRegistrations();
     this.local = this.#registrations;

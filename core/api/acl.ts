@@ -2,6 +2,7 @@
 import type { Permission } from "../acl/access.ts";
 import { anybody, type Caller } from "../acl/acl.ts";
 import type { AgentTokenKind } from "../config/acl.ts";
+import { abortWith, CancelSource } from "../time/cancel-source.ts";
 import type { Cancel } from "../types/cancel.ts";
 
 export interface AclApi {
@@ -28,6 +29,24 @@ export const withoutAcls: AclApi = {
   demand: () => {},
   watch: () => () => {},
 };
+
+/** Runs `wait`, and cancels it when the request is cancelled or the caller's rights change. */
+export async function whileRightsLast(
+  acl: AclApi,
+  request: { readonly cancel?: Cancel },
+  caller: Caller,
+  wait: (cancel: CancelSource) => Promise<void>,
+): Promise<void> {
+  const source = new CancelSource();
+  const abort = abortWith(request.cancel, source);
+  const unwatch = acl.watch(caller, abort);
+  try {
+    await wait(source);
+  } finally {
+    unwatch();
+    request.cancel?.removeEventListener("abort", abort);
+  }
+}
 
 export interface AgentTokensApi {
   /**

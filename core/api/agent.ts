@@ -9,6 +9,7 @@
  *   acl.ts       the rights of callers, and the agent's own tokens
  *   acl-admin.ts changes of tokens, policies, roles and auth methods
  *   admit.ts · local-access.ts · elsewhere.ts   the checks of tokens outside the store
+ *   leaves.ts    the certificates of services
  *   changes.ts   the stream of changes
  *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts · ca.ts
  *   role.ts      a server or a client, as the agent uses it
@@ -29,6 +30,7 @@ import type { Discovered } from "./discovery.ts";
 import type { EventsApi } from "./events.ts";
 import type { InvitesApi } from "./invites.ts";
 import type { KeyringApi } from "./keyring.ts";
+import type { LeavesApi } from "./leaves.ts";
 import type { LocalApi } from "./local.ts";
 import type { RepairApi } from "./repair.ts";
 import type { StoreApi } from "./store.ts";
@@ -59,6 +61,7 @@ export interface AgentApi {
   readonly keyring?: KeyringApi;
   readonly invites: InvitesApi;
   readonly ca: CaApi;
+  readonly leaves: LeavesApi;
   /** Absent if this agent cannot reach the settings of autopilot. */
   readonly autopilot?: AutopilotApi;
   /**

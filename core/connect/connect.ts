@@ -8,6 +8,7 @@
  * certificates of the servers' own, and ca-settings.ts has its configuration.
  */
 import type { Validity } from "../ports/certificates.ts";
+import { between, type Random } from "../ports/random.ts";
 import type { Millis } from "../types/ids.ts";
 
 const day: Millis = 86_400_000;
@@ -23,6 +24,14 @@ export function validFor({ now, days }: { readonly now: number; readonly days: n
 /** Like {@link validFor}, but `ttl` includes the backdating, as in Consul's leaves. */
 export function lasting(now: number, ttl: Millis): Validity {
   return { notBefore: now - backdating, notAfter: now - backdating + ttl };
+}
+
+/**
+ * Draws 60 to 90 % of a certificate's life. Count it from the moment of receipt, because this
+ * machine's clock may differ from the signer's.
+ */
+export function renewalDelay({ notBefore, notAfter }: Validity, random: Random): Millis {
+  return ((notAfter - notBefore) * between(random, 600, 900)) / 1000;
 }
 
 /** False for wildcards, and for a name that ends with a dot. */

@@ -3,7 +3,6 @@ import type { Permission } from "../../core/acl/access.ts";
 import { anonymous, type Caller } from "../../core/acl/acl.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import { checkPermission } from "../../core/api/local-access.ts";
-import { CancelSource } from "../../core/time/cancel-source.ts";
 import type { HttpRequest, Needs, Route } from "./extension.ts";
 import { readToken } from "./query.ts";
 
@@ -36,26 +35,6 @@ export function permissionFor({ config }: AgentApi, route: Route, method: string
   const needs = route.needs ?? (route.kind === "page" ? "open" : method === "GET" ? agentRead : agentWrite);
   if (typeof needs === "string") return undefined;
   return needs.resource === "agent" || needs.resource === "node" ? { name: config.nodeName, ...needs } : needs;
-}
-
-/** Runs `wait`, and cancels it when the client disconnects or the caller's rights change. */
-export async function whileRightsLast(
-  agent: AgentApi,
-  { cancel }: HttpRequest,
-  caller: Caller,
-  wait: (cancel: CancelSource) => Promise<void>,
-): Promise<void> {
-  const source = new CancelSource();
-  const abort = (): void => source.abort();
-  const unwatch = agent.acl.watch(caller, abort);
-  cancel.addEventListener("abort", abort);
-  if (cancel.aborted) abort();
-  try {
-    await wait(source);
-  } finally {
-    unwatch();
-    cancel.removeEventListener("abort", abort);
-  }
 }
 
 /** Passes a stream on, and ends it as soon as the request's token lacks the permission. */

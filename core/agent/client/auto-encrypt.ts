@@ -12,6 +12,7 @@ import type { RoleOptions } from "../../api/role.ts";
 import type { StoreApi } from "../../api/store.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { leafNames, unknownTrustDomain } from "../../connect/automatic.ts";
+import { renewalDelay } from "../../connect/connect.ts";
 import { type Enrolment, enrolCall } from "../../endpoints/auto-encrypt.ts";
 import { argsOf, type Call } from "../../endpoints/method.ts";
 import type { Certificates } from "../../ports/certificates.ts";
@@ -122,15 +123,14 @@ export class AutoEncrypt {
     const keys = await certificates.createKeys();
     const request = await certificates.createRequest(keys, leafNames(id, names));
     const { cert, roots, manualRoots, verifyServerHostname } = await ask(server, enrolCall(request));
-    const { notBefore, notAfter } = await certificates.describe(cert);
+    const validity = await certificates.describe(cert);
     if (this.#stopping.aborted) throw new AgentError("closed", { message: "The agent has stopped" });
     tls.adopt({ cert, key: keys.privateKey, roots: manualRoots, verifyServerHostname });
     tls.trustAlso(roots.roots.map((root) => root.cert));
     logger.log("info", this.#waiting.aborted ? "renewed the certificate" : "automatically upgraded to TLS");
     this.#waiting.abort();
     onAdopted();
-    // Counts from now, because this machine's clock may differ from the signer's.
-    return { rootId: roots.activeId, renewAt: clock.wall() + ((notAfter - notBefore) * between(random, 600, 900)) / 1000 };
+    return { rootId: roots.activeId, renewAt: clock.wall() + renewalDelay(validity, random) };
   }
 
   /** Resolves when a new certificate is due. Servers that got another root refuse this one. */

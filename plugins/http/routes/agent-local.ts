@@ -1,12 +1,13 @@
 /**
  * /v1/agent/services, /v1/agent/service/ and /v1/agent/checks: what was registered with this agent.
  */
+import { whileRightsLast } from "../../../core/api/acl.ts";
 import { waitOf } from "../../../core/api/store.ts";
 import type { Caller } from "../../../core/acl/acl.ts";
 import { servicePermission } from "../../../core/api/local-access.ts";
 import type { CheckRecord } from "../../../core/catalog/records.ts";
 import { inTurns } from "../../../core/time/turns.ts";
-import { callerOf, narrowedHeaders, seesCheck, whileRightsLast } from "../access.ts";
+import { callerOf, narrowedHeaders, seesCheck } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonString, jsonStrings, sortByBytes } from "../../../core/go/json-write.ts";
@@ -61,7 +62,7 @@ async function service(context: ApiContext, changes: LocalChanges, request: Http
         current,
       ]);
     }
-    await whileRightsLast(agent, request, caller, (cancel) => changes.wait(version, deadline, cancel));
+    await whileRightsLast(agent.acl, request, caller, (cancel) => changes.wait(version, deadline, cancel));
   }
 }
 

@@ -6,6 +6,7 @@ import { aclRoutes } from "./acl.ts";
 import { aclExplainRoutes } from "./acl-explain.ts";
 import { aclTemplateRoutes } from "./acl-templates.ts";
 import { authorizeRoutes } from "./agent-authorize.ts";
+import { agentConnectRoutes } from "./agent-connect.ts";
 import { agentControlRoutes } from "./agent-control.ts";
 import { agentHealthRoutes } from "./agent-health.ts";
 import { agentLocalRoutes } from "./agent-local.ts";
@@ -42,6 +43,7 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...aclExplainRoutes(context),
     ...aclTemplateRoutes(context),
     ...agentControlRoutes(context),
+    ...agentConnectRoutes(context),
     ...debugRoutes(context),
     ...needing("inside", agentHealthRoutes(context)),
     ...needing("inside", agentLocalRoutes(context)),

@@ -13,10 +13,7 @@ export function notSupported(what: string): AgentError {
 }
 
 /** Consul answers with 500 on all of these endpoints if Connect is off. */
-const connectRoutes: readonly (readonly [string, ...Method[]])[] = [
-  ["/v1/agent/connect/ca/roots", "GET"],
-  ["/v1/agent/connect/ca/leaf/", "GET"],
-];
+const connectRoutes: readonly (readonly [string, ...Method[]])[] = [];
 
 const refusedRoutes: readonly (readonly [string, ...Method[]])[] = [
   ["/v1/internal/federation-states", "GET"],

@@ -111,6 +111,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     addresses: () => [],
     repair: { carryOut: () => Promise.reject(new Error("repairs need a pool: see repair.test.ts")) },
     invites: remoteInvites(() => Promise.reject(new Error("join codes need a server: see join-codes.test.ts"))),
+    leaves: { read: () => Promise.reject(new Error("certificates need a server: see leaves.test.ts")) },
     ca: remoteCa({ call: () => Promise.reject(new Error("certificates need a server: see ca.test.ts")) }),
     events,
     snapshots: new RoutedArchives({

@@ -1,0 +1,112 @@
+/**
+ * Makes keys for services, and has the servers sign them.
+ *
+ *   read ──► rights ──► roots (cache) ──► holder.ts: the certificate, renewed if due ──► answer
+ *     ▲                                                      │ the caller has it already
+ *     └──── other roots, other rights, or a renewal is due ◄─┘
+ *
+ * Only readers cause work, so a service that is gone costs neither a timer nor a signature. Two
+ * tokens never share a key.
+ */
+import { whileRightsLast } from "../../api/acl.ts";
+import type { AgentApi } from "../../api/agent.ts";
+import type { FoundLeaf, Leaf, LeavesApi } from "../../api/leaves.ts";
+import { type Blocking, type WriteOptions, waitOf } from "../../api/store.ts";
+import { leafNames, refusal } from "../../connect/automatic.ts";
+import type { ServiceId } from "../../connect/spiffe.ts";
+import type { Runtime } from "../../ports/mod.ts";
+import { BoundedMap } from "../../types/bounded-map.ts";
+import { toHex, utf8 } from "../../types/bytes.ts";
+import { clientGone } from "../../types/cancel.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+import { Holder } from "./holder.ts";
+
+/** A certificate with its key and chain takes about 2 KB. */
+const leavesMax = 8192;
+const signingMax = 512;
+const nameLengthMax = 1024;
+/** A waiting reader looks at the wall clock this often, because timers stop while a machine sleeps. */
+const glance: Millis = 60_000;
+/** After a rotation, renewals are spread over a time that grows with the cluster. */
+const spreadPerMember: Millis = 300;
+const spreadMax: Millis = 30_000;
+
+type Agent = Pick<AgentApi, "acl" | "ca" | "cache" | "cluster" | "config" | "tokens">;
+
+export class Leaves implements LeavesApi {
+  readonly #agent: Agent;
+  readonly #runtime: Runtime;
+  readonly #holders = new BoundedMap<string, Holder>(leavesMax);
+  #signing = 0;
+
+  constructor(agent: Agent, runtime: Runtime) {
+    this.#agent = agent;
+    this.#runtime = runtime;
+  }
+
+  async read(service: string, where: WriteOptions = {}, blocking?: Omit<Blocking, "cancel">): Promise<FoundLeaf> {
+    const { acl, cache, config, tokens } = this.#agent;
+    const { clock } = this.#runtime;
+    const token = tokens.toSend(where.token);
+    const datacenter = where.datacenter || config.datacenter;
+    const asked = { ...where, consistency: "default" } as const;
+    const deadline = clock.monotonic() + (blocking === undefined ? 0 : waitOf(config, blocking.wait));
+    let known: Leaf | undefined;
+    while (where.cancel?.aborted !== true) {
+      const caller = await acl.resolve(where.token, where.cancel);
+      acl.demand(caller, { resource: "service", action: "write", name: service });
+      const { meta, answer: roots } = await cache.read<"caRoots">({ kind: "caRoots" }, asked);
+      const holder = this.#holder({ trustDomain: roots.trustDomain, datacenter, service }, token);
+      known ??= holder.leaf;
+      const { leaf, signedAt, renewAt } = await holder.current(roots);
+      const left = deadline - clock.monotonic();
+      // A new certificate ends the wait whatever its index is, which a restore may have lowered.
+      if (left <= 0 || leaf !== known || leaf.index > (blocking?.minIndex ?? 0))
+        return { leaf, isHit: leaf === known, age: Math.max(0, clock.wall() - signedAt) };
+      const wait = Math.max(1, Math.min(left, glance, renewAt - clock.wall()));
+      await whileRightsLast(acl, where, caller, async (cancel) => {
+        await cache
+          .read<"caRoots">({ kind: "caRoots" }, asked, { minIndex: meta.index, wait, cancel })
+          .catch((error: unknown) => {
+            if (!cancel.aborted) throw error;
+          });
+      });
+    }
+    throw clientGone();
+  }
+
+  #holder(id: ServiceId, token: string): Holder {
+    if (id.service === "") throw refusal("URI must be either service or agent");
+    if (id.service.length > nameLengthMax) throw refusal(`The name in a certificate may have ${nameLengthMax} characters`);
+    const { clock, random, logger, crypto } = this.#runtime;
+    const identity = utf8(JSON.stringify([id, token]));
+    const key = toHex(crypto.sha256().update(identity).digest());
+    const holder =
+      this.#holders.get(key) ??
+      new Holder({
+        clock,
+        random,
+        logger: logger.child("agent").child("leaves"),
+        sign: () => this.#sign(id, token),
+        spread: () => Math.min(spreadMax, spreadPerMember * this.#agent.cluster.members("lan").length),
+      });
+    this.#holders.set(key, holder);
+    return holder;
+  }
+
+  async #sign(id: ServiceId, token: string): Promise<Leaf> {
+    const { certificates, name } = this.#runtime;
+    if (certificates === undefined) throw new AgentError("not-supported", { message: `The runtime "${name}" cannot make keys` });
+    if (this.#signing >= signingMax)
+      throw new AgentError("rate-limited", { message: `${signingMax} certificates are being signed already` });
+    this.#signing++;
+    try {
+      const keys = await certificates.createKeys();
+      const request = await certificates.createRequest(keys, leafNames(id));
+      return { ...(await this.#agent.ca.sign(request, { token, datacenter: id.datacenter })), key: keys.privateKey };
+    } finally {
+      this.#signing--;
+    }
+  }
+}

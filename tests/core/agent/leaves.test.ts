@@ -1,0 +1,95 @@
+/** The certificates of services at an agent: their schedule, and who gets them. */
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { certificates } from "../../../adapters/shared/certificates.ts";
+import { Holder } from "../../../core/agent/leaves/holder.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
+import { createAgent } from "../../support/embedded.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { constantRandom, VirtualClock } from "../../support/virtual-clock.ts";
+import { silent } from "../../support/raft-driver.ts";
+
+const hour = 3_600_000;
+
+/** Its certificates last 100 hours, and have the number of their attempt as the index. */
+function holding(chance = 0.5) {
+  const clock = new VirtualClock();
+  const signer: { attempts: number; failure?: Error | undefined } = { attempts: 0 };
+  const sign = async () => {
+    const index = ++signer.attempts;
+    if (signer.failure) throw signer.failure;
+    return { index, cert: "", key: "", serial: "", uri: "", notBefore: clock.wall(), notAfter: clock.wall() + 100 * hour };
+  };
+  const holder = new Holder({ clock, sign, random: constantRandom(chance), logger: silent, spread: () => 30_000 });
+  /** The first of the roots is the active one. */
+  const after = async (time: number, roots = "a") => {
+    await clock.advance(time);
+    return (await holder.current({ activeId: roots.charAt(0), roots: [...roots].map((id) => ({ id })) })).leaf.index;
+  };
+  return { after, signer };
+}
+
+describe("a held certificate", () => {
+  it("is renewed after 60 to 90 % of its life", async () => {
+    for (const [chance, hours] of [
+      [0, 60],
+      [0.999, 90],
+    ] as const) {
+      const { after } = holding(chance);
+      assert.deepEqual([await after(0), await after((hours - 1) * hour), await after(hour)], [1, 1, 2]);
+    }
+  });
+
+  it("is renewed soon after a rotation, and at once if its root is gone", async () => {
+    const { after } = holding();
+    assert.deepEqual([await after(0), await after(0, "ba"), await after(30_000, "ba"), await after(0, "c")], [1, 1, 2, 3]);
+  });
+
+  it("outlasts failures of the signer, which gets a pause, but never its own end", async () => {
+    const { after, signer } = holding();
+    await after(0);
+    signer.failure = new Error("no leader");
+    assert.deepEqual([await after(99 * hour), await after(1000), signer.attempts], [1, 1, 2]);
+    await assert.rejects(after(hour), /no leader/);
+    signer.failure = undefined;
+    assert.equal(await after(0), 4);
+  });
+
+  it("is dropped when the signer denies its renewal", async () => {
+    const { after, signer } = holding();
+    await after(0);
+    signer.failure = new AgentError("permission-denied", { message: "denied" });
+    await assert.rejects(after(91 * hour), /denied/);
+  });
+});
+
+describe("an agent's certificates for services", () => {
+  const connect = { enabled: true };
+
+  it("are made once for all who ask a client, and a waiting reader gets one of the new root", async () => {
+    await using server = await createAgent({ config: { connect } });
+    await using client = await createAgent({ config: { server: false, node_name: "c1", retry_join: [server.joinAddress] } });
+    const { leaves } = client.api;
+    const [{ leaf }, twin] = await Promise.all([leaves.read("web"), leaves.read("web")]);
+    assert.equal(twin.leaf, leaf);
+    assert.ok(new X509Certificate(leaf.cert).checkPrivateKey(createPrivateKey(leaf.key)));
+    assert.equal((await leaves.read("web", {}, { minIndex: leaf.index, wait: 5 })).leaf, leaf);
+    const waiting = leaves.read("web", {}, { minIndex: leaf.index, wait: 0 });
+    const PrivateKey = (await certificates.createKeys()).privateKey;
+    await server.api.ca.configure({ provider: "consul", config: { PrivateKey }, isForced: false });
+    assert.notEqual(new X509Certificate((await waiting).leaf.cert).issuer, new X509Certificate(leaf.cert).issuer);
+  });
+
+  it("belong to one token, which loses them with its rights, even while it waits", async () => {
+    await using agent = await createAgent({ config: { ...aclConfig, connect } });
+    const { leaves, acl } = agent.api;
+    const token = await tokenWith(agent.fetch, 'service "web" { policy = "write" }');
+    const { leaf } = await leaves.read("web", { token });
+    assert.notEqual((await leaves.read("web", { token: managementSecret })).leaf.key, leaf.key);
+    const ended = assert.rejects(leaves.read("web", { token }, { minIndex: leaf.index, wait: 0 }), /Permission denied/);
+    const emptied = { method: "PUT", body: "{}", headers: { "X-Consul-Token": managementSecret } };
+    assert.equal((await agent.fetch(`/v1/acl/token/${(await acl.resolve(token)).accessor}`, emptied)).status, 200);
+    await ended;
+    await assert.rejects(leaves.read("web", { token }), /Permission denied/);
+  });
+});
