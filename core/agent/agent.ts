@@ -12,6 +12,7 @@
  *   local/    what was registered here        checks/    is it healthy        events/   small messages to all
  *   members/  gossip                          server/ or client/  the role    leader/, founding/  parts of a server
  *   repair/   changes at another agent        newcomer/  a join code, before the start      cache/  answers kept in memory
+ *   leaves/   the certificates of services
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.

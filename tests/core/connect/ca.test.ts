@@ -49,7 +49,8 @@ describe("the certificate authority", () => {
       config: { connect, server: false, node_name: "c1", retry_join: [server.joinAddress] },
     });
     for (const agent of [server, client])
-      for (const act of [rootsAt, sign, () => configure(agent, {})]) await assert.rejects(act(agent), /Connect must be enabled/);
+      for (const act of [rootsAt, sign, () => agent.api.leaves.read("web"), () => configure(agent, {})])
+        await assert.rejects(act(agent), /Connect must be enabled/);
   });
 
   it("has one root if all servers need it at once, and rotates at any of them", async () => {

@@ -300,15 +300,9 @@ describe("failures", () => {
     assert.equal(text(direct!.body), "No cluster leader");
   });
 
-  it("ACLs and Connect answer as in a Consul that has them switched off", async () => {
-    const agent = await createAgentUnderTest();
-    const answer = async (target: string) => {
-      const response = await ask(agent, { target });
-      return [response.status, await response.text()];
-    };
-    assert.deepEqual(await answer("/v1/acl/tokens"), [401, "ACL support disabled"]);
-    for (const target of ["/v1/agent/connect/ca/leaf/web"])
-      assert.deepEqual(await answer(target), [500, "Connect must be enabled in order to use this endpoint"]);
+  it("ACLs answer as in a Consul that has them switched off", async () => {
+    const response = await ask(await createAgentUnderTest(), { target: "/v1/acl/tokens" });
+    assert.deepEqual([response.status, await response.text()], [401, "ACL support disabled"]);
   });
 
   it("what is not built is refused by name, with Consul's methods", async () => {
