@@ -131,6 +131,7 @@ class Decoder {
     const inner = (item: Json) => this.#free(item, path, depth + 1);
     if (Array.isArray(given))
       return this.#isByUser && given.length === 1 && isObject(given[0]) ? this.#free(given[0], path, depth) : given.map(inner);
+    if (ArrayBuffer.isView(given)) return this.#outOfRange(path);
     if (isObject(given)) return Object.fromEntries(Object.entries(given).map(([key, item]) => [wellFormed(key), inner(item)]));
     if (typeof given === "string") return wellFormed(given);
     return given === null || typeof given === "boolean" || Number.isFinite(given) ? given : this.#outOfRange(path);

@@ -1,0 +1,51 @@
+import { decode, encode } from "../../../core/codec/msgpack.ts";
+import { isStoredEntry, parseEntry } from "../../../core/connect/entry-rules.ts";
+import { decodeEntryRecord, encodeEntryRecord } from "../../../core/endpoints/entry-wire.ts";
+import type { Json } from "../../../core/types/json.ts";
+import { sampleEntries } from "../../support/config-entries.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+const web = { Kind: "service-defaults", Name: "web" };
+const withConfig = (value: Json) => parseEntry({ Kind: "proxy-defaults", Config: { value } });
+
+describe("a config entry", () => {
+  it("comes off the wire exactly as it is stored, so that replication finds no difference", () => {
+    for (const written of [...sampleEntries, { ...web, Meta: JSON.parse('{"__proto__":"\\ud800"}') }]) {
+      const record = { entry: parseEntry(written), createIndex: 1, modifyIndex: 2 };
+      assert.deepEqual(decodeEntryRecord(decode(encode(encodeEntryRecord(record)))), record);
+      assert.ok(isStoredEntry(record.entry));
+    }
+  });
+
+  it("may have fields of later versions while they ask for nothing", () => {
+    assert.deepEqual(parseEntry({ ...web, TransparentProxy: {}, Namespace: "default", ModifyIndex: 7 }), web);
+    assert.throws(() => parseEntry({ ...web, Mode: "transparent" }), /invalid config key "Mode"/);
+    assert.throws(() => parseEntry({ ...web, Protocl: "" }), /invalid config key "Protocl"/);
+  });
+
+  it("makes an object of an HCL block in Config, and keeps other lists", () => {
+    assert.deepEqual(withConfig([{ a: ["x"] }]), { Kind: "proxy-defaults", Name: "global", Config: { value: { a: ["x"] } } });
+  });
+
+  it("is refused beyond its bounds", () => {
+    assert.throws(() => withConfig(JSON.parse(`${"[".repeat(20)}${"]".repeat(20)}`)), /nested deeper than 16/);
+    assert.throws(() => withConfig("x".repeat(300_000)), /at most 262144 characters/);
+    assert.throws(() => withConfig(Number.NaN), /out of range/);
+    const Splits = [{ Weight: 101 }, { Weight: -1, Service: "b" }];
+    assert.throws(() => parseEntry({ ...web, Kind: "service-splitter", Splits }), /must not be negative/);
+  });
+
+  it("in a snapshot must have the stored form at every depth", () => {
+    const broken = [
+      undefined,
+      { ...web, Kind: "constructor" },
+      { ...web, Protocol: 1 },
+      { ...web, Kind: "service-router", Routes: [null] },
+      { ...web, Kind: "service-resolver", ConnectTimeout: "soon" },
+      { ...web, Kind: "ingress-gateway", Listeners: [{ Services: [{}] }] },
+      { ...web, Kind: "proxy-defaults", Config: { a: 1n } },
+      { ...web, Kind: "proxy-defaults", Config: { a: Uint8Array.of(1) } },
+    ];
+    assert.deepEqual(broken.filter(isStoredEntry), []);
+  });
+});

@@ -1,0 +1,31 @@
+/** Agents of either make in datacenters with ACLs, of which dc1 is the primary one. */
+import { managementSecret } from "../support/acl.ts";
+import { insist } from "../support/patience.ts";
+import { RunningAgent } from "../support/program.ts";
+
+const hcl = `primary_datacenter = "dc1" ports { grpc = -1 } connect { enabled = false } disable_update_check = true
+  acl { enabled = true default_policy = "deny" enable_token_replication = true
+        tokens { master = "${managementSecret}" replication = "${managementSecret}" } }`;
+
+/** Repeats the request until it has this status, and returns the body. */
+export async function answer(
+  status: number,
+  agent: RunningAgent,
+  line: string,
+  body?: object,
+  token: string = managementSecret,
+): Promise<string> {
+  const [method = "", path] = line.split(" ");
+  const ask = () => agent.request(method, `/v1/${path}`, body && JSON.stringify(body), { "X-Consul-Token": token });
+  return (
+    await insist(
+      ask,
+      (got) => got.status === status,
+      (got) => `${line}: ${got.body}\n${agent.output.slice(-3000)}`,
+    )
+  ).body;
+}
+
+export function startFederated(command: string, ...more: readonly string[]): Promise<RunningAgent> {
+  return RunningAgent.start({ command, args: ["-dev", `-hcl=${hcl}`, ...more] });
+}
