@@ -27,7 +27,7 @@ import { between } from "../../ports/random.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
-import type { LocalState } from "./local.ts";
+import { type LocalState, tokenOf } from "./local.ts";
 
 const fullSyncInterval: Millis = 60_000;
 const retryInterval: Millis = 15_000;
@@ -286,8 +286,7 @@ export class AntiEntropy {
 
   #tokenOf(registrant: Registrant | undefined): string {
     const { tokens } = this.#options;
-    if (registrant === undefined) return tokens.get("agent");
-    return registrant.token || tokens.get(registrant.isFromFile ? "registration" : "default");
+    return registrant === undefined ? tokens.get("agent") : tokenOf(registrant, tokens);
   }
 
   #report(denial: Denial, texts: { readonly done: string; readonly denied: string }, subject: StringMap): void {

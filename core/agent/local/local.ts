@@ -6,10 +6,24 @@
  * The ID of a removed service or check is kept until the catalog has confirmed the deletion. This
  * file only holds data. It never waits and has no timers.
  */
+import type { AgentTokensApi } from "../../api/acl.ts";
 import type { CheckFields, ServiceFields } from "../../catalog/records.ts";
-import type { LocalCheck, LocalService } from "../../api/local.ts";
+import type { LocalCheck, LocalService, Registrant } from "../../api/local.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { EpochMillis } from "../../types/ids.ts";
+
+/** See central-config.ts. */
+export interface ServiceDefaults {
+  /** Accepts its own results, too, and merges them anew. */
+  merged(service: ServiceFields): ServiceFields;
+  /** Called when a service is set or removed. */
+  touch(id: string): void;
+}
+
+/** The secret with which a service or a check is sent to the catalog. */
+export function tokenOf({ token, isFromFile }: Registrant, tokens: Pick<AgentTokensApi, "get">): string {
+  return token || tokens.get(isFromFile ? "registration" : "default");
+}
 
 export class LocalState {
   readonly #services = new Map<string, LocalService>();
@@ -28,6 +42,7 @@ export class LocalState {
   /** Checks of which only the output has changed. Sending it may wait (check_update_interval). */
   readonly deferredOutputs = new Set<string>();
   #version = 0;
+  #defaults: ServiceDefaults | undefined;
   readonly #followers = new Set<() => void>();
   #onChange: () => void = () => {};
 
@@ -95,8 +110,14 @@ export class LocalState {
     this.#onChange = listener;
   }
 
+  /** All services that are set from now on get their defaults. */
+  mergeWith(defaults: ServiceDefaults): void {
+    this.#defaults = defaults;
+  }
+
   setService(service: ServiceFields, token: string, isFromFile = false): void {
-    this.#putService({ service, token, isFromFile, inSync: false });
+    this.#defaults?.touch(service.id);
+    this.#putService({ service: this.#defaults?.merged(service) ?? service, token, isFromFile, inSync: false });
     this.removedServices.delete(service.id);
     for (const entry of this.checksOf(service.id))
       this.#putCheck({ ...entry, check: { ...entry.check, serviceName: service.service, serviceTags: service.tags } });
@@ -109,6 +130,7 @@ export class LocalState {
     if (!this.#services.delete(id)) return false;
     this.#owedServices.delete(id);
     this.removedServices.set(id, entry);
+    this.#defaults?.touch(id);
     this.#changed();
     return true;
   }

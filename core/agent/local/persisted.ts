@@ -1,7 +1,9 @@
 /**
  * Keeps the services and checks that were registered through the API, so that they survive a
  * restart. The files have Consul's names: services/MD5(id), checks/MD5(id), checks/state/MD5(id).
+ * The central defaults of a proxy are in services/configs/MD5(id).
  */
+import type { ServiceConfig } from "../../connect/service-config.ts";
 import { checkDefinition, serviceDefinition } from "../../definitions/defaults.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
 import type { Clock, Crypto, FileStore, Logger } from "../../ports/mod.ts";
@@ -14,7 +16,17 @@ export interface TtlState {
   readonly output: string;
 }
 
+/** The central defaults of the service `name`, as the proxy `id` got them last. */
+export interface KeptDefaults {
+  readonly id: string;
+  readonly name: string;
+  readonly config: ServiceConfig;
+}
+
 export interface Persisted {
+  defaults(): Promise<readonly KeptDefaults[]>;
+  /** Forgets them for undefined. Logs a failure, and never rejects. */
+  saveDefaults(id: string, defaults: KeptDefaults | undefined): Promise<void>;
   services(): Promise<readonly ServiceDefinition[]>;
   checks(): Promise<readonly CheckDefinition[]>;
   saveService(definition: ServiceDefinition, id: string): Promise<void>;
@@ -54,6 +66,12 @@ export function createPersisted(options: PersistedOptions): Persisted {
   }
 
   return {
+    defaults: () => readAll("services/configs", (content) => definitionOf<KeptDefaults>(content["Defaults"], "id", (kept) => ({ id: "", name: "", config: {}, ...kept }))),
+    saveDefaults(id, defaults) {
+      const name = nameOf("services/configs", id);
+      return (defaults === undefined ? files.delete(name) : put(name, { Defaults: defaults })).catch((error: unknown) =>
+        logger.log("error", "failed persisting the defaults of a service", { service: id, error: messageOf(error) }));
+    },
     services: () => readAll("services", (content) => definitionOf(content["Service"], "name", serviceDefinition)),
     checks: () => readAll("checks", (content) => definitionOf(content["Check"], "id", checkDefinition)),
     saveService: (definition, id) =>

@@ -24,6 +24,7 @@ import type { Logger } from "../../ports/telemetry.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import { unsupportedCheck } from "../checks/checks.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
+import type { CentralConfig } from "./central-config.ts";
 import { checkFields, checksOf, requireAllowed, serviceFields } from "./definition.ts";
 import type { LocalState } from "./local.ts";
 import type { Persisted, TtlState } from "./persisted.ts";
@@ -47,6 +48,7 @@ export interface RegistrationsOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly persisted: Persisted | undefined;
+  readonly central?: Pick<CentralConfig, "settled"> | undefined;
 }
 
 type Snapshot = ReadonlyMap<string, LocalCheck>;
@@ -86,12 +88,13 @@ export class Registrations implements LocalApi {
     this.#runner = runner;
   }
 
-  registerService(
+  async registerService(
     given: ServiceDefinition,
     from: "remote" | "file",
     options: { readonly replaceExistingChecks?: boolean; readonly permit?: Permit } = {},
   ): Promise<void> {
-    return this.#change(() => this.#registerService(given, from, options), options.permit);
+    await this.#change(() => this.#registerService(given, from, options), options.permit);
+    if (given.kind !== "" || given.sidecar !== undefined) await this.#options.central?.settled();
   }
 
   deregisterService(id: string, permit?: Permit): Promise<void> {

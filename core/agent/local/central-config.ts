@@ -1,0 +1,168 @@
+/**
+ * Merges the central defaults into this agent's proxies and gateways, and follows their changes
+ * (`enable_central_service_config`).
+ *
+ *   registrations.ts ──► LocalState.setService ──► merged() ◄── cache ◄── the query `serviceConfig`
+ *
+ * Nothing here needs a server. Until one answers, a proxy has the defaults that it had last.
+ */
+import type { AgentTokensApi } from "../../api/acl.ts";
+import type { CacheApi } from "../../api/cache.ts";
+import type { Registrant } from "../../api/local.ts";
+import type { QueryOf } from "../../catalog/queries.ts";
+import type { ServiceFields } from "../../catalog/records.ts";
+import { type ServiceConfig, upstreamServices, withServiceConfig } from "../../connect/service-config.ts";
+import { pause } from "../../ports/clock.ts";
+import type { Clock, Logger } from "../../ports/mod.ts";
+import { CancelSource } from "../../time/cancel-source.ts";
+import { messageOf } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+import type { JsonObject } from "../../types/json.ts";
+import { sameData } from "../../types/same.ts";
+import { type LocalState, type ServiceDefaults, tokenOf } from "./local.ts";
+import type { KeptDefaults, Persisted } from "./persisted.ts";
+
+/** A registration waits this long for its defaults. Later ones are merged when they arrive. */
+const firstAnswerWaitMax: Millis = 2000;
+
+export interface CentralConfigOptions {
+  readonly state: LocalState;
+  readonly cache: Pick<CacheApi, "follow">;
+  readonly tokens: Pick<AgentTokensApi, "get">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly persisted: Pick<Persisted, "defaults" | "saveDefaults"> | undefined;
+}
+
+interface Question {
+  readonly query: QueryOf<"serviceConfig">;
+  readonly token: string;
+}
+
+/** The maps are by the ID of the service. */
+export class CentralConfig implements ServiceDefaults {
+  readonly #options: CentralConfigOptions;
+  readonly #defaults = new Map<string, KeptDefaults>();
+  readonly #followed = new Map<string, { readonly question: Question; stop(): void }>();
+  /** For each merged Proxy object, the one that was registered. */
+  readonly #unmerged = new WeakMap<JsonObject, JsonObject>();
+  readonly #touched = new Set<string>();
+  readonly #firstAnswers = new Set<Promise<unknown>>();
+  #saved: Promise<unknown> = Promise.resolve();
+  #isRunning = false;
+
+  constructor(options: CentralConfigOptions) {
+    this.#options = options;
+  }
+
+  /** Must come before the registrations are loaded. */
+  async load(): Promise<void> {
+    for (const kept of (await this.#options.persisted?.defaults()) ?? []) this.#defaults.set(kept.id, kept);
+    this.#options.state.mergeWith(this);
+  }
+
+  start(): void {
+    this.#isRunning = true;
+    this.refresh();
+  }
+
+  /** Called when a token of the agent may have changed. */
+  refresh(): void {
+    for (const id of [...this.#options.state.services.keys(), ...this.#defaults.keys()]) this.touch(id);
+  }
+
+  async stop(): Promise<void> {
+    this.#isRunning = false;
+    for (const { stop } of this.#followed.values()) stop();
+    this.#followed.clear();
+    await this.#saved;
+  }
+
+  /** Resolves when the new proxies have their defaults, or have waited long enough. */
+  async settled(): Promise<void> {
+    this.#followTouched();
+    await Promise.all(this.#firstAnswers);
+  }
+
+  merged(service: ServiceFields): ServiceFields {
+    const defaults = this.#defaults.get(service.id);
+    if (service.kind === "" || defaults?.name !== nameOf(service)) return service;
+    const given = service.proxy ?? {};
+    const own = this.#unmerged.get(given) ?? given;
+    const proxy = withServiceConfig(own, defaults.config);
+    this.#unmerged.set(proxy, own);
+    return { ...service, proxy: Object.keys(proxy).length === 0 ? undefined : proxy };
+  }
+
+  /** Acts a moment later, because a reload removes all services and adds them again at once. */
+  touch(id: string): void {
+    if (this.#touched.size === 0) void Promise.resolve().then(() => this.#followTouched());
+    this.#touched.add(id);
+  }
+
+  #followTouched(): void {
+    const ids = this.#isRunning ? [...this.#touched] : [];
+    this.#touched.clear();
+    for (const id of ids) {
+      const entry = this.#options.state.services.get(id);
+      const question = entry?.service.kind ? this.#questionOf(entry.service, entry) : undefined;
+      if (question === undefined) this.#keep(id, undefined);
+      if (sameData(question, this.#followed.get(id)?.question)) continue;
+      this.#followed.get(id)?.stop();
+      if (question === undefined) this.#followed.delete(id);
+      else this.#followed.set(id, { question, stop: this.#follow(id, question) });
+    }
+  }
+
+  #questionOf(service: ServiceFields, registrant: Registrant): Question {
+    const { tokens } = this.#options;
+    const query = { kind: "serviceConfig", name: nameOf(service), upstreams: upstreamServices(service.proxy ?? {}) } as const;
+    return { query, token: tokenOf(registrant, tokens) || tokens.get("agent") };
+  }
+
+  #follow(id: string, { query, token }: Question): () => void {
+    const { cache, clock, logger } = this.#options;
+    const answered = new CancelSource();
+    const first: Promise<unknown> = pause(clock, firstAnswerWaitMax, answered).then(() => this.#firstAnswers.delete(first));
+    this.#firstAnswers.add(first);
+    let logged = "";
+    const onOutcome = (error: string): void => {
+      if (error && error !== logged) logger.log("warn", "Cannot read the central defaults of a service", { service: id, error });
+      logged = error;
+      answered.abort();
+    };
+    const stop = cache.follow<"serviceConfig">(
+      query,
+      { consistency: "default", token },
+      ({ answer }) => {
+        if (answer !== "hidden") this.#adopt(id, query.name, answer);
+        onOutcome(answer === "hidden" ? "Permission denied" : "");
+      },
+      (error) => onOutcome(messageOf(error)),
+    );
+    return () => {
+      stop();
+      answered.abort();
+    };
+  }
+
+  #adopt(id: string, name: string, config: ServiceConfig): void {
+    const { state } = this.#options;
+    const entry = state.services.get(id);
+    if (entry === undefined) return;
+    this.#keep(id, { id, name, config });
+    if (!sameData(this.merged(entry.service), entry.service)) state.setService(entry.service, entry.token, entry.isFromFile);
+  }
+
+  #keep(id: string, defaults: KeptDefaults | undefined): void {
+    if (sameData(defaults, this.#defaults.get(id))) return;
+    if (defaults === undefined) this.#defaults.delete(id);
+    else this.#defaults.set(id, defaults);
+    this.#saved = this.#saved.then(() => this.#options.persisted?.saveDefaults(id, defaults));
+  }
+}
+
+/** A sidecar takes the defaults of the service behind it. */
+function nameOf({ kind, service, proxy }: ServiceFields): string {
+  return kind === "connect-proxy" ? String(proxy?.["DestinationServiceName"] ?? "") : service;
+}

@@ -1,0 +1,86 @@
+import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
+import { CentralConfig } from "../../../../core/agent/local/central-config.ts";
+import { serviceFields } from "../../../../core/agent/local/definition.ts";
+import { LocalState } from "../../../../core/agent/local/local.ts";
+import { createPersisted } from "../../../../core/agent/local/persisted.ts";
+import { serviceDefinition } from "../../../../core/definitions/defaults.ts";
+import type { JsonObject } from "../../../../core/types/json.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
+
+/** An agent with the proxy "p", whose servers speak only at `answer`. */
+async function agentOn(disk = new Map<string, Uint8Array>()) {
+  const clock = new VirtualClock();
+  const state = new LocalState(clock);
+  const files = {
+    list: async () => [...disk.keys()],
+    get: async (name: string) => disk.get(name),
+    put: async (name: string, bytes: Uint8Array) => disk.set(name, bytes),
+    delete: async (name: string) => disk.delete(name),
+  };
+  const watches = new Map<(found: object) => void, string>();
+  function follow({ name }: { name: string }, { token }: { token: string }, onAnswer: (found: object) => void) {
+    watches.set(onAnswer, `${name} as ${token}`);
+    return () => watches.delete(onAnswer);
+  }
+  const tokens = new Map([["default", "first"]]);
+  const persisted = createPersisted({ files, crypto: createCrypto() } as never);
+  const central = new CentralConfig({ state, clock, tokens, persisted, cache: { follow } } as never);
+  function register(DestinationServiceName = "web"): void {
+    const proxy = { DestinationServiceName, Config: { own: 1 } };
+    state.setService({ ...serviceFields(serviceDefinition({ id: "p", name: "p" })), kind: "connect-proxy", proxy }, "");
+  }
+  async function answer(ProxyConfig: JsonObject): Promise<void> {
+    for (const onAnswer of watches.keys()) onAnswer({ answer: { ProxyConfig } });
+    await settle();
+  }
+  await central.load();
+  register();
+  central.start();
+  await settle();
+  const config = () => state.services.get("p")?.service.proxy?.["Config"];
+  return { central, state, clock, disk, tokens, watches, register, answer, config };
+}
+
+describe("the central defaults of a proxy", () => {
+  it("yield to its own settings, and leave no trace when they go", async () => {
+    const { answer, config } = await agentOn();
+    await answer({ own: 2, a: 1 });
+    assert.deepEqual(config(), { own: 1, a: 1 });
+    await answer({});
+    assert.deepEqual(config(), { own: 1 });
+  });
+
+  it("hold up a registration for two seconds at most", async () => {
+    const { central, clock } = await agentOn();
+    const isSettled = () => Promise.race([central.settled().then(() => true), settle().then(() => false)]);
+    assert.equal(await isSettled(), false);
+    await clock.advance(2000);
+    assert.equal(await isSettled(), true);
+  });
+
+  it("outlast a reload and a restart without servers, and end with the proxy", async () => {
+    const { answer, config, state, register, disk, watches } = await agentOn();
+    await answer({ a: 1 });
+    state.removeService("p");
+    register();
+    await settle();
+    assert.deepEqual(config(), { own: 1, a: 1 });
+    assert.deepEqual((await agentOn(disk)).config(), { own: 1, a: 1 });
+    state.removeService("p");
+    await settle();
+    assert.deepEqual([disk.size, watches.size], [0, 0]);
+  });
+
+  it("are asked anew for another token or another destination", async () => {
+    const { central, answer, config, register, tokens, watches } = await agentOn();
+    await answer({ a: 1 });
+    tokens.set("default", "second");
+    central.refresh();
+    await settle();
+    assert.deepEqual([...watches.values()], ["web as second"]);
+    register("db");
+    await settle();
+    assert.deepEqual([[...watches.values()], config()], [["db as second"], { own: 1 }]);
+  });
+});
