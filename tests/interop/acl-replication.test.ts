@@ -14,7 +14,11 @@ async function replicates(makes: { readonly primary: string; readonly secondary:
   const policy = await put("policy", { Name: "p", Rules: 'key "a" { policy = "write" }' });
   await put("role", { Name: "r", Policies: [{ Name: "p" }] });
   const { AccessorID, SecretID } = await put("token", { Roles: [{ Name: "r" }], ExpirationTTL: "1h" });
-  const secondary = await startFederated(makes.secondary, "-datacenter=dc2", `-retry-join-wan=127.0.0.1:${primary.ports.serfWan}`);
+  const secondary = await startFederated(
+    makes.secondary,
+    "-datacenter=dc2",
+    `-retry-join-wan=127.0.0.1:${primary.ports.serfWan}`,
+  );
   try {
     const status = await insist(
       async () => JSON.parse(await answer(200, secondary, "GET acl/replication")),

@@ -18,11 +18,19 @@ type Datacenters<Each> = Readonly<Record<"primary" | "secondary", Each>>;
 
 async function replicates(makes: Datacenters<string>, further?: (agents: Datacenters<RunningAgent>) => Promise<void>) {
   const primary = await startFederated(makes.primary);
-  const secondary = await startFederated(makes.secondary, "-datacenter=dc2", `-retry-join-wan=127.0.0.1:${primary.ports.serfWan}`);
+  const secondary = await startFederated(
+    makes.secondary,
+    "-datacenter=dc2",
+    `-retry-join-wan=127.0.0.1:${primary.ports.serfWan}`,
+  );
   async function isCopied(count: number): Promise<void> {
     assert.equal(JSON.parse(await entriesAt(primary)).length, count);
     const wanted = await contentAt(primary);
-    await insist(() => contentAt(secondary), (got) => got === wanted, (got) => `${got}\n${wanted}\n${secondary.output.slice(-2000)}`);
+    await insist(
+      () => contentAt(secondary),
+      (got) => got === wanted,
+      (got) => `${got}\n${wanted}\n${secondary.output.slice(-2000)}`,
+    );
   }
   try {
     for (const entry of sampleEntries) await answer(200, secondary, "PUT config", entry);
@@ -39,7 +47,14 @@ async function replicates(makes: Datacenters<string>, further?: (agents: Datacen
 async function forwardsWithoutLocalToken(server: RunningAgent): Promise<void> {
   const local = { Local: true, Policies: [{ Name: "global-management" }] };
   const { SecretID } = JSON.parse(await answer(200, server, "PUT acl/token", local));
-  const client = await startFederated(real, "-server=false", "-node=client", "-datacenter=dc2", `-join=127.0.0.1:${server.ports.serfLan}`);
+  const client = await startFederated(
+    real,
+    "-server=false",
+    "-node=client",
+    `-data-dir=${temporaryFolder()}`,
+    "-datacenter=dc2",
+    `-join=127.0.0.1:${server.ports.serfLan}`,
+  );
   try {
     for (const entry of sampleEntries) await answer(200, client, "PUT config?dc=dc1", entry);
     // The primary would say "ACL not found" if it got the secret.

@@ -66,11 +66,15 @@ export function createPersisted(options: PersistedOptions): Persisted {
   }
 
   return {
-    defaults: () => readAll("services/configs", (content) => definitionOf<KeptDefaults>(content["Defaults"], "id", (kept) => ({ id: "", name: "", config: {}, ...kept }))),
+    defaults: () =>
+      readAll("services/configs", (content) =>
+        definitionOf<KeptDefaults>(content["Defaults"], "id", (kept) => ({ id: "", name: "", config: {}, ...kept })),
+      ),
     saveDefaults(id, defaults) {
       const name = nameOf("services/configs", id);
       return (defaults === undefined ? files.delete(name) : put(name, { Defaults: defaults })).catch((error: unknown) =>
-        logger.log("error", "failed persisting the defaults of a service", { service: id, error: messageOf(error) }));
+        logger.log("error", "failed persisting the defaults of a service", { service: id, error: messageOf(error) }),
+      );
     },
     services: () => readAll("services", (content) => definitionOf(content["Service"], "name", serviceDefinition)),
     checks: () => readAll("checks", (content) => definitionOf(content["Check"], "id", checkDefinition)),

@@ -73,7 +73,10 @@ describe("config_entries.bootstrap", () => {
       logger: { log: (_level: string, _message: string, { name }: { name: string }) => logged.push(name) },
     } as never).reconfigure?.();
     const { answer } = catalog.evaluate<"configEntries">({ kind: "configEntries", entryKind: "" });
-    assert.deepEqual(answer.map(({ entry }) => entry), [putDefaults("web").entry, gateway]);
+    assert.deepEqual(
+      answer.map(({ entry }) => entry),
+      [putDefaults("web").entry, gateway],
+    );
     assert.deepEqual(logged, ["tcp"]);
   });
 });
