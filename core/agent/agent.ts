@@ -48,6 +48,7 @@ import { AntiEntropy } from "./local/anti-entropy.ts";
 import { AgentCache } from "./cache/cache.ts";
 import { ChecksDriver } from "./checks/driver.ts";
 import { Client } from "./client/client.ts";
+import { CentralConfig } from "./local/central-config.ts";
 import { CoordinateSender } from "./local/coordinate.ts";
 import { Events } from "./events/events.ts";
 import { Denials } from "../acl/denials.ts";
@@ -56,7 +57,7 @@ import { withDefaultToken } from "./guard/token-store.ts";
 import { Leaves } from "./leaves/leaves.ts";
 import { LimitedStore } from "./limited-store.ts";
 import { LocalState } from "./local/local.ts";
-import { createPersisted } from "./local/persisted.ts";
+import { createPersisted, type Persisted } from "./local/persisted.ts";
 import { Registrations } from "./local/registrations.ts";
 import { guardedOperations } from "./guard/operations.ts";
 import { RemoteExec } from "./events/remote-exec.ts";
@@ -132,6 +133,7 @@ export class Agent implements AgentApi {
   readonly #role: Role;
   readonly #localState: LocalState;
   readonly #registrations: Registrations;
+  readonly #central: CentralConfig | undefined;
   readonly #antiEntropy: AntiEntropy;
   readonly #coordinateSender: CoordinateSender;
   readonly #joins: Joins;
@@ -186,7 +188,10 @@ export class Agent implements AgentApi {
     this.ca = ca;
     this.leaves = new Leaves(this, runtime);
 
-    this.#registrations = this.#createRegistrations();
+    const persisted = config.dataDir === undefined ? undefined : createPersisted({ ...runtime, ...dependencies.storage, logger });
+    if (config.enableCentralServiceConfig)
+      this.#central = new CentralConfig({ ...given, state: this.#localState, cache: this.cache, persisted });
+    this.#registrations = this.#createRegistrations(persisted);
     this.local = this.#registrations;
     this.repair = new Repairs({ ...given, local: this.local, config: () => this.#config, role: this.#role });
     this.#antiEntropy = new AntiEntropy({
@@ -232,8 +237,10 @@ export class Agent implements AgentApi {
       // Comes before anybody can ask. Others would believe an agent that denies the services it
       // has.
       this.#plugins.setUp();
+      await this.#central?.load();
       await this.#registrations.loadAll();
       await this.#role.start();
+      this.#central?.start();
       this.#metrics.start();
       await this.#plugins.start();
       if (!this.#config.snapshotCopy) this.#startSyncing();
@@ -372,6 +379,7 @@ export class Agent implements AgentApi {
     this.#antiEntropy.stop();
     this.#coordinateSender.stop();
     this.#registrations.stop();
+    this.#central?.stop();
     this.cache.stop();
     this.#role.quiesce();
     await this.#plugins.stop(pluginStopDeadline);
@@ -405,7 +413,11 @@ export class Agent implements AgentApi {
   }
 
   #createTokens({ files }: Storage, logger: Logger): AgentTokens {
-    return new AgentTokens({ config: () => this.#config.acl, files, logger, onSet: () => this.#antiEntropy.syncFull() });
+    const onSet = (): void => {
+      this.#antiEntropy.syncFull();
+      this.#central?.refresh();
+    };
+    return new AgentTokens({ config: () => this.#config.acl, files, logger, onSet });
   }
 
   #createEvents(): Events {
@@ -443,11 +455,10 @@ export class Agent implements AgentApi {
   }
 
   /** Also creates the driver that runs the checks. */
-  #createRegistrations(): Registrations {
-    const { runtime, storage, config } = this.#dependencies;
-    const { clock, random, crypto } = runtime;
+  #createRegistrations(persisted: Persisted | undefined): Registrations {
+    const { runtime } = this.#dependencies;
+    const { clock, random } = runtime;
     const logger = this.#logger;
-    const { files } = storage;
     const registrations = new Registrations({
       state: this.#localState,
       config: () => this.#config,
@@ -455,7 +466,8 @@ export class Agent implements AgentApi {
       logger,
       clock,
       random: random.fork("registrations"),
-      persisted: config.dataDir === undefined ? undefined : createPersisted({ files, crypto, clock, logger }),
+      persisted,
+      central: this.#central,
     });
     const driver = new ChecksDriver({
       ...runtime,

@@ -60,7 +60,7 @@ async function forwardsWithoutLocalToken(server: RunningAgent): Promise<void> {
     // The primary would say "ACL not found" if it got the secret.
     assert.match(await answer(403, client, "PUT config?dc=dc1", sampleEntries[0], SecretID), /Permission denied/);
   } finally {
-    await client.stop("SIGKILL");
+    await client.stop();
   }
 }
 

@@ -27,5 +27,7 @@ export async function answer(
 }
 
 export function startFederated(command: string, ...more: readonly string[]): Promise<RunningAgent> {
-  return RunningAgent.start({ command, args: ["-dev", `-hcl=${hcl}`, ...more] });
+  // A client that joins after the election may never hear of it.
+  const ready = more.includes("-server=false") && { ready: /running/ };
+  return RunningAgent.start({ command, args: ["-dev", `-hcl=${hcl}`, ...more], ...ready });
 }

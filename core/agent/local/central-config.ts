@@ -48,6 +48,7 @@ export class CentralConfig implements ServiceDefaults {
   readonly #unmerged = new WeakMap<JsonObject, JsonObject>();
   readonly #touched = new Set<string>();
   readonly #firstAnswers = new Set<Promise<unknown>>();
+  /** Writes to the disk follow one another, so that the latest defaults stay there. */
   #saved: Promise<unknown> = Promise.resolve();
   #isRunning = false;
 
@@ -71,11 +72,10 @@ export class CentralConfig implements ServiceDefaults {
     for (const id of [...this.#options.state.services.keys(), ...this.#defaults.keys()]) this.touch(id);
   }
 
-  async stop(): Promise<void> {
+  stop(): void {
     this.#isRunning = false;
     for (const { stop } of this.#followed.values()) stop();
     this.#followed.clear();
-    await this.#saved;
   }
 
   /** Resolves when the new proxies have their defaults, or have waited long enough. */
@@ -134,7 +134,9 @@ export class CentralConfig implements ServiceDefaults {
     const stop = cache.follow<"serviceConfig">(
       query,
       { consistency: "default", token },
-      ({ answer }) => {
+      ({ answer, meta }) => {
+        // A server that has just started has not applied its log yet.
+        if (!meta.knownLeader && meta.index <= 1 && this.#defaults.has(id)) return;
         if (answer !== "hidden") this.#adopt(id, query.name, answer);
         onOutcome(answer === "hidden" ? "Permission denied" : "");
       },

@@ -31,6 +31,7 @@ const samples: Readonly<Record<string, string>> = {
   bootstrap: "true server = true",
   bootstrap_expect: "3 server = true",
   check: '{ name = "x" ttl = "1m" }',
+  "config_entries.bootstrap": '[{ kind = "proxy-defaults" }]',
   checks: '[{ name = "x" ttl = "1m" }]',
   client_addr: '"10.0.0.9"',
   "dns_config.recursor_strategy": '"random"',

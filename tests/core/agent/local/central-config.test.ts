@@ -30,8 +30,8 @@ async function agentOn(disk = new Map<string, Uint8Array>()) {
     const proxy = { DestinationServiceName, Config: { own: 1 } };
     state.setService({ ...serviceFields(serviceDefinition({ id: "p", name: "p" })), kind: "connect-proxy", proxy }, "");
   }
-  async function answer(ProxyConfig: JsonObject): Promise<void> {
-    for (const onAnswer of watches.keys()) onAnswer({ answer: { ProxyConfig } });
+  async function answer(ProxyConfig: JsonObject, meta = { knownLeader: true, index: 9 }): Promise<void> {
+    for (const onAnswer of watches.keys()) onAnswer({ answer: { ProxyConfig }, meta });
     await settle();
   }
   await central.load();
@@ -66,7 +66,9 @@ describe("the central defaults of a proxy", () => {
     register();
     await settle();
     assert.deepEqual(config(), { own: 1, a: 1 });
-    assert.deepEqual((await agentOn(disk)).config(), { own: 1, a: 1 });
+    const restarted = await agentOn(disk);
+    await restarted.answer({}, { knownLeader: false, index: 1 });
+    assert.deepEqual(restarted.config(), { own: 1, a: 1 });
     state.removeService("p");
     await settle();
     assert.deepEqual([disk.size, watches.size], [0, 0]);
