@@ -7,7 +7,7 @@ import type { DestinationDraft } from "../connect/service-intentions.ts";
 import { goQuote } from "../go/text.ts";
 import type { Clock, Crypto } from "../ports/mod.ts";
 import { Turns } from "../time/turns.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
+import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 
 /** The sources of IDs and times. */
@@ -52,11 +52,7 @@ export async function intentionsReplace(
   const turns = new Turns(clock);
   const intentions: Intention[] = [];
   for (const draft of drafts) {
-    try {
-      intentions.push(intentionOf({ ...draft, id: "", destination }, crypto, clock.wall()));
-    } catch (error) {
-      throw rejected(`Sources[${intentions.length}]: ${messageOf(error)}`);
-    }
+    intentions.push(intentionOf({ ...draft, id: "", destination }, crypto, clock.wall()));
     if (turns.over) await turns.next();
   }
   return { kind: "intentionsReplace", destination, intentions, ...(index !== undefined && { index }) };

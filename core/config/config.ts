@@ -4,6 +4,7 @@
  * core/config/keys.ts lists all keys. Durations are in milliseconds.
  */
 import type { ConfigEntry } from "../connect/config-entries.ts";
+import type { DestinationDraft } from "../connect/service-intentions.ts";
 import type { AclConfig } from "./acl.ts";
 import type { ListenAddress } from "./addresses.ts";
 import type { ConnectConfig } from "./connect.ts";
@@ -224,7 +225,7 @@ export interface AgentConfig {
   readonly disableHostNodeId: boolean;
 
   /** The leader of the primary datacenter writes those that are missing. */
-  readonly bootstrapEntries: readonly ConfigEntry[];
+  readonly bootstrapEntries: readonly (ConfigEntry | DestinationDraft)[];
   readonly enableCentralServiceConfig: boolean;
 
   /** The configured watches, as they were written. plugins/watches interprets them. */

@@ -22,12 +22,17 @@ const faultsShownMax = 32;
 
 /** Gives a draft without an ID a new one. Throws `rejected` with Consul's text. */
 export function intentionOf(draft: IntentionDraft, crypto: Crypto, now: EpochMillis): Intention {
-  const faults = [...faultsOf(draft)].slice(0, faultsShownMax);
-  if (faults.length > 0) throw new AgentError("rejected", { message: errorList(faults) });
+  checkDraft(draft);
   const { id, sourceType: _, ...given } = draft;
   const content = { ...given, action: draft.action === "allow" ? "allow" : "deny" } as const;
   const hash = crypto.sha256().update(utf8(jsonValue(content as object as Json)));
   return { ...content, id: id || uuid(crypto), hash: toBase64(hash.digest()), created: now, updated: now };
+}
+
+/** Throws `rejected`. `place` begins the text. */
+export function checkDraft(draft: IntentionDraft, place = ""): void {
+  const faults = [...faultsOf(draft)].slice(0, faultsShownMax);
+  if (faults.length > 0) throw new AgentError("rejected", { message: place + errorList(faults) });
 }
 
 function* faultsOf({

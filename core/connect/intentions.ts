@@ -54,10 +54,13 @@ export function endsCovering(end: IntentionEnd): readonly IntentionEnd[] {
   return [end, endOf("*", end.namespace), endOf("*", "*")].slice(2 - exactParts(end));
 }
 
-/** `matched` are the intentions that apply to a destination, in order of precedence. */
-export function decidingFor(source: IntentionEnd, matched: readonly Intention[]): Intention | undefined {
-  const covering = endsCovering(source);
-  return matched.find((intention) => covering.some((end) => sameEnd(end, intention.source)));
+/** `matched` are the intentions that apply to one of the ends, in order of precedence. */
+export function decidingFor(ends: Ends, matched: readonly Intention[]): Intention | undefined {
+  const [sources, destinations] = [endsCovering(ends.source), endsCovering(ends.destination)];
+  return matched.find(
+    ({ source, destination }) =>
+      sources.some((end) => sameEnd(end, source)) && destinations.some((end) => sameEnd(end, destination)),
+  );
 }
 
 /** From 1 to 9. The highest one decides. */

@@ -5,7 +5,7 @@ import { sameData } from "../types/same.ts";
 import { intentionsBytesMax, intentionsPerDestinationMax } from "../types/work-limits.ts";
 import { decodeStruct } from "./entry-decode.ts";
 import { serviceIntentionsShape } from "./entry-schema.ts";
-import type { IntentionDraft } from "./intention-rules.ts";
+import { checkDraft, type IntentionDraft } from "./intention-rules.ts";
 import { endOf, type Intention, type IntentionEnd, precedenceOf } from "./intentions.ts";
 
 export const intentionsKind = "service-intentions";
@@ -41,6 +41,7 @@ export function decodeServiceIntentions(json: Json): DestinationDraft {
     defaultAddress: "",
     defaultPort: 0,
   }));
+  for (const [at, draft] of drafts.entries()) checkDraft(draft, `Sources[${at}]: `);
   return { destination, drafts };
 }
 

@@ -2,6 +2,7 @@
  * The leader's work for config entries. In the primary datacenter it writes those of
  * `config_entries.bootstrap` that are missing. In any other it copies the primary's.
  */
+import { intentionsReplace, type Stamping } from "../../api/intentions.ts";
 import type { Command } from "../../catalog/commands.ts";
 import type { ConfigEntryRecord } from "../../catalog/routing-records.ts";
 import { foldedKey } from "../../catalog/table.ts";
@@ -9,11 +10,12 @@ import { isPrimary } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { ConfigEntry } from "../../connect/config-entries.ts";
 import { entryShapes } from "../../connect/entry-schema.ts";
+import { intentionsKind } from "../../connect/service-intentions.ts";
 import type { Duty } from "./leader.ts";
 import { Replication, type ReplicationOptions } from "./replication.ts";
 import { type CopiedList, type TableCopyOptions, tableCopy } from "./table-copy.ts";
 
-interface ConfigEntryDutyOptions extends ReplicationOptions, TableCopyOptions {
+interface ConfigEntryDutyOptions extends ReplicationOptions, TableCopyOptions, Stamping {
   readonly currentConfig: () => Pick<AgentConfig, "bootstrapEntries">;
 }
 
@@ -23,18 +25,24 @@ export function configEntryDuty(options: ConfigEntryDutyOptions): Duty {
 }
 
 /** An entry that does not fit the others is logged, because it must not keep a leader from work. */
-async function bootstrap({ currentConfig, store, group, logger }: ConfigEntryDutyOptions): Promise<void> {
-  for (const entry of foundationsFirst(currentConfig().bootstrapEntries)) {
-    const { Kind: entryKind, Name: name } = entry;
-    const { answer } = await store.read<"configEntry">({ kind: "configEntry", entryKind, name }, { consistency: "stale" });
-    if (answer !== undefined) continue;
-    const result = await group.write({ kind: "configEntryPut", entry, index: 0 });
+async function bootstrap(options: ConfigEntryDutyOptions): Promise<void> {
+  const { currentConfig, store, group, logger } = options;
+  async function write(kind: string, name: string, command: Command): Promise<void> {
+    const result = await group.write(command);
     if (result.kind === "rejected")
       logger.log("error", "Cannot write an entry of config_entries.bootstrap. Mend it, and reload", {
-        kind: entryKind,
+        kind,
         name,
         error: result.message,
       });
+  }
+  const entries = currentConfig().bootstrapEntries;
+  for (const draft of entries.filter((entry) => "drafts" in entry))
+    await write(intentionsKind, draft.destination.name, await intentionsReplace(options, draft, 0));
+  for (const entry of foundationsFirst(entries.filter((entry) => "Kind" in entry))) {
+    const { Kind: entryKind, Name: name } = entry;
+    const { answer } = await store.read<"configEntry">({ kind: "configEntry", entryKind, name }, { consistency: "stale" });
+    if (answer === undefined) await write(entryKind, name, { kind: "configEntryPut", entry, index: 0 });
   }
 }
 

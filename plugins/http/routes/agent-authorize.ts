@@ -33,15 +33,16 @@ async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<H
   const target = text(body["Target"]);
   if (target === "") throw badRequest("Target service must be specified");
   const source = sourceOf(text(body["ClientCertURI"]));
+  const destination = endOf(target);
   agent.acl.demand(await callerOf(agent, request), { resource: "service", action: "write", name: target });
   const token = readToken(request);
   const found = await agent.store.read<"intentionMatch">(
-    { kind: "intentionMatch", side: "destination", ends: [endOf(target)] },
+    { kind: "intentionMatch", side: "destination", ends: [destination] },
     { consistency: "stale", cancel: request.cancel, ...(token !== undefined && { token }) },
   );
   const [matched] = found.answer;
   if (matched === undefined) throw rejected("Cannot authorize: the server's answer has no list of intentions");
-  const deciding = decidingFor(source, matched);
+  const deciding = decidingFor({ source, destination }, matched);
   const { acl } = agent.config;
   const verdict = { Authorized: (deciding?.action ?? defaultIntentionAction(acl)) === "allow", Reason: reasonOf(deciding, acl) };
   return jsonReply(jsonInOrder(verdict), isPretty(request, agent));

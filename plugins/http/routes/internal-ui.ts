@@ -1,6 +1,8 @@
 /** /v1/internal/ui/: the lists that the web UI shows. */
 import type { CheckedInstance } from "../../../core/catalog/records.ts";
 import type { GatewayInstance } from "../../../core/catalog/routing-records.ts";
+import { defaultIntentionAction } from "../../../core/config/acl.ts";
+import { endOf, type Side } from "../../../core/connect/intentions.ts";
 import { jsonArray, jsonInOrder, type JsonParts } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
@@ -104,18 +106,29 @@ function overview(context: ApiContext, request: HttpRequest, parameters: ReadPar
   });
 }
 
-function topology(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+async function topology(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const name = requiredName(request, "Missing service name");
   if (!request.query.has("kind")) throw new Refusal(400, "Missing service kind");
   const kind = request.query.get("kind");
   if (kind !== "" && kind !== "ingress-gateway") throw new Refusal(400, `Unsupported service kind ${goQuote(kind)}`);
-  const datacenter = parameters.options.datacenter ?? context.agent.config.datacenter;
+  const { config, store } = context.agent;
+  // The page must also work without a leader.
+  const options = { ...parameters.options, consistency: "stale" } as const;
+  const match = (side: Side) => store.read<"intentionMatch">({ kind: "intentionMatch", side, ends: [endOf(name)] }, options);
+  const [from, to] = await Promise.all([match("source"), match("destination")]);
+  const centre = {
+    name,
+    datacenter: options.datacenter ?? config.datacenter,
+    matched: { source: from.answer.flat(), destination: to.answer.flat() },
+    defaultAction: defaultIntentionAction(config.acl),
+  };
   return serveShared<"serviceDump">(context, request, {
     ...shared,
     query: { kind: "serviceDump" },
-    layout: name,
+    hasOwnReads: true,
+    layout: `${from.meta.index} ${to.meta.index} ${name}`,
     parameters,
-    ...renderers(asObject<CheckedInstance>((found) => serviceTopology(found, { name, datacenter }))),
+    ...renderers(asObject<CheckedInstance>((found) => serviceTopology(found, centre))),
   });
 }
 

@@ -1,20 +1,26 @@
 /**
  * /v1/internal/ui/service-topology/: the services that a service calls, and those that call it.
  *
- * The registrations of proxies are the only source. The answer is that of a Consul without
- * intentions and configuration entries: the protocol is TCP, and every call is allowed.
+ * The registrations of proxies are the only source. The protocol is always shown as TCP.
  */
 import type { CheckedInstance, ServiceRecord } from "../../../core/catalog/records.ts";
+import { decidingFor, type Ends, endOf, type Intention, type Side, sameEnds } from "../../../core/connect/intentions.ts";
 import { jsonInOrder, type JsonParts, listParts } from "../../../core/go/json-write.ts";
-import { isObject } from "../../../core/types/json.ts";
+import { isObject, type JsonObject } from "../../../core/types/json.ts";
 import { rowsBetweenPauses, type Steps } from "../../../core/types/steps.ts";
 import { destinationOf, summaries, summaryFields } from "./service-summary.ts";
 
-const allowed = { DefaultAllow: true, Allowed: true, HasPermissions: false, ExternalSource: "", HasExact: false };
+interface Centre {
+  readonly name: string;
+  readonly datacenter: string;
+  /** The intentions that apply to the service as a source, and as a destination. */
+  readonly matched: Readonly<Record<Side, readonly Intention[]>>;
+  readonly defaultAction: Intention["action"];
+}
 
 export function* serviceTopology(
   dump: Iterable<CheckedInstance | undefined>,
-  { name, datacenter }: { readonly name: string; readonly datacenter: string },
+  { name, datacenter, matched, defaultAction }: Centre,
 ): Steps<JsonParts> {
   const instances: CheckedInstance[] = [];
   const [upstreams, downstreams] = [new Set<string>(), new Set<string>()];
@@ -28,10 +34,25 @@ export function* serviceTopology(
     }
     yield;
   }
+  const toUpstream = (other: string) =>
+    verdict({ source: endOf(name), destination: endOf(other) }, matched.source, defaultAction);
+  const fromDownstream = (other: string) =>
+    verdict({ source: endOf(other), destination: endOf(name) }, matched.destination, defaultAction);
   return parts({
-    up: yield* entries(instances, upstreams, datacenter),
-    down: yield* entries(instances, downstreams, datacenter),
+    up: yield* entries(instances, upstreams, datacenter, toUpstream),
+    down: yield* entries(instances, downstreams, datacenter, fromDownstream),
   });
+}
+
+function verdict(ends: Ends, matched: readonly Intention[], defaultAction: Intention["action"]): JsonObject {
+  const deciding = decidingFor(ends, matched);
+  return {
+    DefaultAllow: defaultAction === "allow",
+    Allowed: (deciding?.action ?? defaultAction) === "allow",
+    HasPermissions: deciding !== undefined && deciding.permissions.length > 0,
+    ExternalSource: deciding?.meta["external-source"] ?? "",
+    HasExact: deciding !== undefined && sameEnds(deciding, ends),
+  };
 }
 
 /** Leaves out prepared queries, and services of other datacenters. */
@@ -46,7 +67,12 @@ function calledBy({ proxy }: ServiceRecord, datacenter: string): readonly string
 }
 
 /** The JSON of each named service that has instances, sorted by name. */
-function* entries(all: readonly CheckedInstance[], names: ReadonlySet<string>, datacenter: string): Steps<string[]> {
+function* entries(
+  all: readonly CheckedInstance[],
+  names: ReadonlySet<string>,
+  datacenter: string,
+  verdictOn: (name: string) => JsonObject,
+): Steps<string[]> {
   const own: CheckedInstance[] = [];
   const native = new Set<string>();
   const health = new Health();
@@ -68,7 +94,7 @@ function* entries(all: readonly CheckedInstance[], names: ReadonlySet<string>, d
       TransparentProxy: false,
       ConnectNative: native.has(summary.name),
       Source: "proxy-registration",
-      Intention: allowed,
+      Intention: verdictOn(summary.name),
     };
     written.push(
       jsonInOrder({ ...summaryFields({ ...summary, checks: health.of(summary.name) }), Datacenter: datacenter, ...mesh }),

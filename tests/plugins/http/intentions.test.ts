@@ -1,6 +1,6 @@
 /** The forms of intentions that came after Consul 1.8, at a server and through the wire at a client. */
 import { after, before } from "node:test";
-import { createCluster } from "../../support/embedded.ts";
+import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { insist } from "../../support/patience.ts";
 
@@ -92,4 +92,18 @@ describe("intentions by names", () => {
       assert.deepEqual(await ask("GET connect/intentions"), []);
     });
   }
+});
+
+describe("service-intentions in config_entries.bootstrap", () => {
+  const start = (Action: string) => {
+    const bootstrap = [{ Kind: "service-intentions", Name: "*", Sources: [{ Name: "*", Action }] }];
+    return createAgent({ listen: "none", config: { config_entries: { bootstrap } } });
+  };
+
+  it("are checked at the start, and written by the leader", async () => {
+    await assert.rejects(start("denied"), /bootstrap\[0\]: Sources\[0\]/);
+    const agent = await start("deny");
+    const check = async () => (await agent.fetch("/v1/connect/intentions/check?source=a&destination=b")).text();
+    await insist(check, (answer) => answer.includes("false")).finally(() => agent.stop());
+  });
 });

@@ -45,6 +45,13 @@ for (const padding of [0, shortRowsMax]) {
       assert.deepEqual(Checks[1], { Name: "alive", Total: 2, Passing: 1, Warning: 0, Critical: 1 });
     });
 
+    it("has a topology with the current verdict of the intentions on each call", async () => {
+      const verdicts = async () => (await (await get("service-topology/api?kind=&stale")).text()).match(/(?<="Allowed": ?)\w+/g);
+      assert.equal((await verdicts())?.join(), "true,true");
+      await agent.fetch("/v1/connect/intentions/exact?source=*&destination=db", { method: "PUT", body: '{"Action":"deny"}' });
+      assert.equal((await verdicts())?.join(), "false,true");
+    });
+
     it("has a topology that follows the proxies, and counts their checks with their service", async () => {
       const around = async (name: string) => {
         const { Upstreams = [], Downstreams = [] } = await lists(`service-topology/${name}?kind=`);
