@@ -76,6 +76,8 @@ export interface SharedOptions<Kind extends QueryKind> {
   readonly cacheable?: boolean;
   /** Whether any server may answer if the wait for a leader was in vain. */
   readonly staleWithoutLeader?: boolean;
+  /** The route has read more for its layout, so direct.ts must not answer in its place. */
+  readonly hasOwnReads?: boolean;
 }
 
 /**
@@ -100,7 +102,8 @@ export async function serveShared<Kind extends QueryKind>(
     let shared = await read.read(blocking, token);
     if (parameters.maxStale > 0 && stalenessOf(shared) > parameters.maxStale) {
       shared = await sharedRead(context, request, options, fromLeader).read(blocking, token);
-    } else if (parameters.maxStale === 0 && !request.query.has("token") && !mayFallBack) remember(context, request, read);
+    } else if (parameters.maxStale === 0 && !request.query.has("token") && !mayFallBack && !options.hasOwnReads)
+      remember(context, request, read);
     const { status, body } = shared.rendered;
     return { status, headers: currentHeaders(shared), body, rendered: shared.rendered } as SharedReply;
   } catch (error) {

@@ -10,6 +10,7 @@ import { string, struct } from "../../../core/go/json-decode.ts";
 import { jsonInOrder } from "../../../core/go/json-write.ts";
 import { callerOf } from "../access.ts";
 import { readBody, rejected, text } from "../bodies.ts";
+import { cacheHeaders } from "../cache.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty, readToken, refuseNamespace } from "../query.ts";
@@ -36,7 +37,7 @@ async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<H
   const destination = endOf(target);
   agent.acl.demand(await callerOf(agent, request), { resource: "service", action: "write", name: target });
   const token = readToken(request);
-  const found = await agent.store.read<"intentionMatch">(
+  const found = await agent.cache.read<"intentionMatch">(
     { kind: "intentionMatch", side: "destination", ends: [destination] },
     { consistency: "stale", cancel: request.cancel, ...(token !== undefined && { token }) },
   );
@@ -45,7 +46,7 @@ async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<H
   const deciding = decidingFor({ source, destination }, matched);
   const { acl } = agent.config;
   const verdict = { Authorized: (deciding?.action ?? defaultIntentionAction(acl)) === "allow", Reason: reasonOf(deciding, acl) };
-  return jsonReply(jsonInOrder(verdict), isPretty(request, agent));
+  return jsonReply(jsonInOrder(verdict), isPretty(request, agent), 200, cacheHeaders(found));
 }
 
 function sourceOf(uri: string): IntentionEnd {

@@ -1,6 +1,6 @@
 /** /v1/internal/ui/: the lists that the web UI shows. */
 import type { CheckedInstance } from "../../../core/catalog/records.ts";
-import type { GatewayInstance } from "../../../core/catalog/routing-records.ts";
+import { type GatewayInstance, unlessHidden } from "../../../core/catalog/routing-records.ts";
 import { defaultIntentionAction } from "../../../core/config/acl.ts";
 import { endOf, type Side } from "../../../core/connect/intentions.ts";
 import { jsonArray, jsonInOrder, type JsonParts } from "../../../core/go/json-write.ts";
@@ -115,10 +115,16 @@ async function topology(context: ApiContext, request: HttpRequest, parameters: R
   // The page must also work without a leader.
   const options = { ...parameters.options, consistency: "stale" } as const;
   const match = (side: Side) => store.read<"intentionMatch">({ kind: "intentionMatch", side, ends: [endOf(name)] }, options);
-  const [from, to] = await Promise.all([match("source"), match("destination")]);
+  const [from, to, defaults] = await Promise.all([
+    match("source"),
+    match("destination"),
+    store.read<"serviceConfig">({ kind: "serviceConfig", name, upstreams: [] }, options),
+  ]);
+  const protocol = unlessHidden(defaults.answer).ProxyConfig?.["protocol"] ?? "tcp";
   const centre = {
     name,
     datacenter: options.datacenter ?? config.datacenter,
+    protocol,
     matched: { source: from.answer.flat(), destination: to.answer.flat() },
     defaultAction: defaultIntentionAction(config.acl),
   };
@@ -126,7 +132,7 @@ async function topology(context: ApiContext, request: HttpRequest, parameters: R
     ...shared,
     query: { kind: "serviceDump" },
     hasOwnReads: true,
-    layout: `${from.meta.index} ${to.meta.index} ${name}`,
+    layout: JSON.stringify([name, protocol, from.meta.index, to.meta.index]),
     parameters,
     ...renderers(asObject<CheckedInstance>((found) => serviceTopology(found, centre))),
   });

@@ -1,18 +1,19 @@
 /**
  * /v1/internal/ui/service-topology/: the services that a service calls, and those that call it.
  *
- * The registrations of proxies are the only source. The protocol is always shown as TCP.
+ * The registrations of proxies name the calls, and the intentions judge them.
  */
 import type { CheckedInstance, ServiceRecord } from "../../../core/catalog/records.ts";
 import { decidingFor, type Ends, endOf, type Intention, type Side, sameEnds } from "../../../core/connect/intentions.ts";
 import { jsonInOrder, type JsonParts, listParts } from "../../../core/go/json-write.ts";
-import { isObject, type JsonObject } from "../../../core/types/json.ts";
+import { isObject, type Json, type JsonObject } from "../../../core/types/json.ts";
 import { rowsBetweenPauses, type Steps } from "../../../core/types/steps.ts";
 import { destinationOf, summaries, summaryFields } from "./service-summary.ts";
 
 interface Centre {
   readonly name: string;
   readonly datacenter: string;
+  readonly protocol: Json;
   /** The intentions that apply to the service as a source, and as a destination. */
   readonly matched: Readonly<Record<Side, readonly Intention[]>>;
   readonly defaultAction: Intention["action"];
@@ -20,7 +21,7 @@ interface Centre {
 
 export function* serviceTopology(
   dump: Iterable<CheckedInstance | undefined>,
-  { name, datacenter, matched, defaultAction }: Centre,
+  { name, datacenter, protocol, matched, defaultAction }: Centre,
 ): Steps<JsonParts> {
   const instances: CheckedInstance[] = [];
   const [upstreams, downstreams] = [new Set<string>(), new Set<string>()];
@@ -38,7 +39,7 @@ export function* serviceTopology(
     verdict({ source: endOf(name), destination: endOf(other) }, matched.source, defaultAction);
   const fromDownstream = (other: string) =>
     verdict({ source: endOf(other), destination: endOf(name) }, matched.destination, defaultAction);
-  return parts({
+  return parts(protocol, {
     up: yield* entries(instances, upstreams, datacenter, toUpstream),
     down: yield* entries(instances, downstreams, datacenter, fromDownstream),
   });
@@ -123,7 +124,7 @@ class Health {
   }
 }
 
-function* parts({ up, down }: Readonly<Record<"up" | "down", readonly string[]>>): JsonParts {
-  const head = yield* listParts('{"Protocol":"tcp","TransparentProxy":false,"Upstreams":[', up, String);
+function* parts(protocol: Json, { up, down }: Readonly<Record<"up" | "down", readonly string[]>>): JsonParts {
+  const head = yield* listParts(`{"Protocol":${jsonInOrder(protocol)},"TransparentProxy":false,"Upstreams":[`, up, String);
   yield `${yield* listParts(`${head}],"Downstreams":[`, down, String)}],"FilteredByACLs":false}`;
 }

@@ -52,6 +52,11 @@ for (const padding of [0, shortRowsMax]) {
       assert.equal((await verdicts())?.join(), "false,true");
     });
 
+    it("has a topology with the protocol of the service's defaults", async () => {
+      await agent.fetch("/v1/config", { method: "PUT", body: '{"Kind":"service-defaults","Name":"api","Protocol":"grpc"}' });
+      assert.equal((await lists("service-topology/api?kind="))["Protocol"], "grpc");
+    });
+
     it("has a topology that follows the proxies, and counts their checks with their service", async () => {
       const around = async (name: string) => {
         const { Upstreams = [], Downstreams = [] } = await lists(`service-topology/${name}?kind=`);
