@@ -22,7 +22,7 @@ async function unpacked(output: string): Promise<Record<string, string>> {
   const folder = temporaryFolder();
   const { code, stderr } = await run("tar", ["-xzf", `${output}.tar.gz`, "-C", folder]);
   assert.equal(code, 0, stderr);
-  return filesIn(folder);
+  return filesIn(join(folder, basename(output)));
 }
 
 describe("consul debug", () => {

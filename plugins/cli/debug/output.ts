@@ -21,11 +21,12 @@ export async function writeFolder({ host }: CliContext, folder: string, files: A
   }
 }
 
-/** Writes a .tar.gz. */
+/** Writes a .tar.gz, which unpacks into one folder of about the same name. */
 export async function writeArchive({ host, clock }: CliContext, path: string, files: AsyncIterable<DebugFile>): Promise<void> {
+  const folder = /([\w-][\w.-]{0,59})\.tar\.gz$/.exec(path)?.[1] ?? "consul-debug"; // tar limits names
   async function* tar(): AsyncGenerator<Bytes> {
     for await (const { name, content } of files) {
-      yield tarHeader({ name, size: content.length }, clock.wall() / 1000);
+      yield tarHeader({ name: `${folder}/${name}`, size: content.length }, clock.wall() / 1000);
       yield* inPieces(content);
       yield* inPieces(tarPadding(content.length));
     }
