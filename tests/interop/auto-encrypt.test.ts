@@ -1,4 +1,5 @@
 /** `auto_encrypt` between the real Consul and Proconsul, in both directions. */
+import { certificates } from "../../adapters/shared/certificates.ts";
 import { autoEncryptConfigs } from "../support/auto-encrypt.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownGround } from "../support/own-ground.ts";
@@ -31,8 +32,17 @@ describe("auto_encrypt", { skip: "missing" in peer && peer.missing }, () => {
         assert.match(client.output, /automatically upgraded to TLS/);
         await client.insist(["kv", "put", "a", "through TLS"]);
         assert.equal((await server.request("GET", "/v1/kv/a?raw")).body, "through TLS");
-        if (clientPath === realPath)
-          assert.match((await client.request("GET", "/v1/connect/ca/roots")).body, /BEGIN CERTIFICATE/);
+        const Config = { PrivateKey: (await certificates.createKeys()).privateKey };
+        const rotated = await client.request(
+          "PUT",
+          "/v1/connect/ca/configuration",
+          JSON.stringify({ Provider: "consul", Config }),
+        );
+        assert.equal(rotated.status, 200, rotated.body);
+        const { body } = await client.request("GET", "/v1/connect/ca/roots?pem=true");
+        assert.equal(body.match(/BEGIN CERTIFICATE/g)?.length, 3);
+        // A snapshot takes a new connection.
+        if (clientPath === realPath) assert.equal((await client.request("GET", "/v1/snapshot")).status, 200);
       } finally {
         await Promise.all([client.stop(), server.stop()]);
       }
