@@ -1,4 +1,4 @@
-/** Collects the certificate authority in a snapshot of the original Consul, so that leaves stay valid. */
+/** Collects the certificate authority in a snapshot of Consul, so that leaves stay valid. */
 import type { CaRecord, CaRootRecord } from "../catalog/ca-records.ts";
 import { Fields } from "../codec/fields.ts";
 import { Malformed, type Value } from "../codec/msgpack.ts";
@@ -9,6 +9,8 @@ import { indexField, timeField } from "../endpoints/wire-values.ts";
 const recordType = { root: 13, key: 14, configuration: 15 } as const;
 export const caTypes: ReadonlySet<number> = new Set(Object.values(recordType));
 const recordsMax = 1024;
+/** WebCrypto lacks the curve P-224. */
+const unusableBits = 224;
 
 export class ConsulCa {
   readonly #records: { readonly type: number; readonly fields: Fields }[] = [];
@@ -28,7 +30,8 @@ export class ConsulCa {
     const configuration = decodeCaConfiguration(configured);
     const root = { ...decodeRoot(active), clusterId: configured.text("ClusterID") };
     const signer = this.#signerOf(root);
-    if (signer === undefined || configurationFault(configuration) !== undefined) return "foreign";
+    if (signer === undefined || root.keyKind.bits === unusableBits || configurationFault(configuration) !== undefined)
+      return "foreign";
     const overlap = 2 * settingsOf(configuration).leafTtl;
     const retired = roots
       .filter((fields) => fields.text("ID") !== root.id)

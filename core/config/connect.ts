@@ -1,17 +1,13 @@
 /** The block `connect`. */
 import { idFault } from "../catalog/uuid.ts";
-import { type CaConfiguration, configurationFault, defaultCaConfiguration } from "../connect/ca-settings.ts";
+import { type CaKeys, configurationFault, firstCaConfiguration } from "../connect/ca-settings.ts";
 import { AgentError } from "../types/errors.ts";
 import type { JsonObject } from "../types/json.ts";
 import type { Values } from "./values.ts";
 
-export interface ConnectConfig {
+export interface ConnectConfig extends CaKeys {
   /** Only the servers' setting counts. `auto_encrypt.allow_tls` implies it. */
   readonly isEnabled: boolean;
-  /** `ca_provider`, as given. */
-  readonly caProvider: string;
-  /** `ca_config`, under the names that the HTTP API has. */
-  readonly caConfig: JsonObject;
   /** "" leaves it to chance. */
   readonly clusterId: string;
 }
@@ -44,10 +40,4 @@ export function connectOf(values: Values, warnings: string[]): ConnectConfig {
   const fault = configurationFault(firstCaConfiguration(connect));
   if (fault !== undefined) warnings.push(`connect.ca_provider, connect.ca_config: no CA can be made of them: ${fault}`);
   return connect;
-}
-
-/** The configuration with which a new authority begins. */
-export function firstCaConfiguration({ caProvider, caConfig }: ConnectConfig): CaConfiguration {
-  const { provider, config, isForced } = defaultCaConfiguration;
-  return { provider: caProvider || provider, config: { ...config, ...caConfig }, isForced };
 }

@@ -36,6 +36,20 @@ export const defaultCaConfiguration: CaConfiguration = {
   isForced: false,
 };
 
+/** The keys of a server's configuration files. */
+export interface CaKeys {
+  /** `ca_provider`, as given. */
+  readonly caProvider: string;
+  /** `ca_config`, under the names that the HTTP API has. */
+  readonly caConfig: JsonObject;
+}
+
+/** The configuration with which a new authority begins. */
+export function firstCaConfiguration({ caProvider, caConfig }: CaKeys): CaConfiguration {
+  const { provider, config, isForced } = defaultCaConfiguration;
+  return { provider: caProvider || provider, config: { ...config, ...caConfig }, isForced };
+}
+
 /** Consul's clients recognise this text. */
 export const stateIsReadOnly = "CA Provider State is read-only";
 

@@ -62,6 +62,8 @@ const samples: Readonly<Record<string, string>> = {
   "addresses.https": '"10.0.0.9" } ports { https = 8501',
   "auto_encrypt.allow_tls": "true } server = true ports {",
   "auto_encrypt.ip_san": '["10.0.0.9"]',
+  "connect.ca_config": '{ leaf_cert_ttl = "2h" }',
+  "connect.ca_provider": '"consul"',
   "ports.dns_tls": "853",
   "ports.https": "8501",
   tls_cipher_suites: '"TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"',

@@ -4,6 +4,7 @@ import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { certificates } from "../../../adapters/shared/certificates.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { enrolCall } from "../../../core/endpoints/auto-encrypt.ts";
+import { signIntermediateCall } from "../../../core/endpoints/connect-ca.ts";
 import type { Names } from "../../../core/ports/certificates.ts";
 import { RpcClient } from "../../../core/rpc/client.ts";
 import { messageOf } from "../../../core/types/errors.ts";
@@ -105,6 +106,17 @@ describe("auto_encrypt", () => {
       assert.match(await insist(ask, (answer) => !answer.includes("Rate limit")), refusal);
     }
     await assert.rejects(server.call("ConnectCA.Sign", await requestOf({}), ""), /Permission denied/);
+  });
+
+  it("only an operator gets an intermediate, which can sign no further authority", async () => {
+    await using server = await signer();
+    const { answer } = await server.agent.store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" });
+    const ask = async (uri: string, token?: string) =>
+      server.call("ConnectCA.SignIntermediate", await requestOf({ uris: [uri] }), token);
+    await assert.rejects(ask(`spiffe://${answer.trustDomain}`), /Permission denied/);
+    await assert.rejects(ask("spiffe://other.consul", managementSecret), /must have the one URI/);
+    const cert = signIntermediateCall("").result(await ask(`spiffe://${answer.trustDomain}`, managementSecret));
+    assert.equal(new library.X509Certificate(cert).getExtension(library.BasicConstraintsExtension)?.pathLength, 0);
   });
 
   it("a certificate has the signer's subject and limits, and each renewal a higher index", async () => {

@@ -1,0 +1,32 @@
+/** Odd authorities in archives. tests/interop/connect-ca.test.ts has real ones. */
+import { ConsulCa } from "../../../core/archive/consul-ca.ts";
+import type { CaRecord } from "../../../core/catalog/ca-records.ts";
+import { faultOf } from "../../../core/catalog/snapshot-rows.ts";
+import { decode, encode } from "../../../core/codec/msgpack.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+function imported({ Provider = "consul", PrivateKeyBits = 256, RootCert = "root" } = {}) {
+  const ca = new ConsulCa();
+  ca.add(13, decode(encode({ ID: "a", Active: true, RootCert: "root", PrivateKeyBits })));
+  for (const ModifyIndex of [1, 3, 2]) ca.add(14, decode(encode({ RootCert, PrivateKey: `key ${ModifyIndex}`, ModifyIndex })));
+  ca.add(15, decode(encode({ Provider })));
+  return ca.record();
+}
+
+describe("the CA in an archive", () => {
+  it("moves with its newest key, unless it cannot sign here", () => {
+    assert.equal((imported() as CaRecord).key, "key 3");
+    for (const odd of [{ Provider: "vault" }, { PrivateKeyBits: 224 }, { RootCert: "other" }])
+      assert.equal(imported(odd), "foreign");
+  });
+
+  it("is refused if a part of it would fail a later request", () => {
+    const ca = imported() as CaRecord;
+    const fault = (change: object) => faultOf("ca", { ...ca, ...change }, 1, undefined as never);
+    assert.equal(fault({}), undefined);
+    for (const root of [{ serial: "x" }, { notAfter: 1e20 }, { intermediates: [1] }])
+      assert.ok(fault({ root: { ...ca.root, ...root } }));
+    assert.ok(fault({ retired: [{}] }));
+    assert.ok(fault({ configuration: { ...ca.configuration, config: { LeafCertTTL: "1s" } } }));
+  });
+});
