@@ -26,7 +26,7 @@ export interface CaRoot {
 export interface CaRootRecord extends CaRoot, Indexed {}
 
 /** A root that signs no more. Its leaves may still be in use. */
-export interface RetiredRoot {
+interface RetiredRoot {
   readonly root: CaRootRecord;
   readonly trustedUntil: EpochMillis;
 }

@@ -29,7 +29,7 @@ export function leafNames(id: AgentId | ServiceId, { dnsNames = [], ipAddresses 
   return { commonName: commonNameOf(id), dnsNames, ipAddresses, uris: ["node" in id ? agentUri(id) : serviceUri(id)] };
 }
 
-export function commonNameOf(id: AgentId | ServiceId): string {
+function commonNameOf(id: AgentId | ServiceId): string {
   const [name, kind] = "node" in id ? [id.node, "agnt"] : [id.service, "svc.default"];
   const suffix = `.${kind}.${id.trustDomain.slice(0, 8).replace(/\.$/, "")}.consul`;
   const label = name.toLowerCase().replace(/[^a-z0-9]/g, "");

@@ -1,4 +1,4 @@
-/** `consul connect ca set-config`: configures the certificate authority, and may rotate its root. */
+/** `consul connect ca set-config`: configures the CA, and may rotate its root. */
 import { parseExactJson } from "../../../core/go/json.ts";
 import { jsonInOrder } from "../../../core/go/json-write.ts";
 import { type Bytes, text, utf8 } from "../../../core/types/bytes.ts";
