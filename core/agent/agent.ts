@@ -17,6 +17,7 @@
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.
  */
+import type { QueriesApi } from "../api/prepared-queries.ts";
 import { listeningClock } from "../ports/clock.ts";
 import { inTime } from "../time/in-time.ts";
 import type { StringMap } from "../types/json.ts";
@@ -124,6 +125,7 @@ export class Agent implements AgentApi {
   readonly keyring?: KeyringApi;
   readonly invites: InvitesApi;
   readonly ca: CaApi;
+  readonly queries: QueriesApi;
   readonly leaves: Leaves;
   readonly autopilot: AutopilotApi;
   readonly hooks: Hooks;
@@ -166,7 +168,7 @@ export class Agent implements AgentApi {
     const events = this.#createEvents();
     this.#role = this.#createRole(events);
     const { cluster } = this.#role;
-    const { autopilot, snapshots, keyring, invites, ca } = guardedOperations(this, this.#role);
+    const { autopilot, snapshots, keyring, invites, ca, queries } = guardedOperations(this, this.#role);
     // The servers of a client may have ACLs although the client has not.
     const needsTokens = config.acl.isEnabled || !config.server;
     const store = new LimitedStore(
@@ -186,6 +188,7 @@ export class Agent implements AgentApi {
     if (keyring !== undefined) this.keyring = keyring;
     this.invites = invites;
     this.ca = ca;
+    this.queries = { execute: (...given) => store.counted(() => queries.execute(...given)) };
     this.leaves = new Leaves(this, runtime);
 
     const persisted = config.dataDir === undefined ? undefined : createPersisted({ ...runtime, ...dependencies.storage, logger });

@@ -76,6 +76,12 @@ export class LimitedStore implements StoreApi {
     return this.#store.renewSession(id, options);
   }
 
+  /** Puts a call under the same limit that is no method of the store. */
+  async counted<Result>(call: () => Promise<Result>): Promise<Result> {
+    this.#take();
+    return call();
+  }
+
   /**
    * Under a limit, `readNow` and `sharedNow` return nothing, so that each request is counted once,
    * by the slower methods.

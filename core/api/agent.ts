@@ -32,6 +32,7 @@ import type { InvitesApi } from "./invites.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LeavesApi } from "./leaves.ts";
 import type { LocalApi } from "./local.ts";
+import type { QueriesApi } from "./prepared-queries.ts";
 import type { RepairApi } from "./repair.ts";
 import type { StoreApi } from "./store.ts";
 
@@ -61,6 +62,7 @@ export interface AgentApi {
   readonly keyring?: KeyringApi;
   readonly invites: InvitesApi;
   readonly ca: CaApi;
+  readonly queries: QueriesApi;
   readonly leaves: LeavesApi;
   /** Absent if this agent cannot reach the settings of autopilot. */
   readonly autopilot?: AutopilotApi;

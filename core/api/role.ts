@@ -13,6 +13,7 @@ import type { ClusterApi, Member } from "./cluster.ts";
 import type { InvitesApi } from "./invites.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { SnapshotApi } from "./archive.ts";
+import type { QueriesApi } from "./prepared-queries.ts";
 import type { Repair, Repaired } from "./repair.ts";
 import type { StoreApi, WriteOptions } from "./store.ts";
 import type { CallOutcome } from "../serf/calls.ts";
@@ -33,6 +34,7 @@ export interface Role {
   readonly keyring: KeyringApi | undefined;
   readonly invites: InvitesApi;
   readonly ca: CaApi;
+  readonly queries: QueriesApi;
   /**
    * Asks a server to gossip an encoded user event in the LAN pool of a datacenter. `name` is
    * without prefix. Rejects with `no-datacenter`, or with `rejected` and Consul's text if the event

@@ -22,6 +22,7 @@ import { decodeAclRecord } from "../endpoints/acl-wire.ts";
 import { decodeAutopilot } from "../endpoints/autopilot.ts";
 import { requestedEntry } from "../endpoints/entry-wire.ts";
 import { decodeIntention } from "../endpoints/intention-wire.ts";
+import { decodeQueryRecord } from "../endpoints/prepared-query.ts";
 import { indexField, stringMapField } from "../endpoints/wire-values.ts";
 import { decodeCheck, decodeCoordinateEntry, decodeKv, decodeServiceRecord, decodeSession } from "../endpoints/wire-records.ts";
 import type { Crypto } from "../ports/crypto.ts";
@@ -42,6 +43,7 @@ const recordType = {
   session: 3,
   tombstone: 5,
   coordinates: 6,
+  preparedQuery: 7,
   autopilot: 9,
   intention: 12,
   index: 16,
@@ -74,7 +76,6 @@ const makesAnew: ReadonlySet<number> = new Set([21, 29, 30]);
 /** Types of records that users created and would miss. */
 const missed: ReadonlyMap<number, string> = new Map([
   [legacyTokenType, "legacy ACL tokens"],
-  [7, "prepared queries"],
   [10, "network areas"],
   [11, "legacy ACL bootstrap state"],
 ]);
@@ -88,7 +89,7 @@ export interface ConsulStateSurvey {
   /** Consul has it in several records. */
   readonly ca: CaRecord | undefined;
   /**
-   * Records that Proconsul does not keep: their name, for example "prepared queries", and their
+   * Records that Proconsul does not keep: their name, for example "network areas", and their
    * number.
    */
   readonly leftBehind: ReadonlyMap<string, number>;
@@ -186,6 +187,10 @@ function rowsOf(type: number, value: Value): readonly SizedRow[] {
         const record = requestedEntry(new Fields(unpackedArgs(value)));
         return [["configEntries", record, JSON.stringify(record).length]];
       }
+      case recordType.preparedQuery: {
+        const row = decodeQueryRecord(new Fields(value));
+        return [["preparedQueries", row, JSON.stringify(row).length]];
+      }
       case recordType.intention: {
         const row = decodeIntention(new Fields(value));
         return [["intentions", row, JSON.stringify(row).length]];
@@ -253,6 +258,8 @@ function topicOf(key: string): Topic | undefined {
     case "sessions":
     case "coordinates":
       return topics[key];
+    case "prepared-queries":
+      return topics.preparedQueries;
     case "config-entries":
       return topics.configEntries;
     case "service_last_extinction":

@@ -54,6 +54,7 @@ function* tagsByService(
 ): Steps<Answers["services"]> {
   const matches = compileFilter(filter, instanceFields, filterBudget(tables.isFrozen));
   const tagsOf = new Map<string, Set<string>>();
+  const pairs = Object.entries(wanted);
   const narrowed = matches !== undefined || isNarrowed(wanted);
   let seen = 0;
   for (const service of tables.services.rows()) {
@@ -62,7 +63,7 @@ function* tagsByService(
     if (narrowed) {
       const node = tables.nodes.get(foldedKey(service.node));
       if (node === undefined || sight?.node(node) === false) continue;
-      if (!hasMeta(node, wanted) || matches?.({ node, service }) === false) continue;
+      if (!hasMeta(node, pairs) || matches?.({ node, service }) === false) continue;
     }
     let tags = tagsOf.get(service.service);
     if (tags === undefined) {

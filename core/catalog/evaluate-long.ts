@@ -10,6 +10,7 @@ import { atLeastOne } from "./at-least-one.ts";
 import { areEntriesLong, configEntries } from "./config-entries.ts";
 import { type Dump, dump, nodeInfo } from "./dumps.ts";
 import { areIntentionsLong, intentionMatch, intentions } from "./evaluate-intentions.ts";
+import { preparedInstances, preparedQueries } from "./evaluate-prepared.ts";
 import { evaluate, keyGroups } from "./evaluate.ts";
 import { isAclListLong, longAclList } from "./evaluate-acl.ts";
 import { checksInState, findNode, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./evaluate-catalog.ts";
@@ -18,7 +19,7 @@ import { areInstancesLong, checkedInstances, gatewayDump, serviceInstances } fro
 import { isCostly } from "./filter.ts";
 import { areLinksLong, gatewayServices } from "./gateways.ts";
 import type { FrozenKv } from "./kv-table.ts";
-import { shortBytesMax, shortRowsMax } from "../types/work-limits.ts";
+import { queryCharactersMax, shortBytesMax, shortRowsMax } from "../types/work-limits.ts";
 import type { LongEvaluation, Query, QueryOf, Selecting } from "./queries.ts";
 import { checksSince, underlying } from "./since.ts";
 import { foldedKey } from "./table.ts";
@@ -77,6 +78,9 @@ export function isLong(tables: Tables, query: Query): boolean {
     case "nodeDump":
     case "serviceDump":
       return tables.nodes.size + tables.services.size + tables.checks.size > shortRowsMax;
+    case "preparedQueries":
+      return tables.preparedQueries.size * queryCharactersMax > shortBytesMax;
+    case "preparedInstances":
     case "serviceInstances":
     case "checkedInstances":
       return areInstancesLong(tables, query);
@@ -140,6 +144,10 @@ export function evaluateLong(tables: Tables, query: Query, sight?: Sight): LongE
       return selecting(checkedInstances(tables.frozen(), query, sight));
     case "configEntries":
       return selecting(configEntries(tables.frozen(), query, sight));
+    case "preparedQueries":
+      return selecting(preparedQueries(tables, sight));
+    case "preparedInstances":
+      return selecting(preparedInstances(tables.frozen(), query, sight));
     case "changes":
       return longChanges(tables, query, sight);
     case "kvHistory":

@@ -1,11 +1,10 @@
 /** Prepared queries. Names are unique without regard to case, and a query ends with its session. */
 import { goQuote } from "../go/text.ts";
 import type { LogIndex } from "../types/ids.ts";
-import { successorOf, underTopic } from "./plain-table.ts";
-import type { Answers, Evaluation } from "./queries.ts";
+import { queriesPerSessionMax } from "../types/work-limits.ts";
+import { successorOf } from "./plain-table.ts";
 import { nonExistent, Refusal } from "./refusal.ts";
-import { isNamed, type PreparedQuery, type RoutingCommandOf } from "./routing-records.ts";
-import type { Sight } from "./sight.ts";
+import { isNamed, type PreparedQuery, type PreparedQueryRecord, type RoutingCommandOf } from "./routing-records.ts";
 import type { Tables } from "./tables.ts";
 import { idKey, idLookupFault } from "./uuid.ts";
 import { topics } from "./watch.ts";
@@ -21,14 +20,17 @@ export function putPreparedQuery(tables: Tables, index: LogIndex, { mode, query 
   const after = successorOf(before, query, index);
   if (after === undefined) return id;
   tables.preparedQueries.put(after);
+  if (query.session !== "" && tables.preparedQueries.exceeds(queriesPerSessionMax, "session", idKey(query.session)))
+    throw new Refusal(`A session can hold at most ${queriesPerSessionMax} prepared queries: delete one, or use a template`);
   tables.bump(topics.preparedQueries, index);
   return id;
 }
 
 /** Consul's text if the query does not fit the other records. */
-export function conflictOfQuery({ preparedQueries, sessions }: Tables, query: PreparedQuery): string | undefined {
+export function conflictOfQuery(tables: Tables, query: PreparedQuery): string | undefined {
+  const { preparedQueries, sessions } = tables;
   const { id, name, session } = query;
-  if (isNamed(query) && preparedQueries.by("name", name.toLowerCase()).some((other) => idKey(other.id) !== idKey(id)))
+  if (isNamed(query) && idKey(queryNamed(tables, name)?.id ?? id) !== idKey(id))
     return name === "" ? "a query template with an empty name already exists" : `name '${name}' aliases an existing query name`;
   if (idLookupFault(name) === undefined && preparedQueries.get(idKey(name))) return `name '${name}' aliases an existing query ID`;
   if (session === "") return undefined;
@@ -44,13 +46,8 @@ export function deletePreparedQuery(tables: Tables, index: LogIndex, id: string)
   return true;
 }
 
-export function preparedQuery(tables: Tables, id: string, sight?: Sight): Evaluation<Answers["preparedQuery"]> {
-  const found = tables.preparedQueries.get(idKey(id));
-  return underTopic(tables, topics.preparedQueries, found && sight ? (sight.preparedQuery(found, "by-id") ?? "hidden") : found);
-}
-
-export function preparedQueries(tables: Tables, sight?: Sight): Evaluation<Answers["preparedQueries"]> {
-  const rows = tables.preparedQueries.rows();
-  const shown = sight ? rows.flatMap((row) => sight.preparedQuery(row, "listed") ?? []) : rows;
-  return underTopic(tables, topics.preparedQueries, shown);
+/** "" finds the template without a name. */
+export function queryNamed(tables: Tables, name: string): PreparedQueryRecord | undefined {
+  const folded = name.toLowerCase();
+  return tables.preparedQueries.by("name", folded).find((query) => query.name.toLowerCase() === folded);
 }

@@ -6,7 +6,7 @@ import type { Ends, Intention, IntentionEnd, Side } from "../connect/intentions.
 import type { ServiceConfig } from "../connect/service-config.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
-import type { JsonObject } from "../types/json.ts";
+import type { StringMap } from "../types/json.ts";
 import type { CaFields, CaRootRecord, EarlyCaFields } from "./ca-records.ts";
 import type { CheckedInstance, Indexed } from "./records.ts";
 
@@ -19,12 +19,36 @@ export interface PreparedQuery {
   /** A secret. The query runs with its rights instead of the caller's. */
   readonly token: string;
   readonly template: { readonly type: string; readonly regexp: string; readonly removesEmptyTags: boolean };
-  /** Consul's Service object under Consul's key names, because a template fills in its texts. */
-  readonly service: JsonObject;
+  readonly service: ServiceQuery;
   /** As given ("10s"). */
   readonly dnsTtl: string;
 }
 export interface PreparedQueryRecord extends PreparedQuery, Indexed {}
+
+/** Has Consul's key names, which the errors of a template show. Consul keeps null and empty apart. */
+export type ServiceQuery = {
+  readonly Service: string;
+  readonly Failover: {
+    readonly NearestN: number;
+    readonly Datacenters: readonly string[] | null;
+    /** Never empty. Excludes the other two fields. */
+    readonly Targets?: readonly { readonly Datacenter: string }[];
+  };
+  readonly OnlyPassing: boolean;
+  readonly IgnoreCheckIDs: readonly string[] | null;
+  readonly Near: string;
+  /** A tag that begins with "!" must be absent. */
+  readonly Tags: readonly string[] | null;
+  readonly NodeMeta: StringMap | null;
+  readonly ServiceMeta: StringMap | null;
+  readonly Connect: boolean;
+};
+
+export interface RankedInstance {
+  readonly instance: CheckedInstance;
+  /** Finite. A lower rank is nearer. */
+  readonly rank: number;
+}
 
 export interface ConfigEntryRecord extends Indexed {
   readonly entry: ConfigEntry;
@@ -74,6 +98,17 @@ export type RoutingCommandOf<Kind extends RoutingCommand["kind"]> = Extract<Rout
 export type RoutingQuery =
   | { readonly kind: "preparedQuery"; readonly id: string }
   | { readonly kind: "preparedQueries" }
+  /** The query that would be executed, with its template filled in. */
+  | { readonly kind: "preparedLookup"; readonly idOrName: string }
+  /** `near` is "", a node, or "_ip" for the node at `sourceIp`. */
+  | {
+      readonly kind: "preparedInstances";
+      readonly service: string;
+      readonly through?: "connect";
+      readonly criteria: ServiceQuery;
+      readonly near: string;
+      readonly sourceIp: string;
+    }
   | { readonly kind: "configEntry"; readonly entryKind: EntryKind; readonly name: string }
   /** "" selects all kinds. */
   | { readonly kind: "configEntries"; readonly entryKind: EntryKind | ""; readonly filter?: string }
@@ -90,6 +125,8 @@ export type RoutingQuery =
 export interface RoutingAnswers {
   readonly preparedQuery: PreparedQueryRecord | "hidden" | undefined;
   readonly preparedQueries: readonly PreparedQueryRecord[];
+  readonly preparedLookup: PreparedQueryRecord | "hidden" | undefined;
+  readonly preparedInstances: readonly RankedInstance[];
   readonly configEntry: ConfigEntryRecord | "hidden" | undefined;
   readonly configEntries: readonly ConfigEntryRecord[];
   readonly discoveryChain: DiscoveryChain;

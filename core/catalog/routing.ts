@@ -10,9 +10,10 @@ import { configEntries, configEntry, deleteConfigEntry, putConfigEntry, serviceC
 import { caRoots, createCa, replaceCa } from "./connect-ca.ts";
 import { discoveryChain } from "./discovery-chain.ts";
 import { intention, intentionCheck, intentionMatch, intentions } from "./evaluate-intentions.ts";
+import { preparedInstances, preparedLookup, preparedQueries, preparedQuery } from "./evaluate-prepared.ts";
 import { deleteIntention, findIntention, intentionBetween, putIntention, replaceIntentions } from "./intentions.ts";
 import { finished } from "./plain-table.ts";
-import { deletePreparedQuery, preparedQueries, preparedQuery, putPreparedQuery } from "./prepared-queries.ts";
+import { deletePreparedQuery, putPreparedQuery } from "./prepared-queries.ts";
 import type { Evaluation } from "./queries.ts";
 import type { RoutingAnswers, RoutingCommand, RoutingQuery } from "./routing-records.ts";
 import type { Sight } from "./sight.ts";
@@ -62,7 +63,11 @@ export function evaluateRouting(
     case "preparedQuery":
       return preparedQuery(tables, query.id, sight);
     case "preparedQueries":
-      return preparedQueries(tables, sight);
+      return finished(preparedQueries(tables, sight));
+    case "preparedLookup":
+      return preparedLookup(tables, query.idOrName, sight);
+    case "preparedInstances":
+      return finished(preparedInstances(tables, query, sight));
     case "configEntry":
       return configEntry(tables, query, sight);
     case "configEntries":

@@ -8,7 +8,6 @@ import { compileFilter } from "./filter.ts";
 import type { FieldTable } from "./filter-fields.ts";
 import type { Selection } from "./queries.ts";
 import type { NodeRecord } from "./records.ts";
-import type { StringMap } from "../types/json.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import type { Sight } from "./sight.ts";
@@ -32,25 +31,25 @@ export function* select<Row>(
 ): Steps<readonly Row[]> {
   const matches = compileFilter(selection.filter ?? "", fields, filterBudget(tables.isFrozen));
   let selected = sight === undefined ? rows : yield* filtered(rows, (row) => isShown(row, sight));
-  const { nodeMeta } = selection;
-  if (nodeMeta !== undefined && Object.keys(nodeMeta).length > 0) {
+  const nodeMeta = Object.entries(selection.nodeMeta ?? {});
+  if (nodeMeta.length > 0) {
     selected = yield* filtered(selected, (row) => {
       const node = tables.nodes.get(foldedKey(nodeOf(row)));
       return node !== undefined && sight?.node(node) !== false && hasMeta(node, nodeMeta);
     });
   }
   if (matches !== undefined) selected = yield* filtered(selected, matches);
-  const { near = "" } = selection;
-  if (near === "") return selected;
-  // The order would tell where a hidden node is.
-  if (sight?.visibility.shows("node", tables.nodes.get(foldedKey(near))?.node ?? near) === false) return selected;
-  return yield* nearest(tables, selected, near, nodeOf);
+  const away = yield* distancesFrom(tables, selection.near ?? "", selected, nodeOf, sight);
+  if (away === undefined) return selected;
+  const key = (row: Row): number => away.get(foldedKey(nodeOf(row))) as number;
+  return yield* sorted(selected, (left, right) => {
+    const [near, far] = [key(left), key(right)];
+    return near < far ? -1 : near > far ? 1 : 0;
+  });
 }
 
-export function hasMeta(node: NodeRecord, wanted: StringMap): boolean {
-  const meta = node.meta ?? {};
-  for (const [key, value] of Object.entries(wanted)) if (!Object.hasOwn(meta, key) || meta[key] !== value) return false;
-  return true;
+export function hasMeta({ meta = {} }: Pick<NodeRecord, "meta">, wanted: readonly (readonly [string, string])[]): boolean {
+  return wanted.every(([key, value]) => Object.hasOwn(meta, key) && meta[key] === value);
 }
 
 /** True when all `wanted` tags are among `tags`. Case is ignored. */
@@ -62,17 +61,21 @@ export function hasTags(tags: readonly string[], wanted: readonly string[]): boo
 }
 
 /**
- * Sorts rows by their distance from the node `origin`; rows at equal distance keep their order.
- * Nodes without a coordinate come last. If `origin` has no coordinate, the order stays as it is.
+ * The distance from the node `origin` to the nodes of `rows`, by their folded names. It is infinite
+ * for a node without a coordinate. Undefined if `origin` is "" or has no coordinate.
  */
-function* nearest<Row>(
+export function* distancesFrom<Row>(
   tables: Tables,
-  rows: readonly Row[],
   origin: string,
+  rows: readonly Row[],
   nodeOf: (row: Row) => string,
-): Steps<readonly Row[]> {
+  sight: Sight | undefined,
+): Steps<ReadonlyMap<string, number> | undefined> {
+  if (origin === "") return undefined;
+  // An order by distance would tell where a hidden node is.
+  if (sight?.visibility.shows("node", tables.nodes.get(foldedKey(origin))?.node ?? origin) === false) return undefined;
   const from = tables.coordinates.rows(foldedKey(origin));
-  if (from.length === 0) return rows;
+  if (from.length === 0) return undefined;
   const away = new Map<string, number>();
   for (const row of rows) {
     const node = foldedKey(nodeOf(row));
@@ -82,9 +85,5 @@ function* nearest<Row>(
     const start = from.find((own) => own.segment === place?.segment);
     away.set(node, distance(start?.coordinate, place?.coordinate));
   }
-  const key = (row: Row): number => away.get(foldedKey(nodeOf(row))) as number;
-  return yield* sorted(rows, (left, right) => {
-    const [near, far] = [key(left), key(right)];
-    return near < far ? -1 : near > far ? 1 : 0;
-  });
+  return away;
 }

@@ -12,12 +12,14 @@ import { isStoredEntry } from "../connect/entry-rules.ts";
 import { configurationFault } from "../connect/ca-settings.ts";
 import { decodePermissions } from "../connect/intention-permissions.ts";
 import type { LogIndex } from "../types/ids.ts";
+import { sameData } from "../types/same.ts";
 import { conflictOf } from "./acl.ts";
 import type { AclRow } from "./acl-records.ts";
 import type { CaRecord } from "./ca-records.ts";
 import { completeCa } from "./connect-ca.ts";
 import { findIntention } from "./intentions.ts";
 import { conflictOfQuery } from "./prepared-queries.ts";
+import { serviceQueryFrom } from "./prepared-query-fields.ts";
 import type { CheckRecord } from "./records.ts";
 import type { IntentionRecord, PreparedQuery } from "./routing-records.ts";
 import { foldedKey } from "./table.ts";
@@ -144,7 +146,7 @@ const preparedQuery: Shape = {
   session: text,
   token: text,
   template: shaped({ type: text, regexp: text, removesEmptyTags: flag }),
-  service: object,
+  service: (value) => sameData(serviceQueryFrom(value), value),
   dnsTtl: text,
 };
 

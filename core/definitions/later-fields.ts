@@ -23,6 +23,13 @@ export const laterNode: LaterFields = {
   PeerName: { refusal: notBuilt("Cluster peerings") },
 };
 
+/** The service of a prepared query, and its targets for failover. */
+export const laterQueryTarget: LaterFields = {
+  ...tenancy,
+  Peer: { refusal: notBuilt("Cluster peerings") },
+  SamenessGroup: { refusal: "Sameness groups are a Consul Enterprise feature" },
+};
+
 export const laterService: LaterFields = {
   ...laterNode,
   SocketPath: { refusal: notBuilt("Services behind Unix sockets") },

@@ -49,6 +49,8 @@ import { kvHandlers } from "./kvs.ts";
 import type { NamedHandler } from "./method.ts";
 import { checked } from "./needs.ts";
 import { operatorHandlers } from "./operator.ts";
+import { executionHandlers, type QueryExecutor } from "./prepared-execution.ts";
+import { preparedQueryHandlers } from "./prepared-query.ts";
 import { readHandlers } from "./read-method.ts";
 import { repairHandler } from "./repair.ts";
 import { type SessionServer, sessionHandlers } from "./session.ts";
@@ -67,6 +69,8 @@ export interface RpcEndpointsOptions extends SessionServer, StatusServer, Intern
   readonly invites?: InvitesApi & Redeemer;
   /** Absent if certificates are not served. */
   readonly ca?: ServedCa & Enroller;
+  /** Absent if prepared queries are not executed. */
+  readonly queries?: QueryExecutor;
   /** Absent if repairs are not served. */
   readonly onRepair?: RoleOptions["onRepair"];
   readonly clock: Clock;
@@ -95,6 +99,8 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...intentionHandlers(options),
     ...internalHandlers(options),
     ...operatorHandlers(cluster),
+    ...preparedQueryHandlers(options),
+    ...(options.queries === undefined ? [] : executionHandlers(options.queries, clock)),
     ...readHandlers(options, usage, changes, kvHistory, discoveryChain, gatewayServices, gatewayDump),
     ...statusHandlers(options),
     ...(options.ca === undefined ? [] : [...caHandlers(options, options.ca), enrolHandler(options.ca)]),
@@ -105,7 +111,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
   ];
   const handlers = new Map<string, RpcHandler>([
     // These come first, so that a method that is built replaces its refusal.
-    ...unbuiltHandlers(options),
+    ...unbuiltHandlers,
     ...built.map(([method, handler]): NamedHandler => [method, checked(options.acl, method, handler)]),
   ]);
   return { handlers, stop: () => coordinates.stop() };

@@ -39,6 +39,13 @@ export interface Call<Reply> {
   readonly result: (reply: Value) => Reply;
 }
 
+/** A read whose reply has a list in `field` that may be long, and is decoded in turns. */
+export interface ListCall<Item, Reply> extends Pick<Call<Reply>, "method" | "args"> {
+  readonly field: string;
+  readonly decodeItem: (item: Value) => Item;
+  readonly result: (items: readonly Item[], others: Fields) => Reply;
+}
+
 export function readCall<Reply>(method: string, args: Struct, result: Call<Reply>["result"]): Call<Reply> {
   return { method, args, carries: "options", repeatable: true, result };
 }
@@ -49,7 +56,7 @@ export function writeCall<Reply>(method: string, args: Struct, result: Call<Repl
 
 /** The complete arguments of a call. */
 export function argsOf(
-  { args, carries, blocking }: Call<unknown>,
+  { args, carries, blocking }: Pick<Call<unknown>, "args" | "carries" | "blocking">,
   { datacenter, token = "", consistency = "default" }: Partial<ReadOptions> & { readonly datacenter: string },
 ): Struct {
   const carried =

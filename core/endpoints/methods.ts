@@ -14,12 +14,13 @@ import { intentionCall, intentionReadMethods } from "./intention.ts";
 import { nodeDump, nodeInfo, serviceDump } from "./internal.ts";
 import { kvCall, kvGet, kvKeys, kvList } from "./kvs.ts";
 import type { Call } from "./method.ts";
+import { preparedQueryCall, preparedReadMethods } from "./prepared-query.ts";
 import type { ReadMethod } from "./read-method.ts";
 import { createSessionCall, destroySessionCall, nodeSessions, session, sessions } from "./session.ts";
 import { txnCall, txnRead } from "./txn.ts";
 import { usage } from "./usage.ts";
 
-type OnlyAtServers = "preparedQuery" | "preparedQueries" | "aclGrants" | "aclExpiring" | "aclResetIndex";
+type OnlyAtServers = "preparedInstances" | "aclGrants" | "aclExpiring" | "aclResetIndex";
 
 /**
  * The query `byAddress` is missing, because it takes two calls: `nodes` and `instancesByAddress`.
@@ -52,6 +53,7 @@ export const readMethods: {
   ...intentionReadMethods,
   nodeDump,
   serviceDump,
+  ...preparedReadMethods,
   session,
   sessions,
   nodeSessions,
@@ -89,6 +91,9 @@ export function callsFor(command: Command): readonly Call<CommandResult>[] {
       return [intentionCall(command)];
     case "kv":
       return [kvCall(command.op)];
+    case "preparedQueryPut":
+    case "preparedQueryDelete":
+      return [preparedQueryCall(command)];
     case "sessionCreate":
       return [createSessionCall(command.session)];
     case "sessionDestroy":

@@ -51,6 +51,7 @@ const table: Readonly<Record<string, Needs>> = {
   "Operator.ServerHealth": inspect,
   "Operator.TransferLeader": operate,
   "Operator.Usage": "store",
+  PreparedQuery: "store",
   "Repair.CarryOut": "inside",
   Session: "store",
   Status: "open",

@@ -167,7 +167,7 @@ export class Automaton {
   /** Returns the class of a character that has none yet. */
   #classify(code: number, budget: Budget | undefined): number {
     budget?.spend(stepsPerPlace * this.#sets.length);
-    const kind = this.#kindOf(code);
+    const kind = kindOf(code, this.#tellsWords);
     const inSet = this.#sets.map((set) => code !== endCode && hasCode(set, code));
     const name = `${kind}${inSet.map(Number).join("")}`;
     let characters = this.#classNames.get(name);
@@ -185,12 +185,6 @@ export class Automaton {
     return characters;
   }
 
-  #kindOf(code: number): CharacterKind {
-    if (code === endCode) return none;
-    if (code === 10) return newline;
-    return this.#tellsWords && isWord(code) ? word : other;
-  }
-
   #forget(): void {
     this.#ascii.fill(-1);
     this.#others.clear();
@@ -203,6 +197,17 @@ export class Automaton {
 
 /** Computing a state costs more for each place than reading a character. */
 const stepsPerPlace = 4;
+
+/** `before` and `after` are code points, or undefined at the ends of the text. */
+export function holdsBetween(assertion: Assertion, before = endCode, after = endCode): boolean {
+  return holds(assertion, kindOf(before, true), kindOf(after, true));
+}
+
+function kindOf(code: number, tellsWords: boolean): CharacterKind {
+  if (code === endCode) return none;
+  if (code === 10) return newline;
+  return tellsWords && isWord(code) ? word : other;
+}
 
 function holds(assertion: Assertion, before: CharacterKind, after: CharacterKind): boolean {
   switch (assertion) {

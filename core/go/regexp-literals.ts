@@ -27,6 +27,7 @@ export function literalsOf(pattern: Pattern): Literals | undefined {
       return { anyOf: [String.fromCodePoint(code)], isExact: true };
     }
     case "assert":
+    case "mark":
       return undefined;
     case "sequence":
       return ofSequence(pattern.parts);

@@ -7,8 +7,17 @@ export type Pattern =
   | { readonly kind: "set"; readonly set: CodeSet }
   | { readonly kind: "assert"; readonly at: Assertion }
   | { readonly kind: "sequence" | "choice"; readonly parts: readonly Pattern[] }
-  /** `counted`: written `{n,m}`. */
-  | { readonly kind: "repeat"; readonly inner: Pattern; readonly min: number; readonly max: number; readonly counted: boolean };
+  /** Group n begins at the slot 2n, and ends at 2n + 1. */
+  | { readonly kind: "mark"; readonly slot: number }
+  /** `counted`: written `{n,m}`. `isLazy`: prefers few repetitions. */
+  | {
+      readonly kind: "repeat";
+      readonly inner: Pattern;
+      readonly min: number;
+      readonly max: number;
+      readonly counted: boolean;
+      readonly isLazy: boolean;
+    };
 export type Assertion = "textStart" | "textEnd" | "lineStart" | "lineEnd" | "wordEdge" | "noWordEdge";
 
 /**
@@ -25,6 +34,7 @@ interface Flags {
   readonly fold: boolean;
   readonly multiline: boolean;
   readonly dotAll: boolean;
+  readonly ungreedy: boolean;
 }
 
 /** Go's bound on `{n,m}`. */
@@ -92,9 +102,10 @@ const controlEscapes: Readonly<Record<string, number>> = { a: 7, f: 12, n: 10, r
 /** Thrown and caught in this file. */
 class Fault extends Error {}
 
-export function parseRegex(source: string): { readonly pattern: Pattern } | { readonly fault: string } {
+/** With `marksGroups`, the tree tells where groups begin and end. */
+export function parseRegex(source: string, marksGroups = false): { readonly pattern: Pattern } | { readonly fault: string } {
   try {
-    return { pattern: new Parser(source).parse() };
+    return { pattern: new Parser(source, marksGroups).parse() };
   } catch (error) {
     if (error instanceof Fault) return { fault: `error parsing regexp: ${error.message}` };
     throw error;
@@ -107,18 +118,26 @@ function fault(code: string, shown: string): Fault {
 
 class Parser {
   readonly #source: string;
+  readonly #marksGroups: boolean;
+  #groups = 0;
   #at = 0;
   #nesting = 0;
-  #flags: Flags = { fold: false, multiline: false, dotAll: false };
+  #flags: Flags = { fold: false, multiline: false, dotAll: false, ungreedy: false };
 
-  constructor(source: string) {
+  constructor(source: string, marksGroups: boolean) {
+    this.#marksGroups = marksGroups;
     this.#source = source;
   }
 
   parse(): Pattern {
     const pattern = this.#choice();
     if (this.#at < this.#source.length) throw fault("unexpected )", this.#source);
-    return pattern;
+    return this.#marked(pattern, 0);
+  }
+
+  #marked(inner: Pattern, group: number | undefined): Pattern {
+    if (!this.#marksGroups || group === undefined) return inner;
+    return { kind: "sequence", parts: [{ kind: "mark", slot: 2 * group }, inner, { kind: "mark", slot: 2 * group + 1 }] };
   }
 
   #choice(): Pattern {
@@ -140,13 +159,13 @@ class Parser {
         for (const part of this.#atoms()) parts.push(part);
         continue;
       }
-      this.#take("?");
+      const isLazy = this.#take("?") !== this.#flags.ungreedy;
       const shown = this.#source.slice(start, this.#at);
       if (lastRepeat !== undefined) throw fault("invalid nested repetition operator", this.#source.slice(lastRepeat, this.#at));
       // What was pushed last is repeated, also across flags, which push nothing.
       const inner = parts.pop();
       if (inner === undefined) throw fault("missing argument to repetition operator", shown);
-      const repeat: Pattern = { kind: "repeat", inner, ...bounds };
+      const repeat: Pattern = { kind: "repeat", inner, ...bounds, isLazy };
       if (bounds.counted && !withinRepeatMax(repeat, repeatMax)) throw fault("invalid repeat count", shown);
       parts.push(repeat);
       lastRepeat = start;
@@ -165,7 +184,7 @@ class Parser {
     return atom === undefined ? [] : [atom];
   }
 
-  /** `*`, `+`, `?` or `{n,m}`. Greedy or not is all one: what matches is the same. */
+  /** `*`, `+`, `?` or `{n,m}`. */
   #bounds(): { readonly min: number; readonly max: number; readonly counted: boolean } | undefined {
     if (this.#take("*")) return { min: 0, max: Number.POSITIVE_INFINITY, counted: false };
     if (this.#take("+")) return { min: 1, max: Number.POSITIVE_INFINITY, counted: false };
@@ -211,27 +230,29 @@ class Parser {
   #group(): Pattern | undefined {
     const start = this.#at - 1;
     const before = this.#flags;
-    if (this.#take("?") && this.#groupKind(start) === "flags") return undefined;
+    const kind = this.#take("?") ? this.#groupKind(start) : "capture";
+    if (kind === "flags") return undefined;
+    const group = kind === "capture" ? ++this.#groups : undefined;
     if (++this.#nesting > nestingMax) throw fault("expression nests too deeply", this.#source.slice(start, start + 20));
     const inner = this.#choice();
     this.#nesting--;
     this.#flags = before;
     if (!this.#take(")")) throw fault("missing closing )", this.#source);
-    return inner;
+    return this.#marked(inner, group);
   }
 
   /**
    * After `(?`. "flags": the group was nothing but flags, which hold to the end of the group around
    * it.
    */
-  #groupKind(start: number): "group" | "flags" {
+  #groupKind(start: number): "capture" | "group" | "flags" {
     if (this.#source.startsWith("P<", this.#at) && this.#at + 2 < this.#source.length) {
       const end = this.#source.indexOf(">", this.#at);
       if (end < 0) throw fault("invalid named capture", this.#source.slice(start));
       if (!/^[A-Za-z0-9_]+$/.test(this.#source.slice(this.#at + 2, end)))
         throw fault("invalid named capture", this.#source.slice(start, end + 1));
       this.#at = end + 1;
-      return "group";
+      return "capture";
     }
     let on = true;
     let some = false;
@@ -240,12 +261,13 @@ class Parser {
       if (flag === "i") this.#flags = { ...this.#flags, fold: on };
       else if (flag === "m") this.#flags = { ...this.#flags, multiline: on };
       else if (flag === "s") this.#flags = { ...this.#flags, dotAll: on };
+      else if (flag === "U") this.#flags = { ...this.#flags, ungreedy: on };
       else if (flag === "-" && on) {
         on = false;
         some = false;
         continue;
       } else if ((flag === ":" || flag === ")") && (on || some)) return flag === ":" ? "group" : "flags";
-      else if (flag !== "U") throw fault("invalid or unsupported Perl syntax", this.#source.slice(start, this.#at));
+      else throw fault("invalid or unsupported Perl syntax", this.#source.slice(start, this.#at));
       some = true;
     }
   }
@@ -413,6 +435,7 @@ function withinRepeatMax(pattern: Pattern, max: number): boolean {
   switch (pattern.kind) {
     case "set":
     case "assert":
+    case "mark":
       return true;
     case "sequence":
     case "choice":

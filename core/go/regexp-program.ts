@@ -12,8 +12,8 @@ const instructionsMax = 4000;
 export type Instruction =
   | { readonly kind: "set"; readonly set: CodeSet }
   | { readonly kind: "assert"; readonly at: Assertion }
-  /** Goes on at both places. */
-  | { readonly kind: "fork"; a: number; b: number }
+  /** Goes on at both places. Groups prefer `a` unless `isLazy`, and note the position in `slot`. */
+  | { readonly kind: "fork"; a: number; b: number; readonly isLazy?: boolean; readonly slot?: number }
   | { readonly kind: "match" };
 
 /** Undefined when the program would grow too large. */
@@ -33,6 +33,9 @@ function emit(pattern: Pattern, program: Instruction[]): boolean {
       return true;
     case "assert":
       program.push({ kind: "assert", at: pattern.at });
+      return true;
+    case "mark":
+      program.push({ kind: "fork", a: program.length + 1, b: program.length + 1, slot: pattern.slot });
       return true;
     case "sequence":
       return pattern.parts.every((part) => emit(part, program));
@@ -61,10 +64,10 @@ function emitChoice(parts: readonly Pattern[], program: Instruction[]): boolean 
   return true;
 }
 
-function emitRepeat({ inner, min, max }: Extract<Pattern, { readonly kind: "repeat" }>, program: Instruction[]): boolean {
+function emitRepeat({ inner, min, max, isLazy }: Extract<Pattern, { readonly kind: "repeat" }>, program: Instruction[]): boolean {
   for (let count = 0; count < min; count++) if (!emit(inner, program)) return false;
   if (max === Number.POSITIVE_INFINITY) {
-    const fork = { kind: "fork" as const, a: program.length + 1, b: 0 };
+    const fork = { kind: "fork" as const, a: program.length + 1, b: 0, isLazy };
     const start = program.length;
     program.push(fork);
     if (!emit(inner, program)) return false;
@@ -74,7 +77,7 @@ function emitRepeat({ inner, min, max }: Extract<Pattern, { readonly kind: "repe
   }
   const forks: { b: number }[] = [];
   for (let count = min; count < max; count++) {
-    const fork = { kind: "fork" as const, a: program.length + 1, b: 0 };
+    const fork = { kind: "fork" as const, a: program.length + 1, b: 0, isLazy };
     program.push(fork);
     forks.push(fork);
     if (!emit(inner, program)) return false;

@@ -25,8 +25,9 @@
  */
 import type { Budget } from "../types/budget.ts";
 import { Automaton } from "./regexp-automaton.ts";
+import { findGroups } from "./regexp-groups.ts";
 import { type Literals, literalsOf } from "./regexp-literals.ts";
-import { parseRegex } from "./regexp-parser.ts";
+import { type Pattern, parseRegex } from "./regexp-parser.ts";
 import { compileProgram, type Instruction } from "./regexp-program.ts";
 
 export interface LinearRegex {
@@ -44,11 +45,29 @@ export interface LinearRegex {
 export function compileRegex(
   source: string,
 ): { readonly regex: LinearRegex; readonly size: number } | { readonly fault: string } {
-  const parsed = parseRegex(source);
+  const compiled = compile(source, false);
+  if ("fault" in compiled) return compiled;
+  return { regex: new Compiled(compiled.program, literalsOf(compiled.pattern)), size: compiled.program.length };
+}
+
+/** See {@link findGroups}. */
+export type GroupFinder = (text: string, budget?: Budget) => ReadonlyMap<number, string>;
+
+/** Compiles for Go's FindStringSubmatch. `fault` is as in {@link compileRegex}. */
+export function compileGroups(source: string): GroupFinder | { readonly fault: string } {
+  const compiled = compile(source, true);
+  return "fault" in compiled ? compiled : (text, budget) => findGroups(compiled.program, text, budget);
+}
+
+function compile(
+  source: string,
+  marksGroups: boolean,
+): { readonly pattern: Pattern; readonly program: readonly Instruction[] } | { readonly fault: string } {
+  const parsed = parseRegex(source, marksGroups);
   if ("fault" in parsed) return parsed;
   const program = compileProgram(parsed.pattern);
   if (program === undefined) return { fault: `error parsing regexp: expression too large: \`${source.slice(0, 100)}\`` };
-  return { regex: new Compiled(program, literalsOf(parsed.pattern)), size: program.length };
+  return { ...parsed, program };
 }
 
 /** The engine's own search compares about as many characters at once. */

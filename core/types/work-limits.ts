@@ -70,6 +70,17 @@ export const shortFilter: StepLimits = { steps: 8_000_000, stepsAtOnce };
 /** For the filters of a user event, which every agent applies to each of its services. */
 export const eventFilter: StepLimits = { steps: 4_000_000, stepsAtOnce };
 
+// ---- Prepared queries
+
+/** One query as JSON. Anybody who knows a session may create queries for it. */
+export const queryCharactersMax = 16 * 1024;
+/** They all end with the entry that ends the session. */
+export const queriesPerSessionMax = 64;
+/** A name that is stored or asked for. Twice the longest name in DNS. */
+export const queryNameLengthMax = 512;
+/** For filling in one template. */
+export const queryTemplate: StepLimits = { steps: stepsAtOnce, stepsAtOnce };
+
 // ---- The rules of ACLs, in characters. A rule has about fifty.
 
 export const policyCharactersMax = 256 * 1024;

@@ -2,6 +2,7 @@
  * Reads the catalog for DNS. It uses this agent's own copy if that can answer, and asks a server
  * or the agent's cache otherwise. All questions about a service share one list of its instances.
  */
+import { type Executed, type Execution, executionKey } from "../../core/api/prepared-queries.ts";
 import type { Answers, QueryKind, QueryOf } from "../../core/catalog/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import { sizeOf } from "../../core/catalog/size.ts";
@@ -9,7 +10,7 @@ import { stalenessOf } from "../../core/api/cache.ts";
 import { readKey } from "../../core/api/read-key.ts";
 import type { Consistency } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
-import { messageOf } from "../../core/types/errors.ts";
+import { failedWith, messageOf } from "../../core/types/errors.ts";
 import { type Eventually, then } from "./eventually.ts";
 import { ServiceView } from "./instances.ts";
 import type { NodeView, Share, SharedView } from "./shared-view.ts";
@@ -30,6 +31,8 @@ const fillingMax = 1000;
  * stale in the metrics.
  */
 const staleAfter = 5000;
+/** In milliseconds. Without `cache_max_age` Consul keeps an execution for ever, and never fails over. */
+const executionAgeMaxDefault = 1000;
 
 /** Each kind of query is rendered to one kind of view. */
 const rendering = ["dns"];
@@ -80,6 +83,30 @@ export class CatalogReads {
     if (usesCache(datacenter, settings)) return this.#cachedView(query, datacenter, make, settings);
     if (!isOwn(datacenter, settings)) return then(this.read(query, datacenter, settings), (answer) => make(answer));
     return this.#view(query, make, (view) => view.node !== undefined, settings);
+  }
+
+  /** Executes a prepared query. Undefined if there is no such query. */
+  async execute(execution: Execution, datacenter: string, settings: Settings): Promise<Executed["answer"] | undefined> {
+    const { queries, cache } = this.#parts.agent;
+    const { useCache, cacheMaxAge, allowStale, maxStale } = settings.config.dns;
+    const options = { consistency: consistencyOf(settings), datacenter, token: this.#token };
+    const load = async (): Promise<Executed["answer"] | undefined> => {
+      try {
+        const first = await queries.execute(execution, options);
+        if (!this.#tooStale(first.meta.lastContact, settings)) return first.answer;
+        return (await queries.execute(execution, { ...options, consistency: "default" })).answer;
+      } catch (error) {
+        if (failedWith(error, "not-found")) return undefined;
+        throw error;
+      }
+    };
+    if (!useCache) return load();
+    const terms = {
+      token: options.token,
+      maxAge: cacheMaxAge || executionAgeMaxDefault,
+      staleIfError: allowStale ? maxStale : 0,
+    };
+    return (await cache.fetch(`dns ${executionKey(execution, options)}`, terms, load)).value;
   }
 
   /** The view that the agent shares under `key`, if it is fresh. */

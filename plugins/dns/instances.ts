@@ -45,6 +45,8 @@ export interface Entries {
   readonly addresses: Pool;
   /** The host names of the others, in lower case. */
   readonly hosts: ReadonlySet<string>;
+  /** Answers take the first entries instead of drawing some. */
+  readonly keepsOrder?: boolean;
 }
 
 /** Question types with the same kind get the same entries. */
@@ -90,7 +92,7 @@ export class ServiceView implements SharedView {
     const kind = entryKind(type);
     const known = this.#entries.get(kind);
     if (known !== undefined) return known;
-    const steps = makeEntries(this.instances, kind, type, { datacenter, ttl: settings.serviceTtl(service), settings });
+    const steps = makeEntries(this.instances, type, { datacenter, ttl: settings.serviceTtl(service), settings });
     const all = this.#entries;
     const made = this.instances.length > shortRowsMax ? inTurns(this.#clock, steps) : finish(steps);
     all.set(kind, made);
@@ -129,12 +131,12 @@ function entryKind(type: number): EntryKind {
   }
 }
 
-function* makeEntries(instances: readonly CheckedInstance[], kind: EntryKind, type: number, view: View): Steps<Entries> {
+export function* makeEntries(instances: readonly CheckedInstance[], type: number, view: View): Steps<Entries> {
   const list: Entry[] = [];
   for (const [at, instance] of instances.entries()) {
     if (at % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
     const make = (one: CheckedInstance): Entry | undefined =>
-      kind === "srv" ? srvEntry(one, view) : addressEntry(one, type, view);
+      type === recordTypes.SRV ? srvEntry(one, view) : addressEntry(one, type, view);
     const entry = make(instance);
     const ofNode = entry === undefined || entry.host === "" ? undefined : make(byNode(instance));
     if (entry !== undefined) list.push(ofNode === undefined || ofNode.host !== "" ? entry : { ...entry, ofNode });

@@ -7,6 +7,8 @@
  */
 import type { NodeRecord } from "../../core/catalog/records.ts";
 import type { Clock, Random } from "../../core/ports/mod.ts";
+import { inTurns } from "../../core/time/turns.ts";
+import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, unreachable } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";
 import { CatalogReads, type CatalogParts, isOwn } from "./catalog-reads.ts";
@@ -26,6 +28,7 @@ import {
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { nameFits } from "./message.ts";
 import { insideZones, type ServiceTarget, splitName, type Target, targetOf } from "./names.ts";
+import { preparedEntries, sourceIpOf } from "./prepared.ts";
 import { addressRecord, type DnsRecord, type Owner, rcodes, recordType, recordTypes, wantsAddress } from "./records.ts";
 import type { Settings } from "./settings.ts";
 import type { Share } from "./shared-view.ts";
@@ -40,6 +43,9 @@ export interface Question {
   /** The client never gets more answers than this, so looking for more is useless. */
   readonly answersMax: number;
   readonly edns: boolean;
+  /** The address of the sender, and its client-subnet option. */
+  readonly host: string;
+  readonly subnet: Bytes | undefined;
   /** How many more host names inside our own zones may be followed. */
   readonly depth: number;
 }
@@ -133,6 +139,8 @@ export class Lookup {
     switch (target.kind) {
       case "service":
         return then(this.#catalog.serviceView(target, settings), (view) => this.#service(view, target, question, settings));
+      case "query":
+        return this.#prepared(target, question, settings);
       case "node":
         return this.#node(target.node, target.datacenter, question, settings);
       case "address":
@@ -154,10 +162,22 @@ export class Lookup {
     return then(made, (all) => this.#instances(withoutLoops(all, question.labels), view.share, question, settings));
   }
 
+  async #prepared(
+    { idOrName, datacenter }: Extract<Target, { kind: "query" }>,
+    question: Question,
+    settings: Settings,
+  ): Promise<Outcome> {
+    const execution = { idOrName, sourceIp: sourceIpOf(question.host, question.subnet) };
+    const answer = await this.#catalog.execute(execution, datacenter, settings);
+    if (answer === undefined || answer.instances.length === 0) return this.missing(settings);
+    const entries = await inTurns(this.#parts.clock, preparedEntries(answer, question.type, settings));
+    return this.#instances(withoutLoops(entries, question.labels), undefined, question, settings);
+  }
+
   #instances(entries: Entries, share: Share | undefined, question: Question, settings: Settings): Eventually<Outcome> {
     const from = entries.hosts.size > 0 ? undefined : share;
     if (question.type === recordTypes.SRV) {
-      const drawn = this.#draw(entries.all, question.answersMax);
+      const drawn = this.#draw(entries.all, question.answersMax, entries.keepsOrder);
       return then(this.#srvAdditionals(drawn.entries, question, settings), (additionals) =>
         this.#withSoaWhenEmpty(
           { ...nothing, answers: drawn.entries.map((entry) => entry.answer), additionals, more: drawn.more, anyFew: true, from },
@@ -171,14 +191,14 @@ export class Lookup {
   }
 
   #addresses(entries: Entries, question: Question, settings: Settings): Eventually<Outcome> {
-    const { all, addresses } = entries;
+    const { all, addresses, keepsOrder } = entries;
     if (addresses.list.length === 0) {
-      const host = all.list[this.draws.below(all.list.length)];
+      const host = all.list[keepsOrder ? 0 : this.draws.below(all.list.length)];
       return host === undefined ? nothing : this.#alias(host, question, settings);
     }
     const limit = settings.config.dns.aRecordLimit;
     const limited = limit > 0 && limit <= question.answersMax;
-    const drawn = this.#draw(addresses, limited ? limit : question.answersMax);
+    const drawn = this.#draw(addresses, limited ? limit : question.answersMax, keepsOrder);
     return {
       ...nothing,
       answers: drawn.entries.map((entry) => owned(entry.answer, question.owner)),
@@ -216,7 +236,11 @@ export class Lookup {
    * Picks `count` entries in random order. Of entries with equal keys it picks only one. The cost
    * depends on the number of entries that are picked, not on how many there are.
    */
-  #draw({ list, distinct }: Pool, count: number): { readonly entries: readonly Entry[]; readonly more: boolean } {
+  #draw(
+    { list, distinct }: Pool,
+    count: number,
+    keepsOrder = false,
+  ): { readonly entries: readonly Entry[]; readonly more: boolean } {
     const wanted = Math.min(count, distinct);
     const drawn: Entry[] = [];
     const seen = distinct < list.length ? new Set<string>() : undefined;
@@ -224,7 +248,7 @@ export class Lookup {
     // copying the list, it remembers the entries that changed their places.
     const moved = new Map<number, Entry>();
     for (let at = 0; drawn.length < wanted; at++) {
-      const other = at + this.draws.below(list.length - at);
+      const other = keepsOrder ? at : at + this.draws.below(list.length - at);
       const entry = moved.get(other) ?? (list[other] as Entry);
       moved.set(other, moved.get(at) ?? (list[at] as Entry));
       if (seen?.has(entry.key) === true) continue;
@@ -376,7 +400,7 @@ function withoutLoops(entries: Entries, asked: readonly string[]): Entries {
   const name = asked.join(".");
   if (!entries.hosts.has(name)) return entries;
   const list = entries.all.list.map((entry) => (entry.host.toLowerCase() === name ? (entry.ofNode ?? entry) : entry));
-  return finish(entriesOf(list));
+  return { ...entries, ...finish(entriesOf(list)) };
 }
 
 function owned(record: DnsRecord, owner: Owner): DnsRecord {

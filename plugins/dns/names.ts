@@ -15,6 +15,7 @@ import { recordTypes } from "./records.ts";
 
 export type Target =
   | ServiceTarget
+  | { readonly kind: "query"; readonly idOrName: string; readonly datacenter: string }
   | { readonly kind: "node"; readonly node: string; readonly datacenter: string }
   /**
    * The name itself contains the address. `owner` is the name in lower case, in the primary domain.
@@ -124,10 +125,12 @@ function keywordTarget(labels: readonly string[], end: number, after: number, ab
       const port = named ? (labels[end - 3] as string) : "";
       return { kind: "service", service: last, tag, port, through: undefined, datacenter };
     }
-    default:
-      // "query" asks for a prepared query. Proconsul does not store any, so the name does not
-      // exist.
-      return missing;
+    default: {
+      // As in later versions of Consul, the protocol in "_name._tcp.query" is ignored.
+      const name = labels.slice(0, end - 1).join(".");
+      const hasProtocol = name.length > 1 && name.startsWith("_") && last.startsWith("_");
+      return { kind: "query", idOrName: hasProtocol ? name.slice(1) : labels.slice(0, end).join("."), datacenter };
+    }
   }
 }
 

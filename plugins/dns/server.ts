@@ -9,6 +9,7 @@ import { type Eventually, then } from "./eventually.ts";
 import { depthMax, type Lookup, type Outcome, rcodeOf } from "./lookup.ts";
 import { decodeQuery, type DnsQuery, questionText, replyFlags, retain } from "./message.ts";
 import { targetOf } from "./names.ts";
+import { scopedToSubnet } from "./prepared.ts";
 import { rcodes } from "./records.ts";
 import type { Recursors } from "./recursors.ts";
 import { Replies, repeat } from "./replies.ts";
@@ -115,15 +116,22 @@ export class DnsServer {
       owner: undefined,
       answersMax: answersMax(query, transport, settings.sizes),
       edns: query.edns !== undefined,
+      host: client.host,
+      subnet: query.edns?.subnet,
       depth: depthMax,
     };
     const outcome = this.#parts.lookup.find(target, question, settings);
     const kept = outcome instanceof Promise ? this.#wait(query, client) : query;
-    if (kept === undefined) return undefined;
+    if (kept === undefined) {
+      // Nobody waits for the outcome of a dropped question, so its failure must not go unhandled.
+      Promise.resolve(outcome).catch(() => {});
+      return undefined;
+    }
     return then(outcome, (found) => {
       (target.kind === "reverse" ? this.#ptrQuery : this.#domainQuery).observe(this.#parts.clock.monotonic() - began);
       if (found === undefined) return this.#recurse(kept, client, settings);
-      const reply = this.#write(kept, flagAuthoritative, found, transport, settings);
+      const echoed = target.kind === "query" && found.rcode === rcodes.success ? scopedToSubnet(kept) : kept;
+      const reply = this.#write(echoed, flagAuthoritative, found, transport, settings);
       if (found.from !== undefined && !(outcome instanceof Promise)) {
         const { order, orders } = this.#parts.lookup.draws;
         this.#replies.keep(query.packet, transport, found.from, order, orders, reply);

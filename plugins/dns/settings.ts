@@ -74,6 +74,6 @@ function serviceTtls(ttls: Readonly<Record<string, Millis>>): (service: string) 
  * Rounds down to whole seconds and limits the result to 31 bits, as RFC 2181 section 8 requires of
  * a TTL.
  */
-function seconds(duration: Millis): number {
+export function seconds(duration: Millis): number {
   return Math.min(Math.max(Math.floor(duration / 1000), 0), 0x7fffffff);
 }

@@ -23,7 +23,7 @@ import { acceptsGzip, gzip, gzipRendered } from "./gzip.ts";
 import { logError, logFinished, redact } from "./log.ts";
 import { RouteMetrics } from "./request-metrics.ts";
 import { parseQueryString, type QueryValues } from "./query-string.ts";
-import { blockedReply, emptyReply, errorReply, textReply, type SharedReply } from "./reply.ts";
+import { blockedReply, emptyReply, errorReply, otherMethodReply, textReply, type SharedReply } from "./reply.ts";
 import { escapePath, parseTarget } from "./target.ts";
 
 interface Bindings {
@@ -160,11 +160,8 @@ export class HttpApp {
     if (route.kind === "page") return this.#handle(route, incoming, incoming.withQuery(query ?? noQuery));
     if (query === undefined) return emptyReply(500);
     if (isBlocked(config, path)) return blockedReply;
-    if (route.methods.length > 0) {
-      const allow = ["Allow", `OPTIONS,${route.methods.join(",")}`];
-      if (method === "OPTIONS") return emptyReply(200, allow);
-      if (!(route.methods as readonly string[]).includes(method)) return textReply(405, `method ${method} not allowed`, allow);
-    }
+    const refusal = route.methods.length > 0 ? otherMethodReply(method, route.methods) : undefined;
+    if (refusal !== undefined) return refusal;
     if (!mayWrite(config, method, incoming.from.host)) return textReply(403, "Access is restricted");
     return this.#handle(route, incoming, incoming.withQuery(query));
   }

@@ -202,6 +202,39 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
     }
   });
 
+  it("fail over to each other, and execute each other's prepared queries", needsDig, async () => {
+    for (const [{ agent, name }, to] of directions()) {
+      const Service = `only-${to.name}`;
+      for (const ID of ["a", "b"]) {
+        const instance = { Node: "far", Address: "192.0.2.9", Service: { ID, Service, Port: 9 } };
+        await to.agent.request("PUT", "/v1/catalog/register", JSON.stringify(instance));
+      }
+      // Only our agent knows Targets. It stores them at a real server, too.
+      const failovers = {
+        nearest: { NearestN: 1 },
+        listed: { Datacenters: ["dc9", to.name] },
+        targets: { Targets: [{ Datacenter: to.name }] },
+      };
+      for (const [Name, Failover] of Object.entries(failovers)) {
+        await ours.agent.request("POST", `/v1/query?dc=${name}`, JSON.stringify({ Name, Service: { Service, Failover } }));
+        for (const asked of [agent, to.agent]) {
+          const { Nodes, Datacenter, Failovers } = JSON.parse(
+            await body(asked.request("GET", `/v1/query/${Name}/execute?limit=1&dc=${name}`)),
+          );
+          assert.deepEqual([Nodes.length, Datacenter, Failovers], [1, to.name, 1]);
+        }
+      }
+      assert.equal(await agent.dig("nearest.query.consul", "SRV", "+short"), `1 1 9 far.node.${to.name}.consul.\n`);
+      const missing = await agent.request("GET", `/v1/query/none/execute?dc=${to.name}`);
+      assert.deepEqual([missing.status, missing.body], [404, "rpc error making call: Query not found"]);
+      await to.agent.request("PUT", "/v1/catalog/deregister", '{"Node":"far"}');
+      assert.match(
+        await body(agent.request("GET", "/v1/query/listed/execute")),
+        new RegExp(`"Nodes":\\[\\].*"${to.name}","Failovers":1`),
+      );
+    }
+  });
+
   it("register nodes in each other's catalog", async () => {
     for (const [{ agent }, to] of directions()) {
       const node = JSON.stringify({ Datacenter: to.name, Node: "outside", Address: "192.0.2.9" });

@@ -1,10 +1,10 @@
 /** Commands that store prepared queries, config entries and intentions. */
+import { queryFrom } from "../../core/catalog/prepared-query-fields.ts";
 import type { PreparedQuery, RoutingCommandOf } from "../../core/catalog/routing-records.ts";
 
 /** The ID is the name, too. */
 export function putQuery(id: string, more: Partial<PreparedQuery> = {}): RoutingCommandOf<"preparedQueryPut"> {
-  const template = { type: "", regexp: "", removesEmptyTags: false };
-  const query = { id, name: id, session: "", token: "", template, service: { Service: "web" }, dnsTtl: "", ...more };
+  const query = { ...queryFrom({ ID: id, Name: id, Service: { Service: "web" } }), ...more };
   return { kind: "preparedQueryPut", mode: "create", query };
 }
 

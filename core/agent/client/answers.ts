@@ -13,6 +13,7 @@ import { Fields, textOf } from "../../codec/fields.ts";
 import { encode, type Value } from "../../codec/msgpack.ts";
 import { sourceOf, ValueReader } from "../../codec/value-stream.ts";
 import type { ReadMeta, Shared, SharedRead } from "../../api/store.ts";
+import type { ListCall } from "../../endpoints/method.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { bodyBytesMax, type ReadBody, readWhole } from "../../rpc/codec.ts";
 import { Unpacker } from "../../rpc/packed.ts";
@@ -42,6 +43,7 @@ export interface Answer {
 
 type RenderItems = (items: Iterable<unknown>, meta: () => ReadMeta) => Generator<undefined, object, undefined>;
 type List = ListField<QueryKind>;
+type Items<Item> = Pick<ListCall<Item, unknown>, "field" | "decodeItem"> & Pick<List, "refuse">;
 
 export class ServerAnswers {
   readonly #clock: Clock;
@@ -77,6 +79,11 @@ export class ServerAnswers {
     });
   }
 
+  /** Reads the reply to a call that is no query of the store. Rejects like {@link whole}. */
+  listed<Item, Reply>(call: ListCall<Item, Reply>): ReadBody<Reply> {
+    return (reader) => this.#metered(async (charge) => call.result(...(await this.#collected(reader, call, charge))));
+  }
+
   /** Lets `read` see a packed reply as a plain struct. */
   #unpacking<Body>({ unpack }: ReadMethod, query: Query, read: ReadBody<Body>): ReadBody<Body> {
     if (unpack === undefined) return read;
@@ -103,11 +110,16 @@ export class ServerAnswers {
   }
 
   async #kept(reader: ValueReader, list: List, query: Query, charge: Charge): Promise<Answer> {
-    const items: unknown[] = [];
-    const keep = (item: unknown): void => void items.push(item);
-    const meta = await this.#items(reader, list, keep, (length) => charge(keptWeight * length));
+    const [items, others] = await this.#collected(reader, list, charge);
+    const meta = decodeQueryMeta(others);
     const arrange = list.arrange?.(query) as ((items: readonly unknown[]) => readonly unknown[]) | undefined;
     return { meta, answer: (arrange === undefined ? items : arrange(items)) as unknown as Answers[QueryKind] };
+  }
+
+  async #collected<Item>(reader: ValueReader, list: Items<Item>, charge: Charge): Promise<[items: Item[], others: Fields]> {
+    const items: Item[] = [];
+    const keep = (item: Item): void => void items.push(item);
+    return [items, await this.#items(reader, list, keep, (length) => charge(keptWeight * length))];
   }
 
   async #asItComes(reader: ValueReader, list: List, renderLong: RenderItems, charge: Charge): Promise<Shared<object>> {
@@ -127,13 +139,13 @@ export class ServerAnswers {
       arrived = item;
       while (arrived !== undefined) assert(steps.next().done !== true, "a rendering takes all items");
     };
-    meta = await this.#items(reader, list, render, charge);
+    meta = decodeQueryMeta(await this.#items(reader, list, render, charge));
     ended = true;
     return { meta, rendered: await inTurns(this.#clock, steps) };
   }
 
-  /** Reads a reply to its end, and hands over each item of its list. */
-  async #items(reader: ValueReader, list: List, take: (item: unknown) => void, charge: Charge): Promise<ReadMeta> {
+  /** Reads a reply to its end, and hands over each item of its list. Returns the other fields. */
+  async #items<Item>(reader: ValueReader, list: Items<Item>, take: (item: Item) => void, charge: Charge): Promise<Fields> {
     const others = new Map<string, Value>();
     const turns = new Turns(this.#clock);
     for (let { length } = await reader.head(); length > 0; length--) {
@@ -154,7 +166,7 @@ export class ServerAnswers {
     }
     const fields = new Fields(others);
     list.refuse?.(fields);
-    return decodeQueryMeta(fields);
+    return fields;
   }
 
   /** Runs `act`. Everything that it charges counts until it has ended. */

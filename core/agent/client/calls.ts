@@ -160,6 +160,7 @@ function explain(thrown: unknown): Failure {
       return { kind: "undone", error: prefixed(thrown) };
     case "rejected":
     case "no-datacenter":
+    case "not-found":
     case "permission-denied":
     case "rate-limited":
     case "not-supported":

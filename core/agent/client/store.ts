@@ -21,7 +21,7 @@ import { datacentersCall, instancesByAddress } from "../../endpoints/catalog.ts"
 import { datacenterMapsCall } from "../../endpoints/coordinate.ts";
 import { fireEventCall } from "../../endpoints/internal.ts";
 import { remoteInvites } from "../../endpoints/invites.ts";
-import { argsOf, type Call } from "../../endpoints/method.ts";
+import { argsOf, type Call, type ListCall } from "../../endpoints/method.ts";
 import { callsFor, readMethodOf } from "../../endpoints/methods.ts";
 import { raftServersCall, removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";
 import { encodeQueryOptions } from "../../endpoints/query-options.ts";
@@ -260,6 +260,13 @@ export class ClientStore implements StoreApi {
       { method, args, isRead, timeout: timeoutAfter(call.blocking?.wait ?? 0), cancel: late(clock, options.cancel) },
       result,
     );
+  }
+
+  callForList<Item, Reply>(call: ListCall<Item, Reply>, options: ReadOptions): Promise<Reply> {
+    const { calls, clock } = this.#options;
+    const args = argsOf({ ...call, carries: "options" }, { ...options, ...this.#target(options) });
+    const cancel = late(clock, options.cancel);
+    return calls.receive({ method: call.method, args, isRead: true, timeout: callTimeout, cancel }, this.#answers.listed(call));
   }
 
   #target({ datacenter, token }: { readonly datacenter?: string; readonly token?: string }): {

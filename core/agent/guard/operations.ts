@@ -3,9 +3,12 @@ import { permissionsTo } from "../../acl/operations.ts";
 import { type Admitter, admit } from "../../api/admit.ts";
 import type { Role } from "../../api/role.ts";
 
-type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring" | "invites" | "ca">;
+type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring" | "invites" | "ca" | "queries">;
 
-export function guardedOperations(agent: Admitter, { autopilot, snapshots, keyring, invites, ca }: Operations): Operations {
+export function guardedOperations(
+  agent: Admitter,
+  { autopilot, snapshots, keyring, invites, ca, queries }: Operations,
+): Operations {
   const { inspect, operate, invite, archive, useKeyring } = permissionsTo;
   return {
     autopilot: {
@@ -19,6 +22,7 @@ export function guardedOperations(agent: Admitter, { autopilot, snapshots, keyri
       configuration: async (where) => ca.configuration(await admit(agent, where, operate)),
       configure: async (configuration, where = {}) => ca.configure(configuration, await admit(agent, where, operate)),
     },
+    queries: { execute: async (execution, where) => queries.execute(execution, await admit(agent, where, [])) },
     snapshots: snapshots && {
       save: async (where) => snapshots.save(await admit(agent, where, archive)),
       restore: async (file, where = {}) => snapshots.restore(file, await admit(agent, where, archive)),

@@ -102,7 +102,10 @@ function termsOfRouting(query: RoutingQuery): Terms {
   switch (query.kind) {
     case "preparedQuery":
     case "preparedQueries":
+    case "preparedLookup":
       return { rows: ["query"] };
+    case "preparedInstances":
+      return { rows: ofCatalog, about: ["service", query.service] };
     case "serviceConfig":
     case "configEntry":
       if (query.kind === "configEntry" && query.entryKind === "proxy-defaults") return { rows: none };

@@ -60,6 +60,7 @@ import { leaveFault } from "./leave.ts";
 import { createListener } from "./listener.ts";
 import { answerPeer } from "./peer-answers.ts";
 import { PeerRequests } from "./peer-requests.ts";
+import { PreparedQueries } from "./prepared-queries.ts";
 import { SharedReads } from "./shared-reads.ts";
 import { StateMachine } from "./state-machine.ts";
 import { serverStats } from "./stats.ts";
@@ -75,6 +76,7 @@ export class Server implements Role {
   readonly keyring: KeyringOperations;
   readonly invites: Invites;
   readonly ca: Ca;
+  readonly queries: PreparedQueries;
   readonly snapshots: SnapshotApi | undefined;
 
   readonly #options: RoleOptions;
@@ -101,6 +103,7 @@ export class Server implements Role {
     this.keyring = parts.keyring;
     this.invites = parts.invites;
     this.ca = parts.ca;
+    this.queries = parts.queries;
     this.snapshots = parts.snapshots;
   }
 
@@ -358,6 +361,7 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
   const invites = new Invites({ ...given, ...parts });
   const aclAdmin = new AclAdmin({ ...given, ...parts });
   const ca = new Ca({ ...given, ...parts });
+  const queries = new PreparedQueries({ ...given, ...parts, random: runtime.random.fork("prepared-queries") });
   const archives = new Archives({ ...given, ...parts, raft: group, onRestored: onCatalogDoubtful });
   const { compression } = runtime;
   const snapshots = compression && new RoutedArchives({ config, here: new ArchiveFiles(archives, compression), datacenters });
@@ -373,11 +377,12 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
     invites,
     aclAdmin,
     ca,
+    queries,
     raftStats: () => raftStatsOf(group),
     fireEvent: (name, payload) => members.fireEvent(name, payloadNamed(name, payload)),
   });
   const listener = sockets ? createListener({ ...given, ...parts, endpoints, snapshots }) : undefined;
-  return { cluster, autopilotOperations, keyring, invites, ca, archives, snapshots, endpoints, listener, aclAdmin };
+  return { cluster, autopilotOperations, keyring, invites, ca, queries, archives, snapshots, endpoints, listener, aclAdmin };
 }
 
 /** Reads "ip:port", as {@link formatAddress} writes it. */

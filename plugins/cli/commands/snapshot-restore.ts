@@ -10,7 +10,7 @@ const flags = {
   partial: {
     kind: "bool",
     initial: false,
-    help: "Of a snapshot of the original Consul, restore what is kept here and leave the rest behind: ACLs, intentions, prepared queries, config entries. Without it such a snapshot is refused. For a server of the datacenter itself.",
+    help: "Of a snapshot of the original Consul, restore what is kept here and leave the rest behind: tokens without an accessor, network areas, a CA in Vault or AWS. Without it such a snapshot is refused. For a server of the datacenter itself.",
   },
   ...clientAndServerFlags,
 } as const;

@@ -27,6 +27,7 @@ import { inviteRoutes } from "./invites.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
 import { operatorRoutes } from "./operator.ts";
+import { queryRoutes } from "./query.ts";
 import { repairRoutes } from "./repair.ts";
 import { serviceIntentionsView } from "./service-intentions.ts";
 import { sessionRoutes } from "./session.ts";
@@ -64,6 +65,7 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...needing("inside", keyringRoutes(context)),
     ...needing("store", kvRoutes(context)),
     ...needing("inside", operatorRoutes(context)),
+    ...needing("store", queryRoutes(context)),
     ...needing("inside", repairRoutes(context)),
     ...needing("store", sessionRoutes(context)),
     ...needing("inside", sinceRoutes(context)),

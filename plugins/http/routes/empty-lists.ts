@@ -1,6 +1,6 @@
 /**
  * Lists of things that cannot exist here, because their features are not built:
- * peerings, prepared queries. Clients of today read them without being asked. An empty list is the
+ * peerings. Clients of today read them without being asked. An empty list is the
  * truth, and Consul answers with it, too.
  *
  * Programs such as consul-template follow these lists with `index` and `wait`, so the reads wait
@@ -12,21 +12,12 @@ import { readParameters, refuseNamespace } from "../query.ts";
 import { jsonBody } from "../reply.ts";
 import { rendered } from "../shared.ts";
 
-const emptyLists = ["/v1/exported-services", "/v1/imported-services", "/v1/peerings", "/v1/query"] as const;
+const emptyLists = ["/v1/exported-services", "/v1/imported-services", "/v1/peerings"] as const;
 
-/** `elsewhere` answers the other methods of the same paths. */
-export function emptyListRoutes(context: ApiContext, elsewhere: (request: HttpRequest) => HttpReply): readonly Route[] {
-  const writable: ReadonlySet<string> = new Set(["/v1/query"]);
-  return [
-    ...emptyLists.map(
-      (path): Route => ({
-        path,
-        needs: "store",
-        methods: writable.has(path) ? ["GET", "POST"] : ["GET"],
-        handle: (request) => (request.method === "GET" ? emptyList(context, request) : elsewhere(request)),
-      }),
-    ),
-  ];
+export function emptyListRoutes(context: ApiContext): readonly Route[] {
+  return emptyLists.map(
+    (path): Route => ({ path, needs: "store", methods: ["GET"], handle: (request) => emptyList(context, request) }),
+  );
 }
 
 export function emptyList(context: ApiContext, request: HttpRequest): Promise<HttpReply> {

@@ -5,7 +5,6 @@
  */
 import type { NodeRecord, ServiceInstance, ServiceRecord } from "../../../core/catalog/records.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
-import type { ReadParameters } from "../query.ts";
 
 export interface Translation {
   node(record: NodeRecord): NodeRecord;
@@ -33,8 +32,11 @@ const asReached: Translation = {
 };
 
 /** Returns the translation for the results of a request with these parameters. */
-export function translation(agent: AgentApi, { options }: ReadParameters): Translation {
-  return agent.config.translateWanAddrs && options.datacenter !== undefined ? asReached : asTheyAre;
+export function translation(
+  { config }: AgentApi,
+  { options }: { readonly options: { readonly datacenter?: string } },
+): Translation {
+  return config.translateWanAddrs && (options.datacenter ?? config.datacenter) !== config.datacenter ? asReached : asTheyAre;
 }
 
 function best(plain: string, tagged: (tag: string) => string | undefined): string {

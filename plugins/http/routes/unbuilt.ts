@@ -19,12 +19,11 @@ const refusedRoutes: readonly (readonly [string, ...Method[]])[] = [
   ["/v1/internal/federation-states", "GET"],
   ["/v1/internal/federation-states/mesh-gateways", "GET"],
   ["/v1/internal/federation-state/", "GET"],
-  ["/v1/query/", "GET", "PUT", "DELETE"],
 ];
 
 export function unbuiltRoutes(context: ApiContext): readonly Route[] {
   return [
-    ...emptyListRoutes(context, refuse),
+    ...emptyListRoutes(context),
     ...switchedOff(connectRoutes, 500, "Connect must be enabled in order to use this endpoint"),
     ...refusedRoutes.map(([path, ...methods]): Route => ({ path, methods, handle: refuse })),
   ];

@@ -42,11 +42,12 @@ describe("a state of the original Consul", () => {
   it("is surveyed: its indexes, and what is not kept here", async () => {
     const survey = await surveyConsulState(sourceOf(await captured()));
     assert.deepEqual([survey.lastIndex, survey.kvIndex], [19, 16]);
-    assert.deepEqual(Object.fromEntries(survey.leftBehind), { "prepared queries": 1 });
+    assert.deepEqual(Object.fromEntries(survey.leftBehind), {});
     assert.deepEqual(Object.fromEntries(survey.indexes), {
       checks: 14,
       coordinates: 19,
       nodes: 14,
+      "prepared-queries": 17,
       "service:consul": 8,
       "service:db": 14,
       "service:web": 12,

@@ -105,7 +105,7 @@ const refusals: readonly (readonly [method: string, args: Encodable, text: strin
   ["Coordinate.Update", { ...dc, Node: "n", Coord: { ...coord, Error: Number.NaN } }, "invalid coordinate"],
   ["ACL.TokenRead", dc, "ACL support disabled"],
   ["ACL.PolicyResolve", dc, "ACL support disabled"],
-  ["PreparedQuery.Execute", { ...dc, QueryIDOrName: "q" }, "Query not found"],
+  ["PreparedQuery.Explain", { ...dc, QueryIDOrName: "q" }, "Query not found"],
 ];
 
 describe("what a server refuses, in Consul's words", () => {
@@ -117,7 +117,7 @@ describe("what a server refuses, in Consul's words", () => {
 
   it("what is not built is refused by name", async () => {
     const served = await servedCatalog();
-    for (const method of ["PreparedQuery.Apply", "Internal.EventFire"])
+    for (const method of ["Internal.EventFire"])
       await assert.rejects(ask(served, method, dc), { message: `${method} is not supported by this server` });
   });
 });

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fc } from "../../support/property.ts";
-import { compileRegex } from "../../../core/go/regexp.ts";
+import { compileGroups, compileRegex } from "../../../core/go/regexp.ts";
 import { filterBudget } from "../../../core/types/budget.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -134,6 +134,28 @@ describe("linear regular expressions", () => {
         if ("regex" in result) result.regex.test("aPx1");
       }),
       { numRuns: 2000 },
+    );
+  });
+});
+
+describe("the groups of a regular expression", () => {
+  it("hold what JavaScript's groups hold, greedy or lazy", () => {
+    const repeated = fc.tuple(
+      fc.constantFrom("a", "[ab]", ".", "(a|ab)", "(b)", "(?:ab)"),
+      fc.constantFrom("", "*", "+?", "??", "*?", "{1,2}"),
+    );
+    const group = fc.oneof(
+      repeated.map((parts) => `(${parts.join("")})`),
+      fc.constantFrom("^", "$", "|", "\\b"),
+    );
+    const texts = fc.array(fc.constantFrom("a", "b", "-", "😀")).map((letters) => letters.join(""));
+    fc.assert(
+      fc.property(fc.array(group, { maxLength: 5 }), texts, (groups, text) => {
+        const find = compileGroups(groups.join(""));
+        assert.ok(typeof find === "function");
+        const expected = [...(new RegExp(groups.join(""), "u").exec(text) ?? []).entries()];
+        assert.deepEqual(find(text), new Map(expected.filter(([, found]) => found !== undefined)));
+      }),
     );
   });
 });

@@ -2,6 +2,7 @@
  * An agent whose catalog consists of three lists. It implements as much of the store's interface as
  * DNS needs, in the simplest way.
  */
+import { foundQuery } from "../../../core/api/prepared-queries.ts";
 import type { Answers, QueryKind, QueryOf } from "../../../core/catalog/queries.ts";
 import type { CheckedInstance, CheckRecord, NodeRecord, ServiceRecord } from "../../../core/catalog/records.ts";
 import type { AgentConfig, DnsConfig } from "../../../core/config/config.ts";
@@ -156,7 +157,12 @@ export interface FakeAgent {
 
 export function fakeAgent(): FakeAgent {
   const store = new FakeStore();
-  const held = { config: baseConfig as unknown as AgentConfig, store: store as unknown as StoreApi, tokens: { get: () => "" } };
+  const held = {
+    config: baseConfig as unknown as AgentConfig,
+    store: store as unknown as StoreApi,
+    tokens: { get: () => "" },
+    queries: { execute: async () => foundQuery(undefined) },
+  };
   return {
     agent: held as unknown as AgentApi,
     store,

@@ -135,6 +135,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
       },
     }),
     changes: (options = {}) => iterateChanges(store, clock, options),
+    queries: { execute: () => Promise.reject(new Error("Only whole agents execute prepared queries")) },
     discovered: () => [],
     reload: async () => {},
     leave: async () => {},

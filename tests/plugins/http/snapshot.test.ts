@@ -6,8 +6,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import { readArchive } from "../../../core/archive/format.ts";
-import { type Bytes, text, utf8 } from "../../../core/types/bytes.ts";
+import { readArchive, writeArchive } from "../../../core/archive/format.ts";
+import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { type AgentUnderTest, createAgentUnderTest, settle } from "./agent-under-test.ts";
 import { ask, askDirectly, headerOf } from "./support.ts";
@@ -25,6 +25,30 @@ const consuls = (): Bytes =>
  */
 const consulsWithQuery = (): Bytes =>
   new Uint8Array(readFileSync(join(process.env["TEST_ROOT"] as string, "tests/vectors/consul-snapshot-full.snap")));
+
+/** The same with a record of Consul Enterprise at its end: the type 10, and an empty map. */
+async function withNetworkArea(archive: Bytes): Promise<Bytes> {
+  async function* once(bytes: Bytes) {
+    yield bytes;
+  }
+  const crypto = createCrypto();
+  const pieces: Bytes[] = [];
+  const meta = await readArchive(crypto, once(new Uint8Array(gunzipSync(archive))), {
+    onState: (piece) => void pieces.push(piece),
+  });
+  const state = concat([...pieces, Uint8Array.of(10, 0x80)]);
+  const written: Bytes[] = [];
+  for await (const piece of writeArchive(
+    crypto,
+    { ...meta, size: state.length },
+    crypto.sha256().update(state).digest(),
+    0,
+    once(state),
+  ))
+    written.push(piece);
+  return new Uint8Array(gzipSync(concat(written)));
+}
+const consulsWithArea = await withNetworkArea(consulsWithQuery());
 
 async function putKey(agent: AgentUnderTest, key: string, value: string): Promise<void> {
   assert.equal((await ask(agent, { method: "PUT", target: `/v1/kv/${key}`, body: value })).status, 200);
@@ -148,8 +172,8 @@ describe("PUT /v1/snapshot", () => {
     ],
     [
       "an archive of the original Consul with something that is not kept here",
-      consulsWithQuery,
-      /^Cannot restore the snapshot: it holds what Proconsul does not keep: prepared queries \(1\)\. Remove them .* -partial/,
+      () => consulsWithArea,
+      /^Cannot restore the snapshot: it holds what Proconsul does not keep: network areas \(1\)\. Remove them .* -partial/,
     ],
   ];
   for (const [what, make, message] of broken) {
@@ -178,7 +202,8 @@ describe("PUT /v1/snapshot", () => {
 
   it("in part, an archive of the original Consul brings nodes, services, checks, sessions, locks, keys and their indexes", async () => {
     const agent = await createAgentUnderTest();
-    assert.equal((await ask(agent, { method: "PUT", target: `${target}?partial`, body: consulsWithQuery() })).status, 200);
+    assert.equal((await ask(agent, { method: "PUT", target: `${target}?partial`, body: consulsWithArea })).status, 200);
+    assert.match(await (await ask(agent, { target: "/v1/query" })).text(), /"Service": ?"web"/);
     const json = async (path: string): Promise<unknown> => JSON.parse(await (await ask(agent, { target: path })).text());
     assert.deepEqual(await json("/v1/kv/?keys"), ["a/b", "empty", "lock"]);
     assert.equal(await storedValue(agent, "a/b"), "hello");

@@ -307,10 +307,11 @@ describe("failures", () => {
 
   it("what is not built is refused by name, with Consul's methods", async () => {
     const agent = await createAgentUnderTest();
-    const refused = await ask(agent, { method: "POST", target: "/v1/query", body: "{}" });
+    const target = "/v1/internal/federation-states";
+    const refused = await ask(agent, { target });
     assert.equal(refused.status, 501);
-    assert.equal(await refused.text(), "/v1/query is not supported yet by this agent");
-    assert.equal((await ask(agent, { method: "DELETE", target: "/v1/query" })).status, 405);
+    assert.match(await refused.text(), /federation.states/i);
+    assert.equal((await ask(agent, { method: "DELETE", target })).status, 405);
   });
 
   it("a key that is not UTF-8 is refused instead of becoming another key", async () => {

@@ -27,7 +27,7 @@ const further = [
 ];
 
 async function builtMethods(): Promise<readonly string[]> {
-  const unbuilt = new Map(unbuiltHandlers({} as never));
+  const unbuilt = new Map(unbuiltHandlers);
   return [...[...(await servedCatalog()).handlers.keys()].filter((method) => !unbuilt.has(method)), ...further];
 }
 

@@ -1,0 +1,131 @@
+/**
+ * Prepared queries. The store keeps and explains them. Executing one is more than a read of the
+ * store, because it takes chance and other datacenters.
+ */
+import { filledIn } from "../catalog/prepared-query-template.ts";
+import type { Answers, QueryOf } from "../catalog/queries.ts";
+import type { CheckedInstance } from "../catalog/records.ts";
+import { nonExistent } from "../catalog/refusal.ts";
+import {
+  type PreparedQuery,
+  type PreparedQueryRecord,
+  isNamed,
+  type RoutingCommand,
+  unlessHidden,
+} from "../catalog/routing-records.ts";
+import { idLookupFault } from "../catalog/uuid.ts";
+import { metadataProblem } from "../definitions/validate.ts";
+import { parseDuration } from "../go/duration.ts";
+import { type Crypto, uuid } from "../ports/mod.ts";
+import { AgentError } from "../types/errors.ts";
+import { queryCharactersMax, queryNameLengthMax } from "../types/work-limits.ts";
+import type { ReadMeta, ReadOptions, StoreApi, WriteOptions } from "./store.ts";
+
+export interface QueriesApi {
+  /** Never blocks. Rejects with `not-found` for an unknown query, and as `store.read` does. */
+  execute(execution: Execution, options: ReadOptions): Promise<Executed>;
+}
+
+export interface Execution {
+  readonly idOrName: string;
+  /** The most instances to return; 0 or less for all. */
+  readonly limit?: number;
+  /** Asks for proxies and native instances, even if the query does not. */
+  readonly connect?: boolean;
+  /** Replaces the query's `Near`: a node, "_agent", or "_ip" for the node at `sourceIp`. */
+  readonly near?: string;
+  readonly sourceIp?: string;
+}
+
+export interface Executed {
+  /** The index is 0. */
+  readonly meta: ReadMeta;
+  readonly answer: {
+    readonly service: string;
+    readonly instances: readonly CheckedInstance[];
+    /** True if the order is known to be mere chance, so that a cache may draw another one. */
+    readonly isShuffled: boolean;
+    readonly dnsTtl: string;
+    /** The last datacenter that answered. */
+    readonly datacenter: string;
+    /** The number of other datacenters that were asked. */
+    readonly failovers: number;
+  };
+}
+
+/** The key for `cache.fetch`. Unlike Consul's, it has all that the order depends on. */
+export function executionKey(execution: Execution, { datacenter = "" }: ReadOptions): string {
+  return `prepared query ${JSON.stringify([execution, datacenter])}`;
+}
+
+/** Throws `permission-denied`, or `not-found` with the text that other agents look for. */
+export function foundQuery(answer: Answers["preparedQuery"]): PreparedQueryRecord {
+  if (answer === undefined) throw new AgentError("not-found", { message: "Query not found" });
+  return unlessHidden(answer);
+}
+
+/** Throws `rejected` if `id` is no UUID. */
+export function queryById(id: string): QueryOf<"preparedQuery"> {
+  checkId(id, "");
+  return { kind: "preparedQuery", id };
+}
+
+/**
+ * Validates and carries out "create", "update" or "delete". Returns the ID. Rejects with `rejected`
+ * and Consul's text, and as `store.write` does.
+ */
+export async function changeQuery(
+  { store, crypto }: { readonly store: StoreApi; readonly crypto: Crypto },
+  operation: string,
+  query: PreparedQuery,
+  options: WriteOptions,
+): Promise<string> {
+  const result = await store.write(commandFor(operation, query, crypto), options);
+  if (result.kind === "rejected") throw rejected(result.message);
+  if (result.kind === "took" && !result.effect) throw rejected(nonExistent("prepared query", query.id));
+  return result.kind === "stored" ? result.id : query.id;
+}
+
+function commandFor(mode: string, query: PreparedQuery, crypto: Crypto): RoutingCommand {
+  if (mode !== "create") checkId(query.id, "Prepared Query lookup failed: ");
+  else if (query.id !== "") throw rejected("ID must be empty when creating a new prepared query");
+  if (mode === "delete") return { kind: "preparedQueryDelete", id: query.id };
+  if (mode !== "create" && mode !== "update") throw rejected(`Unknown prepared query operation: ${mode}`);
+  const problem = problemOf(query);
+  if (problem !== undefined) throw rejected(`Invalid prepared query: ${problem}`);
+  try {
+    filledIn(query, query.name);
+  } catch (error) {
+    throw error instanceof AgentError ? rejected(`failed compiling template: ${error.message}`) : error;
+  }
+  return { kind: "preparedQueryPut", mode, query: { ...query, id: query.id || uuid(crypto) } };
+}
+
+function problemOf(query: PreparedQuery): string | undefined {
+  const { NearestN, Datacenters, Targets } = query.service.Failover;
+  if (!isNamed(query) && query.session === "") return "Must be bound to a session";
+  if (query.name.length > queryNameLengthMax) return `Name must have at most ${queryNameLengthMax} characters`;
+  if (JSON.stringify(query).length > queryCharactersMax) return `Must have at most ${queryCharactersMax} characters as JSON`;
+  if (query.token === "<hidden>")
+    return "Bad Token '<hidden>', it looks like a query definition with a redacted token was submitted";
+  if (query.service.Service === "") return "Must provide a Service name to query";
+  if (NearestN < 0) return `Bad NearestN '${NearestN}', must be >= 0`;
+  if (Targets !== undefined && (NearestN > 0 || (Datacenters ?? []).length > 0))
+    return "Targets cannot be populated with NearestN or Datacenters";
+  return metadataProblem(query.service.NodeMeta ?? {}, true) ?? ttlProblem(query.dnsTtl);
+}
+
+function ttlProblem(text: string): string | undefined {
+  const ttl = parseDuration(text || "0");
+  if (ttl.kind === "invalid") return `Bad DNS TTL '${text}': ${ttl.problem}`;
+  return ttl.millis < 0 ? `DNS TTL '${Math.round(ttl.millis * 1e6)}', must be >=0` : undefined;
+}
+
+function checkId(id: string, prefix: string): void {
+  const fault = idLookupFault(id);
+  if (fault !== undefined) throw rejected(`${prefix}failed prepared query lookup: index error: ${fault}`);
+}
+
+function rejected(message: string): AgentError {
+  return new AgentError("rejected", { message });
+}

@@ -1,0 +1,80 @@
+/** PreparedQuery.…: keeping and explaining queries. prepared-execution.ts executes them. */
+import { changeQuery, foundQuery, queryById } from "../api/prepared-queries.ts";
+import type { CommandResult } from "../catalog/commands.ts";
+import { listedDatacenters, queryFields, queryFrom } from "../catalog/prepared-query-fields.ts";
+import type { PreparedQuery, PreparedQueryRecord, RoutingCommandOf } from "../catalog/routing-records.ts";
+import { type Fields, textOf } from "../codec/fields.ts";
+import type { Crypto } from "../ports/mod.ts";
+import type { RpcHandler } from "../rpc/server.ts";
+import { type Call, type NamedHandler, type Served, writeCall } from "./method.ts";
+import { requestDatacenter } from "./query-options.ts";
+import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
+import { decodeJson, indexField, type Struct, structs } from "./wire-values.ts";
+
+const preparedQuery: ReadMethod<"preparedQuery"> = {
+  method: "PreparedQuery.Get",
+  kind: "preparedQuery",
+  encode: ({ id }) => ({ QueryID: id }),
+  decode: (fields) => queryById(fields.text("QueryID")),
+  encodeAnswer: (answer) => ({ Queries: [encodeQuery(foundQuery(answer))] }),
+  decodeAnswer: (fields) => structs(fields, "Queries").map(decodeQueryRecord)[0],
+};
+
+const preparedQueries: ReadMethod<"preparedQueries"> = {
+  method: "PreparedQuery.List",
+  kind: "preparedQueries",
+  encode: () => ({}),
+  decode: () => ({ kind: "preparedQueries" }),
+  ...listAnswers<PreparedQueryRecord>("Queries", encodeQuery, decodeQueryRecord),
+};
+
+const preparedLookup: ReadMethod<"preparedLookup"> = {
+  method: "PreparedQuery.Explain",
+  kind: "preparedLookup",
+  encode: ({ idOrName }) => ({ QueryIDOrName: idOrName }),
+  decode: (fields) => ({ kind: "preparedLookup", idOrName: fields.text("QueryIDOrName") }),
+  encodeAnswer: (answer) => ({ Query: encodeQuery(foundQuery(answer)) }),
+  decodeAnswer: (fields) => decodeQueryRecord(fields.fields("Query")),
+  withoutIndex: true,
+};
+
+export const preparedReadMethods = { preparedQuery, preparedQueries, preparedLookup };
+
+export function preparedQueryHandlers(served: Served & { readonly crypto: Crypto }): readonly NamedHandler[] {
+  const apply: RpcHandler = async (args, { cancel }) => {
+    const options = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel };
+    return changeQuery(served, args.text("Op"), decodeQuery(args.fields("Query")), options);
+  };
+  return [...readHandlers(served, preparedQuery, preparedQueries, preparedLookup), ["PreparedQuery.Apply", apply]];
+}
+
+export function preparedQueryCall(command: RoutingCommandOf<"preparedQueryPut" | "preparedQueryDelete">): Call<CommandResult> {
+  if (command.kind === "preparedQueryDelete")
+    return writeCall("PreparedQuery.Apply", { Op: "delete", Query: { ID: command.id } }, () => ({ kind: "took", effect: true }));
+  const { mode, query } = command;
+  const args = { Op: mode, Query: encodeQuery(mode === "create" ? { ...query, id: "" } : query) };
+  return writeCall("PreparedQuery.Apply", args, (reply) => ({ kind: "stored", id: textOf(reply, "ID") }));
+}
+
+/** Consul 1.8 ignores `Targets`, so they also travel as `Datacenters`, which mean the same. */
+export function encodeQuery(query: PreparedQuery): Struct {
+  return queryFields(withDatacenters(query, listedDatacenters(query.service.Failover)));
+}
+
+export function decodeQuery(fields: Fields): PreparedQuery {
+  const query = queryFrom(decodeJson(fields.map));
+  return query.service.Failover.Targets === undefined ? query : withDatacenters(query, null);
+}
+
+/** Throws `Malformed`. */
+export function decodeQueryRecord(fields: Fields): PreparedQueryRecord {
+  return {
+    ...decodeQuery(fields),
+    createIndex: indexField(fields, "CreateIndex"),
+    modifyIndex: indexField(fields, "ModifyIndex"),
+  };
+}
+
+function withDatacenters(query: PreparedQuery, datacenters: readonly string[] | null): PreparedQuery {
+  return { ...query, service: { ...query.service, Failover: { ...query.service.Failover, Datacenters: datacenters } } };
+}

@@ -1,0 +1,111 @@
+/** /v1/query/NAME/execute and /explain. Neither blocks, and both repeat their meta in the body. */
+import type { AgentApi } from "../../../core/api/agent.ts";
+import type { Freshness } from "../../../core/api/cache.ts";
+import { type Executed, type Execution, executionKey, foundQuery } from "../../../core/api/prepared-queries.ts";
+import type { Consistency, ReadMeta, ReadOptions } from "../../../core/api/store.ts";
+import { queryFields } from "../../../core/catalog/prepared-query-fields.ts";
+import type { CheckedInstance } from "../../../core/catalog/records.ts";
+import { formatIp, parseSocketIp, parseUnmappedIp } from "../../../core/go/ip.ts";
+import { type JsonParts, jsonArray, jsonInOrder, jsonObjectPieces, jsonString, listParts } from "../../../core/go/json-write.ts";
+import { atoi, parseBool } from "../../../core/go/numbers.ts";
+import { inTurns } from "../../../core/time/turns.ts";
+import { rejected } from "../bodies.ts";
+import { cacheControlOf, cacheHeaders } from "../cache.ts";
+import type { ApiContext } from "../context.ts";
+import type { HttpReply, HttpRequest } from "../extension.ts";
+import { isPretty, type ReadParameters, readParameters } from "../query.ts";
+import { jsonHeaders, jsonReply } from "../reply.ts";
+import { checkJson, nodeJson, nodeServiceJson } from "../shapes.ts";
+import { effectiveConsistency, joined, metaHeaders } from "../shared.ts";
+import { translation } from "./translate.ts";
+
+/** Every agent can decode a limit up to this one. */
+const limitMax = 2 ** 31 - 1;
+
+interface Provenance {
+  readonly meta: ReadMeta;
+  readonly consistency: Consistency;
+  readonly cached?: Freshness;
+}
+
+export async function execute({ agent, clock }: ApiContext, request: HttpRequest, execution: Execution): Promise<HttpReply> {
+  const found = await executed(agent, request, execution);
+  const { service, instances, dnsTtl, datacenter, failovers } = found.answer;
+  const seen = translation(agent, { options: { datacenter } });
+  function* parts(): JsonParts {
+    const head = `{"Service":${jsonString(service)},"Nodes":[`;
+    const tail = jsonInOrder({ DNS: { TTL: dnsTtl }, Datacenter: datacenter, Failovers: failovers, ...metaFields(found) });
+    yield `${yield* listParts(head, instances, (instance) => instanceJson(seen.instance(instance)))}],${tail.slice(1)}`;
+  }
+  const pieces = await inTurns(clock, jsonObjectPieces(parts(), isPretty(request, agent)));
+  return { status: 200, headers: [...jsonHeaders, ...headersOf(found)], body: await inTurns(clock, joined(pieces)) };
+}
+
+async function executed(agent: AgentApi, request: HttpRequest, execution: Execution): Promise<Executed & Provenance> {
+  const parameters = readParameters(request, agent);
+  if (!parameters.cached) return freshEnough(parameters, (options) => agent.queries.execute(execution, options));
+  const { cancel: _, ...options } = parameters.options;
+  const terms = { ...cacheControlOf(request), token: options.token };
+  const load = () => agent.queries.execute(execution, { ...options, consistency: "stale" });
+  const { value, ...cached } = await agent.cache.fetch(executionKey(execution, options), terms, load);
+  return { ...value, consistency: options.consistency, cached };
+}
+
+export async function explain({ agent }: ApiContext, request: HttpRequest, { idOrName }: Execution): Promise<HttpReply> {
+  const found = await freshEnough(readParameters(request, agent), (options) =>
+    agent.store.read<"preparedLookup">({ kind: "preparedLookup", idOrName }, options),
+  );
+  const json = jsonInOrder({ Query: queryFields(foundQuery(found.answer)), ...metaFields(found) });
+  return jsonReply(json, isPretty(request, agent), 200, headersOf(found));
+}
+
+/** Throws `rejected`. */
+export function readExecution(request: HttpRequest): Execution {
+  const { query, rest, from } = request;
+  const [limit, connect] = [atoi(query.get("limit") || "0"), parseBool(query.get("connect") || "false")];
+  if ("error" in limit) throw rejected(`Bad limit: ${limit.error}`);
+  if ("error" in connect) throw rejected(`Error parsing 'connect' value: ${connect.error}`);
+  // The header can be forged, but it decides nothing that `near` could not.
+  const ip = parseUnmappedIp(request.header("x-forwarded-for")?.split(",")[0]?.trim() ?? "") ?? parseSocketIp(from.host);
+  return {
+    idOrName: rest.slice(0, rest.lastIndexOf("/")),
+    limit: Math.max(0, Math.min(Number(limit.value), limitMax)),
+    connect: connect.value,
+    near: query.get("near"),
+    sourceIp: (ip && formatIp(ip)) ?? "",
+  };
+}
+
+/** Asks the leader if a stale answer is older than `max_stale`. */
+async function freshEnough<Found extends Pick<Provenance, "meta">>(
+  { options, consistency, maxStale }: ReadParameters,
+  read: (options: ReadOptions) => Promise<Found>,
+): Promise<Found & Provenance> {
+  const found = await read(options);
+  if (maxStale === 0 || found.meta.lastContact <= maxStale) return { ...found, consistency };
+  return { ...(await read({ ...options, consistency: "default" })), consistency: "default" };
+}
+
+/** Empty lists are null here, unlike in /v1/health. */
+function instanceJson({ node, service, checks }: CheckedInstance): string {
+  const listed = checks.length === 0 ? "null" : jsonArray(checks, (check) => checkJson(check, "null"));
+  return `{"Node":${nodeJson(node)},"Service":${nodeServiceJson(service, "null")},"Checks":${listed}}`;
+}
+
+function metaFields({ meta, consistency }: Provenance) {
+  return {
+    Index: 0,
+    LastContact: Math.round(meta.lastContact * 1e6),
+    KnownLeader: meta.knownLeader,
+    ConsistencyLevel: effectiveConsistency(consistency),
+  };
+}
+
+function headersOf({ meta, consistency, cached }: Provenance): readonly string[] {
+  return [
+    "X-Consul-Effective-Consistency",
+    effectiveConsistency(consistency),
+    ...metaHeaders({ ...meta, index: 1 }),
+    ...(cached ? cacheHeaders(cached) : []),
+  ];
+}

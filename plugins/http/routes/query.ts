@@ -1,0 +1,120 @@
+/** /v1/query: prepared queries. query-execute.ts executes and explains them. */
+import { changeQuery, foundQuery, queryById } from "../../../core/api/prepared-queries.ts";
+import { queryFields, queryFrom } from "../../../core/catalog/prepared-query-fields.ts";
+import type { PreparedQuery } from "../../../core/catalog/routing-records.ts";
+import { laterQueryTarget } from "../../../core/definitions/later-fields.ts";
+import { bool, type DecodedFields, map, safeInt, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
+import { jsonArray, jsonInOrder } from "../../../core/go/json-write.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import { readBody } from "../bodies.ts";
+import { type ApiContext, serveShared } from "../context.ts";
+import type { HttpReply, HttpRequest, Route } from "../extension.ts";
+import { logError } from "../log.ts";
+import { isPretty, readParameters, writeOptions } from "../query.ts";
+import { emptyReply, errorReply, jsonBody, jsonReply, otherMethodReply } from "../reply.ts";
+import { rendered, unknownMeta } from "../shared.ts";
+import { execute, explain, readExecution } from "./query-execute.ts";
+
+const failover = struct("structs.QueryDatacenterOptions", {
+  NearestN: safeInt,
+  Datacenters: slice(string),
+  Targets: slice(struct("structs.QueryFailoverTarget", { Datacenter: string }, laterQueryTarget)),
+});
+
+const serviceQuery = struct(
+  "structs.ServiceQuery",
+  {
+    Service: string,
+    Failover: failover,
+    OnlyPassing: bool,
+    IgnoreCheckIDs: slice(string, "[]types.CheckID"),
+    Near: string,
+    Tags: slice(string),
+    NodeMeta: map(string),
+    ServiceMeta: map(string),
+    Connect: bool,
+  },
+  laterQueryTarget,
+);
+
+const queryBody = struct("structs.PreparedQuery", {
+  ID: string,
+  Name: string,
+  Session: string,
+  Token: string,
+  Template: struct("structs.QueryTemplateOptions", { Type: string, Regexp: string, RemoveEmptyTags: bool }),
+  Service: serviceQuery,
+  DNS: struct("structs.QueryDNSOptions", { TTL: string }),
+  CreateIndex: uint64,
+  ModifyIndex: uint64,
+});
+
+export function queryRoutes(context: ApiContext): readonly Route[] {
+  return [
+    {
+      path: "/v1/query",
+      methods: ["GET", "POST"],
+      handle: (request) => (request.method === "GET" ? list : create)(context, request),
+    },
+    { path: "/v1/query/", methods: [], handle: (request) => aboutOne(context, request) },
+  ];
+}
+
+/** The methods depend on the end of the path. */
+async function aboutOne(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const { method, rest } = request;
+  const act = rest.endsWith("/execute") ? execute : rest.endsWith("/explain") ? explain : undefined;
+  const refusal = otherMethodReply(method, act === undefined ? ["GET", "PUT", "DELETE"] : ["GET"]);
+  if (refusal !== undefined) return refusal;
+  if (method !== "GET") {
+    const fields = method === "PUT" ? await readQuery(request) : {};
+    await change(context, request, method === "PUT" ? "update" : "delete", { ...fields, ID: rest });
+    return emptyReply();
+  }
+  const reply = act === undefined ? get(context, request) : act(context, request, readExecution(request));
+  return reply.catch((error) => {
+    if (!(error instanceof AgentError)) throw error;
+    if (error.code === "not-found") return errorReply(error);
+    logError(context, request, error);
+    return errorReply(error, unknownMeta);
+  });
+}
+
+function list(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  return serveShared<"preparedQueries">(context, request, {
+    parameters: readParameters(request, context.agent),
+    query: { kind: "preparedQueries" },
+    showConsistency: true,
+    errorsCarryIndex: true,
+    render: (rows, meta, pretty, consistency) => rendered(200, jsonBody(jsonArray(rows, queryJson), pretty), meta, consistency),
+    list: { write: queryJson },
+  });
+}
+
+async function get(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  return serveShared<"preparedQuery">(context, request, {
+    parameters: readParameters(request, context.agent),
+    query: queryById(request.rest),
+    showConsistency: true,
+    errorsCarryIndex: false,
+    render: (answer, meta, pretty, consistency) =>
+      rendered(200, jsonBody(`[${queryJson(foundQuery(answer))}]`, pretty), meta, consistency),
+  });
+}
+
+async function create(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const id = await change(context, request, "create", await readQuery(request));
+  return jsonReply(jsonInOrder({ ID: id }), isPretty(request, context.agent));
+}
+
+function change({ agent, crypto }: ApiContext, request: HttpRequest, operation: string, fields: DecodedFields): Promise<string> {
+  return changeQuery({ store: agent.store, crypto }, operation, queryFrom(fields), writeOptions(request, agent));
+}
+
+function readQuery(request: HttpRequest): Promise<DecodedFields> {
+  return readBody(request, queryBody, { unknownFields: "refuse" });
+}
+
+function queryJson(query: PreparedQuery): string {
+  return jsonInOrder(queryFields(query));
+}

@@ -1,0 +1,125 @@
+/** Prepared queries beyond the comparison with Consul: rights, order, limits and long answers. */
+import { shortRowsMax } from "../../core/types/work-limits.ts";
+import { insist } from "../support/patience.ts";
+import { after, before } from "node:test";
+import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
+import { createCluster } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { registration, serviceFields } from "../support/registration.ts";
+
+type Cluster = Awaited<ReturnType<typeof createCluster>>;
+type Agent = Cluster["servers"][number];
+
+const Template = { Type: "name_prefix_match" };
+const managing = { token: managementSecret };
+
+describe("a prepared query at a client agent", () => {
+  let cluster: Cluster;
+  let server: Agent;
+  let client: Agent;
+
+  /** The JSON of the answer, or the status and text of an error. */
+  async function ask(line: string, token = managementSecret, body?: object) {
+    const [method = "", path] = line.split(" ");
+    const reply = await client.fetch(`/v1/${path}`, {
+      method,
+      headers: { "X-Consul-Token": token },
+      ...(body && { body: JSON.stringify(body) }),
+    });
+    const text = await reply.text();
+    return reply.ok ? JSON.parse(text || "null") : `${reply.status} ${text.replace("rpc error making call: ", "")}`;
+  }
+  const create = (query: object) => ask("POST query", managementSecret, { Service: { Service: "web" }, ...query });
+  const nodes = async (path: string, token?: string): Promise<string> =>
+    (await ask(`GET query/${path}`, token)).Nodes.map(({ Node }: { Node: { Node: string } }) => Node.Node).join("");
+  const readerOf = (node: string) =>
+    tokenWith(server.fetch, `node "${node}" { policy = "read" } service "web" { policy = "read" }`);
+
+  before(async () => {
+    cluster = await createCluster({ servers: 1, clients: 1, config: aclConfig });
+    [server, client] = [cluster.servers[0] as Agent, cluster.clients[0] as Agent];
+    for (const [node, place] of Object.entries({ a: 0, b: 5, c: 1, d: 3 })) {
+      await server.store.write(registration(node, { service: serviceFields("web") }), managing);
+      const coordinate = { vec: [place, 0, 0, 0, 0, 0, 0, 0], error: 1, adjustment: 0, height: 0.001 };
+      await server.store.write({ kind: "coordinates", updates: [{ node, segment: "", coordinate }] }, managing);
+    }
+    await create({ Name: "plain" });
+  });
+  after(() => cluster.stop());
+
+  it("sorts by distance before it limits, and shuffles otherwise", async () => {
+    assert.deepEqual([await nodes("plain/execute?near=a&cached"), await nodes("plain/execute?near=b&cached")], ["acdb", "bdca"]);
+    assert.equal(await nodes("plain/execute?near=b&limit=2"), "bd");
+    assert.ok(new Set(await Promise.all(Array.from({ length: 20 }, () => nodes("plain/execute?limit=1")))).size > 1);
+  });
+
+  it("takes _agent for the agent that was asked", async () => {
+    await create({ Name: "here", Service: { Service: "everywhere", Near: "_agent" } });
+    const body = JSON.stringify({ Name: "everywhere" });
+    for (const agent of [server, client])
+      await agent.fetch(`/v1/agent/service/register?token=${managementSecret}`, { method: "PUT", body });
+    const both = client.api.config.nodeName + server.api.config.nodeName;
+    await insist(
+      () => nodes("here/execute"),
+      ({ length }) => length === both.length,
+    );
+    for (let round = 0; round < 10; round++) assert.equal(await nodes("here/execute"), both);
+  });
+
+  it("runs with its own token or else the caller's, and never shows the secret", async () => {
+    const [Token, caller] = [await readerOf("a"), await readerOf("b")];
+    await create({ Name: "lent", Token });
+    assert.deepEqual([await nodes("plain/execute?cached", caller), await nodes("plain/execute?cached", "")], ["b", ""]);
+    assert.deepEqual([await nodes("lent/execute", caller), await nodes("lent/execute", "")], ["a", "a"]);
+    assert.equal(await ask("GET query/lent/explain", caller), "403 Permission denied");
+    const reader = await tokenWith(server.fetch, 'query "lent" { policy = "read" }');
+    assert.equal((await ask("GET query/LENT/explain", reader)).Query.Token, "<hidden>");
+  });
+
+  it("wakes a restricted reader of the list when it is deleted", async () => {
+    const token = await tokenWith(server.fetch, 'query "brief" { policy = "read" }');
+    const { ID } = await create({ Name: "brief" });
+    const { meta } = await client.store.read({ kind: "preparedQueries" }, { consistency: "default", token });
+    const waiting = ask(`GET query?index=${meta.index}`, token);
+    await ask(`GET query/${ID}`);
+    await ask(`DELETE query/${ID}`);
+    assert.deepEqual([await waiting, await ask(`GET query/${ID}`)], [[], "404 Query not found"]);
+  });
+
+  it("answers for all other names if it is the template without a name", async () => {
+    const Failover = { NearestN: 0, Datacenters: null, Targets: [{ Datacenter: "dc2" }] };
+    const { ID } = await create({ Template, Service: { Service: `\${name.full}`, Failover } });
+    assert.equal(await nodes("web/execute?near=a"), "acdb");
+    assert.deepEqual((await ask("GET query/plainer/explain")).Query.Service.Failover, Failover);
+    assert.equal(await create({ Template }), "500 a query template with an empty name already exists");
+    await ask(`DELETE query/${ID}`);
+  });
+
+  it("is refused if it is too large, too costly or contradicts itself", async () => {
+    const failing = (Failover: object) => create({ Name: "f", Service: { Service: "web", Failover } });
+    assert.match(await failing({ NearestN: 1, Targets: [{ Datacenter: "dc2", Peer: "" }] }), /Targets cannot be populated/);
+    assert.match(await failing({ Targets: [{ Peer: "p" }] }), /^400 .*peerings/);
+    assert.match(await create({ Name: "n".repeat(513) }), /at most 512/);
+    assert.match(await create({ Name: "n", Token: "t".repeat(20_000) }), /at most 16384/);
+    await create({ Name: "x", Template: { ...Template, Regexp: "(x?){900}y" } });
+    assert.match(await ask(`GET query/${"x".repeat(500)}/execute`), /takes too long/);
+  });
+
+  it("may be one of 64 of a session, and ends with it", async () => {
+    const { length } = await ask("GET query");
+    const { ID: Session } = await ask("PUT session/create", managementSecret, { Node: "a", Checks: [], NodeChecks: [] });
+    await Promise.all(Array.from({ length: 64 }, () => ask("POST query", "", { Session, Service: { Service: "web" } })));
+    assert.match(await create({ Session }), /at most 64/);
+    assert.deepEqual([(await ask("GET query")).length, await ask("GET query", "")], [length + 64, []]);
+    await ask(`PUT session/destroy/${Session}`);
+    assert.equal((await ask("GET query")).length, length);
+  });
+
+  it("answers with more instances than one turn can take", async () => {
+    const register = (at: number) =>
+      registration(at === 7 ? "b" : "a", { service: serviceFields(`m${at}`, { service: "many" }) });
+    await Promise.all(Array.from({ length: shortRowsMax + 1 }, (_, at) => server.store.write(register(at), managing)));
+    await create({ Name: "many", Service: { Service: "many", Near: "d" } });
+    assert.equal(await nodes("many/execute"), `b${"a".repeat(shortRowsMax)}`);
+  });
+});
