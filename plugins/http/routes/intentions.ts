@@ -157,10 +157,14 @@ async function deleteExact(context: ApiContext, request: HttpRequest): Promise<H
   return booleanReply(true, isPretty(request, context.agent));
 }
 
-/** Asks for a match, because a list would hide the row from a caller who deserves a denial. */
+/**
+ * Asks for a match, because a list would hide the row from a caller who deserves a denial. Asks the
+ * primary datacenter, because a copy may lack the row.
+ */
 async function idBetween({ agent }: ApiContext, request: HttpRequest, ends: Ends): Promise<string | undefined> {
   const query = { kind: "intentionMatch", side: "destination", ends: [ends.destination] } as const;
-  const { answer } = await agent.store.read<"intentionMatch">(query, { ...writeOptions(request, agent), consistency: "default" });
+  const where = { datacenter: agent.config.acl.primaryDatacenter, ...writeOptions(request, agent) };
+  const { answer } = await agent.store.read<"intentionMatch">(query, { ...where, consistency: "default" });
   return answer[0]?.find((row) => sameEnds(row, ends))?.id;
 }
 

@@ -1,0 +1,89 @@
+/** Intentions pass between the real Consul and ours: by replication, and in a snapshot. */
+import { join } from "node:path";
+import { managementSecret } from "../support/acl.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist } from "../support/patience.ts";
+import { findPeer } from "../support/peer.ts";
+import { consulPath, type RunningAgent, temporaryFolder } from "../support/program.ts";
+import { answer, startFederated } from "./federated.ts";
+
+const peer = findPeer("consul");
+const real = "path" in peer ? peer.path : "";
+
+const exact = "connect/intentions/exact?source=web&destination=db";
+const withPermissions = { Permissions: [{ Action: "allow", HTTP: { PathPrefix: "/" } }] };
+const listAt = (agent: RunningAgent) => answer(200, agent, "GET connect/intentions");
+
+async function comesToHave(agent: RunningAgent, wanted: string): Promise<void> {
+  const rules = async () => ((await listAt(agent)).match(/(?<="(?:SourceName|Action)": ")[^"]+/g) ?? []).join(" ");
+  await insist(
+    rules,
+    (got) => got === wanted,
+    (got) => `${got}\n${agent.output.slice(-2000)}`,
+  );
+}
+
+async function federated(
+  makes: readonly [string, string],
+  act: (primary: RunningAgent, secondary: RunningAgent) => Promise<void>,
+) {
+  // Consul copies intentions only with Connect.
+  const connect = "-hcl=connect { enabled = true }";
+  const primary = await startFederated(makes[0], connect);
+  const secondary = await startFederated(
+    makes[1],
+    connect,
+    "-datacenter=dc2",
+    `-retry-join-wan=127.0.0.1:${primary.ports.serfWan}`,
+  );
+  try {
+    await answer(200, secondary, "POST connect/intentions", {
+      SourceName: "*",
+      DestinationName: "db",
+      Action: "deny",
+      Meta: { a: "b" },
+    });
+    await act(primary, secondary);
+  } finally {
+    await Promise.all([primary.stop("SIGKILL"), secondary.stop("SIGKILL")]);
+  }
+}
+
+async function imports(from: RunningAgent): Promise<void> {
+  const args = [`-token=${managementSecret}`, join(temporaryFolder(), "intentions.snap")];
+  const ours = await startFederated(consulPath);
+  const shown = async (agent: RunningAgent) => (await listAt(agent)).replace(/(\.\d+)?Z"/g, '"');
+  try {
+    await from.consul(["snapshot", "save", ...args]);
+    assert.equal((await ours.consul(["snapshot", "restore", ...args])).stderr, "");
+    assert.equal(await shown(ours), await shown(from));
+  } finally {
+    await ours.stop();
+  }
+}
+
+describe("intentions with the real Consul", { skip: "missing" in peer && peer.missing, concurrency: true }, () => {
+  it("a real secondary copies each change, and takes permissions for a denial", () =>
+    federated([consulPath, real], async (primary, secondary) => {
+      await answer(200, primary, `PUT ${exact}`, { Action: "allow" });
+      await comesToHave(secondary, "web allow * deny");
+      await answer(200, primary, `PUT ${exact}`, withPermissions);
+      const { stdout } = await primary.consul(["intention", "list", `-token=${managementSecret}`]);
+      assert.match(stdout, /^ID +Source +Action +Destination +Precedence\n\S{36} +web +1 permission +db +9\n/);
+      await comesToHave(secondary, "web deny * deny");
+    }));
+
+  it("ours writes by names to a real primary, copies it, and reads its snapshot", () =>
+    federated([real, consulPath], async (primary, secondary) => {
+      for (const Action of ["deny", "allow"]) {
+        const headers = { "X-Consul-Token": managementSecret };
+        assert.equal((await secondary.request("PUT", `/v1/${exact}`, JSON.stringify({ Action }), headers)).body, "true\n");
+      }
+      await comesToHave(secondary, "web allow * deny");
+      assert.match(await answer(501, secondary, `PUT ${exact}`, withPermissions), /servers are Consul 1.8/);
+      assert.match(await answer(501, secondary, "DELETE config/service-intentions/db"), /servers are Consul 1.8/);
+      await imports(primary);
+      await answer(200, secondary, `DELETE ${exact}`);
+      await comesToHave(secondary, "* deny");
+    }));
+});
