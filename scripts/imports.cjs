@@ -15,7 +15,7 @@ const floors = [
   ["core/config", "core/agent/checks", "adapters/sim"],
   ["core/serf", "core/tls"],
   ["core/api", "adapters/sim/gossip"],
-  ["core/agent/guard", "core/agent/login"],
+  ["core/agent/guard", "core/agent/collectors", "core/agent/login"],
   ["core/plugin", "core/endpoints", "core/agent/cache", "core/agent/events", "core/agent/leaves", "core/agent/members"],
   ["core/agent/acl", "core/agent/ca"],
   ["core/archive", "core/agent/local", "core/agent/leader", "core/agent/founding", "core/agent/repair", "plugins/dns"],

@@ -12,7 +12,7 @@
  *   local/    what was registered here        checks/    is it healthy        events/   small messages to all
  *   members/  gossip                          server/ or client/  the role    leader/, founding/  parts of a server
  *   repair/   changes at another agent        newcomer/  a join code, before the start      cache/  answers kept in memory
- *   leaves/   the certificates of services
+ *   leaves/   the certificates of services    collectors/  metrics for statsd and its kin
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.
@@ -40,7 +40,7 @@ import type { StoreApi } from "../api/store.ts";
 import type { Member } from "../api/cluster.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
-import { type Clock, type Logger, type LogLevel, type MetricTap, type Runtime, type Storage, uuid } from "../ports/mod.ts";
+import { type Clock, type Logger, type LogLevel, type Runtime, type Storage, uuid } from "../ports/mod.ts";
 import { AgentTls } from "../tls/tls.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
@@ -72,7 +72,7 @@ import type { Change } from "../catalog/changes.ts";
 import type { Role, RoleCluster, RoleOptions } from "../api/role.ts";
 import { Server } from "./server/server.ts";
 import { agentStats } from "./stats.ts";
-import { StatsdSink } from "./statsd.ts";
+import { createSinks, type Sink, tapOf } from "./collectors/collectors.ts";
 import { AgentTokens } from "./tokens.ts";
 
 export interface AgentDependencies {
@@ -141,7 +141,7 @@ export class Agent implements AgentApi {
   readonly #joins: Joins;
   readonly #plugins: PluginHost;
   readonly #metrics: AgentMetrics;
-  readonly #collectors: readonly StatsdSink[];
+  readonly #collectors: readonly Sink[];
   #config: AgentConfig;
   #reloading: Promise<void> = Promise.resolve();
   #unfollowFiles: (() => void) | undefined;
@@ -158,7 +158,7 @@ export class Agent implements AgentApi {
     this.#config = config;
     this.#logger = logger;
     this.#localState = new LocalState(clock);
-    this.#collectors = this.#createCollectors();
+    this.#collectors = dependencies.sockets ? createSinks(runtime, config.telemetry, logger) : [];
     this.#configureMetrics();
     this.nodeId = nodeId;
     this.tls = new AgentTls(runtime, config, logger);
@@ -399,22 +399,6 @@ export class Agent implements AgentApi {
     this.#logger.log("info", "shutdown complete");
   }
 
-  /** One for each collector that the configuration names, if the runtime can reach them. */
-  #createCollectors(): readonly StatsdSink[] {
-    const { runtime, config, sockets } = this.#dependencies;
-    const { clock, datagrams, streams } = runtime;
-    const { statsdAddress, dogstatsdAddress, dogstatsdTags: tags } = config.telemetry;
-    if (datagrams === undefined || !sockets) return [];
-    const resolve = streams?.resolve;
-    const common = { clock, datagrams, logger: this.#logger, ...(resolve === undefined ? {} : { resolve }) };
-    return [
-      ...(statsdAddress === undefined ? [] : [new StatsdSink({ ...common, to: statsdAddress })]),
-      ...(dogstatsdAddress === undefined
-        ? []
-        : [new StatsdSink({ ...common, to: dogstatsdAddress, tags, hostname: runtime.host?.hostname() ?? "" })]),
-    ];
-  }
-
   #createTokens({ files }: Storage, logger: Logger): AgentTokens {
     const onSet = (): void => {
       this.#antiEntropy.syncFull();
@@ -494,12 +478,7 @@ export class Agent implements AgentApi {
 
   #configureMetrics(): void {
     const { metrics, host } = this.#dependencies.runtime;
-    const [first, second] = this.#collectors.map(({ tap }) => tap);
-    const both: MetricTap = (...number) => {
-      first?.(...number);
-      second?.(...number);
-    };
-    metrics.configure?.(metricsSettings(this.#config.telemetry, { host, tap: second === undefined ? first : both }));
+    metrics.configure?.(metricsSettings(this.#config.telemetry, { host, tap: tapOf(this.#collectors) }));
   }
 
   /** Returns undefined if this agent must not run commands for others. */

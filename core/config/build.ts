@@ -351,6 +351,7 @@ function telemetry(values: Values, warnings: string[]): TelemetryConfig {
     filterDefault: values.flag("telemetry.filter_default"),
     prefixFilter: rules.filter(isRule),
     statsdAddress: collector("telemetry.statsd_address", values, warnings),
+    statsiteAddress: collector("telemetry.statsite_address", values, warnings),
     dogstatsdAddress: collector("telemetry.dogstatsd_addr", values, warnings),
     dogstatsdTags: values.list("telemetry.dogstatsd_tags"),
     prometheusRetentionTime: values.millis("telemetry.prometheus_retention_time"),

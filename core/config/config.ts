@@ -279,6 +279,8 @@ export interface TelemetryConfig {
   readonly prefixFilter: readonly string[];
   /** A statsd server that receives every metric: its address or name, and its port. */
   readonly statsdAddress: { readonly host: string; readonly port: number } | undefined;
+  /** The same for statsite, over TCP. */
+  readonly statsiteAddress: { readonly host: string; readonly port: number } | undefined;
   /** The same for a collector of Datadog, and the tags that it gets with each metric. */
   readonly dogstatsdAddress: { readonly host: string; readonly port: number } | undefined;
   readonly dogstatsdTags: readonly string[];

@@ -1,7 +1,7 @@
 /**
  * The keys of a service and of a check in a configuration file, as rows like those in keys.ts.
  * `aliases` are the older CamelCase spellings that Consul still accepts, in lower case.
- * `ignored` are keys that have no effect yet, most of them of later releases: a value gets a
+ * `ignored` are keys that have no effect, most of them of later releases: a value gets a
  * warning.
  */
 

@@ -4,7 +4,7 @@
  *
  *   built-in defaults ─▶ -dev defaults ─▶ list flags ─▶ files and directories, as given ─▶ other flags ─▶ -hcl fragments ─▶ fixed values
  *        each source:  text ── core/hcl, core/go/json.ts ──▶ values ── decode.ts (keys.ts) ──▶ settings
- *        all together: ── merge.ts ──▶ settings ── build.ts ──▶ AgentConfig ── validate.ts, unbuilt.ts ──▶ accepted
+ *        all together: ── merge.ts ──▶ settings ── build.ts ──▶ AgentConfig ── validate.ts, left-out.ts ──▶ accepted
  *
  * Sources are merged in that order: lists are concatenated, maps are merged by key, and of single
  * values the last one wins. The order and the error texts are those of Consul 1.8. The scripts in
@@ -28,7 +28,7 @@ import { any, decode, map } from "../go/json-decode.ts";
 import { renamedKeys } from "./keys.ts";
 import { mergeSettings } from "./merge.ts";
 import { type PluginEntry, pluginOfFlag, readPlugins } from "./plugins.ts";
-import { reportUnbuilt, warnEnterprise } from "./unbuilt.ts";
+import { reportLeftOut, warnEnterprise } from "./left-out.ts";
 import { validateConfig } from "./validate.ts";
 
 /**
@@ -141,7 +141,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
   // A join code brings a data directory.
   const { validateOnly = false, inMemory = validateOnly && Boolean(given.get("join_code")) } = sources;
   await validateConfig(config, { settings: merged, host, warnings, validateOnly, inMemory });
-  reportUnbuilt(given, warnings);
+  reportLeftOut(given, warnings);
   // Consul treats `bootstrap_expect = 1` as `bootstrap = true`.
   return config.bootstrapExpect === 1 ? { ...config, bootstrap: true, bootstrapExpect: 0, warnings } : { ...config, warnings };
 }
@@ -234,7 +234,7 @@ function decodeSource(
   const refused = unknown.filter((key) => key !== "acl_enforce_version_8");
   if (refused.length < unknown.length) warnings.push('config key "acl_enforce_version_8" is deprecated and should be removed');
   if (refused.length > 0) throw failed(errorList(refused.map((key) => `invalid config key ${key}`)));
-  for (const key of ignored) warnings.push(`${key}: not built yet; it has no effect`);
+  for (const key of ignored) warnings.push(`${key}: has no effect in this agent`);
   return { settings: gatherSingles(underKnownNames(settings)), plugins };
 }
 

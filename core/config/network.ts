@@ -16,7 +16,7 @@ export function portsOf(values: Values, freePorts: boolean): AgentConfig["ports"
     return given === 0 ? zero : Math.max(given, -1);
   };
   /** Programs look up these ports in `/v1/agent/self`, and nothing listens there. */
-  const unbuilt = (name: string): number => {
+  const unserved = (name: string): number => {
     port(name);
     return -1;
   };
@@ -28,7 +28,7 @@ export function portsOf(values: Values, freePorts: boolean): AgentConfig["ports"
     server: port("server"),
     serfLan: port("serf_lan"),
     serfWan: port("serf_wan"),
-    grpc: unbuilt("grpc"),
+    grpc: unserved("grpc"),
     sidecarMin: port("sidecar_min_port", -1),
     sidecarMax: port("sidecar_max_port", -1),
   };

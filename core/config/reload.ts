@@ -18,7 +18,8 @@ export interface ReloadPlan {
 export const reloadableFields: ReadonlyMap<string, string> = new Map([
   ["acl.tokens", "acl.tokens.default"],
   ["bootstrapEntries", "config_entries.bootstrap"],
-  ["cache", "cache.entry_fetch_rate"],
+  ["cache.fetchMaxBurst", "cache.entry_fetch_max_burst"],
+  ["cache.fetchRate", "cache.entry_fetch_rate"],
   ["checks", "checks"],
   ["services", "services"],
   ["disableRemoteRepair", "disable_remote_repair"],
@@ -54,7 +55,7 @@ export const reloadableFields: ReadonlyMap<string, string> = new Map([
   ["telemetry.prefixFilter", "telemetry.prefix_filter"],
 ]);
 
-const groups = ["acl", "dns", "limits", "http", "ports", "gossipLan", "gossipWan", "telemetry"] as const;
+const groups = ["acl", "cache", "dns", "limits", "http", "ports", "gossipLan", "gossipWan", "telemetry"] as const;
 
 export function planReload(running: AgentConfig, next: AgentConfig): ReloadPlan {
   const applied: string[] = [];

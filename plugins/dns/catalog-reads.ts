@@ -1,6 +1,7 @@
 /**
  * Reads the catalog for DNS. It uses this agent's own copy if that can answer, and asks a server
- * or the agent's cache otherwise. All questions about a service share one list of its instances.
+ * or the agent's cache otherwise. All questions about a service share one list of its
+ * instances.
  */
 import { type Executed, type Execution, executionKey } from "../../core/api/prepared-queries.ts";
 import type { Answers, QueryKind, QueryOf } from "../../core/catalog/queries.ts";
@@ -11,6 +12,8 @@ import { readKey } from "../../core/api/read-key.ts";
 import type { Consistency } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
 import { failedWith, messageOf } from "../../core/types/errors.ts";
+import { messageOf } from "../../core/types/errors.ts";
+import type { Steps } from "../../core/types/steps.ts";
 import { type Eventually, then } from "./eventually.ts";
 import { ServiceView } from "./instances.ts";
 import type { NodeView, Share, SharedView } from "./shared-view.ts";
@@ -130,9 +133,14 @@ export class CatalogReads {
     const key = readKey(query, options, rendering);
     const shared = this.sharedNow<View>(key, settings);
     if (shared !== undefined) return shared;
-    const render = (answer: Answers[Kind]) => Object.assign(make(answer, { key }), { bytes: sizeOf(answer) });
+    const sized = (answer: Answers[Kind], bytes: number) => Object.assign(make(answer, { key }), { bytes });
+    const render = (answer: Answers[Kind]) => sized(answer, sizeOf(answer));
+    function* renderLong(items: Iterable<unknown>): Steps<View & { readonly bytes: number }> {
+      const { list, bytes } = yield* measured(items);
+      return sized((query.kind === "nodeServices" ? list[0] : list) as Answers[Kind], bytes);
+    }
     return this.#parts.agent.cache
-      .readShared({ key, query, options, render })
+      .readShared({ key, query, options, render, renderLong })
       .then(async (found) =>
         this.#tooStale(stalenessOf(found), settings)
           ? make(await this.#readLater(query, datacenter, "default", settings))
@@ -220,6 +228,17 @@ export class CatalogReads {
 
 function consistencyOf(settings: Settings): Consistency {
   return settings.config.dns.allowStale ? "stale" : "default";
+}
+
+function* measured(items: Iterable<unknown>): Steps<{ readonly list: readonly unknown[]; readonly bytes: number }> {
+  const list: unknown[] = [];
+  let bytes = 0;
+  for (const item of items) {
+    if (item !== undefined) list.push(item);
+    bytes += sizeOf(item);
+    yield;
+  }
+  return { list, bytes };
 }
 
 /** A server has its own datacenter in memory already. */

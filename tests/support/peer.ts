@@ -8,6 +8,8 @@ import { join } from "node:path";
 
 export type PeerName = "consul" | "serf";
 
+const goSource = "go-client/src/github.com/hashicorp/consul";
+
 type Found = { readonly path: string } | { readonly missing: string };
 
 /** The program's path, or why there is none. On CI (CI=true) a missing program is an error. */
@@ -19,7 +21,12 @@ export function findPeer(name: PeerName): Found {
 /** Like {@link findPeer}, for the compiled tests of a package of Consul's Go client. */
 export function findGoTests(goPackage: string): Found {
   const missing = "the tests of Consul's Go client are not there (scripts/go-client compiles them)";
-  return findAmongPeers([`go-client/src/github.com/hashicorp/consul/${goPackage}/tests`], missing);
+  return findAmongPeers([`${goSource}/${goPackage}/tests`], missing);
+}
+
+/** Like {@link findPeer}, for a file of Consul's source. */
+export function findGoSource(file: string): Found {
+  return findAmongPeers([`${goSource}/${file}`], "Consul's source is not there (scripts/go-client brings it)");
 }
 
 function findAmongPeers(candidates: readonly string[], missing: string): Found {

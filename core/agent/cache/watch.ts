@@ -6,6 +6,7 @@ import { type Clock, pause } from "../../ports/clock.ts";
 import { between, type Random } from "../../ports/random.ts";
 import { RateLimit } from "../../time/rate-limit.ts";
 import type { Cancel } from "../../types/cancel.ts";
+import { AgentError } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 
 export interface WatchParts {
@@ -44,13 +45,15 @@ export async function watch<Kind extends QueryKind, Rendered extends object>(
       await pause(clock, Math.min(1000 / fetchRate, retryMax), cancel);
       continue;
     }
-    const shared = await store.readShared(request, { minIndex, wait: 0, cancel }).catch((error: unknown) => {
-      if (!cancel.aborted) onError(error);
-      return undefined;
-    });
+    const shared = await store
+      .readShared(request, { minIndex, wait: 0, cancel })
+      .then((found) => unlessBehind(found, seen))
+      .catch((error: unknown) => {
+        if (!cancel.aborted) onError(error);
+        return undefined;
+      });
     if (cancel.aborted) return;
-    // A lower index is news after a restore. A server without a leader is merely behind.
-    if (shared !== undefined && (shared.meta.index >= seen || shared.meta.knownLeader)) {
+    if (shared !== undefined) {
       seen = shared.meta.index;
       onAnswer(shared);
       if (minIndex === 0 || seen > minIndex || clock.monotonic() - begun >= roundMin) {
@@ -64,4 +67,10 @@ export async function watch<Kind extends QueryKind, Rendered extends object>(
     // The next read does not block: it shows at once that the servers are back, and in what state.
     minIndex = 0;
   }
+}
+
+/** A lower index is news after a restore, but a server without a leader is merely behind. */
+function unlessBehind<Rendered extends object>(shared: Shared<Rendered>, seen: LogIndex): Shared<Rendered> {
+  if (shared.meta.index >= seen || shared.meta.knownLeader) return shared;
+  throw new AgentError("no-leader", { message: "No cluster leader" });
 }

@@ -9,7 +9,7 @@ import type { Json, JsonObject } from "../../../core/types/json.ts";
 import type { AgentConfig, GossipConfig, ListenAddress } from "../../../core/config/config.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
-import { formatAddress } from "../../../core/ports/net.ts";
+import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 
 /** The keys can be in any order, because they are sorted when they are written. */
@@ -199,6 +199,11 @@ function surfaces(config: AgentConfig): JsonObject {
     HTTPSAddrs: config.httpsAddrs.map((at) => listener(at, "tcp")),
     HTTPSPort: ports.https,
     Cache: { EntryFetchMaxBurst: config.cache.fetchMaxBurst, EntryFetchRate: Math.min(config.cache.fetchRate, Number.MAX_VALUE) },
+    RPCMaxBurst: config.limits.rpcMaxBurst,
+    RPCRateLimit: Number.isFinite(config.limits.rpcRate) ? config.limits.rpcRate : -1,
+    UnixSocketGroup: config.unixSockets.group,
+    UnixSocketMode: config.unixSockets.mode,
+    UnixSocketUser: config.unixSockets.user,
     HTTPUseCache: http.useCache,
     KVMaxValueSize: limits.kvMaxValueSize,
     TxnMaxReqLen: limits.txnMaxReqLen,
@@ -276,20 +281,26 @@ function telemetry(settings: AgentConfig["telemetry"]): JsonObject {
     CirconusSubmissionURL: "",
     Disable: false,
     DisableHostname: settings.disableHostname,
-    DogstatsdAddr: "",
-    DogstatsdTags: [],
+    DogstatsdAddr: collector(settings.dogstatsdAddress),
+    DogstatsdTags: settings.dogstatsdTags,
     FilterDefault: settings.filterDefault,
     MetricsPrefix: settings.metricsPrefix,
     PrometheusRetentionTime: duration(settings.prometheusRetentionTime),
-    StatsdAddr: settings.statsdAddress === undefined ? "" : formatAddress(settings.statsdAddress),
-    StatsiteAddr: "",
+    StatsdAddr: collector(settings.statsdAddress),
+    StatsiteAddr: collector(settings.statsiteAddress),
   };
+}
+
+function collector(address: Address | undefined): string {
+  return address === undefined ? "" : formatAddress(address);
 }
 
 function gossip(config: AgentConfig): JsonObject {
   return {
     ...pool("LAN", config.gossipLan),
     ...pool("WAN", config.gossipWan),
+    SerfAllowedCIDRsLAN: config.serfLanAllowedCidrs,
+    SerfAllowedCIDRsWAN: config.serfWanAllowedCidrs,
     DisableKeyringFile: config.disableKeyringFile,
     EncryptVerifyIncoming: config.encryptVerifyIncoming,
     EncryptVerifyOutgoing: config.encryptVerifyOutgoing,
@@ -336,20 +347,14 @@ const switchedOff: JsonObject = {
   NonVotingServer: false,
   PrimaryGateways: [],
   PrimaryGatewaysInterval: "30s",
-  RPCMaxBurst: 1000,
-  RPCRateLimit: -1,
   RaftProtocol: 3,
   SegmentLimit: 64,
   SegmentName: "",
   SegmentNameLimit: 64,
   Segments: [],
-  SerfAllowedCIDRsLAN: [],
-  SerfAllowedCIDRsWAN: [],
   SyncCoordinateIntervalMin: "15s",
   SyncCoordinateRateTarget: 64,
   TLSPreferServerCipherSuites: false,
-  UnixSocketGroup: "",
-  UnixSocketMode: "",
-  UnixSocketUser: "",
+  // The handlers of watches may hold secrets in any argument or header.
   Watches: [],
 };

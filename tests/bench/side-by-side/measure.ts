@@ -8,6 +8,7 @@
 import { acl } from "./acl.ts";
 import { catalog } from "./catalog.ts";
 import { changes } from "./changes.ts";
+import { client } from "./client.ts";
 import { cluster } from "./cluster.ts";
 import { dns } from "./dns.ts";
 import { fairness } from "./fairness.ts";
@@ -27,6 +28,7 @@ const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Fig
   catalog,
   health,
   dns,
+  client,
   watch,
   startup,
   memory,

@@ -21,6 +21,7 @@ const families = [
   "catalog",
   "health",
   "dns",
+  "client",
   "watch",
   "startup",
   "memory",

@@ -55,6 +55,7 @@ const samples: Readonly<Record<string, string>> = {
   "telemetry.dogstatsd_addr": '"localhost:8125"',
   "telemetry.prefix_filter": '["+x"]',
   "telemetry.statsd_address": '"10.0.0.9:8125"',
+  "telemetry.statsite_address": '"10.0.0.9:8125"',
   syslog_facility: '"user"',
   watches: '[{ type = "nodes" args = ["x"] }]',
   reported_version: '"1.20.0"',

@@ -1,7 +1,7 @@
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { configKeys } from "../../../core/config/keys.ts";
 import { type ConfigSources, emptySources, loadConfig, loadServices } from "../../../core/config/load.ts";
-import { gaps } from "../../../core/config/unbuilt.ts";
+import { gaps } from "../../../core/config/left-out.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { readCases } from "./cases.ts";
@@ -241,8 +241,8 @@ describe("telemetry", () => {
   }
 });
 
-describe("features that are not built", () => {
-  for (const { title, input, outcome } of readCases("unbuilt.txt")) {
+describe("features that are left out", () => {
+  for (const { title, input, outcome } of readCases("left-out.txt")) {
     it(`${title}: ${input}`, async () => {
       const server = { ...emptySources, fragments: ['data_dir = "x" server = true bind_addr = "127.0.0.1"', input] };
       const said = await loadConfig(server, configHost()).then(
@@ -256,7 +256,7 @@ describe("features that are not built", () => {
   it("each have a sentence that says what is missing", () => {
     const explained = gaps.flatMap(({ keys }) => keys);
     assert.equal(new Set(explained).size, explained.length);
-    const rows = configKeys.filter(({ status }) => status === "unbuilt").map(({ key }) => key);
+    const rows = configKeys.filter(({ status }) => status === "left-out").map(({ key }) => key);
     assert.deepEqual(explained.sort(), rows.sort());
   });
 
@@ -475,9 +475,9 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   recursors: [],
   dns: {
     allowStale: true,
+    maxStale: 87600 * 3600 * 1000,
     useCache: false,
     cacheMaxAge: 0,
-    maxStale: 87600 * 3600 * 1000,
     aRecordLimit: 0,
     udpAnswerLimit: 3,
     disableCompression: false,
@@ -545,6 +545,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
     filterDefault: true,
     prefixFilter: [],
     statsdAddress: undefined,
+    statsiteAddress: undefined,
     dogstatsdAddress: undefined,
     dogstatsdTags: [],
     prometheusRetentionTime: 0,

@@ -21,7 +21,7 @@ function places(v4: string, v6: string): readonly object[] {
     { advertise_addr_ipv4: v4, advertise_addr_wan_ipv4: v4, advertise_addr_ipv6: v6, advertise_addr_wan_ipv6: v6 },
     { addresses: { http: v4, dns: `127.0.0.1 ${v4}` } },
     { tagged_addresses: { own: v4 } },
-    { telemetry: { statsd_address: address, dogstatsd_addr: address } },
+    { telemetry: { statsd_address: address, statsite_address: address, dogstatsd_addr: address } },
     { service: { name: "s", address: v4, tagged_addresses: { wan: { address: v6 } }, check: { ...check, tcp: address } } },
     { checks: ["udp", "grpc", "h2ping"].map((kind) => ({ ...check, id: kind, [kind]: address })) },
     { check: { ...check, http: `http://${address}/?q={{literal}}` } },

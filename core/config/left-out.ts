@@ -1,5 +1,5 @@
 /**
- * Settings for features that are not built yet.
+ * Settings for features that are left out. docs/differences.md has the reasons.
  *
  *   the feature only adds something      the agent starts, with a warning that names the key and says what is missing
  *   its silence would be unsafe          the agent does not start, and says how to start it without the feature
@@ -18,7 +18,7 @@ import { configKeys, type KeyRow, renamedKeys } from "./keys.ts";
  * missing feature. Throws one `AgentError("config-invalid")` that names every key whose silence
  * would be unsafe.
  */
-export function reportUnbuilt(given: Settings, warnings: string[]): void {
+export function reportLeftOut(given: Settings, warnings: string[]): void {
   const dangers = autoConfigDangers(given);
   if (dangers.length > 0) throw new AgentError("config-invalid", { message: errorList(dangers) });
   for (const { keys, missing } of gaps) {
@@ -33,37 +33,38 @@ interface Gap {
   readonly missing: string;
 }
 
-/** Every key of the status "unbuilt" is in one of these. */
+/** Every key of the status "left-out" is in one of these. */
 export const gaps: readonly Gap[] = [
   {
-    keys: ["connect.enable_mesh_gateway_wan_federation"],
+    keys: ["connect.enable_mesh_gateway_wan_federation", "primary_gateways"],
     missing: "gateways carry no traffic, because that needs Envoy; the servers of all datacenters must reach each other",
   },
   {
     keys: ["ports.grpc", "ports.grpc_tls"],
-    missing: "the gRPC interface, which only the proxies of the service mesh use, is not built yet; nothing listens on the port",
+    missing: "the gRPC interface, which only Envoy uses, is left out; nothing listens on the port. Use `consul connect proxy`",
   },
-  { keys: ["auto_config.enabled"], missing: "getting keys and certificates from the servers is not built yet" },
-  { keys: ["ui_config.metrics_proxy.base_url"], missing: "charts of traffic, a feature of the service mesh, are not built yet" },
   {
-    keys: ["primary_gateways"],
-    missing: "mesh gateways between datacenters are not built yet; the servers must reach each other directly",
+    keys: ["auto_config.enabled", "auto_config.authorization.enabled"],
+    missing: "servers hand out no settings for a JWT; use a join code (consul invite) or auto_encrypt",
   },
-  { keys: ["peering.enabled"], missing: "cluster peering, a feature of the service mesh, is not built yet" },
-  { keys: ["locality.region"], missing: "routing by locality, a feature of the service mesh, is not built yet" },
+  {
+    keys: ["ui_config.metrics_proxy.base_url"],
+    missing: "charts of traffic need Envoy's metrics; link to yours with ui_config.dashboard_url_templates",
+  },
+  { keys: ["peering.enabled"], missing: "cluster peering is left out; join datacenters with retry_join_wan" },
+  { keys: ["locality.region"], missing: "routing by locality needs Envoy; ask with ?near, or use a prepared query" },
   { keys: ["cloud.resource_id"], missing: "HashiCorp's cloud platform is not supported" },
-  { keys: ["log_sublevels"], missing: "levels for parts of the log are not built yet; log_level applies to all" },
+  { keys: ["log_sublevels"], missing: "parts of the log have no levels of their own; log_level applies to all" },
   {
     keys: configKeys
-      .filter(({ key, status }) => key.startsWith("telemetry.circonus_") && status === "unbuilt")
+      .filter(({ key, status }) => key.startsWith("telemetry.circonus_") && status === "left-out")
       .map(({ key }) => key),
-    missing: "sending metrics to Circonus is not built yet",
+    missing: "no metrics go to Circonus; point telemetry.statsd_address at its agent",
   },
   {
-    keys: ["telemetry.statsite_address"],
-    missing: "this collector is not built yet; metrics can go to telemetry.statsd_address or be read by Prometheus",
+    keys: ["telemetry.enable_host_metrics"],
+    missing: "there are no metrics about the machine; read /v1/agent/host, or run an exporter",
   },
-  { keys: ["telemetry.enable_host_metrics"], missing: "metrics about the machine are not built yet" },
   { keys: ["raft_protocol"], missing: "this agent always speaks version 3" },
   {
     keys: [
@@ -72,17 +73,20 @@ export const gaps: readonly Gap[] = [
     ],
     missing: "has no effect; this agent keeps its log in a format of its own, with checksums",
   },
-  { keys: ["experiments"], missing: "Consul's experiments are not built" },
-  { keys: ["limits.request_limits.mode"], missing: "limits for requests per second at servers are not built yet" },
+  { keys: ["experiments"], missing: "Consul's experiments are left out" },
+  {
+    keys: ["limits.request_limits.mode"],
+    missing: "servers do not limit requests per second; set limits.rpc_rate at each agent",
+  },
   { keys: ["limits.rpc_client_timeout"], missing: "has no effect; a request ends with its client, or when its server is gone" },
-  { keys: ["advertise_reconnect_timeout"], missing: "not built yet; others forget this agent after their own reconnect_timeout" },
-  { keys: ["server_rejoin_age_max"], missing: "not built yet; a server starts however long it was off" },
+  { keys: ["advertise_reconnect_timeout"], missing: "has no effect; others forget this agent after their own reconnect_timeout" },
+  { keys: ["server_rejoin_age_max"], missing: "has no effect; a server starts however long it was off" },
   {
     keys: [
       ...["http_config.idle_timeout", "http_config.max_header_bytes", "http_config.read_header_timeout"],
       ...["http_config.read_timeout", "http_config.write_timeout"],
     ],
-    missing: "cannot be changed yet; the built-in limits apply",
+    missing: "has no effect; the built-in limits apply",
   },
 ];
 
@@ -90,8 +94,8 @@ export const gaps: readonly Gap[] = [
 function autoConfigDangers(given: Settings): readonly string[] {
   if (given.get("auto_config.enabled") !== true) return [];
   return [
-    "auto_config.enabled: getting keys and certificates from the servers is not built yet, so this agent would start without them. " +
-      "Set it to false, and write the settings (encrypt, retry_join) into this agent's own files",
+    "auto_config.enabled: getting keys and certificates from the servers is left out, so this agent would start without them. " +
+      "Set it to false, and use a join code (consul invite) or auto_encrypt",
   ];
 }
 

@@ -1,8 +1,10 @@
-import { StatsdSink } from "../../../core/agent/statsd.ts";
-import type { Datagrams } from "../../../core/ports/mod.ts";
+import { StatsdSink } from "../../../core/agent/collectors/statsd.ts";
+import { StatsiteSink } from "../../../core/agent/collectors/statsite.ts";
+import type { ByteStream, Datagrams } from "../../../core/ports/mod.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { VirtualWorld } from "../../support/virtual.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
 const to = { host: "192.0.2.1", port: 8125 };
@@ -119,5 +121,51 @@ describe("a statsd sink", () => {
     clock.advance(100);
     assert.deepEqual(packets, []);
     await statsd.stop();
+  });
+});
+
+describe("a statsite sink", () => {
+  async function connectedLate() {
+    const world = new VirtualWorld();
+    const accepted: ByteStream[] = [];
+    const warnings: string[] = [];
+    const log = (_level: string, message: string) => void warnings.push(message);
+    const statsite = new StatsiteSink({
+      clock: world.clock,
+      streams: world.streams("192.0.2.2"),
+      logger: { ...logger, log },
+      to,
+    });
+    await statsite.start();
+    statsite.tap("counter", "lost", {}, 1);
+    await world.pass(12_000);
+    await world.streams(to.host).listen(to, (stream) => accepted.push(stream));
+    await world.pass(6000);
+    const next = async () => text((await world.settle((accepted.at(-1) as ByteStream).read())) ?? new Uint8Array());
+    return { world, accepted, warnings, statsite, next };
+  }
+
+  it("warns once while the collector is away, and connects again after it has hung up", async () => {
+    const { world, accepted, warnings, statsite, next } = await connectedLate();
+    assert.deepEqual(warnings, ["cannot send metrics to statsite"]);
+    statsite.tap("counter", "a", { op: "set" }, 1);
+    assert.equal(await next(), "a.set:1.000000|c\n");
+    await accepted[0]?.closeWrite();
+    await world.pass(6000);
+    statsite.tap("gauge", "last", {}, 2);
+    await statsite.stop();
+    assert.equal(await next(), "last:2.000000|g\n");
+    await world.pass(60_000);
+    assert.equal(accepted.length, 2);
+  });
+
+  it("drops numbers while the collector does not read, and goes on afterwards", async () => {
+    const { world, statsite, next } = await connectedLate();
+    for (let count = 0; count < 1000; count++) statsite.tap("counter", "x".repeat(1000), {}, 1);
+    await world.pass(1000);
+    let received = await next();
+    statsite.tap("counter", "after", {}, 1);
+    while (!received.includes("after")) received += await next();
+    assert.ok(received.length < 100_000, `${received.length} bytes were kept`);
   });
 });

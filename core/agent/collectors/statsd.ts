@@ -1,23 +1,12 @@
-/**
- * Sends each metric to a collector, in the form of go-metrics' statsd sink: one line for each
- * number, "consul.raft.apply:1.000000|c". Lines are gathered for 100 ms, or until a packet is full.
- *
- *   Metrics ──tap──► lines ──100 ms, 1,400 bytes──► Datagrams
- *
- * Numbers that cannot be sent are lost, because they are not worth the memory to keep them.
- */
-import type { Address, Clock, DatagramSocket, Datagrams, Labels, Logger, MetricTap, Timer } from "../ports/mod.ts";
-import { parseIp } from "../go/ip.ts";
-import { utf8 } from "../types/bytes.ts";
-import { messageOf } from "../types/errors.ts";
-import type { Millis } from "../types/ids.ts";
+/** Sends metrics to statsd or DogStatsD, over UDP. */
+import type { Address, Clock, DatagramSocket, Datagrams, Logger, MetricTap, Timer } from "../../ports/mod.ts";
+import { parseIp } from "../../go/ip.ts";
+import { messageOf } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+import { LineBatch, plainLine, taggedLine } from "./lines.ts";
 
-const flushInterval: Millis = 100;
-/** The size that go-metrics uses. It is below the payload of one Ethernet frame. */
-const packetBytesMax = 1400;
 /** A name is looked up again after this time, because collectors move. */
 const lookupInterval: Millis = 60_000;
-const suffixes = { counter: "c", gauge: "g", sample: "ms" } as const;
 
 export interface StatsdOptions {
   readonly clock: Clock;
@@ -37,17 +26,17 @@ export interface StatsdOptions {
 
 export class StatsdSink {
   readonly #options: StatsdOptions;
+  readonly #batch: LineBatch;
   #socket: DatagramSocket | undefined;
   /** Where the collector is now. */
   #to: Address;
   #lookup: Timer | undefined;
-  #lines = "";
-  #timer: Timer | undefined;
   #stopped = false;
 
   constructor(options: StatsdOptions) {
     this.#options = options;
     this.#to = options.to;
+    this.#batch = new LineBatch(options.clock, (packet) => this.#socket?.send(this.#to, packet));
   }
 
   /**
@@ -91,7 +80,7 @@ export class StatsdSink {
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#lookup?.cancel();
-    this.#flush();
+    this.#batch.flush();
     await this.#socket?.close();
   }
 
@@ -102,35 +91,6 @@ export class StatsdSink {
       tags === undefined
         ? plainLine(kind, name, labels, value)
         : taggedLine(kind, name.replace(`.${hostname}.`, "."), labels, value, tags);
-    if (this.#lines.length + line.length > packetBytesMax) this.#flush();
-    this.#lines += line;
-    this.#timer ??= this.#options.clock.after(flushInterval, () => this.#flush());
+    this.#batch.add(line);
   };
-
-  #flush(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
-    if (this.#lines === "") return;
-    const packet = utf8(this.#lines);
-    this.#lines = "";
-    this.#socket?.send(this.#to, packet);
-  }
-}
-
-type Kind = Parameters<MetricTap>[0];
-
-/**
- * Appends the labels' values to the name, because statsd knows no labels. Characters that statsd
- * reads as separators become "_".
- */
-function plainLine(kind: Kind, name: string, labels: Labels, value: number): string {
-  const flat = [name, ...Object.values(labels)].join(".").replace(/[:\s|@]/g, "_");
-  return `${flat}:${value.toFixed(6)}|${suffixes[kind]}\n`;
-}
-
-function taggedLine(kind: Kind, name: string, labels: Labels, value: number, tags: readonly string[]): string {
-  const own = Object.entries(labels).map(([label, text]) => `${label}:${text.replace(/[\s|,]/g, "_")}`);
-  const all = [...tags, ...own].join(",");
-  const amount = kind === "counter" ? String(Math.trunc(value)) : value.toFixed(6);
-  return `${name.replace(/[:\s|@]/g, "_")}:${amount}|${suffixes[kind]}${all === "" ? "" : `|#${all}`}\n`;
 }

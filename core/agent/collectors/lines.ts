@@ -1,0 +1,56 @@
+/** The lines of statsd, one for each number: "consul.raft.apply:1.000000|c". */
+import type { Clock, Labels, MetricTap, Timer } from "../../ports/mod.ts";
+import { type Bytes, utf8 } from "../../types/bytes.ts";
+import type { Millis } from "../../types/ids.ts";
+
+const flushInterval: Millis = 100;
+/** The size that go-metrics uses. It is below the payload of one Ethernet frame. */
+const packetBytesMax = 1400;
+const suffixes = { counter: "c", gauge: "g", sample: "ms" } as const;
+
+/** Gathers lines for a moment, or until a packet is full. */
+export class LineBatch {
+  readonly #clock: Clock;
+  readonly #send: (lines: Bytes) => void;
+  #lines = "";
+  #timer: Timer | undefined;
+
+  constructor(clock: Clock, send: (lines: Bytes) => void) {
+    this.#clock = clock;
+    this.#send = send;
+  }
+
+  add(line: string): void {
+    if (this.#lines.length + line.length > packetBytesMax) this.flush();
+    this.#lines += line;
+    this.#timer ??= this.#clock.after(flushInterval, () => this.flush());
+  }
+
+  flush(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    if (this.#lines === "") return;
+    const packet = utf8(this.#lines);
+    this.#lines = "";
+    this.#send(packet);
+  }
+}
+
+type Kind = Parameters<MetricTap>[0];
+
+/**
+ * Appends the labels' values to the name, because statsd knows no labels. Characters that statsd
+ * reads as separators become "_".
+ */
+export function plainLine(kind: Kind, name: string, labels: Labels, value: number): string {
+  const flat = [name, ...Object.values(labels)].join(".").replace(/[:\s|@]/g, "_");
+  return `${flat}:${value.toFixed(6)}|${suffixes[kind]}\n`;
+}
+
+/** A line for DogStatsD. `tags` come before the labels. */
+export function taggedLine(kind: Kind, name: string, labels: Labels, value: number, tags: readonly string[]): string {
+  const own = Object.entries(labels).map(([label, text]) => `${label}:${text.replace(/[\s|,]/g, "_")}`);
+  const all = [...tags, ...own].join(",");
+  const amount = kind === "counter" ? String(Math.trunc(value)) : value.toFixed(6);
+  return `${name.replace(/[:\s|@]/g, "_")}:${amount}|${suffixes[kind]}${all === "" ? "" : `|#${all}`}\n`;
+}

@@ -1,0 +1,273 @@
+/** The cache of a client agent in virtual time, before servers whose every answer the test gives. */
+import { AgentCache } from "../../../core/agent/cache/cache.ts";
+import { withoutAcls } from "../../../core/api/acl.ts";
+import type { Blocking, StoreApi } from "../../../core/api/store.ts";
+import { noMetrics } from "../../../core/ports/telemetry.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { AgentError, type ErrorCode } from "../../../core/types/errors.ts";
+import { cacheBytesMax, cacheEntriesMax } from "../../../core/types/work-limits.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
+
+interface Call {
+  readonly token: string | undefined;
+  readonly minIndex: number | undefined;
+  answer(index: number, knownLeader?: boolean): void;
+  fail(code: ErrorCode): void;
+}
+
+const hour = 3_600_000;
+const failure = (code: ErrorCode) => new AgentError(code, { message: code });
+
+function setUp({ fetchRate = Number.POSITIVE_INFINITY, server = false } = {}) {
+  const clock = new VirtualClock();
+  const calls = new Set<Call>();
+  const readShared: StoreApi["readShared"] = (request, blocking) =>
+    new Promise((resolve, reject) => {
+      const call: Call = {
+        token: request.options.token,
+        minIndex: blocking?.minIndex,
+        answer(index, knownLeader = true) {
+          const meta = { index, knownLeader, lastContact: 0 };
+          calls.delete(call);
+          resolve({ meta, rendered: request.render([] as never, meta) });
+        },
+        fail(code) {
+          calls.delete(call);
+          reject(failure(code));
+        },
+      };
+      calls.add(call);
+      blocking?.cancel?.addEventListener("abort", () => call.fail("cancelled"));
+    });
+  const tokens = { secret: "", get: (): string => tokens.secret };
+  const config = {
+    server,
+    datacenter: "dc1",
+    defaultQueryTime: 300_000,
+    maxQueryTime: 600_000,
+    cache: { fetchRate, fetchMaxBurst: 2 },
+  };
+  const store = { readShared, sharedNow: () => undefined };
+  const cache = new AgentCache({
+    store,
+    clock,
+    tokens,
+    random: constantRandom(),
+    acl: withoutAcls,
+    metrics: noMetrics,
+    config: () => config,
+  });
+  /** Resolves with "HIT index age", "MISS index", or the code of the error. */
+  const read = ({ key = "a", token = "", bytes = 1, datacenter = "" } = {}, blocking?: Blocking): Promise<string> =>
+    cache
+      .readShared(
+        { key, query: { kind: "nodes" }, options: { consistency: "stale", token, datacenter }, render: () => ({ bytes }) },
+        blocking,
+      )
+      .then(
+        ({ isHit, meta, age }) => (isHit ? `HIT ${meta.index} ${age}` : `MISS ${meta.index}`),
+        (error: AgentError) => error.code,
+      );
+  const last = (): Call => [...calls].at(-1) ?? assert.fail("no call is open");
+  /** Ends the newest call with an index or an error. */
+  const reply = (outcome: number | ErrorCode, knownLeader = true): Promise<void> => {
+    if (typeof outcome === "number") last().answer(outcome, knownLeader);
+    else last().fail(outcome);
+    return settle();
+  };
+  const fill = (asked: Parameters<typeof read>[0] = {}): Promise<string> => {
+    const found = read(asked);
+    last().answer(7);
+    return found;
+  };
+  return { cache, clock, calls, tokens, read, last, reply, fill };
+}
+
+describe("a cached read", () => {
+  it("costs one call for all first readers, and one watch for all who wait", async () => {
+    const { read, reply, calls, last, clock } = setUp();
+    assert.equal(clock.pending, 0);
+    const first = [read(), read()];
+    await reply(7);
+    assert.deepEqual(await Promise.all([...first, read(), read({}, { minIndex: 6, wait: 0 })]), [
+      "MISS 7",
+      "MISS 7",
+      "HIT 7 0",
+      "HIT 7 0",
+    ]);
+    const waiting = [read({}, { minIndex: 7, wait: 10 }), read({}, { minIndex: 7, wait: 0 }), read({}, { minIndex: 8, wait: 0 })];
+    assert.deepEqual([calls.size, last().minIndex], [1, 7]);
+    await clock.advance(10);
+    await reply(8);
+    await reply(9);
+    assert.deepEqual(await Promise.all([...waiting, read()]), ["MISS 7", "MISS 8", "MISS 9", "HIT 9 0"]);
+  });
+
+  it("gets the first answer even if its wait is over before", async () => {
+    const { read, reply, clock } = setUp();
+    const found = read({}, { minIndex: 7, wait: 1 });
+    await clock.advance(50);
+    await reply(7);
+    assert.equal(await found, "MISS 7");
+  });
+
+  it("ages while the servers fail, and is young as soon as they answer", async () => {
+    const { read, reply, fill, clock, last } = setUp();
+    await fill();
+    for (let round = 0; round < 20; round++) {
+      await reply("no-leader");
+      await clock.advance(8000);
+    }
+    assert.deepEqual([await read(), last().minIndex], ["HIT 7 160000", 0]);
+    await reply(7);
+    assert.equal(await read(), "HIT 7 0");
+  });
+
+  it("goes back after a restore, but not for a server that has no leader", async () => {
+    const { read, reply, fill, clock } = setUp();
+    await fill();
+    const waiting = read({}, { minIndex: 7, wait: 0 });
+    await reply(2, false);
+    await clock.advance(1000);
+    assert.equal(await read(), "HIT 7 1000");
+    await reply(3);
+    assert.deepEqual([await waiting, await read()], ["MISS 3", "HIT 3 0"]);
+  });
+
+  it("does not spin before a server that never blocks", async () => {
+    const { reply, fill, calls } = setUp();
+    await fill();
+    await reply(7);
+    assert.equal(calls.size, 0);
+  });
+
+  it("asks no more often than entry_fetch_rate allows", async () => {
+    const { reply, fill, calls, clock } = setUp({ fetchRate: 0.5 });
+    await fill();
+    await reply(8);
+    await clock.advance(1999);
+    assert.equal(calls.size, 0);
+    await clock.advance(1);
+    assert.equal(calls.size, 1);
+  });
+
+  it("belongs to one secret, also when the default token changes", async () => {
+    const { cache, fill, tokens, calls } = setUp();
+    await fill();
+    tokens.secret = "mighty";
+    assert.equal(await fill(), "MISS 7");
+    assert.equal(cache.sharedNow("a", "other"), undefined);
+    assert.deepEqual(
+      [...calls].map(({ token }) => token),
+      ["anonymous", "mighty"],
+    );
+  });
+
+  it("leaves nothing after a denial, a first error, a reader that gives up, or a stop", async () => {
+    const { cache, read, reply, fill, calls, clock } = setUp();
+    const endsWith = async (code: ErrorCode, end: (cancel: CancelSource) => unknown) => {
+      const cancel = new CancelSource();
+      const waiting = read({}, { minIndex: 7, wait: 0, cancel });
+      await end(cancel);
+      assert.deepEqual([await waiting, cache.sharedNow("a"), calls.size], [code, undefined, 0]);
+    };
+    await fill();
+    await endsWith("permission-denied", () => reply("permission-denied"));
+    await endsWith("no-datacenter", () => reply("no-datacenter"));
+    await endsWith("cancelled", (cancel) => cancel.abort());
+    await fill();
+    await endsWith("closed", () => cache.stop());
+    assert.equal(clock.pending, 0);
+  });
+
+  it("is kept by a server only for another datacenter", async () => {
+    const { fill, calls } = setUp({ server: true });
+    await fill({ datacenter: "dc1" });
+    assert.equal(calls.size, 0);
+    await fill({ datacenter: "dc2" });
+    assert.equal(calls.size, 1);
+  });
+});
+
+describe("the bounds of the cache", () => {
+  it("spare an entry that is in use during a flood of new names", async () => {
+    const { cache, fill, calls } = setUp();
+    await fill();
+    for (let name = 0; name < cacheEntriesMax + 50; name++) {
+      await fill({ key: String(name) });
+      assert.ok(cache.sharedNow("a"));
+    }
+    assert.equal(calls.size, cacheEntriesMax);
+  });
+
+  it("count bytes, and let a reader wait for an answer that is too large to keep", async () => {
+    const { cache, read, reply, fill } = setUp();
+    for (const key of ["a", "b", "c"]) await fill({ key, bytes: cacheBytesMax * 0.4 });
+    const waiting = read({ key: "d", bytes: cacheBytesMax }, { minIndex: 7, wait: 0 });
+    await reply(7);
+    await reply(8);
+    assert.equal(await waiting, "MISS 8");
+    assert.deepEqual(
+      ["a", "b", "c", "d"].filter((key) => cache.sharedNow(key)),
+      ["b", "c"],
+    );
+  });
+
+  it("end a watch three days after its last use", async () => {
+    const { read, fill, calls, clock } = setUp();
+    await fill();
+    for (let round = 0; round < 2; round++) {
+      await clock.advance(72 * hour);
+      assert.equal(await read(), "HIT 7 0");
+    }
+    await clock.advance(73 * hour);
+    assert.deepEqual([calls.size, clock.pending], [0, 0]);
+  });
+});
+
+describe("a follower", () => {
+  it("hears answers and errors, also after a denial, until it ends", async () => {
+    const { cache, reply, clock, calls } = setUp();
+    const heard: unknown[] = [];
+    const end = cache.follow(
+      { kind: "nodes" },
+      { consistency: "default" },
+      ({ meta }) => heard.push(meta.index),
+      (error) => heard.push((error as AgentError).code),
+    );
+    await reply("permission-denied");
+    await clock.advance(1000);
+    await reply(7);
+    await reply(8);
+    end();
+    await clock.advance(hour);
+    assert.deepEqual([heard, calls.size], [["permission-denied", 7, 8], 0]);
+  });
+});
+
+describe("a fetched value", () => {
+  it("is loaded once for each secret, and again when it is too old for a caller", async () => {
+    const { cache, clock } = setUp();
+    let loads = 0;
+    const load = async () => ++loads;
+    await Promise.all([cache.fetch("a", {}, load), cache.fetch("a", {}, load)]);
+    await clock.advance(2000);
+    assert.deepEqual(await cache.fetch("a", { maxAge: 3000 }, load), { value: 1, isHit: true, age: 2000 });
+    assert.deepEqual(await cache.fetch("a", { maxAge: 1000 }, load), { value: 2, isHit: false, age: 0 });
+    assert.equal((await cache.fetch("a", { maxAge: 0 }, load)).value, 3);
+    assert.equal((await cache.fetch("a", { token: "other" }, load)).value, 4);
+  });
+
+  it("stands in for an outage within stale-if-error, and never after a denial", async () => {
+    const { cache, clock } = setUp();
+    const failing = (code: ErrorCode, staleIfError: number) =>
+      cache.fetch("a", { maxAge: 0, staleIfError }, () => Promise.reject(failure(code)));
+    await cache.fetch("a", {}, async () => "old");
+    await clock.advance(2000);
+    await assert.rejects(failing("no-leader", 1000), /no-leader/);
+    assert.deepEqual(await failing("no-leader", 3000), { value: "old", isHit: true, age: 2000 });
+    await assert.rejects(failing("permission-denied", 3000), /permission-denied/);
+    await assert.rejects(failing("no-leader", 3000), /no-leader/);
+  });
+});

@@ -1,0 +1,93 @@
+/** The cache of a client agent, through HTTP and DNS on real sockets. */
+import { Resolver } from "node:dns/promises";
+import type { ClusterMember, CreateClusterOptions } from "../../adapters/compose/cluster/cluster.ts";
+import { aclApi } from "../support/acl-api.ts";
+import { aclConfig, managementSecret } from "../support/acl.ts";
+import { createCluster } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist } from "../support/patience.ts";
+import { registration, serviceFields } from "../support/registration.ts";
+
+const health = "health/service/web?cached";
+
+async function start(config: NonNullable<CreateClusterOptions["config"]>) {
+  const cluster = await createCluster({ servers: 1, clients: 1, config });
+  const [server, client] = [...cluster.servers, ...cluster.clients] as [ClusterMember, ClusterMember];
+  const resolver = new Resolver();
+  const register = (address: string, tags: readonly string[] = []) =>
+    server.store.write(registration("n", { address, service: { ...serviceFields("web"), tags } }), { token: managementSecret });
+  await register("10.0.0.1");
+  resolver.setServers([`127.0.0.1:${client.dns?.port}`]);
+  return {
+    server,
+    client,
+    register,
+    lookUp: async () => `${await resolver.resolve4("web.service.consul")} ${await resolver.resolve4("n.node.consul")}`,
+    async get(path: string, token = "") {
+      const response = await fetch(`${client.url}/v1/${path}`, { headers: { "X-Consul-Token": token } });
+      const [cache, age, index] = ["X-Cache", "Age", "X-Consul-Index"].map((name) => response.headers.get(name));
+      return { status: response.status, body: await response.text(), cache, age, index };
+    },
+    [Symbol.asyncDispose]: cluster.stop,
+  };
+}
+
+describe("the cache of a client agent", () => {
+  it("follows changes, and answers alone when its server has died", async () => {
+    await using rig = await start({ dns_config: { use_cache: true }, performance: { rpc_hold_timeout: "100ms" } });
+    const { server, get, lookUp, register } = rig;
+    const [first, second] = [await get(health), await get(health)];
+    assert.deepEqual([first.cache, first.age], ["MISS", null]);
+    assert.deepEqual(second, { ...first, cache: "HIT", age: "0" });
+    await get(`${health}&stale`);
+    assert.equal(await lookUp(), "10.0.0.1 10.0.0.1");
+
+    const waiting = get(`${health}&index=${first.index}`);
+    // The tag makes the answers so long that they are decoded in turns.
+    await register("10.0.0.2", ["x".repeat(300_000)]);
+    assert.match((await waiting).body, /10\.0\.0\.2/);
+    await insist(lookUp, (found) => found === "10.0.0.2 10.0.0.2");
+
+    await server.kill();
+    const old = await insist(
+      () => get(health),
+      ({ age }) => age !== "0",
+    );
+    assert.deepEqual([old.cache, old.body.includes("10.0.0.2")], ["HIT", true]);
+    assert.equal(await lookUp(), "10.0.0.2 10.0.0.2");
+    for (const query of ["stale", "cached&max_stale=1ms"])
+      assert.equal((await get(`health/service/web?${query}`)).status, 500, query);
+  });
+
+  it("shows each token only what it may read now", async () => {
+    await using rig = await start({ acl: { ...aclConfig.acl, token_ttl: "10ms" } });
+    const { server, client, get } = rig;
+    const call = aclApi((path, init) => server.fetch(path, init));
+    const { ID } = await call("PUT policy", {
+      Name: "p",
+      Rules: 'node "n" { policy = "read" } service "web" { policy = "read" }',
+    });
+    const { AccessorID, SecretID: token } = await call("PUT token", { Policies: [{ ID }] });
+    const ask = () => get(health, token);
+    const fetched = () => client.api.cache.fetch("a", { token }, async () => "").then(({ isHit }) => isHit, String);
+    for (let round = 0; round < 2; round++) {
+      assert.match((await ask()).body, /10\.0\.0\.1/);
+      assert.deepEqual(JSON.parse((await get(health)).body), []);
+      assert.equal(await fetched(), round === 1);
+    }
+    await call(`PUT policy/${ID}`, { Name: "p", Rules: "" });
+    await insist(ask, ({ body }) => body.trim() === "[]");
+    await insist(fetched, (isHit) => isHit === false);
+    await call(`DELETE token/${AccessorID}`);
+    await insist(ask, ({ status }) => status === 403);
+    await insist(fetched, (said) => String(said).includes("ACL not found"));
+  });
+
+  it("is not asked if http_config.use_cache is off", async () => {
+    await using rig = await start({ http_config: { use_cache: false } });
+    for (const path of [health, "catalog/datacenters?cached"]) {
+      const { status, cache } = await rig.get(path);
+      assert.deepEqual([status, cache], [200, null]);
+    }
+  });
+});
