@@ -12,7 +12,6 @@ import { readKey } from "../../core/api/read-key.ts";
 import type { Consistency } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
 import { failedWith, messageOf } from "../../core/types/errors.ts";
-import { messageOf } from "../../core/types/errors.ts";
 import type { Steps } from "../../core/types/steps.ts";
 import { type Eventually, then } from "./eventually.ts";
 import { ServiceView } from "./instances.ts";

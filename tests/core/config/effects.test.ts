@@ -36,6 +36,7 @@ const samples: Readonly<Record<string, string>> = {
   client_addr: '"10.0.0.9"',
   "dns_config.recursor_strategy": '"random"',
   "dns_config.service_ttl": '{ x = "1m" }',
+  default_intention_policy: '"deny"',
   encrypt: '"AAAAAAAAAAAAAAAAAAAAAA=="',
   "http_config.allowed_origins": '["https://example.com"]',
   "http_config.allow_write_http_from": '["10.0.0.0/8"]',
