@@ -57,6 +57,17 @@ describe("the console among traps", needsChromium, () => {
     assert.equal((await site.agent.request("GET", "/v1/agent/service/victim")).status, 200);
   });
 
+  it("shows sidecars, and gateways without a port, like other services", async () => {
+    await site.put("/v1/agent/service/register", { Name: "car", Connect: { SidecarService: {} } });
+    await site.put("/v1/agent/service/register", { Name: "gate", Kind: "ingress-gateway" });
+    await visit(site.url("services/car-sidecar-proxy"), {}, async (page) => {
+      await sees(page, "Connect Sidecar Listening");
+      await turnTo(page, site.url("services/gate"));
+      await heading(page, "gate");
+    });
+    for (const id of ["car", "gate"]) await site.agent.request("PUT", `/v1/agent/service/deregister/${id}`);
+  });
+
   it("carries neither a copy nor an undo into another datacenter", async () => {
     await site.putKeys({ "secret/a": "1" });
     await visit(site.url("kv/secret/"), {}, async (page) => {

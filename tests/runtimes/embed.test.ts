@@ -107,11 +107,13 @@ describe("createAgent", () => {
     const folder = mkdtempSync(join(tmpdir(), "proconsul-embed-"));
     const first = await createAgent({ listen: "none", dataDir: folder });
     await first.fetch("/v1/kv/kept", { method: "PUT", body: "yes" });
-    await first.local.registerService({ name: "web", port: 80, checks: [{ ttl: 60_000 }] });
+    await first.local.registerService({ name: "web", port: 80, checks: [{ ttl: 60_000 }], sidecar: {} });
     await first.stop();
     const second = await createAgent({ listen: "none", dataDir: folder });
     assert.equal(await (await second.fetch("/v1/kv/kept?raw")).text(), "yes");
     assert.equal(second.nodeId, first.nodeId);
+    assert.equal(second.api.local.services.get("web-sidecar-proxy")?.service.port, 21_000);
+    await second.local.deregisterService("web-sidecar-proxy");
     assert.deepEqual([...second.api.local.services.keys()], ["web"]);
     assert.deepEqual([...second.api.local.checks.keys()], ["service:web"]);
     await second.stop();
