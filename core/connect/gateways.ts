@@ -1,4 +1,4 @@
-/** Links between a gateway and the services behind it, as the gateway's config entry states them. */
+/** Links between a gateway and the services behind it, as its config entry states them. */
 import type { ConfigEntry } from "./config-entries.ts";
 import { shapes } from "./entry-schema.ts";
 
