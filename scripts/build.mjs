@@ -82,10 +82,11 @@ if (process.argv[2] === "tests") {
   });
   const portable = { ...common, outdir: "dist.new", platform: "neutral", splitting: false, banner: {} };
   await build({ ...portable, entryPoints: { rendezvous } });
-  await build({ ...portable, entryPoints: { client }, minify: true });
+  await build({ ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true });
   await build({
     ...common,
-    entryPoints: sharing,
+    // Where there are sockets, the client also has `connect` and `serve`.
+    entryPoints: { ...sharing, "client-mesh": client },
     outdir: "dist.new",
     chunkNames: "chunks/[name]-[hash]",
     minifySyntax: true,

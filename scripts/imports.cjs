@@ -9,6 +9,7 @@ const floors = [
   ["core/ports", "core/go", "core/structures", "core/codec", "core/machine[.]ts"],
   ["core/time", "core/invites"],
   ["core/dns", "core/connect"],
+  ["core/mesh"],
   ["core/hcl", "core/raft", "core/swim", "core/catalog", "core/peers", "adapters/shared"],
   ["core/acl", "core/rpc", "core/definitions", "core/watch", "adapters/node-api/http-connection", "adapters/sim/judges"],
   ["adapters/node-api"],
@@ -26,7 +27,7 @@ const floors = [
   ["adapters/compose"],
   ["adapters/compose/cluster"],
   ["adapters/node", "adapters/node/launcher", "adapters/bun", "adapters/deno", "adapters/web"],
-  ["adapters/playground/shell"],
+  ["adapters/playground/shell", "adapters/mesh"],
   ["adapters/playground/page"],
   ["adapters/edge", "adapters/playground"],
 ];
@@ -70,7 +71,7 @@ module.exports = {
     rule("the catalog sees no port", { path: "^core/catalog/" }, { path: "^core/(ports|time)/" }),
     rule(
       "runtimes know only ports",
-      { path: "^adapters/(?!compose/|edge/|playground/|sim/)([^/]+)/(?!commands\\.ts|main\\.ts|embed\\.ts)" },
+      { path: "^adapters/(?!compose/|edge/|mesh/|playground/|sim/)([^/]+)/(?!commands\\.ts|main\\.ts|embed\\.ts)" },
       { path: "^(core/(?!ports/|types/|codec/|time/|go/|dns/|version[.]ts)|plugins/|adapters/(?!$1/|shared/|node-api/))" },
     ),
     rule("the page's base looks down", { path: `${page}base/` }, { path: `${page}(?!base/)` }),
@@ -85,7 +86,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(acl|api|plugin|catalog|config|connect|definitions|watch|invites|go|hcl|codec|dns|ports|types|time|archive/(format|tar)\\.ts|version\\.ts)",
+          "^core/(acl|api|plugin|catalog|config|connect|mesh|definitions|watch|invites|go|hcl|codec|dns|ports|types|time|archive/(format|tar)\\.ts|version\\.ts)",
       },
     ),
     rule(

@@ -25,6 +25,16 @@ export function runCommand(runtime: FullRuntime): Promise<number> {
       return openStorage({ ...runtime, dataDirectory, logger: warningsOf(runtime) });
     },
     streams: runtime.streams,
+    proxy: {
+      ...runtime,
+      startLog({ level, json }) {
+        const { logger, host } = runtime;
+        logger.setLevel(level);
+        logger.setJson(json);
+        host.outputInBackground((lines) => `    ${logger.line("warn", "proxy", "Lines of the log are missing", { lines })}\n`);
+        logger.openGate();
+      },
+    },
     clock: runtime.clock,
     crypto: runtime.crypto,
     processes: runtime.processes,

@@ -2,7 +2,7 @@ import type { Server, Socket } from "node:net";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { HttpServeOptions, HttpServer } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import type { TlsOptions } from "../../core/ports/streams.ts";
+import type { PeerCertificate, TlsOptions } from "../../core/ports/streams.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { SharedTurns } from "../../core/time/turns.ts";
@@ -86,6 +86,8 @@ class Connections implements ConnectionOwner {
   readonly #clients: Clients;
   readonly #open = new Set<HttpConnection>();
   readonly #shakingHands = new Set<Socket>();
+  /** By the address of a connection, which is one object for all its requests. */
+  readonly #peers = new WeakMap<Address, PeerCertificate>();
   /**
    * The time of the last sweep. The limits are seconds long, so the clock need not be read for each
    * request.
@@ -108,7 +110,8 @@ class Connections implements ConnectionOwner {
     this.turns = shared.turns;
     this.#now = clock.monotonic();
     this.headerBytesMax = options.limits.headerBytesMax;
-    this.fetch = (request) => answerByFetch(options, options.tls === undefined ? "http" : "https", request);
+    this.fetch = (request) =>
+      answerByFetch(options, options.tls === undefined ? "http" : "https", request, this.#peers.get(request.from));
     this.direct = options.direct ?? (() => undefined);
   }
 
@@ -130,10 +133,12 @@ class Connections implements ConnectionOwner {
   async #secure(socket: Socket, client: AdmittedClient, options: TlsOptions): Promise<void> {
     const from = socket.remoteAddress ?? "";
     this.#shakingHands.add(socket);
-    const secure = await httpsHandshake(this.#clock, socket, options).catch((error: unknown) =>
+    const shaken = await httpsHandshake(this.#clock, socket, options).catch((error: unknown) =>
       this.#logger.log("debug", "TLS handshake error", { from, error: messageOf(error) }),
     );
-    if (this.#shakingHands.delete(socket) && secure && !secure.destroyed) {
+    if (this.#shakingHands.delete(socket) && shaken && !shaken.socket.destroyed) {
+      const { socket: secure, peer } = shaken;
+      this.#peers.set(client.address, peer);
       secure.on("error", ignored);
       // A paused layer reads nothing, so it would not learn of a reset.
       socket.once("error", () => secure.destroy());

@@ -50,18 +50,19 @@ interface StreamsGround {
 
 export interface SocketOptions extends DialOptions {
   readonly from?: string;
+  readonly allowsHalfOpen?: boolean;
 }
 
 /** Connects a socket, which is paused at first. Rejects as described at `Streams.connect`. */
 export function connectSocket(clock: Clock, names: () => Names, to: Target, options: SocketOptions): Promise<Socket> {
-  const { from, cancel, timeout } = options;
+  const { from, cancel, timeout, allowsHalfOpen = false } = options;
   // Most connections need no name, and no command should load a resolver in vain.
-  if ("path" in to || net().isIP(to.host) !== 0) return connectTo(clock, to, { from, cancel, timeout });
+  if ("path" in to || net().isIP(to.host) !== 0) return connectTo(clock, to, { from, allowsHalfOpen, cancel, timeout });
   const ground = {
     clock,
     resolve: (name: string, cancel: Cancel) => names().resolve(name, cancel),
     connect: (address: Address, limits: { readonly timeout?: Millis; readonly cancel: Cancel }) =>
-      connectTo(clock, address, { from, ...limits }),
+      connectTo(clock, address, { from, allowsHalfOpen, ...limits }),
     discard: (socket: Socket) => void socket.destroy(),
   };
   return dial(ground, to, options);
@@ -71,14 +72,22 @@ export function connectSocket(clock: Clock, names: () => Names, to: Target, opti
 function connectTo(
   clock: Clock,
   to: Target,
-  options: { readonly timeout?: Millis | undefined; readonly cancel?: Cancel | undefined; readonly from?: string | undefined },
+  options: {
+    readonly timeout?: Millis | undefined;
+    readonly cancel?: Cancel | undefined;
+    readonly from?: string | undefined;
+    readonly allowsHalfOpen: boolean;
+  },
 ): Promise<Socket> {
   const dialing = "path" in to ? `dial unix ${to.path}: ` : `dial tcp ${formatAddress(to)}: `;
   return new Promise((resolve, reject) => {
     const cancelled = (): AgentError =>
       new AgentError("cancelled", { message: `${dialing}operation was canceled`, cause: options.cancel?.reason });
     if (options.cancel?.aborted === true) return reject(cancelled());
-    const socket = "path" in to ? net().connect({ path: to.path }) : net().connect(socketOptions(to, options.from));
+    const socket =
+      "path" in to
+        ? net().connect({ path: to.path })
+        : net().connect({ ...socketOptions(to, options.from), allowHalfOpen: options.allowsHalfOpen });
     socket.pause();
     const settle = (): void => {
       timer?.cancel();

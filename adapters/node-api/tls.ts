@@ -121,14 +121,18 @@ async function verifiedPeer(
   }
 }
 
+function offerOf({ protocols = [] }: TlsOptions): { readonly ALPNProtocols?: string[] } {
+  return protocols.length === 0 ? {} : { ALPNProtocols: [...protocols] };
+}
+
 function clientHandshake(ground: Duplex, options: TlsOptions, trusted: Authorities | undefined): Promise<TLSSocket> {
-  const { serverName, verifyPeer, protocols } = options;
+  const { serverName, verifyPeer } = options;
   return new Promise((resolve, reject) => {
     const socket = tls().connect({
       secureContext: contextFor("client", trusted === undefined ? options : { ...options, caPem: trusted.given }),
       socket: ground,
       rejectUnauthorized: verifyPeer,
-      ...(protocols === undefined ? {} : { ALPNProtocols: [...protocols] }),
+      ...offerOf(options),
       // An address is compared with the certificate, but TLS has no place to name it to the server.
       ...(serverName === undefined ? {} : net().isIP(serverName) === 0 ? { servername: serverName } : { host: serverName }),
       // If there is no name to compare with, only the certificate chain is verified. That is
@@ -154,7 +158,7 @@ function serverHandshake(ground: Duplex, options: TlsOptions): Promise<TLSSocket
       requestCert: options.verifyPeer || options.asksPeer === true,
       rejectUnauthorized: options.verifyPeer,
       handshakeTimeout: handshakeTimeoutOf(options),
-      ...(options.protocols === undefined ? {} : { ALPNProtocols: [...options.protocols] }),
+      ...offerOf(options),
     });
     // No option gives a server a context. If a runtime renames this field, all handshakes fail.
     Object.assign(server, { _sharedCreds: contextFor("server", options) });

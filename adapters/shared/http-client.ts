@@ -20,8 +20,7 @@ import { type HttpClientGround, isForProxy, openRoute, proxyAuthorization, type 
  *
  * A deadline or the caller's cancel aborts the connection, which ends the exchange at any point.
  */
-export function createHttpClient(ground: HttpClientGround): HttpClient {
-  const pool = new ConnectionPool(ground.clock);
+export function createHttpClient(ground: HttpClientGround, pool = new ConnectionPool(ground.clock)): HttpClient {
   return { request: (request) => follow(ground, pool, request) };
 }
 
@@ -138,12 +137,13 @@ async function exchange(
         ? new AgentError("connection-closed", { message: "EOF" })
         : error;
     });
+    const isStreamed = responseHead.status < 300 || request.receivesAnyStatus === true;
     const body = await readResponseBody(reader, responseHead, {
       toHead: request.method === "HEAD",
       bytesMax: request.responseBytesMax ?? Infinity,
       mayBreakOff: request.bodyMayBreakOff === true,
-      receive: request.receive,
-      receiveHead: request.receiveHead,
+      receive: isStreamed ? request.receive : undefined,
+      receiveHead: isStreamed ? request.receiveHead : undefined,
     });
     if (cancel.aborted && codeOf(cancel.reason) === "cancelled") throw cancel.reason;
     const keeps =

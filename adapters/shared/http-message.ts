@@ -88,8 +88,8 @@ export interface BodyOptions {
 export async function readResponseBody(reader: ByteReader, head: ResponseHead, options: BodyOptions): Promise<ResponseBody> {
   if (options.toHead || head.status === 204 || head.status === 304 || head.status < 200)
     return { content: new Uint8Array(0), truncated: false, complete: true };
-  if (head.status < 300) options.receiveHead?.(head);
-  const parts = new BodyParts(options.bytesMax, head.status < 300 ? options.receive : undefined);
+  options.receiveHead?.(head);
+  const parts = new BodyParts(options.bytesMax, options.receive);
   let complete = true;
   try {
     complete = await readParts(reader, head, parts);

@@ -16,7 +16,7 @@ export interface PooledConnection {
 /**
  * The same as in Go's http.Transport: DefaultMaxIdleConnsPerHost, MaxIdleConns and IdleConnTimeout.
  */
-const idlePerKeyMax = 2;
+const idlePerKeyMaxDefault = 2;
 const idleMax = 100;
 const idleTimeout: Millis = 90_000;
 
@@ -27,9 +27,11 @@ const idleTimeout: Millis = 90_000;
 export class ConnectionPool {
   readonly #clock: Clock;
   readonly #idle: IdleConnection[] = [];
+  readonly #idlePerKeyMax: number;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, idlePerKeyMax = idlePerKeyMaxDefault) {
     this.#clock = clock;
+    this.#idlePerKeyMax = idlePerKeyMax;
   }
 
   take(key: string): PooledConnection | undefined {
@@ -43,8 +45,13 @@ export class ConnectionPool {
     const connection = new IdleConnection(key, stream, this.#clock, () => this.#drop(connection));
     this.#idle.push(connection);
     const sameKey = this.#idle.filter((other) => other.key === key);
-    if (sameKey.length > idlePerKeyMax) this.#drop(sameKey[0] as IdleConnection);
+    if (sameKey.length > this.#idlePerKeyMax) this.#drop(sameKey[0] as IdleConnection);
     if (this.#idle.length > idleMax) this.#drop(this.#idle[0] as IdleConnection);
+  }
+
+  /** Closes the connections that wait. */
+  clear(): void {
+    for (const connection of this.#idle.splice(0)) connection.abort();
   }
 
   #drop(connection: IdleConnection): void {

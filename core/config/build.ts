@@ -5,6 +5,7 @@
  * Problems with single values are collected and reported together. A problem that leaves no usable
  * agent (no bind address, impossible port ranges) is reported alone and at once, as Consul does.
  */
+import { invalidLogLevel, parseLogLevel } from "./log-level.ts";
 import { bootstrapEntriesOf } from "./bootstrap-entries.ts";
 import { parseIp, parseNetwork } from "../go/ip.ts";
 import { errorList, goQuote } from "../go/text.ts";
@@ -370,15 +371,6 @@ function collector(key: string, values: Values, warnings: string[]): TelemetryCo
   return undefined;
 }
 
-const logLevels: Readonly<Record<string, AgentConfig["logLevel"]>> = {
-  TRACE: "trace",
-  DEBUG: "debug",
-  INFO: "info",
-  WARN: "warn",
-  ERR: "error",
-  ERROR: "error",
-};
-
 /** In the order of their numbers in syslog. Those between are not for programs. */
 const syslogFacilities: readonly string[] = [
   ...["KERN", "USER", "MAIL", "DAEMON", "AUTH", "SYSLOG", "LPR", "NEWS", "UUCP", "CRON", "AUTHPRIV", "FTP"],
@@ -394,9 +386,8 @@ function syslogFacility(values: Values): number {
 
 function logging(values: Values) {
   const given = values.text("log_level");
-  const logLevel = Object.hasOwn(logLevels, given.toUpperCase()) ? logLevels[given.toUpperCase()] : undefined;
-  if (logLevel === undefined)
-    throw refuse(`Invalid log level: ${given}. Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]`);
+  const logLevel = parseLogLevel(given);
+  if (logLevel === undefined) throw refuse(invalidLogLevel(given));
   return {
     logLevel,
     logJson: values.flag("log_json"),

@@ -2,7 +2,7 @@ import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Address } from "./net.ts";
-import type { TlsOptions } from "./streams.ts";
+import type { PeerCertificate, TlsOptions } from "./streams.ts";
 
 /**
  * Web-standard handlers, because Hono uses them and edge runtimes call them. `Request` and
@@ -38,7 +38,8 @@ export interface HttpServeOptions {
   readonly socketAccess?: SocketAccess;
   /** Called for each handshake, so certificates can change while the listener runs. */
   readonly tls?: () => TlsOptions;
-  readonly fetch: (request: WebRequest, from: Address) => WebResponse | Promise<WebResponse>;
+  /** `peer` is given with `tls`. */
+  readonly fetch: (request: WebRequest, from: Address, peer?: PeerCertificate) => WebResponse | Promise<WebResponse>;
   /**
    * Handles frequent requests without creating a Request. It is called first; if it returns
    * undefined, `fetch` handles the request. On a runtime that can answer only through `fetch`, the
@@ -132,7 +133,9 @@ export interface HttpClientRequest {
    */
   readonly receive?: (piece: Bytes) => unknown;
   /** Called when the body of a successful answer begins, before `receive`. Must not throw. */
-  readonly receiveHead?: (head: Pick<HttpClientResponse, "status" | "headers">) => void;
+  readonly receiveHead?: (head: Pick<HttpClientResponse, "status" | "statusText" | "headers">) => void;
+  /** `receive` and `receiveHead` also get an answer that is not successful. */
+  readonly receivesAnyStatus?: boolean;
   /**
    * The maximum number of bytes of the body. A longer one is cut, `truncated` is set, and the rest
    * is not read. Default: no limit.

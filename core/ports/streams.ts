@@ -35,6 +35,8 @@ interface ConnectOptions {
    * the other family, the system chooses one.
    */
   readonly from?: string;
+  /** Writing can continue after the peer has closed its side, as on an accepted connection. */
+  readonly allowsHalfOpen?: boolean;
 }
 
 export interface StreamListener {
@@ -68,7 +70,7 @@ export interface TlsOptions {
   readonly certificatePem?: string;
   readonly keyPem?: string;
   readonly serverName?: string;
-  /** The protocols that this side offers to speak (ALPN), most wanted first. */
+  /** The protocols that this side offers to speak (ALPN), most wanted first. May be empty. */
   readonly protocols?: readonly string[];
   /** Refuses a peer without a certificate signed by `caPem`. */
   readonly verifyPeer: boolean;

@@ -119,7 +119,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["do
   ["connect envoy", "Run Envoy as a sidecar"],
   ["connect envoy pipe-bootstrap", "Internal to connect envoy"],
   ["connect expose", "Open a service to the outside through a gateway", () => load(import("./commands/connect-expose.ts"))],
-  ["connect proxy", "Run the built-in sidecar"],
+  ["connect proxy", "Run the built-in sidecar", () => load(import("./commands/connect-proxy.ts"))],
   ["console", "Serve the web console for any cluster", () => load(import("./commands/console.ts"))],
   ["debug", "Record what the agent does into an archive", () => load(import("./commands/debug.ts"))],
   ["discover", "Print the addresses that a provider finds", () => load(import("./commands/discover.ts"))],

@@ -9,8 +9,10 @@ import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { HttpClient, HttpServer } from "../../core/ports/http.ts";
 import type { ProcessRunner } from "../../core/ports/process-runner.ts";
+import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
-import type { Streams } from "../../core/ports/streams.ts";
+import type { Streams, Tls } from "../../core/ports/streams.ts";
+import type { Logger, LogLevel } from "../../core/ports/telemetry.ts";
 import type { DiscoveryProvider } from "../auto-join/extension.ts";
 import type { FlagOccurrence } from "./flags.ts";
 
@@ -26,6 +28,8 @@ export interface CliContext {
   readonly processes?: ProcessRunner;
   /** For `consul console`, which fails with an error without it. */
   readonly httpServer?: HttpServer;
+  /** For `consul connect proxy`, which fails with an error without it. */
+  readonly proxy?: ProxyPorts;
   /** For `consul tls`, which fails with an error without it. */
   readonly certificates?: Certificates;
   /** For `consul rendezvous`. Warnings go to standard error. */
@@ -40,6 +44,15 @@ export interface CliContext {
   readonly discovery?: (plugins: readonly PluginEntry[]) => Promise<CliDiscovery>;
   /** Imports plugins and lets them read their sections. Rejects with `config-invalid`. */
   readonly checkPlugins?: (plugins: readonly PluginEntry[]) => Promise<void>;
+}
+
+interface ProxyPorts {
+  readonly streams: Streams;
+  readonly tls: Tls;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** Lets the log out to standard output, whose reader then cannot hold the process up. */
+  readonly startLog: (options: { readonly level: LogLevel; readonly json: boolean }) => void;
 }
 
 export interface CliDiscovery {

@@ -8,7 +8,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before } from "node:test";
 import { build } from "esbuild";
+import { eventually, startPeer } from "../interop/peers.ts";
 import { createAgent } from "../support/embedded.ts";
+import { startMesh } from "../support/mesh.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { assertIgnored, plantIn } from "../support/planted-folder.ts";
 import { type Finished, root, run, RunningAgent, temporaryFolder } from "../support/program.ts";
@@ -166,6 +168,24 @@ await simulate({}).catch(() => {});
       assert.equal(stdout, [...guide.matchAll(/console\.log.* \/\/ (.*\n)/g)].map(([, line]) => line).join(""), stderr);
       assert.equal(code, 0, stderr);
     });
+
+  it("runs the two programs of the guide to Connect, which obey an intention and end by themselves", async () => {
+    const [serving, calling] = examples("docs/connect.md");
+    writeFileSync(join(app, "serving.mjs"), serving as string);
+    writeFileSync(join(app, "calling.mjs"), calling as string);
+    const mesh = await startMesh();
+    await using agent = mesh.agent;
+    const words = ["NO_COLOR=1", `CONSUL_HTTP_ADDR=${agent.url}`, ...program];
+    const server = startPeer("env", [...words, join(app, "serving.mjs")]);
+    const greeter = mesh.client.service("greeter");
+    await eventually("it is registered", () => greeter.pick().then(Boolean), server.output);
+    const call = () => start(["env", ...words], "calling.mjs").then(({ stdout, stderr }) => stdout + stderr);
+    assert.equal(await call(), "200 Hello, web\n");
+    await mesh.intend("web", "greeter", "deny");
+    assert.equal(await call(), "403 Intentions do not allow web to call greeter\n");
+    await server.stop("SIGTERM");
+    assert.deepEqual(await greeter.healthy(), []);
+  });
 
   const required = `const { createAgent } = require("proconsul");
 const { createClient } = require("proconsul/client");

@@ -1,56 +1,150 @@
 /**
- * A server of TLS 1.2 (RFC 5246) that shows any bytes as its certificate, and signs with any ECDSA
- * key. Libraries refuse to do that.
+ * Both sides of TLS 1.2 (RFC 5246), which show any bytes as their certificates, and sign with any
+ * ECDSA key. Libraries refuse to do that.
  */
-import { createCipheriv, createECDH, createHash, createHmac, randomBytes, sign } from "node:crypto";
+import {
+  createCipheriv,
+  createECDH,
+  createHash,
+  createHmac,
+  createPublicKey,
+  randomBytes,
+  sign,
+  X509Certificate,
+} from "node:crypto";
+import { AsnConvert } from "@peculiar/asn1-schema";
+import { Certificate, SubjectPublicKeyInfo, Version } from "@peculiar/asn1-x509";
+import type { Credential } from "../../core/ports/certificates.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 
-const joined = (...parts: readonly (Uint8Array | readonly number[])[]) => Buffer.concat(parts.map((part) => Buffer.from(part)));
-const sized = (body: Uint8Array) => joined([body.length >> 8, body.length & 255], body);
-const message = (type: number, body: Uint8Array) => joined([type, 0], sized(body));
-const record = (type: number, body: Uint8Array) => joined([type, 3, 3], sized(body));
+type Part = Uint8Array | readonly number[];
+type Side = "client" | "server";
 
-const handshake = 22;
-const changeCipherSpec = 20;
-/** No session, ECDHE-ECDSA-AES128-GCM-SHA256, no compression, and the extension of RFC 5746. */
-const choices = [0, 0xc0, 0x2b, 0, 0, 5, 0xff, 1, 0, 1, 0];
+/** Certificates in DER, the own one first, and a private key in PEM. */
+export interface Disguise {
+  readonly chain: readonly Uint8Array[];
+  readonly key: string;
+}
 
-/** Plays the handshake. Rejects if the client gives up. */
-export async function pose(stream: ByteStream, certificate: Uint8Array, keyPem: string): Promise<void> {
-  const [hello, ownRandom, exchange] = [await firstRecord(stream), randomBytes(32), createECDH("prime256v1")];
+const joined = (...parts: readonly Part[]) => Buffer.concat(parts.map((part) => Buffer.from(part)));
+const sized = (body: Part) => joined([body.length >> 8, body.length & 255], body);
+const message = (type: number, body: Part) => joined([type, 0], sized(body));
+const record = (type: number, body: Part) => joined([type, 3, 3], sized(body));
+const shown = ({ chain }: Disguise) => message(11, joined([0], sized(joined(...chain.map((link) => joined([0], sized(link)))))));
+const signed = ({ key }: Disguise, content: Uint8Array) => joined([4, 3], sized(sign("sha256", content, key)));
+
+const [changeCipherSpec, handshake, applicationData] = [20, 22, 23];
+/** ECDHE-ECDSA-AES128-GCM-SHA256 */
+const suite = [0xc0, 0x2b];
+/** The extension of RFC 5746. */
+const renegotiation = [0xff, 1, 0, 1, 0];
+/** Extensions for P-256, plain points, and ECDSA with SHA-256. */
+const abilities = [0, 10, 0, 4, 0, 2, 0, 23, 0, 11, 0, 2, 1, 0, 0, 13, 0, 4, 0, 2, 4, 3];
+/** A key share of P-256 follows. */
+const shareHead = [3, 0, 23, 65];
+const helloDone = message(14, []);
+
+/** The true holder of a certificate, and the ways to pass for it with another key. */
+export function forgeriesOf(holder: Credential, key: string): Record<string, Disguise> {
+  const genuine = new X509Certificate(holder.cert).raw;
+  const longer = Buffer.from([...genuine, 5, 0]);
+  longer.writeUInt16BE(longer.length - 4, 2);
+  const signedAnew = (changes: object): Uint8Array => {
+    const forged = AsnConvert.parse(genuine, Certificate);
+    const content = AsnConvert.serialize(Object.assign(forged.tbsCertificate, changes));
+    forged.signatureValue = Uint8Array.from(sign("sha256", new Uint8Array(content), key)).buffer;
+    return new Uint8Array(AsnConvert.serialize(forged));
+  };
+  const subjectPublicKeyInfo = AsnConvert.parse(
+    createPublicKey(key).export({ type: "spki", format: "der" }),
+    SubjectPublicKeyInfo,
+  );
+  return {
+    "the true holder": { chain: [genuine], key: holder.key },
+    "a copy": { chain: [genuine], key },
+    "a copy with a byte after it": { chain: [joined(genuine, [0])], key },
+    "a copy with a padded length": { chain: [joined([0x30, 0x83, 0], genuine.subarray(2))], key },
+    "a copy with an extra field": { chain: [longer], key },
+    "a copy before a malformed link": { chain: [genuine, longer], key },
+    "a copy after an unreadable link": { chain: [joined([0x30, 0]), genuine], key },
+    "another key": { chain: [signedAnew({ subjectPublicKeyInfo })], key },
+    "another key with a byte after it": { chain: [joined(signedAnew({ subjectPublicKeyInfo }), [0])], key },
+    "another key in version 1": { chain: [signedAnew({ subjectPublicKeyInfo, version: Version.v1 })], key },
+    "version 1": { chain: [signedAnew({ version: Version.v1, extensions: undefined })], key },
+    "version 1 with names": { chain: [signedAnew({ version: Version.v1 })], key },
+  };
+}
+
+/** Resolves when the client sends application data. Rejects if it gives up. */
+export async function poseAsServer(stream: ByteStream, disguise: Disguise): Promise<void> {
+  const [hello, ownRandom, exchange] = [await nextRecord(stream, handshake), randomBytes(32), createECDH("prime256v1")];
   const randoms = joined(hello.subarray(6, 38), ownRandom);
-  const share = joined([3, 0, 23, 65], exchange.generateKeys());
+  const share = joined(shareHead, exchange.generateKeys());
   const flight = joined(
-    message(2, joined([3, 3], ownRandom, choices)),
-    message(11, joined([0], sized(joined([0], sized(certificate))))),
-    message(12, joined(share, [4, 3], sized(sign("sha256", joined(randoms, share), keyPem)))),
-    message(14, joined()),
+    message(2, joined([3, 3], ownRandom, [0], suite, [0], sized(renegotiation))),
+    shown(disguise),
+    message(12, joined(share, signed(disguise, joined(randoms, share)))),
+    helloDone,
   );
   stream.write(record(handshake, flight));
 
-  const answer = await firstRecord(stream);
-  const master = expand(exchange.computeSecret(answer.subarray(5)), "master secret", randoms).subarray(0, 48);
-  const finished = (side: string, heard: Uint8Array) =>
-    message(20, expand(master, `${side} finished`, createHash("sha256").update(heard).digest()).subarray(0, 12));
+  const answer = await nextRecord(stream, handshake);
+  const { finished, sealed } = sessionOf("server", exchange.computeSecret(answer.subarray(5)), randoms);
   const heard = joined(hello, flight, answer);
   const last = finished("server", joined(heard, finished("client", heard)));
-  const keys = expand(master, "key expansion", joined(ownRandom, randoms.subarray(0, 32)));
-  const sequence = new Uint8Array(8);
-  const cipher = createCipheriv("aes-128-gcm", keys.subarray(16, 32), joined(keys.subarray(36, 40), sequence));
-  cipher.setAAD(joined(sequence, record(handshake, last).subarray(0, 5)));
-  const sealed = joined(sequence, cipher.update(last), cipher.final(), cipher.getAuthTag());
-  stream.write(joined(record(changeCipherSpec, joined([1])), record(handshake, sealed)));
+  stream.write(joined(record(changeCipherSpec, [1]), sealed(handshake, last)));
+  await nextRecord(stream, applicationData);
 }
 
-/** Returns the content of the next record, and drops the bytes that came with it. */
-async function firstRecord(stream: ByteStream): Promise<Buffer> {
+/** Sends `request`, and resolves when the server answers it. Rejects if the server gives up. */
+export async function poseAsClient(stream: ByteStream, disguise: Disguise, request: string): Promise<void> {
+  const [ownRandom, exchange] = [randomBytes(32), createECDH("prime256v1")];
+  const hello = message(1, joined([3, 3], ownRandom, [0], sized(suite), [1, 0], sized(joined(abilities, renegotiation))));
+  stream.write(record(handshake, hello));
+  let flight = joined();
+  while (!flight.subarray(-helloDone.length).equals(helloDone)) flight = joined(flight, await nextRecord(stream, handshake));
+
+  const claim = joined(shown(disguise), message(16, joined([65], exchange.generateKeys())));
+  const answer = joined(claim, message(15, signed(disguise, joined(hello, flight, claim))));
+  const share = flight.subarray(flight.indexOf(joined(shareHead)) + shareHead.length).subarray(0, 65);
+  const { finished, sealed } = sessionOf("client", exchange.computeSecret(share), joined(ownRandom, flight.subarray(6, 38)));
+  const last = sealed(handshake, finished("client", joined(hello, flight, answer)));
+  stream.write(
+    joined(record(handshake, answer), record(changeCipherSpec, [1]), last, sealed(applicationData, Buffer.from(request))),
+  );
+  await nextRecord(stream, applicationData);
+}
+
+/** `randoms` has the client's first. */
+function sessionOf(own: Side, secret: Uint8Array, randoms: Buffer) {
+  const master = expand(secret, "master secret", randoms).subarray(0, 48);
+  const keys = expand(master, "key expansion", joined(randoms.subarray(32), randoms.subarray(0, 32)));
+  const [keyAt, saltAt] = own === "client" ? [0, 32] : [16, 36];
+  let count = 0;
+  return {
+    finished: (side: Side, heard: Uint8Array) =>
+      message(20, expand(master, `${side} finished`, createHash("sha256").update(heard).digest()).subarray(0, 12)),
+    sealed(type: number, content: Uint8Array) {
+      const sequence = joined(new Uint8Array(7), [count++]);
+      const nonce = joined(keys.subarray(saltAt, saltAt + 4), sequence);
+      const cipher = createCipheriv("aes-128-gcm", keys.subarray(keyAt, keyAt + 16), nonce);
+      cipher.setAAD(joined(sequence, record(type, content).subarray(0, 5)));
+      return record(type, joined(sequence, cipher.update(content), cipher.final(), cipher.getAuthTag()));
+    },
+  };
+}
+
+/** Returns the content of the next record of a type, and skips others. */
+async function nextRecord(stream: ByteStream, type: number): Promise<Buffer> {
   let held = joined();
   while (held.length < 5 || held.length < 5 + held.readUInt16BE(3)) {
     const chunk = await stream.read();
     if (chunk === undefined) throw new Error("EOF");
     held = joined(held, chunk);
   }
-  return held.subarray(5, 5 + held.readUInt16BE(3));
+  const end = 5 + held.readUInt16BE(3);
+  stream.unread?.(held.subarray(end));
+  return held[0] === type ? held.subarray(5, end) : nextRecord(stream, type);
 }
 
 /** The first 64 bytes of the function in section 5. */

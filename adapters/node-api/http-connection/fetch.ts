@@ -1,4 +1,5 @@
 import type { HttpServeOptions } from "../../../core/ports/http.ts";
+import type { PeerCertificate } from "../../../core/ports/streams.ts";
 import { type Bytes, concat, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { valueIn } from "./head.ts";
@@ -27,6 +28,7 @@ export async function answerByFetch(
   { fetch, limits }: HttpServeOptions,
   scheme: "http" | "https",
   request: IncomingRequest,
+  peer?: PeerCertificate,
 ): Promise<FetchAnswer> {
   const controller = new AbortController();
   request.cancel.addEventListener("abort", () => controller.abort(request.cancel.reason));
@@ -45,7 +47,7 @@ export async function answerByFetch(
     signal: controller.signal,
     ...(body && { body: body as Uint8Array<ArrayBuffer> }),
   });
-  const response = (await fetch(webRequest, request.from)) as Response;
+  const response = (await fetch(webRequest, request.from, peer)) as Response;
   const headers: string[] = [];
   response.headers.forEach((value, name) => {
     // These headers are added later, because they depend on whether the body comes whole or in

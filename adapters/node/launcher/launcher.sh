@@ -9,7 +9,7 @@ command -v node >/dev/null || ! command -v bun >/dev/null || on_bun "$@"
 # These commands run long or load plugins or libraries. A small young generation is no slower, and
 # 5,000 waiting clients need a third less memory. Any such flag slows the start of Node, though.
 case $* in
-  agent* | console* | rendezvous* | validate* | discover* | plugin* | tls* | join*" "[!-]*=* | [!a-z]*)
+  agent* | console* | "connect proxy"* | rendezvous* | validate* | discover* | plugin* | tls* | join*" "[!-]*=* | [!a-z]*)
     exec node --max-semi-space-size=4 "$0" "$@" ;;
 esac
 

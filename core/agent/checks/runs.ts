@@ -1,4 +1,5 @@
 /** One run of a check through a port, with its result in Consul's words. A run never rejects. */
+import { splitHostPort } from "../../go/host-port.ts";
 import type { CheckStatus } from "../../catalog/records.ts";
 import type { CheckDefinition } from "../../definitions/definitions.ts";
 import type { Address } from "../../ports/net.ts";
@@ -99,11 +100,9 @@ export async function dialAddress(
   network: "tcp" | "udp",
   streams: Pick<Streams, "portOf"> | undefined,
 ): Promise<Address> {
-  const bad = (problem: string): AgentError =>
-    new AgentError("bad-request", { message: `dial ${network}: address ${target}: ${problem}` });
-  const match = /^(?:\[([^[\]]*)\]|([^:[\]]*)):([^:]*)$/.exec(target);
-  if (match === null) throw bad(/^[^:]*$|^\[[^\]]*\]$/.test(target) ? "missing port in address" : "too many colons in address");
-  const given = match[3] as string;
+  const split = splitHostPort(target);
+  if ("error" in split) throw new AgentError("bad-request", { message: `dial ${network}: ${split.error}` });
+  const given = split.port;
   const isNumber = /^\d+$/.test(given);
   const port = isNumber ? Number(given) : await streams?.portOf?.(given, network);
   if (port === undefined || port > 65535) {
@@ -113,7 +112,7 @@ export async function dialAddress(
     throw new AgentError("bad-request", { message: `dial ${network}: ${problem}` });
   }
   // An empty host means this machine, as in Go.
-  return { host: match[1] || match[2] || "127.0.0.1", port };
+  return { host: split.host || "127.0.0.1", port };
 }
 
 export async function runScript(ports: RunPorts, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {

@@ -7,6 +7,7 @@ import type { HttpClientRequest, HttpClientResponse } from "../../../core/ports/
 import { type Bytes, strictText, text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
+import type { WatchAnswer } from "../../../core/watch/watch.ts";
 import { type ClientSettings, clientSettings, type SharedFlagValues } from "../client-settings.ts";
 import type { CliContext } from "../context.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
@@ -115,6 +116,12 @@ export class Api {
     if (response.status !== 200) throw unexpected(response);
     if (response.truncated) throw new ApiError(`The answer exceeds ${request.responseBytesMax} bytes`);
     return response;
+  }
+
+  /** Sends one query of a watch. */
+  async poll(path: string, query: QueryParameters, cancel: Cancel): Promise<WatchAnswer> {
+    const { status, headers, body } = await this.send({ method: "GET", path, query, cancel });
+    return { status, index: headers["x-consul-index"], body };
   }
 
   async getJson(path: string, query: QueryParameters = {}): Promise<ExactJson> {

@@ -2,6 +2,7 @@
  * `consul services register`: registers services with the local agent. They are described by flags
  * or in files.
  */
+import { splitHostPort } from "../../../core/go/host-port.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
@@ -92,9 +93,8 @@ function serviceAddress(text: string): ExactJson {
   const refuse = (reason: string): never => {
     throw new CommandError(`Invalid Tagged Address: ${reason}`);
   };
-  const split = /^(?:\[(?<bracketed>[^\]]*)\]|(?<plain>[^:[\]]*)):(?<port>[^:]*)$/.exec(text)?.groups;
-  if (split === undefined)
-    return refuse(`address ${text}: ${text.includes(":") ? "too many colons in address" : "missing port in address"}`);
-  const port = atoi(split["port"] ?? "");
-  return "error" in port ? refuse(port.error) : { Address: split["bracketed"] ?? split["plain"] ?? "", Port: port.value };
+  const split = splitHostPort(text);
+  if ("error" in split) return refuse(split.error);
+  const port = atoi(split.port);
+  return "error" in port ? refuse(port.error) : { Address: split.host, Port: port.value };
 }

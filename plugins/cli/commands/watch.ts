@@ -161,10 +161,7 @@ function changes(context: CliContext, api: Api, watch: WatchQuery, type: string,
     watch,
     clock: context.clock,
     cancel,
-    ask: async (query) => {
-      const { status, headers, body } = await api.send({ method: "GET", path: watch.path, query, cancel });
-      return { status, index: headers["x-consul-index"], body };
-    },
+    ask: (query) => api.poll(watch.path, query, cancel),
     onFailure: (error, retry) => {
       const at = localTime(context.clock.wall(), context.clock.zone ?? utc);
       const words = `type=${type} error="${messageOf(error)}" retry=${formatDuration(retry)}`;

@@ -1,4 +1,5 @@
 /** /v1/agent/monitor: streams the agent's log. */
+import { parseLogLevel } from "../../../core/config/log-level.ts";
 import type { LogLevel } from "../../../core/ports/telemetry.ts";
 import { emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import type { ApiContext } from "../context.ts";
@@ -7,21 +8,13 @@ import { parseQueryString } from "../query-string.ts";
 import { Refusal } from "../reply.ts";
 import { notSupported } from "./unbuilt.ts";
 
-const logLevels: ReadonlyMap<string, LogLevel> = new Map([
-  ["TRACE", "trace"],
-  ["DEBUG", "debug"],
-  ["INFO", "info"],
-  ["WARN", "warn"],
-  ["ERR", "error"],
-  ["ERROR", "error"],
-]);
 /**
  * The maximum number of lines that wait for a slow client. Further lines are dropped and counted.
  */
 const linesMax = 512;
 
 function levelOf(given: string): LogLevel | undefined {
-  return logLevels.get(given === "" ? "INFO" : given.toUpperCase());
+  return parseLogLevel(given || "INFO");
 }
 
 /** Returns true if the reply will be a stream. Errors are not streamed. */

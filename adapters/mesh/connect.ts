@@ -1,0 +1,102 @@
+/**
+ * `connect`: a `fetch` into the mesh. It uses the agent's HTTP client, because the `fetch` of the
+ * runtimes cannot be given a connection that we have verified.
+ */
+import { timeoutDefault } from "../../core/mesh/mesh.ts";
+import type { Destination } from "../../core/mesh/targets.ts";
+import { formatAddress, type HttpClient, type HttpClientRequest, type HttpClientResponse } from "../../core/ports/mod.ts";
+import { abortWith } from "../../core/time/cancel-source.ts";
+import { ConsulError } from "../client/errors.ts";
+import { abortable, scope } from "../client/waiting.ts";
+import { createHttpClient } from "../shared/http-client.ts";
+import { ConnectionPool } from "../shared/http-pool.ts";
+import { failure, join, type Joined } from "./join.ts";
+import type { ConnectOptions, Upstream } from "./types.ts";
+
+const idlePerInstanceMax = 64;
+/** A body up to this size frees its connection even if nobody reads it. */
+const readAheadBytesMax = 64 * 1024;
+const statusesWithoutBody = [204, 205, 304];
+
+export async function openUpstream(name: string, options: ConnectOptions): Promise<Upstream> {
+  // A caller without types may leave the options out.
+  const joined = await join(options?.as, { ...options });
+  const destination: Destination = {
+    kind: options.query ? "prepared_query" : "service",
+    name,
+    datacenter: options.datacenter ?? "",
+  };
+  const pool = new ConnectionPool(joined.runtime.clock, idlePerInstanceMax);
+  const base = URL.canParse(`https://${name}`) ? `https://${name}` : "https://service";
+  const close = async (): Promise<void> => {
+    joined.leaving.abort();
+    pool.clear();
+  };
+  const fetch: Upstream["fetch"] = async (input, init) =>
+    send({ ...joined, pool, destination }, new Request(input instanceof Request ? input : new URL(input, base), init));
+  return { fetch, close, [Symbol.asyncDispose]: close };
+}
+
+interface Way extends Joined {
+  readonly pool: ConnectionPool;
+  readonly destination: Destination;
+}
+
+async function send({ mesh, runtime, leaving, pool, destination }: Way, request: Request): Promise<Response> {
+  const ending = scope(request.signal);
+  const { signal: cancel } = ending;
+  const end = abortWith(leaving, ending);
+  const explain = (error: unknown): unknown =>
+    request.signal.reason ?? failure(`The call of "${destination.name}" failed`, error);
+  try {
+    const body = request.body && new Uint8Array(await abortable(request.arrayBuffer(), cancel));
+    const targets = await abortable(mesh.find(destination), cancel);
+    if (!targets[0]) throw new ConsulError("no-instance", `"${destination.name}" has no healthy instance in the mesh`);
+    const connect = () => mesh.dial(targets, timeoutDefault, cancel);
+    const client = createHttpClient({ ...runtime, proxies: () => undefined, connect }, pool);
+    const { host, pathname, search } = new URL(request.url);
+    // The scheme is "http" because `dial` has secured the stream already.
+    const url = `http://${formatAddress(targets[0].address)}${pathname}${search}`;
+    const headers = { host, "user-agent": "proconsul", ...Object.fromEntries(request.headers) };
+    return await streamed(client, { method: request.method, url, headers, cancel, ...(body && { body }) }, { end, explain });
+  } catch (error) {
+    end();
+    throw explain(error);
+  }
+}
+
+/** Resolves when the head is there. The body arrives as fast as it is read, and `end` follows. */
+function streamed(
+  client: HttpClient,
+  request: HttpClientRequest,
+  { end, explain }: { readonly end: () => void; readonly explain: (error: unknown) => unknown },
+): Promise<Response> {
+  let queue!: ReadableStreamDefaultController<Uint8Array>;
+  let resume: (() => void) | undefined;
+  const body = new ReadableStream<Uint8Array>(
+    { start: (controller) => (queue = controller), pull: () => resume?.(), cancel: end },
+    { highWaterMark: readAheadBytesMax, size: (piece) => piece.length },
+  );
+  request.cancel?.addEventListener("abort", () => resume?.());
+  const receive = async (piece: Uint8Array): Promise<void> => {
+    queue.enqueue(piece);
+    if (queue.desiredSize! < 0 && !request.cancel?.aborted) await new Promise<void>((resolve) => (resume = resolve));
+  };
+  return new Promise<Omit<HttpClientResponse, "body" | "truncated">>((resolve, reject) => {
+    client
+      .request({ ...request, receive, receiveHead: resolve, receivesAnyStatus: true })
+      .then(resolve)
+      .then(() => queue.close())
+      .catch((error: unknown) => {
+        reject(error);
+        queue.error(explain(error));
+      })
+      .finally(end);
+  }).then(({ status, statusText, headers: joined }) => {
+    const { "set-cookie": cookies, ...others } = joined;
+    const headers = new Headers(others);
+    // The client has joined repeated headers. A comma inside a cookie is that of its date.
+    for (const cookie of cookies?.split(/, (?=[^\s;,=]+=)/) ?? []) headers.append("set-cookie", cookie);
+    return new Response(statusesWithoutBody.includes(status) ? null : body, { status, statusText, headers });
+  });
+}

@@ -1,0 +1,72 @@
+/** `serve`: an HTTP server in the mesh. */
+import { timeoutDefault } from "../../core/mesh/mesh.ts";
+import type { Address, HttpListener } from "../../core/ports/mod.ts";
+import type { PeerCertificate } from "../../core/ports/streams.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { ConsulError } from "../client/errors.ts";
+import { register } from "../client/register.ts";
+import type { Transport } from "../client/transport.ts";
+import { failure, join, type Joined } from "./join.ts";
+import type { Handler, ServeOptions, Server } from "./types.ts";
+
+const closeTimeMax: Millis = 5_000;
+const limits = { headerBytesMax: 64 * 1024, connectionsPerClientMax: () => 4096 };
+
+export async function openServer(name: string, handler: Handler, options: ServeOptions): Promise<Server> {
+  const { address, bind = address ?? "0.0.0.0", bodyBytesMax } = options;
+  const joined = await join(name, options);
+  let listener: HttpListener | undefined;
+  const stop = async (): Promise<void> => {
+    joined.leaving.abort();
+    await listener?.close(closeTimeMax);
+  };
+  try {
+    listener = await joined.runtime.httpServer.serve({
+      at: { host: bind, port: options.port ?? 0 },
+      tls: () => joined.mesh.tlsOptions(timeoutDefault),
+      fetch: (request, _from, peer) => answer(joined, handler, request as Request, peer),
+      limits: { ...limits, ...(bodyBytesMax !== undefined && { bodyBytesMax }) },
+    });
+    const { port } = listener.local as Address;
+    const registration = await register(markingNative(joined.transport), { ...options, name, port });
+    let closed: Promise<void> | undefined;
+    const close = (): Promise<void> => (closed ??= registration.deregister().finally(stop));
+    return { id: registration.id, port, close, [Symbol.asyncDispose]: close };
+  } catch (error) {
+    await stop();
+    throw failure(`Cannot serve "${name}"`, error);
+  }
+}
+
+/** Authorizes each request, so that a kept connection does not outlive a denial. */
+async function answer(
+  { mesh, transport }: Joined,
+  handler: Handler,
+  request: Request,
+  peer?: PeerCertificate,
+): Promise<Response> {
+  const fail = (error: unknown, status: number, text: string): Response => {
+    transport.report(error);
+    return new Response(text, { status });
+  };
+  const verdict = await mesh
+    .authorize(peer)
+    .catch((error: unknown) => fail(error, error instanceof ConsulError ? 503 : 403, "The caller could not be authorized"));
+  if (verdict instanceof Response) return verdict;
+  const { service, datacenter } = verdict.caller;
+  if (!verdict.isAllowed) return new Response(`Intentions do not allow ${service} to call ${mesh.service}`, { status: 403 });
+  try {
+    return await handler(request, { service, datacenter });
+  } catch (error) {
+    return fail(error, 500, "Internal Server Error");
+  }
+}
+
+/** Adds the one field that the portable client, with its budget of bytes, has no use for. */
+function markingNative(transport: Transport): Transport {
+  const sendTo: Transport["sendTo"] = (agent, path, request) => {
+    const native = path === "/v1/agent/service/register" && { body: { ...(request.body as object), Connect: { Native: true } } };
+    return transport.sendTo(agent, path, { ...request, ...native });
+  };
+  return { ...transport, sendTo };
+}

@@ -1,0 +1,68 @@
+/** The way to an agent's HTTP API. Paths are not yet escaped, and bodies are parsed JSON. */
+import { type Clock, pause } from "../ports/clock.ts";
+import type { Cancel } from "../types/cancel.ts";
+import { AgentError } from "../types/errors.ts";
+import type { Millis } from "../types/ids.ts";
+import type { JsonObject, StringMap } from "../types/json.ts";
+
+const retryInterval: Millis = 5_000;
+
+/** Sending one twice does no harm. */
+interface Question {
+  readonly method: "GET" | "POST" | "PUT";
+  readonly path: string;
+  readonly query?: StringMap;
+  readonly body?: JsonObject;
+}
+
+export interface AgentLink {
+  /** Settles in bounded time. Rejects unless the status is 200. */
+  readonly ask: (question: Question) => Promise<unknown>;
+  /** Yields the present answer and then each new one, until `cancel`. May throw. */
+  readonly watch: (path: string, cancel: Cancel) => AsyncIterable<unknown>;
+  /** Hears the failures that are outlived. */
+  readonly report: (error: unknown) => void;
+}
+
+/**
+ * Waits for the first usable answer, and resolves with a function that returns the latest one.
+ * Outlives every failure, so that a certificate is renewed once its token is mended.
+ */
+export function latestOf<Body>(
+  { link, clock }: { readonly link: AgentLink; readonly clock: Clock },
+  path: string,
+  cancel: Cancel,
+  isUsable: (body: Body) => boolean,
+): Promise<() => Body> {
+  let latest: Body;
+  async function follow(onAnswer: () => void): Promise<never> {
+    while (!cancel.aborted) {
+      try {
+        for await (const body of link.watch(path, cancel)) {
+          if (!body || !isUsable(body as Body)) throw new AgentError("rejected", { message: `${path} has no certificate yet` });
+          latest = body as Body;
+          onAnswer();
+        }
+      } catch (error) {
+        link.report(error);
+      }
+      await pause(clock, retryInterval, cancel);
+    }
+    throw new AgentError("cancelled", { message: `Stopped waiting for ${path}` });
+  }
+  return new Promise((resolve, reject) => void follow(() => resolve(() => latest)).catch(reject));
+}
+
+/**
+ * Lets equal questions share the request that is under way. A burst of connections would otherwise
+ * exceed the agent's limit for one client.
+ */
+export function sharing(ask: AgentLink["ask"]): AgentLink["ask"] {
+  const underWay = new Map<string, Promise<unknown>>();
+  return (question) => {
+    const key = JSON.stringify(question);
+    const answer = underWay.get(key) ?? ask(question).finally(() => underWay.delete(key));
+    underWay.set(key, answer);
+    return answer;
+  };
+}

@@ -1,0 +1,149 @@
+/**
+ * The mesh as one service sees it. `consul connect proxy` uses it, and so do `connect` and `serve`
+ * of `proconsul/client`. It needs only an agent's HTTP API, so the agent may be a real Consul.
+ *
+ *   out:  targets.ts ─► TCP ─► TLS ─► is the URI that of the target?
+ *   in:                 TCP ─► TLS ─► is the URI that of a service? ─► does the agent authorize it?
+ *                               └── leaf and roots, which link.ts follows
+ *
+ * - Only Connect's roots are trusted, and host names play no part.
+ * - Every handshake goes through the port `Tls`, which mends what a runtime fails to verify.
+ * - An error never allows.
+ */
+import { parseSpiffe, type ServiceId, serviceUri } from "../connect/spiffe.ts";
+import type { ByteStream, Clock, Random, Streams, Tls, TlsOptions } from "../ports/mod.ts";
+import type { PeerCertificate } from "../ports/streams.ts";
+import type { Cancel } from "../types/cancel.ts";
+import { AgentError } from "../types/errors.ts";
+import type { Millis } from "../types/ids.ts";
+import { type AgentLink, latestOf, sharing } from "./link.ts";
+import { type Destination, type Target, targetsOf } from "./targets.ts";
+
+/** For a connection, and again for its handshake. The same as in Consul. */
+export const timeoutDefault: Millis = 10_000;
+
+export interface MeshParts {
+  readonly link: AgentLink;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly streams: Streams;
+  readonly tls: Tls;
+}
+
+interface Leaf {
+  readonly CertPEM: string;
+  readonly PrivateKeyPEM: string;
+  readonly ServiceURI: string;
+}
+
+interface Roots {
+  readonly TrustDomain: string;
+  readonly Roots: readonly { readonly RootCert: string }[];
+}
+
+interface Verdict {
+  readonly caller: ServiceId;
+  readonly isAllowed: boolean;
+  readonly reason: string;
+}
+
+/** Not yet escaped. */
+export function leafPath(service: string): string {
+  return `/v1/agent/connect/ca/leaf/${service}`;
+}
+
+export class Mesh {
+  readonly service: string;
+  readonly #parts: MeshParts;
+  readonly #ask: AgentLink["ask"];
+  readonly #leaf: () => Leaf;
+  readonly #roots: () => Roots;
+
+  /** Waits for the certificates, and follows them until `cancel`. Rejects only if cancelled. */
+  static async join(parts: MeshParts, service: string, cancel: Cancel): Promise<Mesh> {
+    const [leaf, roots] = await Promise.all([
+      latestOf<Leaf>(parts, leafPath(service), cancel, (body) => Boolean(body.CertPEM && body.PrivateKeyPEM)),
+      // Without roots, TLS would trust the authorities of the machine.
+      latestOf<Roots>(parts, "/v1/agent/connect/ca/roots", cancel, (body) => body.Roots?.length > 0),
+    ]);
+    return new Mesh(parts, service, leaf, roots);
+  }
+
+  private constructor(parts: MeshParts, service: string, leaf: () => Leaf, roots: () => Roots) {
+    this.service = service;
+    this.#parts = parts;
+    this.#ask = sharing(parts.link.ask);
+    this.#leaf = leaf;
+    this.#roots = roots;
+  }
+
+  get uri(): string {
+    return this.#leaf().ServiceURI;
+  }
+
+  /** For the next handshake, on either side. */
+  tlsOptions(timeout: Millis): TlsOptions {
+    const { CertPEM: certificatePem, PrivateKeyPEM: keyPem } = this.#leaf();
+    const caPem = this.#roots().Roots.map((root) => root.RootCert);
+    // Consul's proxy offers "h2" whatever it carries, so a server must not negotiate.
+    return { certificatePem, keyPem, caPem, verifyPeer: true, protocols: [], timeout };
+  }
+
+  /** A few healthy instances, in the order in which to try them. May be empty. */
+  find(destination: Destination): Promise<readonly Target[]> {
+    return targetsOf(this.#ask, this.#parts.random, destination);
+  }
+
+  /** Connects to the first target that proves its name. Rejects with the first failure. */
+  async dial(targets: readonly Target[], timeout: Millis, cancel: Cancel): Promise<ByteStream> {
+    let failure: unknown;
+    for (const target of targets) {
+      try {
+        return await this.#dialOne(target, timeout, cancel);
+      } catch (error) {
+        failure ??= error;
+      }
+    }
+    throw failure ?? refused("no healthy instances found");
+  }
+
+  /** Asks the agent about a caller. Rejects if that is no service, or if the agent fails. */
+  async authorize(peer: PeerCertificate | undefined): Promise<Verdict> {
+    const caller = this.#identify(peer);
+    const body = { Target: this.service, ClientCertURI: serviceUri(caller) };
+    const answer = await this.#ask({ method: "POST", path: "/v1/agent/connect/authorize", body });
+    const { Authorized, Reason } = answer as { readonly Authorized: unknown; readonly Reason: string };
+    return { caller, isAllowed: Authorized === true, reason: Reason };
+  }
+
+  async #dialOne(target: Target, timeout: Millis, cancel: Cancel): Promise<ByteStream> {
+    const { streams, tls } = this.#parts;
+    const plain = await streams.connect(target.address, { timeout, cancel, allowsHalfOpen: true });
+    const abort = (): void => plain.abort(refused("the connection was given up"));
+    cancel.addEventListener("abort", abort);
+    try {
+      const secure = await tls.wrap(plain, "client", this.tlsOptions(timeout));
+      const shown = this.#identify(secure.peer);
+      if (shown.service === target.service && shown.datacenter === target.datacenter) return secure;
+      throw refused(`peer certificate mismatch got ${serviceUri(shown)}, want ${serviceUri({ ...shown, ...target })}`);
+    } catch (error) {
+      abort();
+      throw error;
+    } finally {
+      cancel.removeEventListener("abort", abort);
+    }
+  }
+
+  /** Older servers check the rights for one URI only, so a second proves nothing. */
+  #identify(peer: PeerCertificate | undefined): ServiceId {
+    const [uri = "", ...others] = peer?.uris() ?? [];
+    const id = parseSpiffe(uri);
+    const trustDomain = this.#roots().TrustDomain.toLowerCase();
+    if (others.length === 0 && id?.kind === "service" && id.namespace === "default" && id.trustDomain === trustDomain) return id;
+    throw refused(`the peer's certificate does not name exactly one service of ${trustDomain}`);
+  }
+}
+
+function refused(message: string): AgentError {
+  return new AgentError("connection-refused", { message });
+}

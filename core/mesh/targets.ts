@@ -1,0 +1,62 @@
+/** Chooses the instances to which a connection may go. */
+import type { Address } from "../ports/net.ts";
+import { between, type Random } from "../ports/random.ts";
+import type { AgentLink } from "./link.ts";
+
+/** A dead instance counts as healthy until its next check, so a connection tries several. */
+const targetsMax = 3;
+
+export interface Destination {
+  readonly kind: "service" | "prepared_query";
+  readonly name: string;
+  /** "": that of the agent. */
+  readonly datacenter: string;
+}
+
+/** An instance, and the names that its certificate must have. */
+export interface Target {
+  readonly address: Address;
+  readonly service: string;
+  readonly datacenter: string;
+}
+
+interface Row {
+  readonly Node: { readonly Address: string; readonly Datacenter: string };
+  readonly Service: {
+    readonly Service: string;
+    readonly Address: string;
+    readonly Port: number;
+    readonly Weights?: { readonly Passing: number };
+    readonly Proxy?: { readonly DestinationServiceName?: string };
+  };
+}
+
+interface Found {
+  readonly Service: string;
+  readonly Datacenter: string;
+  readonly Nodes: readonly Row[] | null;
+}
+
+/** Draws the instances of a service by their weights. A prepared query gives its own order. */
+export async function targetsOf(ask: AgentLink["ask"], random: Random, destination: Destination): Promise<readonly Target[]> {
+  const { kind, name, datacenter } = destination;
+  const get = (path: string, query: object) =>
+    ask({ method: "GET", path, query: { ...query, stale: "", ...(datacenter !== "" && { dc: datacenter }) } });
+  if (kind === "prepared_query") return firstOf((await get(`/v1/query/${name}/execute`, { connect: "true" })) as Found);
+  const rows = (await get(`/v1/health/connect/${name}`, { passing: "1", cached: "" })) as readonly Row[];
+  // Efraimidis and Spirakis, "Weighted random sampling with a reservoir".
+  const lots = rows.map((row) => ({ row, lot: between(random, 0, 1) ** (1 / (row.Service.Weights?.Passing || 1)) }));
+  return firstOf({ Service: name, Datacenter: datacenter, Nodes: lots.sort((a, b) => b.lot - a.lot).map(({ row }) => row) });
+}
+
+/** Leaves out gateways, and other spellings: the right to register "DB" is none to be "db". */
+function firstOf({ Service: service, Datacenter, Nodes }: Found): readonly Target[] {
+  return (Nodes ?? [])
+    .filter(({ Service }) => (Service.Proxy?.DestinationServiceName || Service.Service) === service)
+    .slice(0, targetsMax)
+    .map(({ Node, Service }) => ({
+      address: { host: Service.Address || Node.Address, port: Service.Port },
+      service,
+      datacenter: Datacenter || Node.Datacenter,
+    }));
+}

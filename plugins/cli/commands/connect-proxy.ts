@@ -1,0 +1,152 @@
+/** `consul connect proxy`: flags, banner and signals around proxy/proxy.ts. */
+import { invalidLogLevel, parseLogLevel } from "../../../core/config/log-level.ts";
+import type { AgentLink } from "../../../core/mesh/link.ts";
+import { formatAddress } from "../../../core/ports/net.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import { openApi } from "../api/api.ts";
+import { clientAndServerFlags } from "../client-flags.ts";
+import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { linkOver, registrationPath } from "../proxy/link.ts";
+import { type Plan, planOfFlags, planOfRegistration, type Registered } from "../proxy/plan.ts";
+import { MeshProxy } from "../proxy/proxy.ts";
+import { stayRegistered } from "../proxy/registration.ts";
+import type { ProxyParts } from "../proxy/relay.ts";
+
+const text = { kind: "string", initial: "" } as const;
+const flags = {
+  "sidecar-for": { ...text, placeholder: "id", env: "CONNECT_SIDECAR_FOR", help: "Run the registered sidecar of this service." },
+  "proxy-id": { ...text, placeholder: "id", env: "CONNECT_PROXY_ID", help: "Run the proxy that is registered with this ID." },
+  service: { ...text, placeholder: "name", help: "Act as this service, and take the configuration from flags." },
+  upstream: { kind: "list", placeholder: "name:[host:]port", help: "Offer a service here. NAME.query is a prepared query." },
+  listen: { ...text, placeholder: "address", help: "Accept connections from the mesh here. Needs -service-addr." },
+  "service-addr": { ...text, placeholder: "address", help: "Address of the local program that gets those connections." },
+  register: { kind: "bool", initial: false, help: "Register the proxy while it runs. Needs -service and -listen." },
+  "register-id": { ...text, placeholder: "suffix", help: "End of the registered ID, to tell several proxies apart." },
+  "log-level": { kind: "string", initial: "INFO", placeholder: "level", help: "TRACE, DEBUG, INFO, WARN or ERROR." },
+  "log-json": { kind: "bool", initial: false, help: "Write the log as JSON." },
+  "pprof-addr": { ...text, placeholder: "address", help: "Has no effect, because only Go has pprof." },
+  ...clientAndServerFlags,
+} as const;
+
+export const command = defineCommand({
+  usage: "consul connect proxy [options]",
+  description: `
+Runs a proxy until interrupted, so that a program takes part in the mesh without knowing of it. The proxy accepts mutual TLS
+from the services that intentions allow, and offers other services at local ports.
+
+Its token needs service:write for its own service, and service:read and node:read for the instances of its upstreams.`,
+  examples: [
+    { purpose: "Run the sidecar that is registered with web", line: "consul connect proxy -sidecar-for web" },
+    { purpose: "Reach db at port 8181, as web", line: "consul connect proxy -service web -upstream db:8181" },
+    { purpose: "Offer a program as db", line: "consul connect proxy -service db -service-addr :5432 -listen :8443 -register" },
+  ],
+  flags,
+  run,
+});
+
+type ProxyCall = Call<typeof flags>;
+
+const labelWidth = 22;
+
+async function run(call: ProxyCall): Promise<number> {
+  const { context, flags, args } = call;
+  const { host, clock } = context;
+  if (args.length > 0) throw new CommandError("==> Should have no non-flag arguments.");
+  const level = parseLogLevel(flags["log-level"]);
+  if (level === undefined) throw new CommandError(`==> ${invalidLogLevel(flags["log-level"])}`);
+  if (context.proxy === undefined) throw new CommandError("This runtime cannot run a proxy, because it has no sockets.");
+  const logger = context.proxy.logger.child("proxy");
+  const parts = { ...context.proxy, clock, logger, link: linkOver(await openApi(call), clock, logger) };
+
+  say(context, "==> Consul Connect proxy starting...");
+  const source = await configure(call, parts.link).catch((error: unknown) => {
+    throw new CommandError(`==> Error preparing configuration: ${messageOf(error)}`);
+  });
+  if (flags.register && (typeof source === "string" || flags.listen === ""))
+    throw new CommandError("==> Failed initializing registration: -register may only be specified with -service and -listen");
+  say(context, "\n==> Log data will now stream in as it occurs:\n");
+  context.proxy.startLog({ level, json: flags["log-json"] });
+  if (flags["pprof-addr"] !== "") logger.log("warn", "-pprof-addr has no effect. Use the inspector of the runtime");
+
+  const stop = new CancelSource();
+  for (const signal of ["SIGINT", "SIGTERM"] as const) host.onSignal(signal, () => stop.abort(), stop);
+  const proxy = new MeshProxy(parts, stop);
+  try {
+    if (typeof source === "string") await followRegistration(parts, proxy, source, stop);
+    else await followFlags(parts, proxy, { ...flags, plan: source }, stop);
+  } catch (error) {
+    if (!stop.aborted) throw new CommandError(`==> Failed running proxy: ${messageOf(error)}`);
+  } finally {
+    stop.abort();
+    await proxy.close();
+    say(context, "==> Consul Connect proxy shutdown");
+    await host.outputWritten();
+  }
+  return 0;
+}
+
+/** Prints the banner. Resolves with the plan of the flags, or with the ID of a registration. */
+async function configure({ context, flags }: ProxyCall, link: AgentLink): Promise<Plan | string> {
+  const show = (label: string, value: string): void => say(context, `${label.padStart(labelWidth)}: ${value}`);
+  const givenId = flags["proxy-id"] || context.host.env["CONNECT_PROXY_ID"];
+  const parent = flags["sidecar-for"] || context.host.env["CONNECT_SIDECAR_FOR"] || "";
+  if (givenId || parent) {
+    const id = givenId || (await sidecarOf(link, parent));
+    show("Configuration mode", "Agent API");
+    if (!givenId) show("Sidecar for ID", parent);
+    show("Proxy ID", id);
+    return id;
+  }
+  const plan = planOfFlags(flags);
+  show("Configuration mode", "Flags");
+  show("Service", plan.service);
+  for (const { kind, at, to } of plan.entrances) if (kind === "upstream") show("Upstream", `${to.name} => ${formatAddress(at)}`);
+  show("Public listener", flags.listen === "" ? "Disabled" : `${flags.listen} => ${flags["service-addr"]}`);
+  return plan;
+}
+
+async function sidecarOf(link: AgentLink, parent: string): Promise<string> {
+  const asked = link.ask({ method: "GET", path: "/v1/agent/services" }) as Promise<Record<string, Registered>>;
+  const ids = Object.values(await orFail(`Failed looking up sidecar proxy info for ${parent}`, asked))
+    .filter((one) => one.Kind === "connect-proxy" && one.Proxy?.DestinationServiceID?.toLowerCase() === parent.toLowerCase())
+    .map(({ ID }) => ID);
+  if (ids[0] === undefined) throw new CommandError(`No sidecar proxy registered for ${parent}`);
+  if (ids.length === 1) return ids[0];
+  const advice = `Start proxy with -proxy-id and one of the following IDs: ${ids.join(", ")}`;
+  throw new CommandError(`More than one sidecar proxy registered for ${parent}.\n    ${advice}`);
+}
+
+/** A fault of the first plan ends the proxy. A later one must not end its connections. */
+async function followRegistration(parts: ProxyParts, proxy: MeshProxy, id: string, stop: Cancel): Promise<void> {
+  let hasStarted = false;
+  for await (const registered of parts.link.watch(registrationPath + id, stop)) {
+    try {
+      const plan = planOfRegistration(registered as Registered);
+      await (hasStarted ? proxy.follow(plan) : start(parts, proxy, plan));
+      hasStarted = true;
+    } catch (error) {
+      if (!hasStarted || stop.aborted) throw error;
+      parts.logger.log("error", "Keeping the earlier configuration", { error: messageOf(error) });
+    }
+  }
+}
+
+async function followFlags(
+  parts: ProxyParts,
+  proxy: MeshProxy,
+  { plan, register, "register-id": suffix }: ProxyCall["flags"] & { readonly plan: Plan },
+  stop: Cancel,
+): Promise<void> {
+  const stopped = new Promise<void>((resolve) => stop.addEventListener("abort", resolve));
+  await start(parts, proxy, plan);
+  const at = plan.entrances.find(({ kind }) => kind === "inbound")?.at;
+  await (register && at ? stayRegistered(parts, { service: plan.service, suffix, at }, stop) : stopped);
+}
+
+async function start({ logger }: ProxyParts, proxy: MeshProxy, plan: Plan): Promise<void> {
+  const errors = await proxy.follow(plan);
+  if (errors.length > 0) throw new CommandError(errors.join("; "));
+  logger.log("info", "Proxy loaded config and ready to serve");
+}

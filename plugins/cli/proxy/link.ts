@@ -1,0 +1,43 @@
+/** The proxy's questions to its agent, over the client of the command line. */
+import type { AgentLink } from "../../../core/mesh/link.ts";
+import type { Clock, Logger } from "../../../core/ports/mod.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { inTime } from "../../../core/time/in-time.ts";
+import { utf8 } from "../../../core/types/bytes.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { followState } from "../../../core/watch/watch.ts";
+import { type Api, readBody } from "../api/api.ts";
+
+/** Longer than the 7 s for which an agent holds a request during an election. */
+const answerTimeMax: Millis = 10_000;
+/** A proxy without certificates serves nobody, so it does not wait ever longer. */
+const retryMax: Millis = 5_000;
+
+/** With an ID after it, the path of a registration. */
+export const registrationPath = "/v1/agent/service/";
+
+export function linkOver(api: Api, clock: Clock, logger: Logger): AgentLink {
+  const report = (error: unknown): void => logger.child("watch").log("error", "Watch errored", { error: messageOf(error) });
+  return {
+    report,
+    async ask({ body, ...question }) {
+      const cancel = new CancelSource();
+      const asked = api.request({ ...question, cancel, ...(body && { body: utf8(JSON.stringify(body)) }) });
+      const late = `the agent did not answer ${question.path} in time`;
+      const response = await inTime(clock, answerTimeMax, asked, late).finally(() => cancel.abort());
+      return response.body.length === 0 ? undefined : readBody(response);
+    },
+    async *watch(path, cancel) {
+      const states = followState({
+        watch: { path, query: {}, show: (answer) => answer ?? null, blocksByHash: path.startsWith(registrationPath) },
+        ask: (query) => api.poll(path, query, cancel),
+        onFailure: report,
+        clock,
+        cancel,
+        retryMax,
+      });
+      for await (const { shown } of states) yield shown;
+    },
+  };
+}

@@ -1,0 +1,114 @@
+/**
+ * The built-in proxy: mutual TLS between two programs that know nothing of it.
+ *
+ *   program ─► upstream listener ══ TLS ══► public listener ─► service
+ *
+ * plan.ts says which listeners there are, relay.ts serves one connection, link.ts asks the agent,
+ * and registration.ts is `-register`. core/mesh knows certificates, instances and intentions.
+ *
+ * - The service sees neither a connection nor a byte before the caller is authorized.
+ * - A new plan keeps the connections of each listener whose address stays.
+ */
+import { Mesh } from "../../../core/mesh/mesh.ts";
+import { formatAddress, type StreamListener, type Timer } from "../../../core/ports/mod.ts";
+import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { type Entrance, nameOf, type Plan } from "./plan.ts";
+import { type ProxyParts, relay } from "./relay.ts";
+
+const listenAgainAfter: Millis = 5_000;
+
+interface Open {
+  /** Replaced by each plan, for the connections that come afterwards. */
+  readonly current: { entrance: Entrance };
+  readonly listener: StreamListener;
+  readonly closing: CancelSource;
+}
+
+export class MeshProxy {
+  readonly #parts: ProxyParts;
+  readonly #cancel: Cancel;
+  /** By address. */
+  readonly #open = new Map<string, Open>();
+  #joined: { readonly mesh: Mesh; readonly leave: () => void } | undefined;
+  #changing: Promise<unknown> = Promise.resolve();
+  #retry: Timer | undefined;
+
+  constructor(parts: ProxyParts, cancel: Cancel) {
+    this.#parts = parts;
+    this.#cancel = cancel;
+  }
+
+  /**
+   * Resolves with the errors of the listeners that could not be opened; these are tried again.
+   * Rejects if cancelled while it waits for certificates.
+   */
+  follow(plan: Plan): Promise<readonly string[]> {
+    this.#retry?.cancel();
+    const changed = this.#changing.then(() => this.#change(plan));
+    this.#changing = changed.catch(() => {});
+    return changed;
+  }
+
+  /** Ends all connections. Call it after `cancel` has aborted. */
+  async close(): Promise<void> {
+    await this.#changing;
+    this.#retry?.cancel();
+    await this.#keepOnly([]);
+  }
+
+  async #change(plan: Plan): Promise<readonly string[]> {
+    this.#retry?.cancel();
+    const mesh = await this.#joinAs(plan.service);
+    await this.#keepOnly(plan.entrances);
+    const errors: string[] = [];
+    for (const entrance of plan.entrances) {
+      await this.#listen(mesh, entrance).catch((error: unknown) => {
+        errors.push(messageOf(error));
+        this.#parts.logger.log("error", "Cannot start listener", { listener: nameOf(entrance), error: messageOf(error) });
+      });
+    }
+    if (errors.length > 0) this.#retry = this.#parts.clock.after(listenAgainAfter, () => void this.follow(plan));
+    return errors;
+  }
+
+  async #joinAs(service: string): Promise<Mesh> {
+    if (this.#joined?.mesh.service === service) return this.#joined.mesh;
+    this.#joined?.leave();
+    await this.#keepOnly([]);
+    const following = new CancelSource();
+    const leave = abortWith(this.#cancel, following);
+    const mesh = await Mesh.join(this.#parts, service, following);
+    this.#joined = { mesh, leave };
+    this.#parts.logger.log("info", "Parsed TLS identity", { uri: mesh.uri });
+    return mesh;
+  }
+
+  async #listen(mesh: Mesh, entrance: Entrance): Promise<void> {
+    const address = formatAddress(entrance.at);
+    const open = this.#open.get(address);
+    // An upstream at the public listener's address must fail to bind, and not take it over.
+    if (open?.current.entrance.kind === entrance.kind) {
+      open.current.entrance = entrance;
+      return;
+    }
+    const [current, closing] = [{ entrance }, new CancelSource()];
+    const listener = await this.#parts.streams.listen(entrance.at, (stream) => {
+      void relay({ ...this.#parts, mesh, cancel: closing }, current.entrance, stream);
+    });
+    this.#open.set(address, { current, listener, closing });
+    this.#parts.logger.log("info", "Starting listener", { listener: nameOf(entrance), bind_addr: formatAddress(listener.local) });
+  }
+
+  async #keepOnly(wanted: readonly Entrance[]): Promise<void> {
+    for (const [address, { current, listener, closing }] of this.#open) {
+      if (wanted.some(({ kind, at }) => kind === current.entrance.kind && formatAddress(at) === address)) continue;
+      this.#open.delete(address);
+      closing.abort();
+      await listener.close();
+      this.#parts.logger.log("info", "Stopped listener", { listener: nameOf(current.entrance) });
+    }
+  }
+}

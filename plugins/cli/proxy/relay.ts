@@ -1,0 +1,57 @@
+/** One connection through the proxy, from its acceptance to its end. */
+import type { Mesh, MeshParts } from "../../../core/mesh/mesh.ts";
+import { type ByteStream, formatAddress, type Logger } from "../../../core/ports/mod.ts";
+import { abortWith } from "../../../core/time/cancel-source.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
+import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import type { Entrance } from "./plan.ts";
+
+export interface ProxyParts extends MeshParts {
+  readonly logger: Logger;
+}
+
+interface RelayParts extends ProxyParts {
+  readonly mesh: Mesh;
+  readonly cancel: Cancel;
+}
+
+/** Never rejects: it logs a failure, and closes both sides. */
+export async function relay(parts: RelayParts, entrance: Entrance, accepted: ByteStream): Promise<void> {
+  const { mesh, streams, tls, logger, cancel } = parts;
+  try {
+    if (entrance.kind === "upstream")
+      return await splice([accepted, await mesh.dial(await mesh.find(entrance.to), entrance.timeout, cancel)], cancel);
+    // The sidecar's health check connects and leaves without a word.
+    const secure = await tls.wrap(accepted, "server", mesh.tlsOptions(entrance.handshakeTimeout)).catch(unlessSilent);
+    if (secure === undefined) return;
+    const { isAllowed, reason } = await mesh.authorize(secure.peer);
+    if (!isAllowed) return logger.child("connect").log("error", "authz call denied", { service: mesh.service, reason });
+    const service = await streams.connect(entrance.to, { timeout: entrance.timeout, cancel, allowsHalfOpen: true });
+    await splice([secure, service], cancel);
+  } catch (error) {
+    const fields = { from: formatAddress(accepted.remote), error: messageOf(error) };
+    if (!cancel.aborted) logger.child(entrance.kind).log("error", "connection failed", fields);
+  } finally {
+    close(accepted);
+  }
+}
+
+function unlessSilent(error: unknown): undefined {
+  if (!/EOF$|hang up|reset by peer|disconnected before/.test(messageOf(error))) throw error;
+}
+
+/** Each direction may end before the other. A failure ends both. */
+async function splice([near, far]: readonly [ByteStream, ByteStream], cancel: Cancel): Promise<void> {
+  const end = abortWith(cancel, { abort: () => [near, far].forEach(close) });
+  await Promise.all([pour({ from: near, to: far }), pour({ from: far, to: near })]).finally(end);
+}
+
+/** Reads only while the receiver has room, so a slow receiver slows the sender. */
+async function pour({ from, to }: { readonly from: ByteStream; readonly to: ByteStream }): Promise<void> {
+  for (let chunk = await from.read(); chunk !== undefined; chunk = await from.read()) if (!to.write(chunk)) await to.drained();
+  await to.closeWrite();
+}
+
+function close(stream: ByteStream): void {
+  stream.abort(new AgentError("closed", { message: "use of closed network connection" }));
+}

@@ -1,0 +1,34 @@
+/** The listeners that `consul connect proxy` makes of flags and registrations. */
+import { nameOf, planOfFlags, planOfRegistration } from "../../../plugins/cli/proxy/plan.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+const flags = { service: "web", listen: "", "service-addr": "", upstream: [] };
+
+describe("the plan of a proxy", () => {
+  it("offers upstreams only to this machine, unless they name a host", () => {
+    const { entrances } = planOfFlags({ ...flags, upstream: ["near.query:[::1]:2", "db:1"] });
+    assert.deepEqual(entrances.map(nameOf), ["127.0.0.1:1->service:default/db", "[::1]:2->prepared_query:default/near"]);
+  });
+
+  it("names the fault in a flag", () => {
+    for (const [changes, fault] of [
+      [{ service: "" }, /-service or -proxy-id must be specified/],
+      [{ listen: ":1" }, /-service-addr must be specified/],
+      [{ listen: "80" }, /-listen: address 80: missing port/],
+      [{ upstream: ["db"] }, /should be name:addr/],
+      [{ upstream: ["db.node:1"] }, /Upstream type must be/],
+      [{ upstream: ["db:65536"] }, /between 1 and 65535/],
+      [{ upstream: ["a:1", "b:1"] }, /an address of its own/],
+    ] as const)
+      assert.throws(() => planOfFlags({ ...flags, ...changes }), fault);
+  });
+
+  it("prefers the keys of Config to the registered addresses", () => {
+    const Config = { bind_address: "::", bind_port: "3", local_service_address: "app:4", handshake_timeout_ms: 5 };
+    const proxy = { DestinationServiceName: "web", LocalServicePort: 2, Config };
+    assert.deepEqual(
+      planOfRegistration({ ID: "p", Kind: "connect-proxy", Address: "10.0.0.1", Port: 1, Proxy: proxy }).entrances,
+      [{ kind: "inbound", at: { host: "::", port: 3 }, to: { host: "app", port: 4 }, timeout: 1000, handshakeTimeout: 5 }],
+    );
+  });
+});

@@ -1,0 +1,130 @@
+/** `consul connect proxy` between programs that speak plain TCP. */
+import { randomBytes } from "node:crypto";
+import { after, before } from "node:test";
+import type { ByteStream, StreamListener } from "../../core/ports/streams.ts";
+import { concat, text, utf8 } from "../../core/types/bytes.ts";
+import { eventually, type Peer, startPeer } from "../interop/peers.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { believedCallers, believedServers, dial, listen, startMesh, type TestMesh } from "../support/mesh.ts";
+import { patience } from "../support/patience.ts";
+import { consulPath, freePorts, run } from "../support/program.ts";
+
+const [dbPublic, webPublic, toDb, toVault, added] = (await freePorts(5)) as [number, number, number, number, number];
+
+async function readAll(stream: ByteStream): Promise<Uint8Array> {
+  const chunks = [];
+  for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) chunks.push(chunk);
+  return concat(chunks);
+}
+
+async function finish(stream: ByteStream, content: Uint8Array): Promise<void> {
+  stream.write(content);
+  await stream.closeWrite();
+}
+
+async function ask(port: number, content: Uint8Array = utf8("hello")): Promise<Uint8Array> {
+  const stream = await dial(port);
+  await finish(stream, content);
+  return readAll(stream);
+}
+
+describe("consul connect proxy", () => {
+  let [mesh, service, db, web] = [] as unknown as [TestMesh, StreamListener, Peer, Peer];
+  let served = 0;
+  const echo = async (stream: ByteStream) => finish(stream, await readAll(stream));
+  let behave = echo;
+  const words = (line: string) => ["connect", "proxy", `-http-addr=${mesh.agent.url}`, ...line.split(" ")];
+  const said = (proxy: Peer, line: string) => eventually(line, () => proxy.output().includes(line), proxy.output);
+  const registerWeb = (...upstreams: [string, number][]) => {
+    const Config = { connect_timeout_ms: patience };
+    const Upstreams = upstreams.map(([DestinationName, LocalBindPort]) => ({ DestinationName, LocalBindPort, Config }));
+    const SidecarService = { Address: "127.0.0.1", Port: webPublic, Proxy: { Upstreams } };
+    return mesh.put("/v1/agent/service/register", { Name: "web", Port: 1, Connect: { SidecarService } });
+  };
+  /** Both ends of a connection through both proxies. */
+  const opened = async () => {
+    const far = new Promise<ByteStream>((resolve) => (behave = async (stream) => resolve(stream)));
+    return { near: await dial(toDb), far: await far.finally(() => (behave = echo)) };
+  };
+
+  before(async () => {
+    mesh = await startMesh();
+    service = await listen((stream) => {
+      served++;
+      return behave(stream);
+    });
+    await registerWeb(["db", toDb], ["vault", toVault]);
+    db = startPeer(consulPath, words(`-service db -service-addr :${service.local.port} -listen 127.0.0.1:${dbPublic} -register`));
+    web = startPeer(consulPath, words("-sidecar-for web"));
+    await Promise.all([said(db, "registered Consul service"), said(web, "ready to serve")]);
+  });
+  after(() => Promise.all([db.stop(), web.stop(), service.close(), mesh.agent.stop()]));
+
+  it("carries a large answer after the caller has closed its side", async () => {
+    const content = randomBytes(8 << 20);
+    assert.ok(content.equals(await ask(toDb, content)), db.output() + web.output());
+  });
+
+  it("carries the caller's bytes after the service has closed its side", async () => {
+    const { near, far } = await opened();
+    await finish(far, utf8("greeting"));
+    assert.equal(text(await readAll(near)), "greeting");
+    await finish(near, utf8("late"));
+    assert.equal(text(await readAll(far)), "late");
+  });
+
+  it("holds a sender back while the receiver does not read", async () => {
+    const { near, far } = await opened();
+    const chunk = new Uint8Array(16 << 20);
+    // Other connections serve as the clock: the sender is held if it loses against so many.
+    const others = async () => {
+      for (let count = 0; count < 20; count++) await ask(toDb);
+      return "held";
+    };
+    for (let sent = 0; near.write(chunk) || (await Promise.race([near.drained(), others()])) !== "held"; sent += chunk.length)
+      assert.ok(sent < 128 << 20, "the proxies took more than the buffers of three connections");
+    for (const end of [near, far]) end.abort(new Error("done"));
+  });
+
+  it("sends no byte to a server in disguise", async () => {
+    assert.deepEqual(await believedServers(mesh, "vault", () => ask(toVault)), ["the true holder"]);
+  });
+
+  it("follows its registration, and keeps the connections of listeners that stay", async () => {
+    const { near, far } = await opened();
+    await registerWeb(["db", toDb], ["web", added]);
+    await said(web, `bind_addr=127.0.0.1:${added}`);
+    await assert.rejects(dial(toVault), /connection refused/);
+    await Promise.all([finish(near, utf8("still")), echo(far)]);
+    assert.equal(text(await readAll(near)), "still");
+  });
+
+  it("lets neither a denied caller nor one in disguise reach the service", async () => {
+    behave = (stream) => finish(stream, utf8("secret"));
+    await mesh.intend("*", "db", "deny");
+    assert.equal(await ask(toDb).then(text, () => ""), "");
+    await said(db, 'proxy.connect: authz call denied: service=db reason="Matched intention: DENY');
+    await mesh.intend("web", "db", "allow");
+    assert.deepEqual(await believedCallers(mesh, dbPublic, () => served), ["the true holder", "another datacenter"]);
+  });
+
+  it("says why it cannot start", async () => {
+    for (const [line, reason] of [
+      ["-sidecar-for zz", /^==> Error preparing configuration: No sidecar proxy registered for zz/],
+      ["-proxy-id web", /Did you mean -sidecar-for=web/],
+      [`-service a -upstream b:${toDb}`, /address already in use/],
+    ] as const) {
+      const { code, stderr } = await run(consulPath, words(line));
+      assert.match(stderr, reason);
+      assert.equal(code, 1);
+    }
+  });
+
+  it("ends at SIGTERM despite an open connection, and removes its registration", async () => {
+    const { near } = await opened();
+    await Promise.all([db.stop("SIGTERM"), web.stop("SIGTERM")]);
+    near.abort(new Error("done"));
+    for (const proxy of [db, web]) assert.match(proxy.output(), /==> Consul Connect proxy shutdown\n$/);
+    assert.deepEqual(Object.keys(await mesh.client.request<object>("/v1/agent/services")), ["web", "web-sidecar-proxy"]);
+  });
+});

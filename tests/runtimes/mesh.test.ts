@@ -1,0 +1,146 @@
+/** `connect` and `serve` of `proconsul/client`, on the TLS of the runtime. */
+import { after, before } from "node:test";
+import { connect, createClient, type Handler, serve } from "../../adapters/mesh/mesh.ts";
+import { text, utf8 } from "../../core/types/bytes.ts";
+import { createAgent } from "../support/embedded.ts";
+import { freePorts } from "../support/free-ports.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { believedCallers, believedServers, startMesh, type TestMesh } from "../support/mesh.ts";
+import { insist } from "../support/patience.ts";
+
+describe("connect and serve", () => {
+  let mesh: TestMesh;
+  before(async () => {
+    mesh = await startMesh();
+  });
+  after(() => mesh.agent.stop());
+
+  const naming: Handler = (_request, caller) => new Response(caller.service);
+  const offer = (name: string, handler = naming) => serve(name, handler, { consul: mesh.consul, address: "127.0.0.1" });
+  const reach = (name: string, as = "web") => connect(name, { as, consul: mesh.consul });
+  const said = async (answer: Promise<Response>) => (await answer).text();
+
+  it("carry method, path, headers, cookies, status and large bodies", async () => {
+    const cookies = ["a=1; Expires=Wed, 21 Oct 2099 07:28:00 GMT", "b=2"];
+    await using _server = await offer("echo", ({ method, url, headers, body }) => {
+      if (method === "DELETE") return new Response(null, { status: 204 });
+      if (method === "GET") throw new Error("a secret");
+      const answer = new Response(body, { status: 418, headers: { seen: `${method} ${url} ${headers.get("a")}` } });
+      for (const cookie of cookies) answer.headers.append("set-cookie", cookie);
+      return answer;
+    });
+    await using echo = await reach("echo");
+    const body = "ü".repeat(500_000);
+    const answer = await echo.fetch("/a?b=c", { method: "POST", headers: { a: "1" }, body });
+    assert.deepEqual([answer.status, answer.headers.get("seen")], [418, "POST https://echo/a?b=c 1"]);
+    assert.deepEqual(answer.headers.getSetCookie(), cookies);
+    assert.ok((await answer.text()) === body);
+    assert.equal((await echo.fetch(new Request("http://elsewhere.invalid", { method: "DELETE" }))).status, 204);
+    assert.equal(await said(echo.fetch("/")), "Internal Server Error");
+  });
+
+  it("stream an answer until the signal aborts", async () => {
+    const endless: Handler = ({ signal }) => {
+      const start = (queue: ReadableStreamDefaultController) => {
+        queue.enqueue(utf8("first"));
+        signal.addEventListener("abort", () => queue.error(signal.reason));
+      };
+      return new Response(new ReadableStream({ start }));
+    };
+    await using _server = await offer("events", endless);
+    await using events = await reach("events");
+    const stop = new AbortController();
+    const reader = (await events.fetch("/", { signal: stop.signal })).body!.getReader();
+    assert.equal(text((await reader.read()).value!), "first");
+    stop.abort(new Error("enough"));
+    await assert.rejects(reader.read(), /^Error: enough/);
+  });
+
+  it("keep the names of one process apart", async () => {
+    await using _server = await offer("mirror");
+    for (const name of ["a", "b", "a", "c, d'e"]) {
+      await using mirror = await reach("mirror", name);
+      assert.equal(await said(mirror.fetch("/")), name);
+    }
+  });
+
+  it("obey a denial on a kept connection, and refuse while the agent fails", async () => {
+    let isDown = false;
+    const failing = async (url: string, init: RequestInit) => (isDown ? new Response("", { status: 500 }) : fetch(url, init));
+    await using _server = await serve("bank", naming, { consul: { ...mesh.consul, fetch: failing }, address: "127.0.0.1" });
+    await using bank = await reach("bank");
+    assert.equal(await said(bank.fetch("/")), "web");
+    isDown = true;
+    const { status } = await bank.fetch("/");
+    isDown = false;
+    assert.equal(status, 503);
+    await mesh.intend("web", "bank", "deny");
+    assert.equal(await said(bank.fetch("/")), "Intentions do not allow web to call bank");
+  });
+
+  it("pass over a dead instance, and say when there is none", async () => {
+    await using spare = await reach("spare");
+    const [dead, misspelt] = await freePorts(2);
+    await mesh.list("SPARE", misspelt!);
+    await assert.rejects(spare.fetch("/"), { code: "no-instance" });
+    await mesh.list("spare", dead!);
+    await assert.rejects(spare.fetch("/"), { code: "unavailable", message: /connection refused/ });
+    await using _server = await offer("spare");
+    for (let calls = 0; calls < 12; calls++) assert.equal(await said(spare.fetch("/")), "web");
+    await assert.rejects(connect("spare", { as: "web", consul: `127.0.0.1:${dead}` }), /Does an agent run there/);
+  });
+
+  it("find instances by a prepared query", async () => {
+    await using _server = await offer("store");
+    await mesh.client.request("/v1/query", { method: "POST", body: { Name: "nearest", Service: { Service: "store" } } });
+    await using store = await connect("nearest", { as: "web", query: true, consul: mesh.consul });
+    assert.equal(await said(store.fetch("/")), "web");
+  });
+
+  it("need a service identity with ACLs, and an intention where the default denies", async () => {
+    const acl = { enabled: true, default_policy: "deny", tokens: { master: "root", agent: "root" } };
+    await using agent = await createAgent({ config: { acl, connect: { enabled: true } } });
+    const holding = (token: string) => ({ ...mesh.consul, address: agent.url, token });
+    const { request } = createClient(holding("root"));
+    const being = async (ServiceName: string) => {
+      const body = { ServiceIdentities: [{ ServiceName }] };
+      return holding((await request<{ SecretID: string }>("/v1/acl/token", { method: "PUT", body })).SecretID);
+    };
+    const consul = await being("web");
+    await assert.rejects(serve("db", naming, { consul }), { code: "refused", status: 403 });
+    await using _server = await serve("db", naming, { consul: await being("db"), address: "127.0.0.1" });
+    await using db = await connect("db", { as: "web", consul });
+    assert.equal((await db.fetch("/")).status, 403);
+    await request("/v1/connect/intentions/exact?source=web&destination=db", { method: "PUT", body: { Action: "allow" } });
+    assert.equal(await said(db.fetch("/")), "web");
+  });
+
+  it("send no byte to a server in disguise", async () => {
+    await using vault = await reach("vault");
+    assert.deepEqual(await believedServers(mesh, "vault", () => vault.fetch("/")), ["the true holder"]);
+  });
+
+  it("serve no caller in disguise", async () => {
+    let served = 0;
+    await using server = await offer("safe", () => new Response(`${++served}`));
+    await mesh.intend("*", "safe", "deny");
+    await mesh.intend("web", "safe", "allow");
+    // Intentions hold for a service in every datacenter.
+    assert.deepEqual(await believedCallers(mesh, server.port, () => served), ["the true holder", "another datacenter"]);
+  });
+
+  it("go on across a rotation, and learn the new root", async () => {
+    let served = 0;
+    await using old = await offer("old", () => new Response(`${++served}`));
+    await using fromOld = await reach("young", "old");
+    await mesh.rotate();
+    await using _young = await offer("young");
+    await using fromYoung = await reach("old", "young");
+    assert.deepEqual([await said(fromOld.fetch("/")), await said(fromYoung.fetch("/"))], ["old", "1"]);
+    // These callers lack the old root's signature.
+    await insist(
+      () => believedCallers(mesh, old.port, () => served),
+      (names) => names.includes("the true holder"),
+    );
+  });
+});
