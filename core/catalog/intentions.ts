@@ -76,7 +76,7 @@ export function deleteIntention(tables: Tables, index: LogIndex, row: IntentionR
   return true;
 }
 
-/** An intention whose source stays keeps its ID. False if the command's index is not the entry's. */
+/** An intention whose source stays keeps its ID. False if the entry has another index. */
 export function replaceIntentions(tables: Tables, index: LogIndex, command: RoutingCommandOf<"intentionsReplace">): boolean {
   const { destination } = command;
   const before = intentionsAt(tables, "destination", destination);
@@ -121,7 +121,7 @@ function checkRoom(tables: Tables, destination: IntentionEnd): void {
   if (exceedsAt(tables, "destination", destination, intentionsPerDestinationMax)) throw new Refusal(tooManySources);
 }
 
-/** One remaining row takes the index of a removal, or `?cas` on the entry could undo the removal. */
+/** One remaining row takes the index of a removal, or `?cas` on the entry could undo it. */
 function noteRemoval(tables: Tables, index: LogIndex, destination: IntentionEnd): void {
   const [row] = intentionsAt(tables, "destination", destination);
   if (row !== undefined) exchange(tables, index, row, { ...row, modifyIndex: index });

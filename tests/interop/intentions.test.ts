@@ -45,7 +45,7 @@ async function federated(
     });
     await act(primary, secondary);
   } finally {
-    await Promise.all([primary.stop("SIGKILL"), secondary.stop("SIGKILL")]);
+    await Promise.all([primary.stop(), secondary.stop()]);
   }
 }
 

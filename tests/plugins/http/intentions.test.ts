@@ -1,4 +1,4 @@
-/** The forms of intentions that came after Consul 1.8, at a server and through the wire at a client. */
+/** The forms of intentions that came after Consul 1.8, at a server and at a client. */
 import { after, before } from "node:test";
 import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
