@@ -5,6 +5,7 @@
  *
  *   0   has no version file: directories from before format 1, and those of Consul's client agents
  *   1   adds the version file
+ *   2   adds prepared queries, config entries, intentions, and an authority with several roots
  *
  * Raise the format when the previous release would misread anything that this one writes, such as
  * a new command in the log. tests/program/data-format.test.ts then asks for a sample of it.
@@ -12,10 +13,7 @@
 import type { FileStore } from "../../core/ports/storage.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { proconsulVersion } from "../../core/version.ts";
-
-/** The format that this release writes. */
-export const dataFormat = 1;
+import { dataFormat, proconsulVersion } from "../../core/version.ts";
 
 /** Its first line is "format 1 by Proconsul 0.1.0". Every release must keep that shape. */
 export const dataFormatFile = "proconsul.version";

@@ -28,6 +28,8 @@ export interface Hello {
   readonly to: NodeId;
   /** Names the process. A server that restarts keeps its ID and gets another `life`. */
   readonly life: string;
+  /** The data format of the sender's release. Releases of format 1 leave it out. */
+  readonly format?: number | undefined;
 }
 
 export function encodeHello(hello: Hello): Bytes {
@@ -38,10 +40,10 @@ export function encodeHello(hello: Hello): Bytes {
 export function decodeHello(bytes: Bytes): Hello | undefined {
   const value = tryDecode(bytes)?.value;
   if (typeof value !== "object" || value === null) return undefined;
-  const { version, datacenter, from, to, life } = value as Readonly<Record<string, unknown>>;
+  const { version, datacenter, from, to, life, format } = value as Readonly<Record<string, unknown>>;
   const versionNumber = checkedInteger(version);
   if (versionNumber === undefined || !isText(datacenter) || !isText(from) || !isText(to) || !isText(life)) return undefined;
-  return { version: versionNumber, datacenter, from, to, life };
+  return { version: versionNumber, datacenter, from, to, life, format: checkedInteger(format) };
 }
 
 function isText(value: unknown): value is string {

@@ -68,6 +68,7 @@ export class Link {
   #failures = 0;
   /** The `life` of the process that the link was last connected to. */
   #life: string | undefined;
+  #format: number | undefined;
   #heardAt: Millis = 0;
   #openedAt: Millis = Number.NEGATIVE_INFINITY;
   #complained = false;
@@ -139,6 +140,10 @@ export class Link {
     });
   }
 
+  get format(): number | undefined {
+    return this.#format;
+  }
+
   close(): void {
     this.#state = "closed";
     this.#timer?.cancel();
@@ -166,6 +171,7 @@ export class Link {
         onGone();
       }
       this.#life = hello.life;
+      this.#format = hello.format ?? 1;
       this.#open(stream);
       await this.#receive(stream, reader);
     } catch (error) {

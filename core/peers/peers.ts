@@ -24,6 +24,7 @@ import type { Logger } from "../ports/telemetry.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Millis, NodeId } from "../types/ids.ts";
+import { dataFormat } from "../version.ts";
 import { encodeFrame, FrameReader, frameType, Outbox, takeNumber } from "./frames.ts";
 import { decodeHello, encodeFailure, encodeHello, type Hello, helloBytesMax, protocolVersion, sendBytesMax } from "./greeting.ts";
 import { Link, pingInterval } from "./link.ts";
@@ -107,6 +108,11 @@ export class Peers {
   /** Returns the address under which {@link connectTo} named that server. */
   addressOf(peer: NodeId): Address | undefined {
     return this.#links.get(peer)?.at;
+  }
+
+  /** The data format with which that server last greeted. Undefined if it never has. */
+  formatOf(peer: NodeId): number | undefined {
+    return this.#links.get(peer)?.format;
   }
 
   isConnected(peer: NodeId): boolean {
@@ -197,7 +203,7 @@ export class Peers {
 
   #hello(): Omit<Hello, "to"> {
     const { nodeId, datacenter, life } = this.#options;
-    return { version: protocolVersion, datacenter, from: nodeId, life };
+    return { version: protocolVersion, datacenter, from: nodeId, life, format: dataFormat };
   }
 
   /** Returns the ID of the server at the other end, or undefined if it was turned away. */

@@ -1,11 +1,13 @@
 /**
  * Data directories of other releases. tests/vectors/data-format-N.tar.gz is the directory of a
  * server with the flags below, written by a release of that format and never again. Its snapshot
- * has the key "in/snapshot"; the key "in/log" and the service "web" came after that.
+ * has the key "in/snapshot"; the key "in/log" and the service "web" came after that. From format 2 on,
+ * snapshot and log each have a prepared query, a config entry and an intention with their name.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { dataFormat, dataFormatFile } from "../../adapters/shared/data-format.ts";
+import { dataFormatFile } from "../../adapters/shared/data-format.ts";
+import { dataFormat } from "../../core/version.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { consulPath, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
 
@@ -21,6 +23,10 @@ describe("a data directory", () => {
       const agent = await RunningAgent.start({ address, args: flags(folder) });
       assert.equal((await agent.insist(["kv", "get", "-recurse"])).stdout, "in/log:later\nin/snapshot:earlier\n");
       assert.deepEqual(Object.keys((await agent.json("/v1/agent/services")) as object), ["web"]);
+      for (const path of ["/v1/query", "/v1/config/service-defaults", "/v1/connect/intentions"]) {
+        const records = (await agent.json(path)) as { Name?: string; SourceName?: string }[];
+        assert.deepEqual(records.map(({ Name, SourceName }) => Name ?? SourceName).sort(), format < 2 ? [] : ["log", "snapshot"]);
+      }
       await agent.stop();
       assert.ok(readFileSync(join(folder, dataFormatFile), "utf8").startsWith(`format ${dataFormat} by Proconsul `));
     });

@@ -27,6 +27,7 @@ import { Turns } from "../../time/turns.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../types/ids.ts";
+import { refusalForOlder } from "./older-servers.ts";
 import { recover, refuseForeignLog } from "./recovery.ts";
 import { ElectionLog } from "./election-log.ts";
 import { encodeCommand, type StateMachine } from "./state-machine.ts";
@@ -47,7 +48,7 @@ export interface GroupOptions {
   /** False if the first start founds a group of this server alone. */
   readonly sockets: boolean;
   readonly logger: Logger;
-  readonly peers: Pick<Peers, "send">;
+  readonly peers: Pick<Peers, "send" | "formatOf">;
   readonly state: StateMachine;
 }
 
@@ -168,7 +169,7 @@ export class Group {
    */
   async write(command: Command, data: Bytes = encodeCommand(command)): Promise<CommandResult> {
     const { catalog } = this.#options.state;
-    const refusal = catalog.refusalOf(command);
+    const refusal = catalog.refusalOf(command) ?? refusalForOlder(command, this.servers(), this.#options.peers);
     if (refusal !== undefined) return refusal;
     const first = catalog.preludeTo(command);
     if (first.length > 0) await this.#writePrelude(command, first);

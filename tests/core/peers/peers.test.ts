@@ -11,6 +11,7 @@ import type { Address } from "../../../core/ports/net.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import { dataFormat } from "../../../core/version.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { streamPair, VirtualWorld } from "../../support/virtual.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";
@@ -222,6 +223,21 @@ async function side(
 const at = (host: string): Address => ({ host, port: 1 });
 
 describe("two servers", () => {
+  it("learn each other's data format, which is 1 if the greeting has none", async () => {
+    const world = new VirtualWorld();
+    const a = await side(world, "a", "10.0.0.1");
+    await side(world, "b", "10.0.0.2");
+    const hello = encodeHello({ version: protocolVersion, datacenter: "dc1", from: "old", to: "a", life: "1" });
+    await world.streams("10.0.0.3").listen(at("10.0.0.3"), (stream) => void stream.write(encodeFrame(frameType.hello, hello)));
+    const ids = ["b", "old", "absent"];
+    a.peers.connectTo(new Map(ids.map((id, number) => [id, at(`10.0.0.${number + 2}`)])));
+    await world.pass(100);
+    assert.deepEqual(
+      ids.map((id) => a.peers.formatOf(id)),
+      [dataFormat, 1, undefined],
+    );
+  });
+
   it("pass messages and requests both ways; what is sent while dialing arrives", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");

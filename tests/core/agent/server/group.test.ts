@@ -7,13 +7,14 @@ import { Catalog } from "../../../../core/catalog/catalog.ts";
 import { noMetrics, type Runtime } from "../../../../core/ports/mod.ts";
 import type { RaftMessage } from "../../../../core/raft/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../../core/raft/wire.ts";
+import { dataFormat } from "../../../../core/version.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
 import { testConfig } from "../../endpoints/rpc-pair.ts";
 
 /** The server "a", which belongs to no group yet. */
-async function follower() {
+async function follower(formats = new Map<string, number>()) {
   const clock = new VirtualClock();
   const runtime = { clock, random: constantRandom(), metrics: noMetrics } as unknown as Runtime;
   const sent: string[] = [];
@@ -25,7 +26,10 @@ async function follower() {
     nodeId: "a",
     sockets: true,
     logger: silent,
-    peers: { send: (to, message) => void sent.push(`${decodeMessage(message)?.kind} to ${to}`) },
+    peers: {
+      formatOf: (id) => formats.get(id),
+      send: (to, message) => void sent.push(`${decodeMessage(message)?.kind} to ${to}`),
+    },
     state: new StateMachine({ catalog: new Catalog(), clock, metrics: new StoreMetrics() }),
   });
   await group.start(
@@ -43,6 +47,20 @@ async function follower() {
 const heartbeat: RaftMessage = { kind: "heartbeat", from: "b", to: "a", term: 1, commit: 0, round: 1 };
 
 describe("a server of a group", () => {
+  it("proposes no command that a server of an earlier release would not know", async () => {
+    const formats = new Map([["b", 1]]);
+    const { group, clock } = await follower(formats);
+    group.found(["a", "b"].map((id) => ({ id, address: `${id}:8300`, voter: true })));
+    await clock.advance(0);
+    const later = { kind: "intentionDelete", id: "x" } as const;
+    assert.match(JSON.stringify(await group.write(later)), /rejected.*server b at b:8300 runs an earlier release/);
+    // The others get as far as Raft, which has no leader.
+    await assert.rejects(group.write({ kind: "tombstonesReap", index: 1 }), { code: "no-leader" });
+    formats.set("b", dataFormat);
+    await assert.rejects(group.write(later), { code: "no-leader" });
+    await group.stop();
+  });
+
   it("takes a message from the server that it names as its sender, and from no other", async () => {
     const { group, sent, leaders, clock } = await follower();
     group.receive("c", encodeMessage(heartbeat));
