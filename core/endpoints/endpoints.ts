@@ -17,7 +17,7 @@
  *   changes.ts      the stream of changes and the history of keys, which Consul lacks
  *   needs.ts        the rights that each method needs
  *   forwarding.ts   passes calls on to other datacenters
- *   unbuilt.ts      methods of features that are not built
+ *   left-out.ts     methods that are refused
  *
  * Handlers throw errors with Consul's text, and the RPC server writes that text into the reply.
  */
@@ -56,7 +56,7 @@ import { repairHandler } from "./repair.ts";
 import { type SessionServer, sessionHandlers } from "./session.ts";
 import { type StatusServer, statusHandlers } from "./status.ts";
 import { txnHandlers } from "./txn.ts";
-import { unbuiltHandlers } from "./unbuilt.ts";
+import { leftOutHandlers } from "./left-out.ts";
 import { usage } from "./usage.ts";
 
 export interface RpcEndpointsOptions extends SessionServer, StatusServer, InternalServer, Omit<CoordinateServer, "coordinates"> {
@@ -110,8 +110,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...(options.onRepair === undefined ? [] : [repairHandler(options.onRepair)]),
   ];
   const handlers = new Map<string, RpcHandler>([
-    // These come first, so that a method that is built replaces its refusal.
-    ...unbuiltHandlers,
+    ...leftOutHandlers,
     ...built.map(([method, handler]): NamedHandler => [method, checked(options.acl, method, handler)]),
   ]);
   return { handlers, stop: () => coordinates.stop() };

@@ -19,7 +19,7 @@ import { children, type Entry, entries } from "./command-table.ts";
 import { commandHelp } from "./command-help.ts";
 import type { CliContext } from "./context.ts";
 import { type Flags, parseFlags } from "./flags.ts";
-import { groupHelp, notBuilt, rootHelp, unbuiltHelp, usageLine } from "./help.ts";
+import { groupHelp, withoutEnvoy, rootHelp, envoyHelp, usageLine } from "./help.ts";
 import { nearest } from "./nearest.ts";
 
 /** Runs the command and resolves with the exit code. All output has been written by then. */
@@ -139,8 +139,8 @@ async function helpOf(entry: Entry): Promise<string> {
       return rootHelp();
     case "group":
       return groupHelp(entry);
-    case "not-built":
-      return unbuiltHelp(entry);
+    case "needs-envoy":
+      return envoyHelp(entry);
     default:
       return commandHelp(await entry.does());
   }
@@ -154,8 +154,8 @@ async function runEntry(context: CliContext, entry: Entry, args: readonly string
       if (args[0] !== undefined && !args[0].startsWith("-")) unknown(context, entry.path, args[0]);
       context.host.stderr(groupHelp(entry));
       return 1;
-    case "not-built":
-      complain(context, `${notBuilt(entry)}. "consul help" lists what is.`);
+    case "needs-envoy":
+      complain(context, withoutEnvoy(entry));
       return 1;
     default:
       return runCommand(context, entry, await entry.does(), args);

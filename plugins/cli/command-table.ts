@@ -1,8 +1,7 @@
 /**
- * All commands of Consul 1.8, and some of later versions. A command that is built names its file,
- * which is loaded only when the command is called; otherwise every command would start slowly. A
- * command that is not built yet is listed too, so that it can say so instead of looking like a
- * typing mistake.
+ * All commands of Consul 1.8, and some of later versions. A command names its file, which is loaded
+ * only when the command is called; otherwise every command would start slowly. The commands for
+ * Envoy are listed too, so that they can say what to use instead.
  */
 import type { LoadedCommand } from "./command.ts";
 
@@ -11,7 +10,7 @@ export interface Entry {
   readonly path: string;
   readonly synopsis: string;
   /** A "group" only contains other commands. "help" is handled in command-line.ts. */
-  readonly does: "group" | "help" | "not-built" | (() => Promise<LoadedCommand>);
+  readonly does: "group" | "help" | "needs-envoy" | (() => Promise<LoadedCommand>);
 }
 
 /** The headings of `consul help` with their commands, in order. */
@@ -56,7 +55,7 @@ const role = verbsOf(() => import("./commands/acl-role.ts"));
 const templatedPolicy = verbsOf(() => import("./commands/acl-templated-policy.ts"));
 const token = verbsOf(() => import("./commands/acl-token.ts"));
 
-const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["does"]])[] = [
+const rows: readonly (readonly [path: string, synopsis: string, does: Entry["does"]])[] = [
   ["acl", "Tokens, policies and roles", "group"],
   ["acl auth-method", "Ways to log in with credentials of another system", "group"],
   ["acl auth-method create", "Create an auth method", authMethod("create")],
@@ -116,8 +115,8 @@ const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["do
   ["connect ca", "The mesh's certificate authority", "group"],
   ["connect ca get-config", "Show the authority's configuration", () => load(import("./commands/connect-ca-get-config.ts"))],
   ["connect ca set-config", "Change the authority's configuration", () => load(import("./commands/connect-ca-set-config.ts"))],
-  ["connect envoy", "Run Envoy as a sidecar"],
-  ["connect envoy pipe-bootstrap", "Internal to connect envoy"],
+  ["connect envoy", "Run Envoy as a sidecar", "needs-envoy"],
+  ["connect envoy pipe-bootstrap", "Internal to connect envoy", "needs-envoy"],
   ["connect expose", "Open a service to the outside through a gateway", () => load(import("./commands/connect-expose.ts"))],
   ["connect proxy", "Run the built-in sidecar", () => load(import("./commands/connect-proxy.ts"))],
   ["console", "Serve the web console for any cluster", () => load(import("./commands/console.ts"))],
@@ -206,7 +205,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does?: Entry["do
 
 /** All entries by path. */
 export const entries: ReadonlyMap<string, Entry> = new Map(
-  rows.map(([path, synopsis, does = "not-built"]): [string, Entry] => [path, { path, synopsis, does }]),
+  rows.map(([path, synopsis, does]): [string, Entry] => [path, { path, synopsis, does }]),
 );
 
 /** Returns the entries directly below `path`. "" stands for the top level. */
@@ -215,7 +214,6 @@ export function children(path: string): readonly Entry[] {
   return [...entries.values()].filter((entry) => entry.path.startsWith(prefix) && !entry.path.slice(prefix.length).includes(" "));
 }
 
-/** Whether the command can be run. For a group, whether any of its commands can. */
-export function isBuilt(entry: Entry): boolean {
-  return entry.does === "group" ? children(entry.path).some(isBuilt) : entry.does !== "not-built";
+export function isRunnable(entry: Entry): boolean {
+  return entry.does !== "needs-envoy";
 }

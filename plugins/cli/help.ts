@@ -4,7 +4,7 @@
  */
 import { consulVersion, proconsulVersion } from "../../core/version.ts";
 import type { LoadedCommand } from "./command.ts";
-import { children, type Entry, entries, isBuilt, sections } from "./command-table.ts";
+import { children, type Entry, entries, isRunnable, sections } from "./command-table.ts";
 
 /** The output of `consul help`. */
 export function rootHelp(): string {
@@ -18,8 +18,6 @@ export function rootHelp(): string {
     lines.push(title, "", ...listing(commands.map((name) => entries.get(name) as Entry)), "");
   }
   lines.push(
-    "  * not built yet",
-    "",
     "  consul help COMMAND   explains a command, with examples",
     "  consul -version       says what this program is",
     "",
@@ -30,7 +28,7 @@ export function rootHelp(): string {
 /** The help for a command that only contains others, such as `consul kv`. */
 export function groupHelp(group: Entry): string {
   const below = children(group.path);
-  const legend = below.every(isBuilt) ? [] : ["", "  * not built yet"];
+  const legend = below.every(isRunnable) ? [] : ["", "  * left out"];
   return [
     `Usage: consul ${group.path} <subcommand> ${group.path.startsWith("operator") ? "[options]" : "[options] [args]"}`,
     "",
@@ -46,13 +44,13 @@ export function groupHelp(group: Entry): string {
   ].join("\n");
 }
 
-/** The help for a command of Consul that is not built yet. */
-export function unbuiltHelp(entry: Entry): string {
-  return `consul ${entry.path}: ${entry.synopsis}.\n\n  ${notBuilt(entry)}\n`;
+/** The help for a command of Consul that needs Envoy. */
+export function envoyHelp(entry: Entry): string {
+  return `consul ${entry.path}: ${entry.synopsis}.\n\n  ${withoutEnvoy(entry)}\n`;
 }
 
-export function notBuilt(entry: Entry): string {
-  return `consul ${entry.path}: not supported yet by Proconsul ${proconsulVersion}`;
+export function withoutEnvoy(entry: Entry): string {
+  return `consul ${entry.path}: Proconsul does not configure Envoy (xDS). Use "consul connect proxy" instead.`;
 }
 
 /** A short hint that is printed after an error in the flags. */
@@ -63,5 +61,5 @@ export function usageLine(entry: Entry, command: LoadedCommand): string {
 function listing(below: readonly Entry[]): string[] {
   const name = (entry: Entry): string => entry.path.slice(entry.path.lastIndexOf(" ") + 1);
   const width = Math.max(...below.map((entry) => name(entry).length));
-  return below.map((entry) => `  ${isBuilt(entry) ? " " : "*"} ${name(entry).padEnd(width)}   ${entry.synopsis}`);
+  return below.map((entry) => `  ${isRunnable(entry) ? " " : "*"} ${name(entry).padEnd(width)}   ${entry.synopsis}`);
 }

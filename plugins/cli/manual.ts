@@ -5,7 +5,7 @@
 import { consulVersion, proconsulVersion } from "../../core/version.ts";
 import type { LoadedCommand } from "./command.ts";
 import { flagLine, flagSections } from "./command-help.ts";
-import { children, type Entry, entries, isBuilt, sections } from "./command-table.ts";
+import { children, type Entry, entries, isRunnable, sections } from "./command-table.ts";
 
 /** The roff text of each page by its name, such as "consul-kv-put". `date` is like "2026-12-25". */
 export async function manualPages(date: string): Promise<ReadonlyMap<string, string>> {
@@ -19,7 +19,7 @@ export async function manualPages(date: string): Promise<ReadonlyMap<string, str
   return pages;
 }
 
-const hasPage = (entry: Entry): boolean => isBuilt(entry) && entry.does !== "help";
+const hasPage = (entry: Entry): boolean => isRunnable(entry) && entry.does !== "help";
 const pageName = (entry: Entry): string => `consul-${entry.path.replaceAll(" ", "-")}`;
 
 function frontPage(): string[] {

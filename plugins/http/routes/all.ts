@@ -18,6 +18,7 @@ import { configRoutes } from "./config.ts";
 import { connectCaRoutes } from "./connect-ca.ts";
 import { coordinateRoutes } from "./coordinate.ts";
 import { discoveryChainRoutes } from "./discovery-chain.ts";
+import { emptyListRoutes } from "./empty-lists.ts";
 import { eventRoutes } from "./event.ts";
 import { debugRoutes } from "./debug.ts";
 import { healthRoutes } from "./health.ts";
@@ -26,6 +27,7 @@ import { internalUiRoutes } from "./internal-ui.ts";
 import { inviteRoutes } from "./invites.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
+import { leftOutRoutes } from "./left-out.ts";
 import { operatorRoutes } from "./operator.ts";
 import { queryRoutes } from "./query.ts";
 import { repairRoutes } from "./repair.ts";
@@ -35,7 +37,6 @@ import { sinceRoutes } from "./since.ts";
 import { snapshotRoutes } from "./snapshot.ts";
 import { statusRoutes } from "./status.ts";
 import { txnRoutes } from "./txn.ts";
-import { unbuiltRoutes } from "./unbuilt.ts";
 import { usageRoutes } from "./usage.ts";
 
 export function apiRoutes(context: ApiContext): readonly Route[] {
@@ -73,6 +74,7 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...needing("open", statusRoutes(context)),
     ...needing("store", txnRoutes(context)),
     ...needing("store", usageRoutes(context)),
-    ...needing("open", unbuiltRoutes(context)),
+    ...emptyListRoutes(context),
+    ...leftOutRoutes,
   ];
 }

@@ -8,7 +8,7 @@ import type { Json } from "../../../core/types/json.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonReply, Refusal } from "../reply.ts";
-import { notSupported } from "./unbuilt.ts";
+import { notSupported } from "./left-out.ts";
 
 const secondsMax = 300;
 const traceInterval: Millis = 50;

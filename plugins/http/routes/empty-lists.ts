@@ -1,7 +1,6 @@
 /**
- * Lists of things that cannot exist here, because their features are not built:
- * peerings. Clients of today read them without being asked. An empty list is the
- * truth, and Consul answers with it, too.
+ * Lists of things that cannot exist here, because they belong to cluster peering. Clients of today
+ * read them without being asked. An empty list is the truth, and Consul answers with it, too.
  *
  * Programs such as consul-template follow these lists with `index` and `wait`, so the reads wait
  * like all others.
@@ -12,12 +11,10 @@ import { readParameters, refuseNamespace } from "../query.ts";
 import { jsonBody } from "../reply.ts";
 import { rendered } from "../shared.ts";
 
-const emptyLists = ["/v1/exported-services", "/v1/imported-services", "/v1/peerings"] as const;
+const emptyLists = ["/v1/exported-services", "/v1/imported-services", "/v1/peerings"];
 
 export function emptyListRoutes(context: ApiContext): readonly Route[] {
-  return emptyLists.map(
-    (path): Route => ({ path, needs: "store", methods: ["GET"], handle: (request) => emptyList(context, request) }),
-  );
+  return emptyLists.map((path) => ({ path, needs: "store", methods: ["GET"], handle: (request) => emptyList(context, request) }));
 }
 
 export function emptyList(context: ApiContext, request: HttpRequest): Promise<HttpReply> {

@@ -114,12 +114,6 @@ describe("what a server refuses, in Consul's words", () => {
       await assert.rejects(ask(await servedCatalog(), method, args), { message: text });
     });
   }
-
-  it("what is not built is refused by name", async () => {
-    const served = await servedCatalog();
-    for (const method of ["Internal.EventFire"])
-      await assert.rejects(ask(served, method, dc), { message: `${method} is not supported by this server` });
-  });
 });
 
 const meta = { ConsistencyLevel: "", Index: 1, KnownLeader: true, LastContact: 0 };

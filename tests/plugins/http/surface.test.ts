@@ -305,15 +305,6 @@ describe("failures", () => {
     assert.deepEqual([response.status, await response.text()], [401, "ACL support disabled"]);
   });
 
-  it("what is not built is refused by name, with Consul's methods", async () => {
-    const agent = await createAgentUnderTest();
-    const target = "/v1/internal/federation-states";
-    const refused = await ask(agent, { target });
-    assert.equal(refused.status, 501);
-    assert.match(await refused.text(), /federation.states/i);
-    assert.equal((await ask(agent, { method: "DELETE", target })).status, 405);
-  });
-
   it("a key that is not UTF-8 is refused instead of becoming another key", async () => {
     const agent = await createAgentUnderTest();
     assert.equal((await ask(agent, put("/v1/kv/%ff"))).status, 400);

@@ -4,7 +4,7 @@ import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
 import { encodeUserEvent } from "../../../../core/agent/events/payload.ts";
 import { fetchSnapshot, pushSnapshot } from "../../../../core/archive/stream.ts";
 import { needsOf } from "../../../../core/endpoints/needs.ts";
-import { unbuiltHandlers } from "../../../../core/endpoints/unbuilt.ts";
+import { leftOutHandlers } from "../../../../core/endpoints/left-out.ts";
 import { type Address, formatAddress } from "../../../../core/ports/net.ts";
 import { RpcClient } from "../../../../core/rpc/client.ts";
 import { realPorts } from "../../../interop/ports.ts";
@@ -27,8 +27,8 @@ const further = [
 ];
 
 async function builtMethods(): Promise<readonly string[]> {
-  const unbuilt = new Map(unbuiltHandlers);
-  return [...[...(await servedCatalog()).handlers.keys()].filter((method) => !unbuilt.has(method)), ...further];
+  const leftOut = new Map(leftOutHandlers);
+  return [...[...(await servedCatalog()).handlers.keys()].filter((method) => !leftOut.has(method)), ...further];
 }
 
 describe("a server whose default token may do everything", () => {
