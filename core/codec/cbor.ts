@@ -9,11 +9,10 @@
  *   whole numbers, floats, 64-bit integers as bigint, text, byte strings, arrays, maps with text keys,
  *   false, true, null, undefined — all of definite length, no tags at all, nested at most `depthMax` deep.
  *
- * Encoded values pass the same check, so that nothing is written which could not be read again. One
- * limit to know: a map key `__proto__` is decoded as `__proto_`.
+ * Encoded values pass the same check, so that nothing is written which could not be read again.
  */
 import { Encoder } from "cbor-x/encode";
-import { type Bytes, concat } from "../types/bytes.ts";
+import { type Bytes, concat, utf8 } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 
 /** How deep arrays and maps may nest. */
@@ -50,6 +49,8 @@ const plainData = { useRecords: false, mapsAsObjects: true, tagUint8Array: false
 const codec = new Encoder({ ...plainData, copyBuffers: true });
 /** Decodes byte strings as views of the input. */
 const viewer = new Encoder({ ...plainData, copyBuffers: false });
+/** Decodes maps as Maps. In an object, the library would rename the key `__proto__`. */
+const mapper = new Encoder({ ...plainData, copyBuffers: true, mapsAsObjects: false });
 /**
  * An empty buffer of the class that the library uses: Node's Buffer where there is one. It is
  * itself made by encoding a value. That must happen before anything else is encoded, or it would
@@ -153,11 +154,17 @@ function requireSubset(bytes: Bytes, what: string): void {
 }
 
 function decodeGated(bytes: Bytes): unknown {
-  return codec.decode(forLibrary(bytes));
+  return hasProtoKey ? withObjects(mapper.decode(forLibrary(bytes))) : codec.decode(forLibrary(bytes));
 }
 
 function viewGated(bytes: Bytes): unknown {
-  return viewer.decode(forLibrary(bytes));
+  return hasProtoKey ? decodeGated(bytes) : viewer.decode(forLibrary(bytes));
+}
+
+/** `fromEntries` defines the properties, so no key can set a prototype. */
+function withObjects(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withObjects);
+  return value instanceof Map ? Object.fromEntries(Array.from(value, ([key, item]) => [key, withObjects(item)])) : value;
 }
 
 /** Returns the library's input for the bytes that {@link faultIn} has just walked through. */
@@ -177,7 +184,12 @@ function forLibrary(bytes: Bytes): Bytes {
 }
 
 function losesMark(bytes: Bytes, at: number, length: number): boolean {
-  return length > exactTextBytesMax && byteOrderMark.every((byte, offset) => bytes[at + offset] === byte);
+  return length > exactTextBytesMax && standsAt(bytes, at, byteOrderMark);
+}
+
+function standsAt(bytes: Bytes, at: number, wanted: readonly number[]): boolean {
+  for (let offset = 0; offset < wanted.length; offset++) if (bytes[at + offset] !== wanted[offset]) return false;
+  return true;
 }
 
 interface Fault {
@@ -193,13 +205,16 @@ const exactTextBytesMax = 64;
 const byteOrderMark = [0xef, 0xbb, 0xbf];
 let markedTexts: { readonly headAt: number; readonly at: number; readonly length: number }[] = [];
 
+const protoKey = [...utf8("__proto__")];
+let hasProtoKey = false;
+
 const remainingItems = new Float64Array(depthMax + 1);
 /** 1 where the container is a map, which holds keys and values in turn. */
 const isMap = new Uint8Array(depthMax + 1);
 
 /**
  * Walks through the headers of one value and skips the contents. Returns what breaks the subset, or
- * undefined. Collects `markedTexts`, and allocates nothing else for valid input.
+ * undefined. Sets `markedTexts` and `hasProtoKey`, and allocates nothing else for valid input.
  */
 function faultIn(bytes: Bytes, nesting = depthMax): Fault | undefined {
   const end = bytes.length;
@@ -209,6 +224,7 @@ function faultIn(bytes: Bytes, nesting = depthMax): Fault | undefined {
   isMap[0] = 0;
   let parts = 0;
   if (markedTexts.length > 0) markedTexts = [];
+  hasProtoKey = false;
   while (depth >= 0) {
     if (remainingItems[depth] === 0) {
       depth--;
@@ -240,6 +256,7 @@ function faultIn(bytes: Bytes, nesting = depthMax): Fault | undefined {
       case 3:
         if (argument > end - at) return { at, what: "a string is longer than what follows" };
         if (major === 3 && losesMark(bytes, at, argument)) markedTexts.push({ headAt, at, length: argument });
+        if (key && argument === protoKey.length && standsAt(bytes, at, protoKey)) hasProtoKey = true;
         at += argument;
         break;
       case 4:

@@ -46,11 +46,10 @@ describe("cbor", () => {
         fc.constant(undefined),
         fc.uint8Array({ maxLength: 300 }),
         fc.array(tie("value"), { maxLength: 30 }),
-        fc.dictionary(
-          fc.string().filter((key) => key !== "__proto__"),
-          tie("value"),
-          { noNullPrototype: true, maxKeys: 30 },
-        ),
+        fc.dictionary(fc.oneof(fc.string(), fc.constantFrom("__proto__", "__proto_", "constructor")), tie("value"), {
+          noNullPrototype: true,
+          maxKeys: 30,
+        }),
       ),
     })).value;
     fc.assert(
