@@ -18,7 +18,7 @@ import { metadataProblem } from "../definitions/validate.ts";
 import { parseDuration } from "../go/duration.ts";
 import { type Crypto, uuid } from "../ports/mod.ts";
 import { AgentError } from "../types/errors.ts";
-import { queryCharactersMax, queryNameLengthMax } from "../types/work-limits.ts";
+import { queryCharactersMax, queryNameLengthMax, queryRegexpLengthMax } from "../types/work-limits.ts";
 import type { ReadMeta, ReadOptions, StoreApi, WriteOptions } from "./store.ts";
 
 export interface QueriesApi {
@@ -106,6 +106,7 @@ function problemOf(query: PreparedQuery): string | undefined {
   if (!isNamed(query) && query.session === "") return "Must be bound to a session";
   if (query.name.length > queryNameLengthMax) return `Name must have at most ${queryNameLengthMax} characters`;
   if (JSON.stringify(query).length > queryCharactersMax) return `Must have at most ${queryCharactersMax} characters as JSON`;
+  if (query.template.regexp.length > queryRegexpLengthMax) return `Regexp must have at most ${queryRegexpLengthMax} characters`;
   if (query.token === "<hidden>")
     return "Bad Token '<hidden>', it looks like a query definition with a redacted token was submitted";
   if (query.service.Service === "") return "Must provide a Service name to query";

@@ -16,7 +16,8 @@ const call = /^(\w+)\s*\(\s*(?:(-?\d+)|"([^"]*)")\s*\)$/;
 /** Keeps the filled texts about as small as a query may be. */
 const stepsPerCharacter = 32;
 
-const finders = new WeakMap<PreparedQuery, GroupFinder>();
+/** The key is the part that a query shares with its copies without a token. */
+const finders = new WeakMap<PreparedQuery["template"], GroupFinder>();
 
 interface Scope {
   readonly variables: ReadonlyMap<string, string>;
@@ -41,10 +42,10 @@ export function filledIn<Query extends PreparedQuery>(query: Query, name: string
   return { ...query, service: { ...service, Tags: tags } };
 }
 
-function finderOf(query: PreparedQuery): GroupFinder {
-  const finder = finders.get(query) ?? compileGroups(query.template.regexp);
+function finderOf({ template }: PreparedQuery): GroupFinder {
+  const finder = finders.get(template) ?? compileGroups(template.regexp);
   if ("fault" in finder) throw fault(`Bad Regexp: ${finder.fault}`);
-  finders.set(query, finder);
+  finders.set(template, finder);
   return finder;
 }
 
