@@ -1,10 +1,11 @@
 /** Config entries: one for each kind and name. */
-import type { ConfigEntry, EntryKind } from "../connect/config-entries.ts";
+import type { EntryKind } from "../connect/config-entries.ts";
 import { commonShape, entryShapes } from "../connect/entry-schema.ts";
 import { resolveServiceConfig } from "../connect/service-config.ts";
 import { filterBudget } from "../types/budget.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { filtered } from "../types/steps.ts";
+import { entryFinder } from "./discovery-chain.ts";
 import { checkEntries, type EntryChange } from "./entry-checks.ts";
 import { markLinks } from "./gateways.ts";
 import { selectorsOf } from "./entry-fields.ts";
@@ -83,15 +84,10 @@ export function serviceConfig(
   query: QueryOf<"serviceConfig">,
   sight?: Sight,
 ): Evaluation<Answers["serviceConfig"]> {
-  const find = <Kind extends EntryKind>(kind: Kind, name: string) => {
-    const row = tables.configEntries.get(foldedKey(kind, name));
-    sight?.shapedBy(row);
-    return row?.entry as ConfigEntry<Kind> | undefined;
-  };
+  const find = entryFinder(tables, sight);
   const [global, own] = [find("proxy-defaults", "global"), find("service-defaults", query.name)];
   const upstreams = new Map(query.upstreams.map((name) => [name, find("service-defaults", name)]));
-  const isHidden = own !== undefined && sight?.visibility.shows("service", own.Name) === false;
-  const answer = isHidden ? "hidden" : resolveServiceConfig({ global, own, upstreams });
+  const answer = resolveServiceConfig({ global, own, upstreams });
   return underNames(tables, ["global", query.name, ...query.upstreams], answer);
 }
 

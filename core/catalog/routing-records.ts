@@ -130,7 +130,7 @@ export interface RoutingAnswers {
   readonly configEntry: ConfigEntryRecord | "hidden" | undefined;
   readonly configEntries: readonly ConfigEntryRecord[];
   readonly discoveryChain: DiscoveryChain;
-  readonly serviceConfig: ServiceConfig | "hidden";
+  readonly serviceConfig: ServiceConfig;
   readonly intention: IntentionRecord | "hidden" | undefined;
   readonly intentions: readonly IntentionRecord[];
   /** For each end, the intentions that apply to it, in order of precedence. */

@@ -18,6 +18,9 @@ type Author = "user" | "agent";
 const freeDepthMax = 16;
 /** In milliseconds: 285 years. Rounding must not carry a duration beyond Go's 64 bits. */
 const durationMax = 9e12;
+const minute = 60_000;
+/** A longer duration is rounded to minutes. Its nanoseconds would change each time it is read. */
+const exactDurationMax = 10 * 24 * 60 * minute;
 const problemsShownMax = 32;
 
 /** Fields for Envoy that came after Consul 1.8. Clients of today send them empty, unasked. */
@@ -142,7 +145,9 @@ class Decoder {
     if (kind === "duration") {
       const parsed = parseDuration(typeof given === "string" ? given : `${Math.trunc(Number(given))}ns`);
       if (parsed.kind === "invalid") return this.#fail(`error decoding '${path}': ${parsed.problem}`);
-      return Math.abs(parsed.millis) > durationMax ? this.#outOfRange(path) : formatDuration(parsed.millis);
+      const { millis } = parsed;
+      if (Math.abs(millis) > durationMax) return this.#outOfRange(path);
+      return formatDuration(Math.abs(millis) > exactDurationMax ? Math.round(millis / minute) * minute : millis);
     }
     const parse = kind === "bool" ? parseBool : kind === "float32" ? parseFloat64 : (text: string) => parseInt64(text, 0);
     const parsed = typeof given === "string" && given !== "" ? parse(given) : { value: given };

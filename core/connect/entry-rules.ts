@@ -13,6 +13,10 @@ type Faults = Generator<string, void, undefined>;
 
 /** In characters of JSON. An entry is checked, applied and rendered in one turn. */
 const entryLengthMax = 256 * 1024;
+/** A name is copied for each service that its entry leads to, and a protocol for each upstream. */
+const nameLengthMax = 512;
+/** Each mention of a service multiplies its instances, and each wildcard the whole catalog. */
+const mentionsMax = 64;
 const metaMax = { pairs: 64, keyBytes: 128, valueBytes: 512 } as const;
 const labelLengthMax = 63;
 const hostLengthMax = 255;
@@ -61,6 +65,9 @@ function normalisedRoute(route: Route): Route {
 function* faultsOf(entry: ConfigEntry): Faults {
   if (entry.Name === "") yield entry.Kind === "service-defaults" ? "serviceName is required" : "Name is required";
   if (JSON.stringify(entry).length > entryLengthMax) yield `A config entry may have at most ${entryLengthMax} characters as JSON`;
+  if (entry.Name.length > nameLengthMax) yield `Name may have at most ${nameLengthMax} characters`;
+  if (JSON.stringify(statedProtocol(entry) ?? "").length > nameLengthMax)
+    yield "Protocol is too long; use tcp, http, http2 or grpc";
   const ofMeta = [...metaFaults(entry.Meta ?? {})];
   if (ofMeta.length > 0) yield errorList(ofMeta);
   if (entry.Kind === "service-router")
@@ -70,6 +77,11 @@ function* faultsOf(entry: ConfigEntry): Faults {
   if (entry.Kind === "service-resolver") yield* resolverFaults(entry);
   if (entry.Kind === "ingress-gateway") yield* ingressFaults(entry);
   if (entry.Kind === "terminating-gateway") yield* terminatingFaults(entry);
+}
+
+function statedProtocol(entry: ConfigEntry): Json | undefined {
+  if (entry.Kind === "proxy-defaults") return entry.Config?.["protocol"];
+  return entry.Kind === "service-defaults" ? entry.Protocol : undefined;
 }
 
 function* metaFaults(meta: StringMap): Faults {
@@ -161,6 +173,12 @@ function* ingressFaults({ Listeners = [], TLS }: ConfigEntry<"ingress-gateway">)
       else if (TLS?.Enabled)
         yield "Host '*' is not allowed when TLS is enabled, all hosts must be valid DNS records to add as a DNSSAN";
     }
+  }
+  const mentions = new Map<string, number>();
+  for (const { Name } of Listeners.flatMap(({ Services = [] }) => Services)) {
+    const count = 1 + (mentions.get(Name.toLowerCase()) ?? 0);
+    if (count > mentionsMax) yield `Service ${goQuote(Name)} may be on at most ${mentionsMax} listeners of one gateway`;
+    mentions.set(Name.toLowerCase(), count);
   }
 }
 

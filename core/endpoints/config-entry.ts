@@ -136,7 +136,7 @@ export const serviceConfig: ReadMethod<"serviceConfig"> = {
     const upstreams = structs(fields, "UpstreamIDs").map((upstream) => upstream.text("ID"));
     return { kind: "serviceConfig", name: fields.text("Name"), upstreams };
   },
-  encodeAnswer: (answer) => encodeShaped(serviceConfigShape, unlessHidden(answer)),
+  encodeAnswer: (answer) => encodeShaped(serviceConfigShape, answer),
   pack: (fields, meta) => packed({ ...meta, ...fields }),
   *unpack(values) {
     yield;

@@ -13,6 +13,7 @@ const nanosecondsOf: ReadonlyMap<string, number> = new Map([
 
 /** Go keeps a duration in 64 bits of nanoseconds: about 292 years. */
 const nanosecondsMax = 2 ** 63;
+const fractionDigitsMax = 18;
 
 export type ParsedDuration =
   | { readonly kind: "duration"; readonly millis: Millis }
@@ -44,7 +45,9 @@ export function parseDuration(text: string): ParsedDuration {
     if (nanoseconds === undefined) return { kind: "invalid", problem: `time: unknown unit "${unit}" in duration "${text}"` };
     rest = rest.slice(unit.length);
 
-    total += Number(whole) * nanoseconds + Math.trunc(Number(`0.${fraction}`) * nanoseconds);
+    // This order of operations is Go's, and is exact for all that formatDuration prints.
+    const digits = fraction.slice(0, fractionDigitsMax);
+    total += Number(whole) * nanoseconds + Math.trunc(Number(digits) * (nanoseconds / Number(`1e${digits.length}`)));
     if (total >= nanosecondsMax) return invalid;
   }
   return { kind: "duration", millis: (negative ? -total : total) / 1e6 };

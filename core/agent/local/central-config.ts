@@ -137,8 +137,8 @@ export class CentralConfig implements ServiceDefaults {
       ({ answer, meta }) => {
         // A server that has just started has not applied its log yet.
         if (!meta.knownLeader && meta.index <= 1 && this.#defaults.has(id)) return;
-        if (answer !== "hidden") this.#adopt(id, query.name, answer);
-        onOutcome(answer === "hidden" ? "Permission denied" : "");
+        this.#adopt(id, query.name, answer);
+        onOutcome("");
       },
       (error) => onOutcome(messageOf(error)),
     );

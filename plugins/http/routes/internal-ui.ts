@@ -1,6 +1,6 @@
 /** /v1/internal/ui/: the lists that the web UI shows. */
 import type { CheckedInstance } from "../../../core/catalog/records.ts";
-import { type GatewayInstance, unlessHidden } from "../../../core/catalog/routing-records.ts";
+import type { GatewayInstance } from "../../../core/catalog/routing-records.ts";
 import { defaultIntentionAction } from "../../../core/config/acl.ts";
 import { endOf, type Side } from "../../../core/connect/intentions.ts";
 import { jsonArray, jsonInOrder, type JsonParts } from "../../../core/go/json-write.ts";
@@ -120,7 +120,7 @@ async function topology(context: ApiContext, request: HttpRequest, parameters: R
     match("destination"),
     store.read<"serviceConfig">({ kind: "serviceConfig", name, upstreams: [] }, options),
   ]);
-  const protocol = unlessHidden(defaults.answer).ProxyConfig?.["protocol"] ?? "tcp";
+  const protocol = defaults.answer.ProxyConfig?.["protocol"] ?? "tcp";
   const centre = {
     name,
     datacenter: options.datacenter ?? config.datacenter,

@@ -108,11 +108,18 @@ describe("a token for one service", () => {
       assert.ok((await waiting).meta.index > minIndex);
     });
 
+  it("cannot steer the proxies of a service whose name differs in case", async () => {
+    const rig = new Rig();
+    rig.grant("t", "service:DB:write");
+    await rig.guard.write(putDefaults("DB"), options);
+    assert.deepEqual(rig.catalog.evaluate({ kind: "serviceConfig", name: "db", upstreams: ["db"] }).answer, {});
+  });
+
   it("cannot resolve the defaults of another, nor pose as replication", async () => {
     const { guard } = filled();
     const resolve = (name: string) => guard.read({ kind: "serviceConfig", name, upstreams: [] }, options);
     await assert.rejects(resolve("db"), /Permission denied/);
-    assert.equal((await resolve("DB")).answer, "hidden");
+    assert.deepEqual((await resolve("DB")).answer, {});
     for (const command of [putDefaults("web"), remove("web")])
       await assert.rejects(guard.write({ ...command, isCopy: true }, options), /Permission denied/);
   });

@@ -17,6 +17,23 @@ describe("a config entry", () => {
     }
   });
 
+  it("keeps any timeout through a snapshot and over the wire", () => {
+    for (let ConnectTimeout = 1; ConnectTimeout < 9e18; ConnectTimeout = Math.ceil(ConnectTimeout * 1.02)) {
+      const record = { entry: parseEntry({ ...web, Kind: "service-resolver", ConnectTimeout }), createIndex: 1, modifyIndex: 2 };
+      assert.ok(isStoredEntry(record.entry), `${ConnectTimeout} ns`);
+      assert.deepEqual(decodeEntryRecord(decode(encode(encodeEntryRecord(record)))), record);
+    }
+  });
+
+  it("is refused if a server would multiply its size", () => {
+    const long = "a".repeat(513);
+    assert.throws(() => parseEntry({ Kind: "service-router", Name: long }), /Name may have at most 512/);
+    assert.throws(() => parseEntry({ ...web, Protocol: long }), /Protocol is too long/);
+    assert.throws(() => parseEntry({ Kind: "proxy-defaults", Config: { protocol: [long] } }), /Protocol is too long/);
+    const Listeners = Array.from({ length: 65 }, (_, Port) => ({ Port, Protocol: "http", Services: [{ Name: "*" }] }));
+    assert.throws(() => parseEntry({ ...web, Kind: "ingress-gateway", Listeners }), /at most 64 listeners/);
+  });
+
   it("may have fields of later versions while they ask for nothing", () => {
     assert.deepEqual(parseEntry({ ...web, TransparentProxy: {}, Namespace: "default", ModifyIndex: 7 }), web);
     assert.throws(() => parseEntry({ ...web, Mode: "transparent" }), /invalid config key "Mode"/);
