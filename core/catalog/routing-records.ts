@@ -78,7 +78,7 @@ export type RoutingCommand =
   | { readonly kind: "preparedQueryDelete"; readonly id: string }
   | ({ readonly kind: "configEntryPut"; readonly entry: ConfigEntry } & EntryTerms)
   | ({ readonly kind: "configEntryDelete"; readonly entryKind: EntryKind; readonly name: string } & EntryTerms)
-  /** Of an intention between the same services, "upsert" keeps the ID. "copy" is for replication. */
+  /** Of an intention between the same services, "upsert" keeps the ID. "copy" replicates. */
   | { readonly kind: "intentionPut"; readonly mode: "create" | "update" | "upsert" | "copy"; readonly intention: Intention }
   | { readonly kind: "intentionDelete"; readonly id: string }
   | ({ readonly kind: "intentionDeleteBetween" } & Ends)
