@@ -10,6 +10,7 @@
  *   acl-admin.ts changes of tokens, policies, roles and auth methods
  *   admit.ts · local-access.ts · elsewhere.ts   the checks of tokens outside the store
  *   leaves.ts    the certificates of services
+ *   prepared-queries.ts   executes prepared queries
  *   changes.ts   the stream of changes
  *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts · ca.ts
  *   role.ts      a server or a client, as the agent uses it

@@ -6,7 +6,7 @@
  *               ├─► decode ─► target ─► look-up ────┤
  *   TCP frame ──┘   (message)  (names)   (lookup)   └─► recursors: names outside our zones
  *                                           │
- *                       packet ◄─ fit ◄─ records (instances)
+ *                       packet ◄─ fit ◄─ records (instances, prepared)
  *                                (size, writer)
  *
  * Invariants:
