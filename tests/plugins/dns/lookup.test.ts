@@ -1,9 +1,11 @@
 /** Behaviour that scripts cannot test: randomness, waiting, failures and reloads. */
+import { FetchedValues } from "../../../core/agent/cache/fetched.ts";
+import type { Execution } from "../../../core/api/prepared-queries.ts";
 import dnsPacket from "dns-packet";
 import { AgentError } from "../../../core/types/errors.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { settle } from "../../support/virtual-clock.ts";
+import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 import { nodeRecord, serviceRecord } from "./fake-agent.ts";
 import { type Bench, bench, encodeQuery, printReply } from "./script.ts";
 
@@ -144,5 +146,52 @@ describe("an agent that asks a server", () => {
     on.agent.store.failure = new AgentError("no-datacenter", { message: "No path to datacenter" });
     const reply = (await on.answer(encodeQuery("web.service.dc9.consul", "A"), "udp")) as Uint8Array;
     assert.match(printReply(reply)[0] as string, /^NXDOMAIN aa rd/);
+  });
+});
+
+describe("a prepared query", () => {
+  function executing(isShuffled: boolean) {
+    const on = withInstances(9);
+    const { nodes, services } = on.agent.store;
+    const instances = services.flatMap((service) => nodes.map((node) => ({ node, service, checks: [] })));
+    const asked: Execution[] = [];
+    on.agent.agent.queries.execute = async (execution) => {
+      asked.push(execution);
+      const answer = { service: "web", instances, isShuffled, dnsTtl: "7s", datacenter: "dc2", failovers: 1 };
+      return { meta: { index: 0, knownLeader: true, lastContact: 0 }, answer };
+    };
+    const orders = async () => {
+      const seen = new Set<string>();
+      for (let round = 0; round < 5; round++) seen.add(addresses(await ask(on, "q.query.consul")));
+      return [...seen];
+    };
+    return { on, asked, orders };
+  }
+
+  it("is executed for each question, and keeps an order by distance", async () => {
+    const { asked, orders } = executing(false);
+    assert.deepEqual([await orders(), asked.length], [["10.0.0.1 10.0.0.2 10.0.0.3"], 5]);
+  });
+
+  it("gets the client's subnet, and answers for that subnet alone", async () => {
+    const { on, asked } = executing(false);
+    const reply = await on.answer(encodeQuery("_a.b._tcp.query.consul", "SRV", { edns: 1232, subnet: "192.0.2.0/24" }), "udp");
+    assert.deepEqual(asked, [{ idOrName: "a.b", sourceIp: "192.0.2.0" }]);
+    assert.match(printReply(reply as Uint8Array).join(), / 7 SRV .*addr.dc2.consul.*subnet 192.0.2.0\/24\/24/);
+  });
+
+  it("with use_cache is drawn anew from a young answer, and from an old one while the servers are away", async () => {
+    const { on, asked, orders } = executing(true);
+    const { agent, configure } = on.agent;
+    const clock = new VirtualClock();
+    const values = new FetchedValues(clock);
+    Object.assign(agent, { cache: { fetch: values.fetch.bind(values, "") } });
+    configure({ dns: { ...agent.config.dns, useCache: true, cacheMaxAge: 0 } });
+    assert.deepEqual([(await orders()).length, asked.length], [5, 1]);
+    await clock.advance(1000);
+    assert.deepEqual([(await orders()).length, asked.length], [5, 2]);
+    agent.queries.execute = () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" }));
+    await clock.advance(1000);
+    assert.equal((await orders()).length, 5);
   });
 });

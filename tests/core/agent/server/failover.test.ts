@@ -1,0 +1,53 @@
+/** The calls that a prepared query makes to other datacenters. */
+import { PreparedQueries, type PreparedQueriesOptions } from "../../../../core/agent/server/prepared-queries.ts";
+import type { ReadOptions } from "../../../../core/api/store.ts";
+import { queryFrom } from "../../../../core/catalog/prepared-query-fields.ts";
+import { noMetrics } from "../../../../core/ports/telemetry.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { constantRandom } from "../../../support/virtual-clock.ts";
+
+/** Only "full" has an instance, and "down" fails. Each call is noted as its datacenter and token. */
+async function failOver(Failover: object, { captured = "", token = "" } = {}) {
+  const query = queryFrom({ Token: captured, Service: { Service: "web", Failover } });
+  const calls: string[] = [];
+  async function callForList(call: object, { datacenter, token }: ReadOptions) {
+    calls.push(`${datacenter} ${token}`.trim());
+    assert.doesNotMatch(JSON.stringify(call), /secret/);
+    if (datacenter === "down") throw new Error("unreachable");
+    return { answer: { datacenter, instances: datacenter === "full" ? [{}] : [] } };
+  }
+  const queries = new PreparedQueries({
+    config: { datacenter: "own" },
+    store: { read: async ({ kind }: { kind: string }) => ({ answer: kind === "preparedLookup" ? query : [] }) },
+    acl: { resolveNow: (secret: string) => ({ grants: { token: { isLocal: secret.startsWith("local") } } }) },
+    datacenters: { byDistance: () => ["own", "near", "down", "full", "far"], store: () => ({ callForList }) },
+    clock: { monotonic: () => 0 },
+    random: constantRandom(0),
+    logger: { log: () => {} },
+    metrics: noMetrics,
+  } as unknown as PreparedQueriesOptions);
+  const { answer } = await queries.execute({ idOrName: "q" }, { consistency: "default", token });
+  assert.equal(answer.failovers, calls.length);
+  return `${calls.join(", ")} => ${answer.datacenter}`;
+}
+
+describe("a failover", () => {
+  it("asks the nearest and then the listed datacenters, each once, until one has instances", async () => {
+    assert.equal(await failOver({ NearestN: 9 }), "near, down, full => full");
+    assert.equal(
+      await failOver({ NearestN: 1, Datacenters: ["unknown", "far", "near", "own", "down"] }),
+      "near, far, down => far",
+    );
+    assert.equal(await failOver({ Targets: [{ Datacenter: "far" }, { Datacenter: "near" }] }), "far, near => near");
+  });
+
+  it("takes a global token along, and leaves a local one at home", async () => {
+    const rows = [
+      [{ token: "secret" }, "near secret"],
+      [{ token: "other", captured: "secret" }, "near secret"],
+      [{ token: "local secret" }, "near"],
+      [{ token: "other", captured: "local secret" }, "near"],
+    ] as const;
+    for (const [tokens, call] of rows) assert.equal(await failOver({ NearestN: 1 }, tokens), `${call} => near`);
+  });
+});
