@@ -464,6 +464,14 @@ export class Agent implements AgentApi {
       agentTls: () => this.tls.forChecks(),
       outputMaxSize: () => this.#config.checkOutputMaxSize,
       localState: this.#localState,
+      nodeName: this.#config.nodeName,
+      followNode: ({ node, token }, onAnswer, onError) =>
+        this.cache.follow<"nodeInfo">(
+          { kind: "nodeInfo", node },
+          { consistency: "default", token },
+          ({ answer }) => onAnswer(answer),
+          onError,
+        ),
       onResult: (checkId, status, output) => registrations.onCheckResult(checkId, status, output),
       onReap: (serviceId, checkId) => void registrations.onReap(serviceId, checkId),
     });

@@ -1,5 +1,5 @@
 /**
- * The fields that versions after Consul 1.8 added to registrations and that are not built here.
+ * The fields that versions after Consul 1.8 added to registrations and that are left out here.
  * Clients of today send many of them without being asked, so each is taken while it is empty. A
  * value that asks for something is refused with the name of the feature.
  *
@@ -8,7 +8,7 @@
  */
 import type { LaterFields } from "../go/json-decode.ts";
 
-const notBuilt = (feature: string): string => `${feature} are not supported by this agent`;
+const leftOut = (feature: string): string => `${feature} are not supported by this agent`;
 const partition = { neutral: "default", refusal: "Partitions are a Consul Enterprise feature" };
 
 /** In every body. There is one namespace and one partition, which are both called "default". */
@@ -20,25 +20,25 @@ export const tenancy: LaterFields = {
 export const laterNode: LaterFields = {
   ...tenancy,
   Locality: { refusal: "Localities are a Consul Enterprise feature" },
-  PeerName: { refusal: notBuilt("Cluster peerings") },
+  PeerName: { refusal: leftOut("Cluster peerings") },
 };
 
 /** The service of a prepared query, and its targets for failover. */
 export const laterQueryTarget: LaterFields = {
   ...tenancy,
-  Peer: { refusal: notBuilt("Cluster peerings") },
+  Peer: { refusal: leftOut("Cluster peerings") },
   SamenessGroup: { refusal: "Sameness groups are a Consul Enterprise feature" },
 };
 
 export const laterService: LaterFields = {
   ...laterNode,
-  SocketPath: { refusal: notBuilt("Services behind Unix sockets") },
+  SocketPath: { refusal: leftOut("Services behind Unix sockets") },
   // Replies of agents have these two fields, and programs copy replies into registrations.
   ContentHash: { informs: true },
   Datacenter: { informs: true },
 };
 
-export const laterCheck: LaterFields = { ...tenancy, PeerName: { refusal: notBuilt("Cluster peerings") } };
+export const laterCheck: LaterFields = { ...tenancy, PeerName: { refusal: leftOut("Cluster peerings") } };
 
 export const laterRegistration: LaterFields = {
   ...laterNode,
@@ -49,25 +49,25 @@ export const laterRegistration: LaterFields = {
 export const laterIntention: LaterFields = {
   SourcePartition: partition,
   DestinationPartition: partition,
-  SourcePeer: { refusal: notBuilt("Cluster peerings") },
+  SourcePeer: { refusal: leftOut("Cluster peerings") },
   SourceSamenessGroup: { refusal: "Sameness groups are a Consul Enterprise feature" },
-  JWT: { refusal: notBuilt("Intentions that demand a JWT") },
+  JWT: { refusal: leftOut("Intentions that demand a JWT") },
 };
 
 export const laterProxy: LaterFields = {
-  AccessLogs: { refusal: notBuilt("Access logs of proxies") },
-  EnvoyExtensions: { refusal: notBuilt("Extensions of Envoy") },
-  LocalServiceSocketPath: { refusal: notBuilt("Services behind Unix sockets") },
-  Mode: { neutral: "direct", refusal: notBuilt("Transparent proxies") },
-  MutualTLSMode: { refusal: notBuilt("Modes of mutual TLS") },
-  TransparentProxy: { refusal: notBuilt("Transparent proxies") },
+  AccessLogs: { refusal: leftOut("Access logs of proxies") },
+  EnvoyExtensions: { refusal: leftOut("Extensions of Envoy") },
+  LocalServiceSocketPath: { refusal: leftOut("Services behind Unix sockets") },
+  Mode: { neutral: "direct", refusal: leftOut("Transparent proxies") },
+  MutualTLSMode: { refusal: leftOut("Modes of mutual TLS") },
+  TransparentProxy: { refusal: leftOut("Transparent proxies") },
 };
 
 export const laterUpstream: LaterFields = {
   CentrallyConfigured: { informs: true },
   DestinationPartition: partition,
-  DestinationPeer: { refusal: notBuilt("Cluster peerings") },
-  DestinationPort: { refusal: notBuilt("Upstreams with named ports") },
-  LocalBindSocketMode: { refusal: notBuilt("Upstreams behind Unix sockets") },
-  LocalBindSocketPath: { refusal: notBuilt("Upstreams behind Unix sockets") },
+  DestinationPeer: { refusal: leftOut("Cluster peerings") },
+  DestinationPort: { refusal: leftOut("Upstreams with named ports") },
+  LocalBindSocketMode: { refusal: leftOut("Upstreams behind Unix sockets") },
+  LocalBindSocketPath: { refusal: leftOut("Upstreams behind Unix sockets") },
 };

@@ -14,7 +14,7 @@ export type ErrorCode =
   | "not-found" //            HTTP 404
   | "too-large" //            HTTP 413
   | "rate-limited" //         HTTP 429
-  | "not-supported" //        a feature that is not built yet; HTTP 501
+  | "not-supported" //        a feature that is left out; HTTP 501
   | "no-leader" //            "No cluster leader"; HTTP 500
   | "no-datacenter" //        "No path to datacenter"; HTTP 500
   | "config-invalid" //       a configuration file or flag is wrong

@@ -15,7 +15,8 @@ export interface AliasView {
   checksOf(serviceId: string): readonly CheckFields[];
   serviceExists(serviceId: string): boolean;
   /**
-   * Returns the service and node that a check is an alias of. Undefined if the check is no alias.
+   * Returns the service and node that a check is an alias of. Undefined if the check is no alias,
+   * or one of another node.
    */
   targetOf(checkId: string): AliasTarget | undefined;
 }
@@ -38,8 +39,7 @@ export function aliasOutcome(checkId: string, target: AliasTarget, view: AliasVi
 }
 
 function worstOf(target: AliasTarget, view: AliasView, seen: Set<string>): CheckOutcome {
-  if (target.service !== "" && !view.serviceExists(target.service))
-    return settled("critical", `Service ${target.service} could not be found on node ${target.node}`);
+  if (target.service !== "" && !view.serviceExists(target.service)) return targetMissing(target);
   let found = false;
   let worst: CheckOutcome | undefined;
   for (const serviceId of target.service === "" ? [""] : ["", target.service]) {
@@ -58,6 +58,10 @@ function worstOf(target: AliasTarget, view: AliasView, seen: Set<string>): Check
   return settled("passing", found ? "All checks passing." : "No checks found.");
 }
 
-function settled(status: "passing" | "warning" | "critical", output: string): CheckOutcome {
+export function targetMissing({ service, node }: AliasTarget): CheckOutcome {
+  return settled("critical", `Service ${service} could not be found on node ${node}`);
+}
+
+export function settled(status: "passing" | "warning" | "critical", output: string): CheckOutcome {
   return { status, output, certain: true };
 }

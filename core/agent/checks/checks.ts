@@ -8,12 +8,12 @@
  *   TTL:     update ──► takeResults, and the time runs again;  no update ──► critical, "TTL expired"
  *   a run that does not end in time, and cannot be ended ──overdue──► critical, as long as it lasts
  *   demand:  due at once, but no sooner than a second after the last run; demands.ts: who waits for it
- *   alias:   due at once when a local check changed, and every minute
+ *   alias:   due at once when a local check or a followed node changed, and every minute
  *   reaping: every 30 s, services whose check has been critical for too long ──► takeReaps
  *
  *   plan.ts     what a definition comes to        driver.ts    doing the machine's I/O
  *   one run:    runs.ts  HTTP, TCP, script        connections.ts  TLS, UDP, gRPC, HTTP/2 (http2.ts)
- *               os-service.ts  docker.ts          alias.ts
+ *               os-service.ts  docker.ts          alias.ts  remote-alias.ts
  *   standing.ts what outlasts the agent, where the runtime has an agenda
  *
  * Invariants: a check never has two runs at a time. At most `runsMax` checks run together, and at
@@ -48,7 +48,7 @@ export type CheckInput =
   | { readonly kind: "ttlUpdate"; readonly id: string; readonly status: CheckStatus; readonly output: string }
   /** The check goes on as an earlier run of the agent left it. */
   | { readonly kind: "resume"; readonly id: string; readonly standing: CheckStanding }
-  /** A local check or service changed, so aliases may have another status. */
+  /** A local check, a service or a followed node changed, so aliases may have another status. */
   | { readonly kind: "localChanged" };
 
 export interface CheckOutcome {
@@ -422,5 +422,3 @@ function isProcess(kind: CheckPlan["kind"] | undefined): boolean {
 function countersOf(plan: CheckPlan): Pick<Entry, "successes" | "failures"> {
   return "interval" in plan ? { successes: plan.successesNeeded, failures: plan.failuresNeeded } : { successes: 0, failures: 0 };
 }
-
-export { unsupportedCheck } from "./plan.ts";

@@ -9,13 +9,14 @@ import type { Agenda, Logger, Metrics, Random, Timer } from "../../ports/mod.ts"
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
-import { aliasOutcome, type AliasTarget, type AliasView, type LocalView } from "./alias.ts";
+import { aliasOutcome, type AliasTarget, type AliasView, type LocalView, settled } from "./alias.ts";
 import { keepFront, timedOutOutput } from "./output.ts";
 import { intervalMin, outputLimit, planCheck } from "./plan.ts";
 import { runGrpc, runHttp2Ping, runSecureTcp, runUdp } from "./connections.ts";
 import { Demands } from "./demands.ts";
 import { runDocker } from "./docker.ts";
 import { runOsService } from "./os-service.ts";
+import { type FollowNode, RemoteAlias } from "./remote-alias.ts";
 import { runHttp, type RunLimits, type RunPorts, runScript, runTcp } from "./runs.ts";
 import { KeptStandings } from "./standing.ts";
 import {
@@ -36,6 +37,8 @@ export interface ChecksDriverOptions extends RunPorts {
   readonly outputMaxSize: () => number;
   /** The state that alias checks depend on. */
   readonly localState: LocalView;
+  readonly nodeName: string;
+  readonly followNode: FollowNode;
   /** Called for every result that counts, even if it repeats the last one. */
   readonly onResult: (checkId: string, status: CheckStatus, output: string) => void;
   /** Called when a check was critical for longer than `deregister_critical_service_after`. */
@@ -69,6 +72,7 @@ export class ChecksDriver {
   readonly #machine: ChecksMachine;
   readonly #demands: Demands;
   readonly #definitions = new Map<string, CheckDefinition>();
+  readonly #remoteAliases = new Map<string, RemoteAlias>();
   /** Ends a run. The key is the run's number. */
   readonly #cancels = new Map<number, { readonly id: string; readonly cancel: CancelSource }>();
   readonly #waiting: { set(value: number): void } | undefined;
@@ -108,6 +112,7 @@ export class ChecksDriver {
       this.#options.logger.log("warn", "check has interval below minimum", { check: definition.id, minimum_interval: "1s" });
     }
     this.#definitions.set(definition.id, definition);
+    if (plan.kind === "alias") this.#followIfRemote(definition);
     this.#feed({ kind: "add", plan });
     this.#keep(definition.id);
   }
@@ -180,6 +185,7 @@ export class ChecksDriver {
     this.#poll?.cancel();
     for (const { cancel } of this.#cancels.values()) cancel.abort(removed());
     this.#cancels.clear();
+    for (const alias of this.#remoteAliases.values()) alias.stop();
     this.#demands.endAll(removed());
     this.#definitions.clear();
   }
@@ -264,7 +270,7 @@ export class ChecksDriver {
     const definition = this.#definitions.get(run.id);
     if (definition === undefined) return;
     if (run.kind === "alias") {
-      const outcome = aliasOutcome(run.id, aliasTarget(definition), this.#aliasView);
+      const outcome = this.#aliasOutcome(definition);
       this.#machine.step(this.#options.clock.monotonic(), { kind: "finished", run: run.run, outcome });
       this.#demands.end(run.id, outcome.output);
       return;
@@ -286,21 +292,42 @@ export class ChecksDriver {
   }
 
   #perform(run: CheckRun, definition: CheckDefinition, cancel: Cancel): Promise<CheckOutcome> {
-    if (run.kind === "alias") return Promise.resolve(aliasOutcome(run.id, aliasTarget(definition), this.#aliasView));
+    if (run.kind === "alias") return Promise.resolve(this.#aliasOutcome(definition));
     const outputBytesMax = outputLimit(definition, this.#options.outputMaxSize());
     return runners[run.kind](this.#options, definition, { timeout: run.timeout, outputBytesMax, cancel });
+  }
+
+  #followIfRemote(definition: CheckDefinition): void {
+    const { id, aliasNode, token } = definition;
+    const { nodeName, followNode } = this.#options;
+    if (aliasNode === "" || aliasNode.toLowerCase() === nodeName.toLowerCase()) return;
+    const onOutcome = () => this.#feed({ kind: "localChanged" });
+    this.#remoteAliases.set(id, new RemoteAlias(followNode, { ...aliasTarget(definition), token }, onOutcome));
+  }
+
+  #aliasOutcome(definition: CheckDefinition): CheckOutcome {
+    const remote = this.#remoteAliases.get(definition.id);
+    if (remote === undefined) return aliasOutcome(definition.id, aliasTarget(definition), this.#aliasView);
+    // The check stays as it is until the first answer, so that a reload does not make it fail.
+    const { status = "critical", output = "" } =
+      remote.outcome ?? this.#options.localState.checks.get(definition.id)?.check ?? {};
+    // Two nodes that alias each other would otherwise quote each other at ever greater length.
+    return settled(status as CheckStatus, keepFront(output, outputLimit(definition, this.#options.outputMaxSize())));
   }
 
   readonly #aliasView: AliasView = {
     checksOf: (serviceId) => this.#byService.get(serviceId) ?? [],
     serviceExists: (serviceId) => this.#options.localState.services.has(serviceId),
     targetOf: (checkId) => {
+      if (this.#remoteAliases.has(checkId)) return undefined;
       const definition = this.#definitions.get(checkId);
       return definition === undefined || planCheck(definition)?.kind !== "alias" ? undefined : aliasTarget(definition);
     },
   };
 
   #cancel(id: string): void {
+    this.#remoteAliases.get(id)?.stop();
+    this.#remoteAliases.delete(id);
     if (this.#demands.has(id)) this.#demands.end(id, removed());
     for (const running of this.#cancels.values()) if (running.id === id) running.cancel.abort(removed());
   }

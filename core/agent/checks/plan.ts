@@ -74,17 +74,6 @@ export function planCheck(definition: CheckDefinition): CheckPlan | undefined {
 }
 
 /**
- * Returns a sentence that says why a check cannot run here, or undefined if it can. An alias of the
- * node `nodeName` is local.
- */
-export function unsupportedCheck(definition: CheckDefinition, nodeName?: string): string | undefined {
-  const { aliasNode } = definition;
-  if (checkKind(definition) !== "alias" || aliasNode === "" || aliasNode.toLowerCase() === nodeName?.toLowerCase())
-    return undefined;
-  return "Alias checks of another node are not supported yet: leave alias_node out for a service of this agent";
-}
-
-/**
  * Returns how many bytes of output a check keeps: its own limit or the agent's, whichever is lower.
  */
 export function outputLimit(definition: CheckDefinition, agentMax: number): number {

@@ -10,7 +10,6 @@ import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../
 import { formatDuration } from "../../go/duration.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { JsonObject } from "../../types/json.ts";
-import { unsupportedCheck } from "../checks/checks.ts";
 
 export function serviceFields(definition: ServiceDefinition): ServiceFields {
   return {
@@ -58,14 +57,8 @@ export function checksOf(definition: ServiceDefinition, fields: ServiceFields): 
   }));
 }
 
-/**
- * Throws `rejected` for a script that the configuration does not allow, and `not-supported` for a
- * check that cannot run and was registered by a program. A file that works with Consul must start
- * this agent, so such a check of a file is registered and says why it does not run.
- */
+/** Throws `rejected` for a script that the configuration does not allow. */
 export function requireAllowed(check: CheckDefinition, from: "remote" | "file" | "persisted", config: AgentConfig): void {
-  const unsupported = unsupportedCheck(check, config.nodeName);
-  if (unsupported !== undefined && from === "remote") throw new AgentError("not-supported", { message: unsupported });
   if (check.args.length === 0) return;
   const { enableScriptChecks, enableLocalScriptChecks } = config;
   if (from === "file" && !enableLocalScriptChecks && !enableScriptChecks) {

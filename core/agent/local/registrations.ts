@@ -22,7 +22,6 @@ import type { Clock, Random, Timer } from "../../ports/mod.ts";
 import { between } from "../../ports/random.ts";
 import type { Logger } from "../../ports/telemetry.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
-import { unsupportedCheck } from "../checks/checks.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import type { CentralConfig } from "./central-config.ts";
 import { checkFields, checksOf, requireAllowed, serviceFields } from "./definition.ts";
@@ -496,12 +495,6 @@ export class Registrations implements LocalApi {
     const earlier = before.get(definition.id)?.check;
     this.#runner?.remove(definition.id);
     const fields = checkFields(definition);
-    const missing = unsupportedCheck(definition, this.#options.config().nodeName);
-    if (missing !== undefined) {
-      this.#options.logger.log("warn", "Check cannot run and stays critical", { check: definition.id, reason: missing });
-      this.#state.setCheck({ ...fields, status: "critical", output: missing }, definition.token, isFromFile);
-      return;
-    }
     this.#state.setCheck(
       earlier === undefined ? fields : { ...fields, status: earlier.status, output: earlier.output },
       definition.token,

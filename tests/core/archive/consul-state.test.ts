@@ -47,7 +47,7 @@ describe("a state of the original Consul", () => {
       checks: 14,
       coordinates: 19,
       nodes: 14,
-      "prepared-queries": 17,
+      "prepared-queries": 18,
       "service:consul": 8,
       "service:db": 14,
       "service:web": 12,

@@ -1,5 +1,6 @@
 /** Checks through their ports: the calls to each port, and the results in Consul's words. */
 import { ChecksDriver } from "../../../../core/agent/checks/driver.ts";
+import type { FollowNode } from "../../../../core/agent/checks/remote-alias.ts";
 import type { CheckFields } from "../../../../core/catalog/records.ts";
 import type { CheckDefinition } from "../../../../core/definitions/definitions.ts";
 import type { LocalCheck, LocalService } from "../../../../core/api/local.ts";
@@ -17,6 +18,7 @@ class Bench {
   readonly results: string[] = [];
   readonly reaped: string[] = [];
   readonly logged: string[] = [];
+  readonly followed = new Set<Parameters<FollowNode>>();
   readonly requests: HttpClientRequest[] = [];
   readonly commands: Command[] = [];
   readonly dialled: string[] = [];
@@ -37,6 +39,11 @@ class Bench {
       clock: this.clock,
       random: constantRandom(0.5),
       logger,
+      nodeName: "self",
+      followNode: (...given) => {
+        this.followed.add(given);
+        return () => this.followed.delete(given);
+      },
       httpClient: {
         request: (request) => {
           this.requests.push(request);
@@ -443,5 +450,25 @@ describe("a run on demand", () => {
     const demand = async () => bench.runner.demand("c");
     await Promise.all([assert.rejects(demand, /has not ended within 40s/), bench.clock.advance(40_000)]);
     await Promise.all([assert.rejects(demand, /removed/), bench.runner.remove("c")]);
+  });
+});
+
+describe("an alias of another node", () => {
+  it("follows it with the check's token, keeps its status until the second failure, and ends with the check", async () => {
+    const bench = new Bench();
+    bench.setLocal({ checkId: "c", status: "warning", output: "as before" });
+    await bench.once({ interval: 0, aliasNode: "other", token: "t" });
+    const [{ node, token }, onAnswer, onError] = [...bench.followed][0] ?? assert.fail("nothing is followed");
+    assert.deepEqual([node, token], ["other", "t"]);
+    for (const expected of ["c warning as before", "c critical Failure checking aliased node or service: away"]) {
+      onError(new Error("away"));
+      await bench.clock.advance(1);
+      assert.equal(bench.results.at(-1), expected);
+    }
+    onAnswer(undefined);
+    await bench.clock.advance(1);
+    assert.match(bench.results.at(-1) ?? "", /^c critical .* could not be found on node other$/);
+    assert.equal(await bench.once({ interval: 0, aliasNode: "SELF" }), "c passing No checks found.");
+    assert.equal(bench.followed.size, 0);
   });
 });

@@ -2,7 +2,7 @@ import type { CheckDefinition } from "../../../../core/definitions/definitions.t
 import { checkTypeProblem } from "../../../../core/definitions/validate.ts";
 import { fc } from "../../../support/property.ts";
 import { keepFront } from "../../../../core/agent/checks/output.ts";
-import { planCheck, unsupportedCheck } from "../../../../core/agent/checks/plan.ts";
+import { planCheck } from "../../../../core/agent/checks/plan.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { noCheck } from "./script.ts";
@@ -25,13 +25,6 @@ describe("a check's definition", () => {
       const rest = triggers.slice(at).map(([, trigger]) => trigger);
       assert.equal(planCheck(Object.assign({ ...noCheck, id: "c", interval: 5000 }, ...rest))?.kind, kind);
     }
-  });
-
-  it("of a kind that is not built is refused with what to do instead", () => {
-    assert.match(unsupportedCheck({ ...noCheck, aliasNode: "other" }, "me") ?? "", /^Alias checks of another node/);
-    assert.equal(unsupportedCheck({ ...noCheck, aliasNode: "ME" }, "me"), undefined);
-    assert.equal(unsupportedCheck({ ...noCheck, aliasService: "web" }), undefined);
-    assert.equal(unsupportedCheck({ ...noCheck, grpc: "x:1", interval: 1000 }), undefined);
   });
 
   it("is refused in Consul's words when it contradicts itself", () => {

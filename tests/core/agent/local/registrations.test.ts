@@ -4,7 +4,7 @@ import type { Persisted } from "../../../../core/agent/local/persisted.ts";
 import { Registrations } from "../../../../core/agent/local/registrations.ts";
 import type { AgentConfig } from "../../../../core/config/config.ts";
 import { serviceDefinition } from "../../../../core/definitions/defaults.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../../../core/definitions/definitions.ts";
+import type { ServiceDefinition } from "../../../../core/definitions/definitions.ts";
 import { createHooks } from "../../../../core/plugin/hooks.ts";
 import { noCheck } from "../checks/script.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -99,38 +99,6 @@ describe("registrations", () => {
       isFull = true;
       await assert.rejects(run(clock, [registrations.registerService(web, "remote")]), /no space left/);
       assert.deepEqual([...state.services.keys()], ["web"], "what was there before stays");
-    }
-  });
-
-  it("of a file that this agent cannot check are there, critical, with the reason; a program is refused", async () => {
-    const clock = new VirtualClock();
-    const kinds: Readonly<Record<string, Partial<CheckDefinition>>> = {
-      alias: { aliasNode: "another", aliasService: "web" },
-    };
-    const checks = Object.entries(kinds).map(([id, kind]) => ({
-      ...noCheck,
-      ...kind,
-      id,
-      interval: id === "alias" ? 0 : 10_000,
-      status: "passing",
-    }));
-    const services = [{ ...web, checks }];
-    const { state, registrations } = registrationsOver(clock, {}, () => ({ services, enableLocalScriptChecks: true }));
-    const nothing: Partial<Persisted> = {
-      services: async () => [],
-      checks: async () => [],
-      forgetService: async () => {},
-      forgetCheck: async () => {},
-    };
-    const file = registrationsOver(clock, nothing, () => ({ services, enableLocalScriptChecks: true }));
-    for (const check of checks)
-      await assert.rejects(run(clock, [registrations.registerCheck(check, "remote")]), { code: "not-supported" });
-    assert.equal(state.checks.size, 0);
-    await run(clock, [file.registrations.loadAll()]);
-    assert.deepEqual([...file.state.checks.keys()], Object.keys(kinds));
-    for (const { check } of file.state.checks.values()) {
-      assert.equal(check.status, "critical");
-      assert.match(check.output, /not supported yet/);
     }
   });
 
