@@ -245,7 +245,7 @@ export interface DnsConfig {
   readonly allowStale: boolean;
   readonly maxStale: Millis;
   readonly useCache: boolean;
-  /** How long the result of a prepared query is used if `useCache` is set. 0 allows any age. */
+  /** How long the result of a prepared query is used if `useCache` is set. 0 means a second. */
   readonly cacheMaxAge: Millis;
   readonly aRecordLimit: number;
   readonly udpAnswerLimit: number;

@@ -1,7 +1,7 @@
 /**
  * The catalog as a client agent sees it: through the servers.
  *
- *   HTTP, DNS, anti-entropy ──StoreApi──► ClientStore ──┬─ one read, one call ───────────► ServerCalls ──► RpcClient
+ *   HTTP, DNS, anti-entropy ──StoreApi──► ClientStore ──┬─ reads ─► MergedReads ─────────► ServerCalls ──► RpcClient
  *                                                       └─ blocking reads ─► RemoteWatches ──┘
  *
  * The store keeps no answers, so every answer comes from a server. The servers decide on
@@ -10,6 +10,7 @@
 import type { GroupHealth } from "../../api/autopilot.ts";
 import type { DatacenterMap, RaftPeer } from "../../api/cluster.ts";
 import type { InvitesApi } from "../../api/invites.ts";
+import { readKey } from "../../api/read-key.ts";
 import type { Repair, Repaired } from "../../api/repair.ts";
 import type { Blocking, ReadMeta, ReadOptions, Shared, SharedRead, StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/commands.ts";
@@ -38,6 +39,7 @@ import { AgentError } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
 import { ServerAnswers } from "./answers.ts";
 import type { ServerCalls } from "./calls.ts";
+import { MergedReads } from "./merged-reads.ts";
 import { RemoteWatches } from "./watches.ts";
 
 export interface ClientStoreOptions {
@@ -60,11 +62,13 @@ type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer:
 export class ClientStore implements StoreApi {
   readonly #options: ClientStoreOptions;
   readonly #watches: RemoteWatches;
+  readonly #merged: MergedReads<object>;
   readonly #answers: ServerAnswers;
 
   constructor(options: ClientStoreOptions) {
     this.#options = options;
     this.#answers = new ServerAnswers(options.clock);
+    this.#merged = new MergedReads(options.clock);
     this.#watches = new RemoteWatches({
       clock: options.clock,
       limits: () => ({ defaultWait: options.config().defaultQueryTime, maxWait: options.config().maxQueryTime }),
@@ -77,7 +81,9 @@ export class ClientStore implements StoreApi {
   }
 
   read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions): Promise<Found<Kind>> {
-    return this.#ask<Kind>(query, options);
+    const key = readKey(query, options, ["answer", options.token ?? ""]);
+    const ask = (cancel: Cancel | undefined) => this.#ask<Kind>(query, withCancel(options, cancel));
+    return this.#merged.read(key, late(this.#options.clock, options.cancel), ask) as Promise<Found<Kind>>;
   }
 
   /** Always undefined, because only servers can answer by themselves. */
@@ -89,11 +95,12 @@ export class ClientStore implements StoreApi {
     request: SharedRead<Kind, Rendered>,
     blocking?: Blocking,
   ): Promise<Shared<Rendered>> {
-    const any = request as unknown as SharedRead<QueryKind, object>;
+    const any = forItsToken(request as unknown as SharedRead<QueryKind, object>);
+    const ask = (cancel: Cancel | undefined) => this.#rendered({ ...any, options: withCancel(any.options, cancel) }, undefined);
     const shared =
       blocking === undefined || blocking.minIndex <= 0
-        ? await this.#rendered({ ...any, options: { ...any.options, ...cancelOf(blocking) } }, undefined)
-        : await this.#watches.wait(forItsToken(any), blocking);
+        ? await this.#merged.read(any.key, late(this.#options.clock, blocking?.cancel ?? any.options.cancel), ask)
+        : await this.#watches.wait(any, blocking);
     return shared as Shared<Rendered>;
   }
 
@@ -224,9 +231,8 @@ export class ClientStore implements StoreApi {
       ...method.encode(query, datacenter),
     };
     const timeout = timeoutAfter(wait);
-    const { calls, clock } = this.#options;
-    const cancel = blocking?.cancel ?? late(clock, options.cancel);
-    return calls.receive({ method: method.method, args, isRead: true, timeout, cancel }, readBody);
+    const cancel = blocking?.cancel ?? options.cancel;
+    return this.#options.calls.receive({ method: method.method, args, isRead: true, timeout, cancel }, readBody);
   }
 
   /** Makes two calls, because no method finds nodes by address. */
@@ -283,8 +289,8 @@ function forItsToken(request: SharedRead<QueryKind, object>): SharedRead<QueryKi
   return token === "" ? request : { ...request, key: `#${token.length}:${token}${request.key}` };
 }
 
-function cancelOf(blocking: Blocking | undefined): { readonly cancel?: Cancel } {
-  return blocking?.cancel === undefined ? {} : { cancel: blocking.cancel };
+function withCancel(options: ReadOptions, cancel: Cancel | undefined): ReadOptions {
+  return cancel === undefined ? options : { ...options, cancel };
 }
 
 function at(datacenter: string | undefined): Pick<ReadOptions, "datacenter"> {

@@ -23,6 +23,11 @@ export async function* client(terms: Terms): AsyncGenerator<Figure> {
     const agent = await RunningAgent.start({ command, args, ready: /Consul agent running!/ });
     await until<readonly unknown[]>(agent, "/v1/health/service/few", (found) => found.length > 0);
     for (const service of ["few", "many"] as const) yield await health(where, agent, service, isCached ? "&cached" : "");
+    if (!isCached) {
+      // Equal reads of many clients share calls. One client shows the cost of a single call.
+      const alone = await load({ port: agent.ports.http, send: "/v1/health/service/many?passing", connections: 1, seconds });
+      yield { name: `${where}: health of ${instances.many} instances, 1 client`, unit: "/s", value: alone.perSecond };
+    }
     const value = await questions(agent.ports.dns, "few.service.consul A", seconds);
     yield { name: `${where}: DNS, ${instances.few} instances, A`, unit: "/s", value };
   }

@@ -1,0 +1,76 @@
+/**
+ * Merges equal reads that arrive together into one call to a server.
+ *
+ *   no equal read is under way ──► its own call, at once
+ *   one is under way ────────────► a batch of all that are ready now ──► one call
+ *
+ * A read never joins a call that has begun, and never waits for one. So its answer is as fresh as
+ * that of a call of its own, with any consistency.
+ */
+import { type Clock, runSoon } from "../../ports/clock.ts";
+import { CancelSource } from "../../time/cancel-source.ts";
+import { type Cancel, clientGone } from "../../types/cancel.ts";
+
+type Ask<Answer> = (cancel: Cancel | undefined) => Promise<Answer>;
+
+interface Batch<Answer> {
+  readonly answer: Promise<Answer>;
+  readonly cancel: CancelSource;
+  readers: number;
+}
+
+export class MergedReads<Answer> {
+  readonly #clock: Clock;
+  /** The number of calls under way, by key. */
+  readonly #calls = new Map<string, number>();
+  readonly #gathering = new Map<string, Batch<Answer>>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** `key` must contain the token. The call of a batch ends when its last reader has gone. */
+  read(key: string, cancel: Cancel | undefined, ask: Ask<Answer>): Promise<Answer> {
+    if (!this.#calls.has(key)) return this.#call(key, cancel, ask);
+    const batch = this.#gathering.get(key) ?? this.#gather(key, ask);
+    batch.readers++;
+    if (cancel === undefined) return batch.answer;
+    return new Promise((resolve, reject) => {
+      const leave = (): void => {
+        reject(clientGone());
+        if (--batch.readers > 0) return;
+        this.#close(key, batch);
+        batch.cancel.abort();
+      };
+      batch.answer.finally(() => cancel.removeEventListener("abort", leave)).then(resolve, reject);
+      if (cancel.aborted) leave();
+      else cancel.addEventListener("abort", leave);
+    });
+  }
+
+  #gather(key: string, ask: Ask<Answer>): Batch<Answer> {
+    const cancel = new CancelSource();
+    const answer = new Promise<void>((resolve) => runSoon(this.#clock, resolve)).then(() => {
+      this.#close(key, batch);
+      return this.#call(key, cancel, ask);
+    });
+    const batch: Batch<Answer> = { answer, cancel, readers: 0 };
+    this.#gathering.set(key, batch);
+    return batch;
+  }
+
+  #close(key: string, batch: Batch<Answer>): void {
+    if (this.#gathering.get(key) === batch) this.#gathering.delete(key);
+  }
+
+  async #call(key: string, cancel: Cancel | undefined, ask: Ask<Answer>): Promise<Answer> {
+    this.#calls.set(key, (this.#calls.get(key) ?? 0) + 1);
+    try {
+      return await ask(cancel);
+    } finally {
+      const others = (this.#calls.get(key) ?? 1) - 1;
+      if (others > 0) this.#calls.set(key, others);
+      else this.#calls.delete(key);
+    }
+  }
+}
