@@ -3,7 +3,7 @@ import type { Leaf } from "../../api/leaves.ts";
 import { renewalDelay } from "../../connect/connect.ts";
 import { between, type Runtime } from "../../ports/mod.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
-import type { Millis } from "../../types/ids.ts";
+import type { EpochMillis, Millis } from "../../types/ids.ts";
 
 const retryMin: Millis = 5000;
 const retryMax: Millis = 30_000;
@@ -19,12 +19,11 @@ interface Roots {
   readonly roots: readonly { readonly id: string }[];
 }
 
-/** Its times are wall times. */
 interface Held {
   readonly leaf: Leaf;
   readonly rootId: string;
-  readonly signedAt: Millis;
-  renewAt: Millis;
+  readonly signedAt: EpochMillis;
+  renewAt: EpochMillis;
   /** True once a rotation has moved `renewAt`. */
   isSuperseded: boolean;
 }
