@@ -1,4 +1,4 @@
-/** Walks the structs into which Consul 1.8.7 decodes its configuration: we know each of their keys. */
+/** Walks the structs into which Consul 1.8.7 decodes its configuration. */
 import { readFileSync } from "node:fs";
 import { configKeys } from "../../core/config/keys.ts";
 import { assert, describe, it } from "../support/harness.ts";
