@@ -4,5 +4,5 @@ export const consulVersion = "1.8.7";
 /** This program's own release, as in package.json. */
 export const proconsulVersion = "0.1.0";
 
-/** The format of log, snapshots and files that this release writes (adapters/shared/data-format.ts). */
+/** The format of the data that this release writes (adapters/shared/data-format.ts). */
 export const dataFormat = 2;

@@ -81,10 +81,7 @@ export function createHost(clock: Clock, shortages: Shortages, parts: OutletPart
       if (stuck && parts.exitWaitsForThreads === true) process.kill(process.pid, "SIGKILL");
       return process.exit(code === 0 && fault !== undefined ? codeOfLostOutput(clock, fault) : code);
     },
-    endBy(signal) {
-      process.removeAllListeners(signal);
-      process.kill(process.pid, signal);
-    },
+    endBy,
   };
 }
 
@@ -110,6 +107,11 @@ const onSignal: Host["onSignal"] = (signal, receive, cancel) => {
   if (cancel?.aborted === true) return;
   process.on(signal, receive);
   cancel?.addEventListener("abort", () => process.off(signal, receive));
+};
+
+const endBy: Host["endBy"] = (signal) => {
+  process.removeAllListeners(signal);
+  process.kill(process.pid, signal);
 };
 
 /** Shells show this code for a program that SIGPIPE has ended. */

@@ -12,7 +12,7 @@ const found = findPeer("consul");
 const skip = "missing" in found ? found.missing : false;
 if (skip !== false) console.log(`SKIPPED: ${skip}`);
 
-/** A container is named by the exit code of its commands, or by the status with which Docker refuses them. */
+/** A container is named by the exit code of its commands, or by the status of their refusal. */
 const containers = ["0", "1", "2", "404", "409", "500"];
 
 function answerTo(path: string): readonly [number, string] {

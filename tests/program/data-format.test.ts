@@ -1,8 +1,8 @@
 /**
  * Data directories of other releases. tests/vectors/data-format-N.tar.gz is the directory of a
  * server with the flags below, written by a release of that format and never again. Its snapshot
- * has the key "in/snapshot"; the key "in/log" and the service "web" came after that. From format 2 on,
- * snapshot and log each have a prepared query, a config entry and an intention with their name.
+ * has the key "in/snapshot"; the key "in/log" and the service "web" came after that. From format 2
+ * on, snapshot and log each have a prepared query, a config entry and an intention of their name.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
