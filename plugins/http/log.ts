@@ -17,7 +17,8 @@ export function redact(target: string): string {
   const plain = target.replace(/%(?:2f|6[1-9a-f]|7[0-9a])/gi, decodeURIComponent);
   const redacted = plain
     .replace(/([?&;]token=)[^&;#]*/g, "$1<hidden>")
-    .replace(/^(\/v1\/acl\/(?:create|update|destroy|info|clone|list)\/)[^?]+/, "$1<hidden>");
+    // A path with doubled slashes is logged before it is redirected.
+    .replace(/^(\/+v1\/+acl\/+(?:create|update|destroy|info|clone|list|rules\/+translate)\/)[^?]+/, "$1<hidden>");
   return redacted === plain ? target : redacted;
 }
 
