@@ -3,8 +3,8 @@
  * apply them, and they cannot be split (prelude.ts): a transaction takes effect as a whole.
  */
 import { goQuote } from "../go/text.ts";
-import { checksPerEntryMax, effectsPerTxnMax } from "../types/work-limits.ts";
-import type { Command, CommandResult, TxnOp } from "./commands.ts";
+import { checksPerEntryMax, copiedNamesLengthMax, effectsPerTxnMax } from "../types/work-limits.ts";
+import type { Command, CommandResult, RegisterCommand, TxnOp } from "./commands.ts";
 import { findNodeById } from "./nodes.ts";
 import { endedBy } from "./prelude.ts";
 import type { SessionRecord } from "./records.ts";
@@ -18,9 +18,20 @@ export function refusalOf(tables: Tables, command: Command): CommandResult | und
     const message = `Cannot register ${command.checks.length} checks at once: register at most ${checksPerEntryMax} with each request`;
     return { kind: "rejected", message };
   }
+  if (command.kind === "register" && copiesLongNames(tables, command))
+    return { kind: "rejected", message: "Cannot register so many checks at once: shorten the names of their node and services" };
   if (command.kind !== "txn") return undefined;
   const excess = excessiveRead(tables, command.ops) ?? excessiveEffect(tables, command.ops);
   return excess === undefined ? undefined : { kind: "txn", results: [], errors: [excess] };
+}
+
+function copiesLongNames(tables: Tables, { node, service, checks }: RegisterCommand): boolean {
+  let length = 0;
+  return checks.some(({ serviceId }) => {
+    const owner = serviceId === "" ? undefined : tables.services.get(foldedKey(node, serviceId));
+    length += node.length + Math.max(service?.service.length ?? 0, owner?.service.length ?? 0);
+    return length > copiedNamesLengthMax;
+  });
 }
 
 /** The error for a transaction that deletes too many rows, or releases too many locks. */

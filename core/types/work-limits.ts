@@ -109,6 +109,8 @@ export const splitterDepthMax = 16;
 export const entryCheckStepsMax = 50_000;
 /** Checks in one registration. */
 export const checksPerEntryMax = 1000;
+/** The keys of a check repeat the names of its node and service. For all checks of one entry. */
+export const copiedNamesLengthMax = 1024 * 1024;
 /** The intentions of one destination, which one entry replaces. */
 export const intentionsPerDestinationMax = 1000;
 export const intentionsBytesMax = 512 * 1024;
