@@ -1,4 +1,4 @@
-/** A prepared query under Consul's field names. JSON, the wire and Consul's snapshots share them. */
+/** A prepared query under Consul's field names. JSON, the wire and snapshots share them. */
 import { compareAsUtf8 } from "../types/bytes.ts";
 import type { JsonObject, StringMap } from "../types/json.ts";
 import type { Indexed } from "./records.ts";

@@ -25,7 +25,7 @@ export interface PreparedQuery {
 }
 export interface PreparedQueryRecord extends PreparedQuery, Indexed {}
 
-/** Has Consul's key names, which the errors of a template show. Consul keeps null and empty apart. */
+/** Has Consul's key names, which the errors of a template show. Null and empty differ. */
 export type ServiceQuery = {
   readonly Service: string;
   readonly Failover: {

@@ -1,4 +1,4 @@
-/** PreparedQuery.Execute, and ExecuteRemote, with which a server fails over to another datacenter. */
+/** PreparedQuery.Execute, and ExecuteRemote, with which a server fails over. */
 import type { Executed, Execution } from "../api/prepared-queries.ts";
 import type { ReadOptions } from "../api/store.ts";
 import type { CheckedInstance } from "../catalog/records.ts";

@@ -33,7 +33,7 @@ const fillingMax = 1000;
  * stale in the metrics.
  */
 const staleAfter = 5000;
-/** In milliseconds. Without `cache_max_age` Consul keeps an execution, and never fails over. */
+/** In milliseconds. Without `cache_max_age` Consul keeps an execution. */
 const executionAgeMaxDefault = 1000;
 
 /** Each kind of query is rendered to one kind of view. */

@@ -1,4 +1,4 @@
-/** The parts of an answer that are special to prepared queries: order, TTL and the client's address. */
+/** The parts of an answer that are special to prepared queries: order, TTL and the source. */
 import type { Executed } from "../../core/api/prepared-queries.ts";
 import { word } from "../../core/dns/packets.ts";
 import { parseDuration } from "../../core/go/duration.ts";
@@ -22,7 +22,7 @@ export function sourceIpOf(host: string, subnet: Bytes | undefined): string {
   return (ip && formatIp(ip)) ?? "";
 }
 
-/** Makes the answer say that it holds only for the subnet that asked, so that resolvers keep it apart. */
+/** Limits the answer to the subnet that asked, so that resolvers keep it apart. */
 export function scopedToSubnet(query: DnsQuery): DnsQuery {
   if (query.edns?.subnet === undefined) return query;
   const subnet = Uint8Array.from(query.edns.subnet);

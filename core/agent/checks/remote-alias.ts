@@ -4,7 +4,7 @@ import { messageOf } from "../../types/errors.ts";
 import { type AliasTarget, aliasOutcome, settled, targetMissing } from "./alias.ts";
 import type { CheckOutcome } from "./checks.ts";
 
-/** Reports a node now and after each change, until the returned function is called. Retries by itself. */
+/** Reports a node now and after each change, until the returned function is called. */
 export type FollowNode = (
   asked: { readonly node: string; readonly token: string },
   onAnswer: (found: NodeInfo | undefined) => void,
