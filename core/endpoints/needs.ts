@@ -18,6 +18,7 @@ const operate = () => permissionsTo.operate;
 /** By method, or else by service. */
 const table: Readonly<Record<string, Needs>> = {
   ACL: "inside",
+  "ACL.Get": "open", // its argument is the secret
   "ACL.ReplicationStatus": "open",
   AutoEncrypt: "inside",
   Catalog: "store",
