@@ -4,7 +4,9 @@ import { PrivateKey, PrivateKeyInfo } from "@peculiar/asn1-pkcs8";
 import { AsnConvert } from "@peculiar/asn1-schema";
 import { AlgorithmIdentifier } from "@peculiar/asn1-x509";
 import { PemConverter, PublicKey } from "@peculiar/x509";
+import { findBlock } from "../../core/codec/pem.ts";
 import type { KeyKind, KeyPair } from "../../core/ports/certificates.ts";
+import { fromBase64 } from "../../core/types/bytes.ts";
 
 /** A short RSA key can be broken, and a long one takes long to check. */
 const rsaBitsMin = 2048;
@@ -13,6 +15,7 @@ const hashOfCurve: Readonly<Record<string, string>> = { "P-256": "SHA-256", "P-3
 const curveOfId: Readonly<Record<string, string>> = { [id_secp256r1]: "P-256", [id_secp384r1]: "P-384", [id_secp521r1]: "P-521" };
 const rsaId = "1.2.840.113549.1.1.1";
 const rsa = { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" };
+const derSequence = 0x30;
 const keyBlocks = ["PRIVATE KEY", "EC PRIVATE KEY", "RSA PRIVATE KEY"];
 
 export async function createKeys({ type, bits }: KeyKind = { type: "ec", bits: 256 }): Promise<KeyPair> {
@@ -79,11 +82,18 @@ export function algorithmOf(key: PublicKey): { name: string; hash: string; named
   throw new Error(`the key must be ECDSA on a NIST curve, or RSA of ${rsaBitsMin} to ${rsaBitsMax} bits`);
 }
 
-/** Finds the first block of one of the `types`. The text may be a key, so no error quotes it. */
+/**
+ * Finds the first block of one of the `types`. The text may be a key, so no error quotes it.
+ *
+ * The library's own reader of PEM takes exponential time on some texts, so it must never see one
+ * from outside. It would also run on bytes that do not begin as DER does.
+ */
 export function firstBlock(pem: string, types: readonly string[]): { readonly type: string; readonly rawData: ArrayBuffer } {
-  const block = PemConverter.decodeWithHeaders(pem).find(({ type }) => types.includes(type));
+  const block = findBlock(pem, types);
   if (block === undefined) throw new Error(`no PEM block of the type ${types.join(" or ")} was found`);
-  return block;
+  const decoded = fromBase64(block.base64);
+  if (!("bytes" in decoded) || decoded.bytes[0] !== derSequence) throw new Error(`the PEM block ${block.type} is malformed`);
+  return { type: block.type, rawData: new Uint8Array(decoded.bytes).buffer };
 }
 
 export function toPem(type: string, content: ArrayBuffer): string {

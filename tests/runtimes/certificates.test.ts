@@ -10,6 +10,19 @@ const leaf = { ...validity, ...names, commonName: "leaf", usages: [] };
 const newAuthority = () => certificates.createAuthority({ ...validity, commonName: "root" });
 
 describe("certificates", () => {
+  it("a text on which a reader of PEM backtracks for years is refused, also inside a block", async () => {
+    const endless = `-----BEGIN A-----\na: b\n${" a: b\n".repeat(64)}`;
+    const { readRequest, describe, readKey } = certificates;
+    for (const [type, read] of Object.entries({
+      "CERTIFICATE REQUEST": readRequest,
+      CERTIFICATE: describe,
+      "PRIVATE KEY": readKey,
+    })) {
+      await assert.rejects(read(endless), /no PEM block/);
+      await assert.rejects(read(`-----BEGIN ${type}-----\n${btoa(endless)}\n-----END ${type}-----\n`), /is malformed/);
+    }
+  });
+
   it("a request becomes a certificate for its key, which only the signer's key verifies", async () => {
     const [authority, other, keys] = await Promise.all([newAuthority(), newAuthority(), certificates.createKeys()]);
     const request = await certificates.readRequest(await certificates.createRequest(keys, leaf));

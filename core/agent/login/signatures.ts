@@ -1,4 +1,5 @@
 /** Verifies the signatures of JWTs. This is the only file of core that imports the library jose. */
+import { findBlock } from "../../codec/pem.ts";
 import { createLocalJWKSet } from "jose/jwks/local";
 import { compactVerify } from "jose/jws/compact/verify";
 import { importSPKI, importX509 } from "jose/key/import";
@@ -41,5 +42,5 @@ function importPem(pem: string, algorithm: string) {
 }
 
 function firstBlock(pem: string): string {
-  return /-----BEGIN (PUBLIC KEY|CERTIFICATE)-----[^-]+-----END \1-----/.exec(pem)?.[0] ?? "";
+  return findBlock(pem, ["PUBLIC KEY", "CERTIFICATE"])?.text ?? "";
 }
