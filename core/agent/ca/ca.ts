@@ -10,7 +10,6 @@
  * - A leaf has one identity, and the caller may write that service or node.
  * - The record changes as a whole, and only if nobody has changed it meanwhile.
  */
-import { anonymous } from "../../acl/acl.ts";
 import type { AclApi } from "../../api/acl.ts";
 import type { CaApi, Issued } from "../../api/ca.ts";
 import type { ReadOptions, WriteOptions } from "../../api/store.ts";
@@ -28,7 +27,7 @@ import type { Certificates } from "../../ports/certificates.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { sameData } from "../../types/same.ts";
 import type { Authority, AuthorityOptions } from "./authority.ts";
-import { newAuthorityNames, withColons } from "./roots.ts";
+import { leafValidity, newAuthorityNames, withColons } from "./roots.ts";
 import { SigningLimit } from "./signing-limit.ts";
 
 const requestLengthMax = 8 * 1024;
@@ -42,13 +41,11 @@ interface CaOptions extends AuthorityOptions {
 /** `sign` and `enrol` check the token. The callers of the other methods do that. */
 export class Ca implements ServedCa, Enroller {
   readonly #options: CaOptions;
-  /** Callers without a token must not use up the turns of those with one. */
-  readonly #limits: Readonly<Record<"anonymous" | "known", SigningLimit>>;
+  readonly #limit: SigningLimit;
 
   constructor(options: CaOptions) {
-    const { clock } = options.runtime;
     this.#options = options;
-    this.#limits = { anonymous: new SigningLimit(clock), known: new SigningLimit(clock) };
+    this.#limit = new SigningLimit(options.runtime.clock);
   }
 
   async sign(request: string, where: WriteOptions = {}): Promise<Issued> {
@@ -68,7 +65,7 @@ export class Ca implements ServedCa, Enroller {
     const { authority, currentConfig, store, logger } = this.#options;
     const tools = authority.tools();
     if (!isPrimary(currentConfig())) throw refusal("not the primary datacenter");
-    return this.#withRequest(request, "known", async ({ publicKey, uris }) => {
+    return this.#withRequest(request, "secondary datacenters", async ({ publicKey, uris }) => {
       await store.fresh("default", cancel);
       const { root, key, configuration } = await authority.record();
       const own = authorityUri(trustDomainFor(root.clusterId));
@@ -98,49 +95,46 @@ export class Ca implements ServedCa, Enroller {
     holder: "agent" | "anybody",
   ): Promise<{ readonly issued: Issued; readonly ca: CaRecord }> {
     const { authority, currentConfig, acl, catalog, store, logger } = this.#options;
-    const { certificates, clock } = authority.tools();
+    const tools = authority.tools();
+    const { certificates } = tools;
     const { accessor } = await acl.resolve(token, cancel);
-    return this.#withRequest(
-      request,
-      accessor === anonymous.accessor ? "anonymous" : "known",
-      async ({ publicKey, ...names }) => {
-        const id = requestedId(names, currentConfig().datacenter);
-        if (holder === "agent" && id.kind !== "agent")
-          throw refusal(`SPIFFE ID in CSR must be that of a client agent: ${names.uris[0]}`);
-        // A follower must not sign for a token that the leader has revoked.
-        await store.fresh("default", cancel);
-        const [resource, name] = id.kind === "agent" ? (["node", id.node] as const) : (["service", id.service] as const);
-        acl.demand(await acl.resolve(token, cancel), { resource, action: "write", name });
+    return this.#withRequest(request, accessor, async ({ publicKey, ...names }) => {
+      const id = requestedId(names, currentConfig().datacenter);
+      if (holder === "agent" && id.kind !== "agent")
+        throw refusal(`SPIFFE ID in CSR must be that of a client agent: ${names.uris[0]}`);
+      // A follower must not sign for a token that the leader has revoked.
+      await store.fresh("default", cancel);
+      const [resource, name] = id.kind === "agent" ? (["node", id.node] as const) : (["service", id.service] as const);
+      acl.demand(await acl.resolve(token, cancel), { resource, action: "write", name });
 
-        // The clients of a secondary datacenter must get in even if the primary one signs nothing.
-        if (holder === "agent") await authority.create();
-        const ca = await authority.record();
-        const trustDomain = trustDomainFor(ca.root.clusterId);
-        if (id.kind === "service" && id.trustDomain !== trustDomain)
-          throw refusal(`SPIFFE ID in CSR from a different trust domain: ${id.trustDomain}, we are ${trustDomain}`);
-        const leaf = await certificates.issue({ cert: ca.intermediate || ca.root.cert, key: ca.key }, publicKey, {
-          ...leafNames({ ...id, trustDomain }, names),
-          ...lasting(clock.wall(), settingsOf(ca.configuration).leafTtl),
-          usages: ["clientAuth", "serverAuth"],
-        });
-        const { serial, notBefore, notAfter, uris } = await certificates.describe(leaf);
-        logger.log("debug", "signed a certificate", { [resource]: name, serial });
-        // Each certificate needs a higher index than the one before it.
-        await store.write({ kind: "barrier" });
-        await store.fresh("default", cancel);
-        const cert = [...ca.root.intermediates, leaf].reduceRight((chain, link) => `${chain}${link.trim()}\n`, "");
-        return {
-          ca,
-          issued: { cert, uri: uris[0] as string, serial: withColons(serial), notBefore, notAfter, index: catalog.lastIndex },
-        };
-      },
-    );
+      // The clients of a secondary datacenter must get in even if the primary one signs nothing.
+      if (holder === "agent") await authority.create();
+      const ca = await authority.record();
+      const trustDomain = trustDomainFor(ca.root.clusterId);
+      if (id.kind === "service" && id.trustDomain !== trustDomain)
+        throw refusal(`SPIFFE ID in CSR from a different trust domain: ${id.trustDomain}, we are ${trustDomain}`);
+      const leaf = await certificates.issue({ cert: ca.intermediate || ca.root.cert, key: ca.key }, publicKey, {
+        ...leafNames({ ...id, trustDomain }, names),
+        ...(await leafValidity(tools, ca)),
+        usages: ["clientAuth", "serverAuth"],
+      });
+      const { serial, notBefore, notAfter, uris } = await certificates.describe(leaf);
+      logger.log("debug", "signed a certificate", { [resource]: name, serial });
+      // Each certificate needs a higher index than the one before it.
+      await store.write({ kind: "barrier" });
+      await store.fresh("default", cancel);
+      const cert = [...ca.root.intermediates, leaf].reduceRight((chain, link) => `${chain}${link.trim()}\n`, "");
+      return {
+        ca,
+        issued: { cert, uri: uris[0] as string, serial: withColons(serial), notBefore, notAfter, index: catalog.lastIndex },
+      };
+    });
   }
 
   /** Reads a request and acts on it, within the limits. Its sender may have no certificate. */
   #withRequest<Result>(
     request: string,
-    sender: "anonymous" | "known",
+    sender: string,
     act: (read: Awaited<ReturnType<Certificates["readRequest"]>>) => Promise<Result>,
   ): Promise<Result> {
     const { authority, catalog, currentConfig } = this.#options;
@@ -148,7 +142,7 @@ export class Ca implements ServedCa, Enroller {
     requireWritable(currentConfig());
     if (request.length > requestLengthMax) throw refusal(`CSR is longer than ${requestLengthMax} characters`);
     const settings = settingsOf(catalog.ca?.configuration ?? defaultCaConfiguration);
-    return this.#limits[sender].run(settings, async () => act(await authority.tools().certificates.readRequest(request)));
+    return this.#limit.run(sender, settings, async () => act(await authority.tools().certificates.readRequest(request)));
   }
 
   #elsewhere({ datacenter }: WriteOptions): CaApi | undefined {

@@ -5,7 +5,7 @@ import { authorityNames, refusal } from "../../connect/automatic.ts";
 import { type CaConfiguration, type CaSettings, settingsOf } from "../../connect/ca-settings.ts";
 import { lasting, validFor } from "../../connect/connect.ts";
 import { trustDomainFor } from "../../connect/spiffe.ts";
-import type { Certificates, Credential } from "../../ports/certificates.ts";
+import type { Certificates, Credential, Validity } from "../../ports/certificates.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
 import { toHex } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
@@ -65,6 +65,22 @@ export function pruned(ca: CaRecord, now: EpochMillis): CaRecord {
   const retired = ca.retired.filter(({ trustedUntil }) => trustedUntil > now);
   const intermediates = retired.length === 0 && ca.intermediate === "" ? [] : ca.root.intermediates;
   return { ...ca, retired, root: { ...ca.root, intermediates } };
+}
+
+/**
+ * A leaf ends no later than its signers, because its holder plans the renewal by that end. Rejects
+ * with `rejected` if a signer has expired.
+ */
+export async function leafValidity({ certificates, clock }: Tools, ca: CaFields): Promise<Validity> {
+  const now = clock.wall();
+  const { notBefore, notAfter } = lasting(now, settingsOf(ca.configuration).leafTtl);
+  // A root of data format 1 has no end until the leader has read it.
+  const rootEnd = ca.root.notAfter || notAfter;
+  if (rootEnd <= now) throw refusal("The CA's root has expired. Set a new one with: consul connect ca set-config");
+  const signerEnd = ca.intermediate === "" ? rootEnd : (await certificates.describe(ca.intermediate)).notAfter;
+  if (signerEnd <= now)
+    throw refusal("This datacenter's CA certificate has expired. The leader's log says why the primary has not renewed it");
+  return { notBefore, notAfter: Math.min(notAfter, rootEnd, signerEnd) };
 }
 
 export async function rootOf({ certificates }: Tools, { clusterId, cert }: Pick<CaRoot, "clusterId" | "cert">): Promise<CaRoot> {

@@ -10,21 +10,27 @@
  */
 import { whileRightsLast } from "../../api/acl.ts";
 import type { AgentApi } from "../../api/agent.ts";
+import type { Issued } from "../../api/ca.ts";
 import type { FoundLeaf, Leaf, LeavesApi } from "../../api/leaves.ts";
 import { type Blocking, type WriteOptions, waitOf } from "../../api/store.ts";
 import { leafNames, refusal } from "../../connect/automatic.ts";
 import type { ServiceId } from "../../connect/spiffe.ts";
-import type { Runtime } from "../../ports/mod.ts";
+import { between, type Runtime } from "../../ports/mod.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import { clientGone } from "../../types/cancel.ts";
-import { AgentError } from "../../types/errors.ts";
+import { AgentError, failedWith } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import { Places } from "../../types/places.ts";
 import { Holder } from "./holder.ts";
 
 /** A certificate with its key and chain takes about 2 KB. */
 const leavesMax = 8192;
-const signingMax = 512;
+/** One token may take half of them. */
+const signingMax = 1024;
+/** All services of a machine may start at once, and a server signs only 50 in a second. */
+const attemptsMax = 8;
+const busyPauseMax: Millis = 500;
 const nameLengthMax = 1024;
 /** A waiting reader looks at the wall clock this often, because timers stop while a machine sleeps. */
 const glance: Millis = 60_000;
@@ -38,7 +44,9 @@ export class Leaves implements LeavesApi {
   readonly #agent: Agent;
   readonly #runtime: Runtime;
   readonly #holders = new BoundedMap<string, Holder>(leavesMax);
-  #signing = 0;
+  /** Holders without a certificate yet. Requests that fail must not push out those with one. */
+  readonly #newcomers = new BoundedMap<string, Holder>(signingMax);
+  readonly #signing = new Places(signingMax);
 
   constructor(agent: Agent, runtime: Runtime) {
     this.#agent = agent;
@@ -82,31 +90,49 @@ export class Leaves implements LeavesApi {
     const { clock, random, logger, crypto } = this.#runtime;
     const identity = utf8(JSON.stringify([id, token]));
     const key = toHex(crypto.sha256().update(identity).digest());
-    const holder =
+    const holder: Holder =
       this.#holders.get(key) ??
+      this.#newcomers.get(key) ??
       new Holder({
         clock,
         random,
         logger: logger.child("agent").child("leaves"),
-        sign: () => this.#sign(id, token),
+        sign: async () => {
+          const leaf = await this.#sign(id, token);
+          this.#newcomers.delete(key);
+          this.#holders.set(key, holder);
+          return leaf;
+        },
         spread: () => Math.min(spreadMax, spreadPerMember * this.#agent.cluster.members("lan").length),
       });
-    this.#holders.set(key, holder);
+    (this.#holders.get(key) ? this.#holders : this.#newcomers).set(key, holder);
     return holder;
   }
 
   async #sign(id: ServiceId, token: string): Promise<Leaf> {
     const { certificates, name } = this.#runtime;
     if (certificates === undefined) throw new AgentError("not-supported", { message: `The runtime "${name}" cannot make keys` });
-    if (this.#signing >= signingMax)
-      throw new AgentError("rate-limited", { message: `${signingMax} certificates are being signed already` });
-    this.#signing++;
+    if (!this.#signing.take(token))
+      throw new AgentError("rate-limited", { message: "Too many certificates are being signed already. Try again later" });
     try {
       const keys = await certificates.createKeys();
       const request = await certificates.createRequest(keys, leafNames(id));
-      return { ...(await this.#agent.ca.sign(request, { token, datacenter: id.datacenter })), key: keys.privateKey };
+      return { ...(await this.#submit(request, { token, datacenter: id.datacenter })), key: keys.privateKey };
     } finally {
-      this.#signing--;
+      this.#signing.leave(token);
+    }
+  }
+
+  /** Asks again while the signer is busy. */
+  async #submit(request: string, where: WriteOptions): Promise<Issued> {
+    const { clock, random } = this.#runtime;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#agent.ca.sign(request, where);
+      } catch (error) {
+        if (attempt === attemptsMax || !failedWith(error, "rate-limited")) throw error;
+      }
+      await new Promise<void>((resolve) => clock.after(between(random, 0, busyPauseMax), resolve));
     }
   }
 }

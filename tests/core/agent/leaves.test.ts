@@ -1,7 +1,9 @@
 /** The certificates of services at an agent: their schedule, and who gets them. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
+import { createNodeApiRuntime } from "../../../adapters/node-api/runtime.ts";
 import { certificates } from "../../../adapters/shared/certificates.ts";
 import { Holder } from "../../../core/agent/leaves/holder.ts";
+import { Leaves } from "../../../core/agent/leaves/leaves.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
 import { createAgent } from "../../support/embedded.ts";
@@ -78,6 +80,21 @@ describe("an agent's certificates for services", () => {
     const PrivateKey = (await certificates.createKeys()).privateKey;
     await server.api.ca.configure({ provider: "consul", config: { PrivateKey }, isForced: false });
     assert.notEqual(new X509Certificate((await waiting).leaf.cert).issuer, new X509Certificate(leaf.cert).issuer);
+  });
+
+  it("come for more services at once than the servers sign", async () => {
+    await using agent = await createAgent({ config: { connect: { ...connect, ca_config: { csr_max_per_second: 4 } } } });
+    await assert.doesNotReject(Promise.all(Array.from({ length: 14 }, (_, at) => agent.api.leaves.read(`s${at}`))));
+  });
+
+  it("are not pushed out by requests that fail", async () => {
+    await using agent = await createAgent({ config: { connect } });
+    const runtime = { ...createNodeApiRuntime({ name: "node" }, { logSink() {} }), certificates: { ...certificates } };
+    const leaves = new Leaves(agent.api, runtime);
+    const { leaf } = await leaves.read("web");
+    runtime.certificates.createKeys = () => Promise.reject("broken");
+    for (let at = 0; at < 8200; at++) await leaves.read(`s${at}`).catch(() => {});
+    assert.equal((await leaves.read("web")).leaf, leaf);
   });
 
   it("belong to one token, which loses them with its rights, even while it waits", async () => {

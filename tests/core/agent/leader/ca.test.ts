@@ -3,6 +3,7 @@ import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { certificates } from "../../../../adapters/shared/certificates.ts";
 import { Authority } from "../../../../core/agent/ca/authority.ts";
 import { Ca } from "../../../../core/agent/ca/ca.ts";
+import { leafValidity } from "../../../../core/agent/ca/roots.ts";
 import { SigningLimit } from "../../../../core/agent/ca/signing-limit.ts";
 import { CaDuties } from "../../../../core/agent/leader/ca.ts";
 import type { CaRecord } from "../../../../core/catalog/ca-records.ts";
@@ -128,6 +129,20 @@ describe("the leader's work for the CA", () => {
     assert.deepEqual([promoted.root.clusterId, promoted.retired.at(-1)?.root.id], [clusterId, primary.record.root.id]);
   });
 
+  it("a secondary that is cut off signs nothing that outlives its own certificate", async () => {
+    const clock = new VirtualClock();
+    const primary = new Leader(clock);
+    const secondary = new Leader(clock, primary);
+    await primary.authority.prepare();
+    secondary.duties.start();
+    await primary.round(clock, 1000);
+    const validity = () => leafValidity(secondary.authority.tools(), secondary.record);
+    await clock.advance(3.5 * hour);
+    assert.equal((await validity()).notAfter, (await certificates.describe(secondary.record.intermediate)).notAfter);
+    await clock.advance(hour);
+    await assert.rejects(validity(), /CA certificate has expired/);
+  });
+
   for (const source of ["log", "snapshot"])
     it(`completes a root from a ${source} of data format 1`, async () => {
       const clock = new VirtualClock();
@@ -153,6 +168,16 @@ describe("the leader's work for the CA", () => {
 });
 
 describe("the limit on signing", () => {
+  it("serves other senders during a flood, and leaves no timer", async () => {
+    const clock = new VirtualClock();
+    const limit = new SigningLimit(clock);
+    const ask = (sender: string) => limit.run(sender, { perSecondMax: 50, concurrentMax: 0 }, async () => sender).catch(() => "");
+    for (let count = 0; count < 1000; count++) void ask("flood");
+    const served = Promise.all([..."aaabbb"].map(ask));
+    await clock.advance(500);
+    assert.deepEqual([(await served).join(""), clock.pending], ["aaabbb", 0]);
+  });
+
   for (const [limits, expected] of [
     [{ perSecondMax: 5, concurrentMax: 0 }, 12],
     [{ perSecondMax: 0, concurrentMax: 3 }, 3],
@@ -161,7 +186,7 @@ describe("the limit on signing", () => {
       const clock = new VirtualClock();
       const limit = new SigningLimit(clock);
       const work = () => new Promise<void>((resolve) => clock.after(1000, resolve));
-      const outcomes = Promise.allSettled(Array.from({ length: 20 }, () => limit.run(limits, work)));
+      const outcomes = Promise.allSettled(Array.from({ length: 20 }, () => limit.run("a", limits, work)));
       await clock.advance(2000);
       assert.equal((await outcomes).filter(({ status }) => status === "fulfilled").length, expected);
     });
