@@ -39,7 +39,8 @@ async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<H
   const token = readToken(request);
   const found = await agent.cache.read<"intentionMatch">(
     { kind: "intentionMatch", side: "destination", ends: [destination] },
-    { consistency: "stale", cancel: request.cancel, ...(token !== undefined && { token }) },
+    // A stale watch would stay with a server that is cut off, and never learn of a denial.
+    { consistency: "default", cancel: request.cancel, ...(token !== undefined && { token }) },
   );
   const [matched] = found.answer;
   if (matched === undefined) throw rejected("Cannot authorize: the server's answer has no list of intentions");

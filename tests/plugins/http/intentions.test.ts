@@ -107,3 +107,24 @@ describe("service-intentions in config_entries.bootstrap", () => {
     await insist(check, (answer) => answer.includes("false")).finally(() => agent.stop());
   });
 });
+
+describe("authorize at a client whose server is cut off", () => {
+  it("keeps the rules that it has, and takes no others from that server", async () => {
+    await using cluster = await createCluster({ servers: 2, clients: 1, config: { performance: { rpc_hold_timeout: "100ms" } } });
+    const [client, leader] = [cluster.clients[0]!, await cluster.leader()];
+    const status = async (Target: string) => {
+      const body = JSON.stringify({ Target, ClientCertURI: "spiffe://a.consul/ns/default/dc/dc1/svc/web" });
+      return (await client.fetch("/v1/agent/connect/authorize", { method: "POST", body })).status;
+    };
+    await insist(
+      () => status("known"),
+      (code) => code === 200,
+    );
+    await leader.kill();
+    await insist(
+      () => client.fetch("/v1/connect/intentions?stale"),
+      ({ ok }) => ok,
+    );
+    assert.deepEqual([await status("known"), await status("new")], [200, 500]);
+  });
+});
