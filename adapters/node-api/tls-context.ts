@@ -22,7 +22,8 @@ export function contextFor(side: "client" | "server", options: TlsOptions): Secu
   const suites = cipherSuites.length === 0 && side === "server" ? servedSuites : cipherSuites.map(openSslName);
   const { SSL_OP_NO_TICKET, SSL_OP_NO_RENEGOTIATION } = crypto().constants;
   const settings: SecureContextOptions = {
-    ...(caPem.length > 0 && { ca: [...caPem] }),
+    // As in Go, a given authority counts even if another one has signed it.
+    ...(caPem.length > 0 && { ca: [...caPem], allowPartialTrustChain: true }),
     ...(certificatePem !== undefined && { cert: certificatePem }),
     ...(keyPem !== undefined && { key: keyPem }),
     ...(suites.length > 0 && { ciphers: suites.join(":") }),

@@ -79,9 +79,9 @@ export function refusalOf(policy: Policy, peer: PeerCertificate | undefined, ser
  * The servers' own authority also signs for services, which must not pass for agents. `manualRoots`
  * are the authorities in files. Undefined says that the peer is known to be from one of them.
  */
-function meshRefusal(peer: PeerCertificate, manualRoots: readonly string[] | undefined): string | undefined {
+export function meshRefusal(peer: PeerCertificate, manualRoots: readonly string[] | undefined): string | undefined {
   const kinds = peer.uris().map((uri) => parseSpiffe(uri)?.kind);
-  if (kinds.includes("service")) return "refused a caller with the certificate of a service";
+  if (kinds.includes("service")) return "refused a peer with the certificate of a service";
   if (manualRoots === undefined || (kinds.length === 1 && kinds[0] === "agent") || peer.isFrom(manualRoots)) return undefined;
   return "refused a caller whose certificate from the CA of Connect names no agent";
 }

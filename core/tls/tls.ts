@@ -18,7 +18,7 @@ import { AgentError, assert, messageOf } from "../types/errors.ts";
 import { sameData } from "../types/same.ts";
 import { Expiry } from "./expiry.ts";
 import { identityOf, type Loaded, loadFiles, noFiles, pathsOf } from "./files.ts";
-import { type Policy, policyOf, type PolicySources, refusalOf, type TlsSurface } from "./policy.ts";
+import { meshRefusal, type Policy, policyOf, type PolicySources, refusalOf, type TlsSurface } from "./policy.ts";
 
 /** The servers that connections lead to. */
 interface Purpose {
@@ -148,6 +148,8 @@ export class AgentTls {
       ...dialing,
       verifyPeer: true,
       endsWithoutAlert: true,
+      // An operator may give Connect the authority that is in ca_file.
+      refusal: (peer) => meshRefusal(peer, undefined),
       ...(verifyServerHostname && { serverName }),
     });
     // Some runtimes are content with the name in the subject. The server port is not.

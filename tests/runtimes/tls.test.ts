@@ -191,12 +191,14 @@ describe("an agent that calls a server", () => {
       const streams = tls.secured(runtime.streams, { datacenter: "dc1" });
       return succeeds(streams.connect(at(server, "server"), limits).then(ping)).finally(() => tls.stop());
     };
+    const services = { ...ours, issue: () => ours.identify(serviceId) };
     const table = [
       ["no TLS", { cert_file: "", key_file: "" }, [false, false]],
       ["auto_encrypt's authority", await tlsFiles(folder, mesh, { role: "server" }), [false, false]],
       ["expired", await tlsFiles(folder, ours, { role: "server", days: -1 }), [false, false]],
       ["a client", await tlsFiles(folder, ours, { role: "client" }), [true, false]],
       ["a server of dc2", await tlsFiles(folder, ours, { role: "server", datacenter: "dc2" }), [true, false]],
+      ["a service of our authority", await tlsFiles(folder, services, { role: "server" }), [false, false]],
       ["a server", files, [true, true]],
     ] as const;
     for (const [who, config, expected] of table) {
