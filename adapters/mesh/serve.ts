@@ -1,13 +1,14 @@
 /** `serve`: an HTTP server in the mesh. */
 import { timeoutDefault } from "../../core/mesh/mesh.ts";
-import type { Address, HttpListener } from "../../core/ports/mod.ts";
+import type { Address, HttpListener, HttpServeOptions } from "../../core/ports/mod.ts";
 import type { PeerCertificate } from "../../core/ports/streams.ts";
+import { assert } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { ConsulError } from "../client/errors.ts";
 import { register } from "../client/register.ts";
 import type { Transport } from "../client/transport.ts";
 import { failure, join, type Joined } from "./join.ts";
-import type { Handler, ServeOptions, Server } from "./types.ts";
+import type { Caller, Handler, ServeOptions, Server } from "./types.ts";
 
 const closeTimeMax: Millis = 5_000;
 const limits = { headerBytesMax: 64 * 1024, connectionsPerClientMax: () => 4096 };
@@ -24,7 +25,7 @@ export async function openServer(name: string, handler: Handler, options: ServeO
     listener = await joined.runtime.httpServer.serve({
       at: { host: bind, port: options.port ?? 0 },
       tls: () => joined.mesh.tlsOptions(timeoutDefault),
-      fetch: (request, _from, peer) => answer(joined, handler, request as Request, peer),
+      ...guarded(joined, handler),
       limits: { ...limits, ...(bodyBytesMax !== undefined && { bodyBytesMax }) },
     });
     const { port } = listener.local as Address;
@@ -38,28 +39,38 @@ export async function openServer(name: string, handler: Handler, options: ServeO
   }
 }
 
-/** Authorizes each request, so that a kept connection does not outlive a denial. */
-async function answer(
-  { mesh, transport }: Joined,
-  handler: Handler,
-  request: Request,
-  peer?: PeerCertificate,
-): Promise<Response> {
+/**
+ * Authorizes each request, so that a kept connection does not outlive a denial. That comes before
+ * the body, so that a denied caller cannot fill the memory.
+ */
+function guarded({ mesh, transport }: Joined, handler: Handler): Pick<HttpServeOptions, "refusal" | "fetch"> {
+  const allowed = new WeakMap<PeerCertificate, Caller>();
   const fail = (error: unknown, status: number, text: string): Response => {
     transport.report(error);
     return new Response(text, { status });
   };
-  const verdict = await mesh
-    .authorize(peer)
-    .catch((error: unknown) => fail(error, error instanceof ConsulError ? 503 : 403, "The caller could not be authorized"));
-  if (verdict instanceof Response) return verdict;
-  const { service, datacenter } = verdict.caller;
-  if (!verdict.isAllowed) return new Response(`Intentions do not allow ${service} to call ${mesh.service}`, { status: 403 });
-  try {
-    return await handler(request, { service, datacenter });
-  } catch (error) {
-    return fail(error, 500, "Internal Server Error");
-  }
+  return {
+    async refusal(peer) {
+      try {
+        const { caller, isAllowed } = await mesh.authorize(peer);
+        const { service, datacenter } = caller;
+        if (!isAllowed) return new Response(`Intentions do not allow ${service} to call ${mesh.service}`, { status: 403 });
+        if (peer) allowed.set(peer, { service, datacenter });
+        return undefined;
+      } catch (error) {
+        return fail(error, error instanceof ConsulError ? 503 : 403, "The caller could not be authorized");
+      }
+    },
+    async fetch(request, _from, peer) {
+      const caller = peer && allowed.get(peer);
+      assert(caller !== undefined, "the server asks for a refusal before each request");
+      try {
+        return await handler(request as Request, caller);
+      } catch (error) {
+        return fail(error, 500, "Internal Server Error");
+      }
+    },
+  };
 }
 
 /** Adds the one field that the portable client, with its budget of bytes, has no use for. */

@@ -38,6 +38,8 @@ export interface HttpServeOptions {
   readonly socketAccess?: SocketAccess;
   /** Called for each handshake, so certificates can change while the listener runs. */
   readonly tls?: () => TlsOptions;
+  /** Called before the body is read for `fetch`. If it gives an answer, `fetch` is not called. */
+  readonly refusal?: (peer?: PeerCertificate) => Promise<WebResponse | undefined>;
   /** `peer` is given with `tls`. */
   readonly fetch: (request: WebRequest, from: Address, peer?: PeerCertificate) => WebResponse | Promise<WebResponse>;
   /**

@@ -1,6 +1,7 @@
 /** `connect` and `serve` of `proconsul/client`, on the TLS of the runtime. */
 import { after, before } from "node:test";
 import { connect, createClient, type Handler, serve } from "../../adapters/mesh/mesh.ts";
+import { certificates } from "../../adapters/shared/certificates.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { createAgent } from "../support/embedded.ts";
 import { freePorts } from "../support/free-ports.ts";
@@ -56,6 +57,33 @@ describe("connect and serve", () => {
     await assert.rejects(reader.read(), /^Error: enough/);
   });
 
+  it("stream from a source that never waits, and stop it when the caller leaves", async () => {
+    let isStopped = false;
+    const source = {
+      pull: (queue: ReadableStreamDefaultController) => queue.enqueue(new Uint8Array(1000)),
+      cancel() {
+        isStopped = true;
+      },
+    };
+    await using _server = await offer("zeros", () => new Response(new ReadableStream(source)));
+    await using zeros = await reach("zeros");
+    await (await zeros.fetch("/")).body!.cancel();
+    await insist(async () => isStopped, Boolean);
+  });
+
+  it("work under a root that another authority has signed, and end with it", async () => {
+    const validity = { notBefore: 0, notAfter: Date.now() + 3_600_000 };
+    const company = await certificates.createAuthority({ commonName: "company", ...validity });
+    const { publicKey, privateKey: private_key } = await certificates.createKeys();
+    const root_cert = await certificates.issueIntermediate(company, publicKey, { commonName: "mesh", ...validity });
+    await using agent = await createAgent({ config: { connect: { enabled: true, ca_config: { private_key, root_cert } } } });
+    const consul = { ...mesh.consul, address: agent.url };
+    await using _server = await serve("db", naming, { consul, address: "127.0.0.1" });
+    await using db = await connect("db", { as: "web", consul });
+    assert.equal(await said(db.fetch("/")), "web");
+    assert.ok((await agent.api.leaves.read("web")).leaf.notAfter <= validity.notAfter);
+  });
+
   it("keep the names of one process apart", async () => {
     await using _server = await offer("mirror");
     for (const name of ["a", "b", "a", "c, d'e"]) {
@@ -76,6 +104,15 @@ describe("connect and serve", () => {
     assert.equal(status, 503);
     await mesh.intend("web", "bank", "deny");
     assert.equal(await said(bank.fetch("/")), "Intentions do not allow web to call bank");
+  });
+
+  it("refuse a denied caller before its body is looked at", async () => {
+    await using _server = await serve("small", naming, { consul: mesh.consul, address: "127.0.0.1", bodyBytesMax: 1 });
+    await using small = await reach("small");
+    const status = async (bytes: number) => (await small.fetch("/", { method: "POST", body: new Uint8Array(bytes) })).status;
+    assert.equal(await status(2), 413);
+    await mesh.intend("web", "small", "deny");
+    assert.deepEqual([await status(2), await status(4 << 20)], [403, 403]);
   });
 
   it("pass over a dead instance, and say when there is none", async () => {

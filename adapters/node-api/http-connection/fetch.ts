@@ -6,6 +6,9 @@ import { valueIn } from "./head.ts";
 import type { IncomingRequest } from "./request.ts";
 
 const bodyBytesMaxDefault = 16_777_216;
+/** A stream that never waits would never let the next turn come. The first piece has no limit. */
+const earlyBytesMax = 1_048_576;
+const earlyPiecesMax = 256;
 
 /**
  * An answer of `fetch`. The body is in one piece if it was complete at once; otherwise it is read
@@ -25,13 +28,15 @@ export interface PiecesReader {
 
 /** Calls a web-standard handler with the platform's own Request, and converts its Response. */
 export async function answerByFetch(
-  { fetch, limits }: HttpServeOptions,
+  { fetch, refusal, limits }: HttpServeOptions,
   scheme: "http" | "https",
   request: IncomingRequest,
   peer?: PeerCertificate,
 ): Promise<FetchAnswer> {
   const controller = new AbortController();
   request.cancel.addEventListener("abort", () => controller.abort(request.cancel.reason));
+  const refused = refusal && (await refusal(peer));
+  if (refused) return answerOf(refused as Response);
   const takesBody = request.method !== "GET" && request.method !== "HEAD";
   const { bodyBytesMax = bodyBytesMaxDefault } = limits;
   let body: Bytes | undefined;
@@ -47,7 +52,10 @@ export async function answerByFetch(
     signal: controller.signal,
     ...(body && { body: body as Uint8Array<ArrayBuffer> }),
   });
-  const response = (await fetch(webRequest, request.from, peer)) as Response;
+  return answerOf((await fetch(webRequest, request.from, peer)) as Response);
+}
+
+async function answerOf(response: Response): Promise<FetchAnswer> {
   const headers: string[] = [];
   response.headers.forEach((value, name) => {
     // These headers are added later, because they depend on whether the body comes whole or in
@@ -59,19 +67,21 @@ export async function answerByFetch(
 }
 
 /**
- * Returns the whole body if it ends before the next turn of the event loop. Otherwise returns a
- * reader for its pieces.
+ * Returns the whole body if it ends early, before the next turn of the event loop. Otherwise
+ * returns a reader for its pieces.
  */
 async function bodyOf(stream: ReadableStream<Uint8Array>): Promise<Bytes | PiecesReader> {
   const reader = stream.getReader();
   const nextTurn = new Promise<"later">((resolve) => setImmediate(() => resolve("later")));
   const early: Bytes[] = [];
-  for (;;) {
+  for (let bytes = 0; ; ) {
     const reading = reader.read();
     const first = await Promise.race([reading, nextTurn]);
     if (first === "later") return piecesOf(early, reading, reader);
     if (first.done) return early.length === 1 ? (early[0] as Bytes) : concat(early);
+    if (bytes > earlyBytesMax || early.length >= earlyPiecesMax) return piecesOf(early, reading, reader);
     early.push(first.value);
+    bytes += first.value.length;
   }
 }
 

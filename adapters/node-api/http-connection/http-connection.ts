@@ -326,6 +326,7 @@ export class HttpConnection implements BodySource {
         return;
       }
       if (!this.#socket.write(request.isOld ? piece : encodeChunk(piece))) await this.#drained();
+      if (this.#owner.turns.over) await this.#owner.turns.next();
     }
     await body.cancel();
   }
