@@ -35,3 +35,6 @@ export const anybody: Caller = { accessor: "", access: unrestricted, grants: und
 
 /** The token of requests that have no other. */
 export const anonymous = { accessor: "00000000-0000-0000-0000-000000000002", secret: "anonymous" } as const;
+
+/** The ID of the policy "builtin/global-read-only". */
+export const readOnlyPolicyId = "00000000-0000-0000-0000-000000000002";

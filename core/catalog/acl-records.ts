@@ -137,7 +137,8 @@ export type AclQuery =
       readonly ids?: readonly string[];
     }
   | { readonly kind: "aclPolicy"; readonly by: "id" | "name"; readonly value: string }
-  | { readonly kind: "aclPolicies" }
+  /** `except` is the ID of a policy to leave out. */
+  | { readonly kind: "aclPolicies"; readonly except?: string }
   | { readonly kind: "aclRole"; readonly by: "id" | "name"; readonly value: string }
   | { readonly kind: "aclRoles"; readonly policy?: string }
   | { readonly kind: "aclAuthMethod"; readonly id: string }

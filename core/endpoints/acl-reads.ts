@@ -39,7 +39,10 @@ export const aclReadMethods = {
       ...(fields.flag("IncludeLocal") !== fields.flag("IncludeGlobal") && { isLocal: fields.flag("IncludeLocal") }),
     }),
   }),
-  aclPolicies: listMethod("aclPolicies", "policies", { encode: () => ({}), decode: () => ({ kind: "aclPolicies" }) }),
+  aclPolicies: listMethod("aclPolicies", "policies", {
+    encode: ({ except = "" }) => ({ Except: except }),
+    decode: (fields) => ({ kind: "aclPolicies", except: fields.text("Except") }),
+  }),
   aclRoles: listMethod("aclRoles", "roles", {
     encode: ({ policy = "" }) => ({ Policy: policy }),
     decode: (fields) => ({ kind: "aclRoles", policy: fields.text("Policy") }),

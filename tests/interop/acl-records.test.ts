@@ -26,9 +26,8 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
     consul,
     cases: "acl/records.txt",
     flags: [aclFlag("master", "default"), "-hcl=connect { enabled = false }"],
-    // Consul 1.8.7 lacks the second built-in policy, which also moves the reset index.
-    ignored:
-      /,\s*\{[^{}]*"builtin\/global-read-only"[^{}]*\}|(?<=reset index: )\d+|(?<="Hash": ?")[\w+/]{43}=|^(X-Consul-Default-Acl-Policy|Content-Length):.*\n/gim,
+    // Consul 1.8.7 lacks the second built-in policy, which moves the reset index.
+    ignored: /(?<=reset index: )\d+|(?<="Hash": ?")[\w+/]{43}=|^(X-Consul-Default-Acl-Policy|Content-Length):.*\n/gim,
   });
   const theirs = () => servers()[0] as RunningAgent;
   const ours = () => servers()[1] as RunningAgent;
@@ -105,10 +104,8 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
     const file = `${temporaryFolder()}/archive`;
     assert.equal((await theirs().consul(["snapshot", "save", file])).code, 0);
     assert.equal((await ours().consul(["snapshot", "restore", file])).stderr, "");
-    for (const path of ["roles", "binding-rules", "auth-method/moved"])
+    for (const path of ["policies", "roles", "binding-rules", "auth-method/moved"])
       assert.deepEqual(await to(`GET ${path}`), await from(`GET ${path}`));
-    const policies = (await to<AclJson[]>("GET policies")).filter((policy) => policy["Name"] !== "builtin/global-read-only");
-    assert.deepEqual(policies, await from("GET policies"));
     assert.equal((await to("GET token/self", undefined, token.SecretID)).AccessorID, token.AccessorID);
     assert.deepEqual((await to("POST login", login))["ServiceIdentities"], [{ ServiceName: "web" }]);
     assert.deepEqual(await to("GET info/old"), await from("GET info/old"));

@@ -168,6 +168,8 @@ describe("the records of ACLs", () => {
   it("include a policy that reads everything, which nobody can widen, delete or imitate", () =>
     withAgent(async (call, agent) => {
       const policy = await call("GET policy/name/builtin%252Fglobal-read-only");
+      const isListed = async (path: string) => JSON.stringify(await call(`GET ${path}`)).includes(policy.ID);
+      assert.deepEqual([await isListed("policies"), await isListed("policies?builtin")], [false, true]);
       const { SecretID } = await call("PUT token", { Policies: [{ Name: "builtin/global-read-only" }] });
       const status = async (method: string) => (await agent.fetch(`/v1/kv/a?token=${SecretID}`, { method })).status;
       assert.deepEqual([await status("PUT"), await status("GET")], [403, 404]);

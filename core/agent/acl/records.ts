@@ -1,4 +1,5 @@
 /** Finds and completes records, and has those with which every cluster begins. */
+import { readOnlyPolicyId } from "../../acl/acl.ts";
 import { hashSecret } from "../../acl/secrets.ts";
 import {
   type AclFields,
@@ -53,7 +54,7 @@ const globalManagement: AclFields<"policies"> = {
 
 const globalReadOnly: AclFields<"policies"> = {
   ...globalManagement,
-  id: `${reservedPrefix}02`,
+  id: readOnlyPolicyId,
   name: "builtin/global-read-only",
   description: "Builtin Policy that grants unlimited read-only access to all components",
   rules: rulesForEverything("read"),

@@ -1,5 +1,5 @@
 /** The five kinds of ACL records. Most layouts end with an empty line, as Consul's do. */
-import { anonymous } from "../../../core/acl/acl.ts";
+import { anonymous, readOnlyPolicyId } from "../../../core/acl/acl.ts";
 import { indentJson, jsonValue } from "../../../core/go/json-write.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { type Fields, fieldsOf, type Kind, textOf } from "./acl.ts";
@@ -56,7 +56,7 @@ export const policies: Kind = {
   key: "ID",
   builtIn: new Map([
     ["global-management", "00000000-0000-0000-0000-000000000001"],
-    ["builtin/global-read-only", "00000000-0000-0000-0000-000000000002"],
+    ["builtin/global-read-only", readOnlyPolicyId],
   ]),
   show: (policy, withMeta) => [
     ...head(policy, withMeta, "ID", "Name", "Description", "Datacenters"),

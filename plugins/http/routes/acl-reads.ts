@@ -1,4 +1,5 @@
 /** Reads the records of ACLs: one, a list, or a token with all that it links to. */
+import { readOnlyPolicyId } from "../../../core/acl/acl.ts";
 import { readKey } from "../../../core/api/read-key.ts";
 import {
   type AclListKind,
@@ -47,7 +48,8 @@ export function readList(context: ApiContext, request: HttpRequest, table: AclTa
   const [policy, role, authMethod] = [given("policy"), given("role"), given("authmethod")];
   const queries: Record<AclTable, QueryOf<AclListKind>> = {
     tokens: { kind: "aclTokens", policy, role, authMethod, service: given("servicename") },
-    policies: { kind: "aclPolicies" },
+    // Clients of Consul 1.8 count on a single built-in policy.
+    policies: { kind: "aclPolicies", except: request.query.has("builtin") ? "" : readOnlyPolicyId },
     roles: { kind: "aclRoles", policy },
     authMethods: { kind: "aclAuthMethods" },
     bindingRules: { kind: "aclBindingRules", authMethod },

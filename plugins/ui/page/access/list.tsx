@@ -13,7 +13,7 @@ function rowOf(record: AclRecord) {
 }
 
 export function List({ kind, ownId }: { kind: Kind; ownId: string | undefined }) {
-  const live = useLive<AclRecord[]>(`acl/${kind}`);
+  const live = useLive<AclRecord[]>(`acl/${kind}`, { query: { builtin: "true" } });
   const all = useMemo(() => live.data?.map(rowOf).sort((a, b) => (a.text < b.text ? -1 : 1)), [live.data]);
   if (all === undefined) return <Pending live={live} things={t.tabs[kind].toLowerCase()} rule={readRule} />;
   const search = route.value.query.get("q") ?? "";

@@ -67,7 +67,7 @@ export function Sources({ record, change, hasRoles }: Editing & { hasRoles: bool
 }
 
 function LinkChoice({ list, linked, add }: { list: SourceList; linked: readonly string[]; add: (link: object) => void }) {
-  const all = useLive<AclRecord[]>(`acl/${list.toLowerCase()}`).data ?? [];
+  const all = useLive<AclRecord[]>(`acl/${list.toLowerCase()}`, { query: { builtin: "true" } }).data ?? [];
   const others = all.filter((one) => !linked.includes(keyOf(one))).map((one) => [keyOf(one), titleOf(one)] as const);
   others.sort((a, b) => a[1].localeCompare(b[1]));
   return (
