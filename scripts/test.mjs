@@ -5,9 +5,9 @@
 //   with the command `consul` on each runtime → tests/interop with real peers → tests/targets
 //   → tests/console in Chromium
 //
-// Two of these stages run at the same time, with up to two files each. This works because every
-// process has its own ports and addresses, and much of the time is spent waiting. tests/sim fills
-// those gaps: its time is virtual, so a busy machine cannot change its results. A test whose
+// Beside the first stage of tests, two others run with up to two files each. This works because
+// every process has its own ports and addresses, and much of the time is spent waiting. tests/sim
+// fills those gaps: its time is virtual, so a busy machine cannot change its results. A test whose
 // program is missing says so and counts as skipped. With CI=true a skipped test counts as failed.
 import { spawn, spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
@@ -114,7 +114,9 @@ if (built.status !== 0) {
   const of = (folder) => tests.filter((file) => file.startsWith(`.build/tests/${folder}/`));
   const whole = [...of("program"), ...of("interop"), ...of("clusters"), ...of("console"), ...of("targets")];
   const unit = tests.filter((file) => ![...whole, ...of("sim")].includes(file));
-  await inPairs(runtimes.map((runtime) => () => run(`unit, contract and runtime tests on ${runtime}`, runtime, unit)));
+  const units = async () => {
+    for (const runtime of runtimes) await run(`unit, contract and runtime tests on ${runtime}`, runtime, unit);
+  };
   // These tests measure how well the simulator finds planted errors. The simulated histories are
   // the same on every runtime, so one runtime is enough.
   const onlyOnce = /mutations\.test/;
@@ -148,7 +150,7 @@ if (built.status !== 0) {
   };
   const interop = () => run("interop with real peers", "node", of("interop"), { atOnce: 2 });
   const targets = () => run("executables, packages, edge and browser", "node", of("targets"));
-  await inPairs([programs, groups, interop, targets]);
+  await Promise.all([units(), inPairs([interop, programs, groups, targets])]);
   // Every runtime serves the same bytes, so one is enough. Browser and cluster fill two cores.
   await run("the console in a browser", "node", of("console"), { env: { CONSUL_RUNTIME: runtimes[0] } });
   await simulations;
