@@ -17,6 +17,7 @@ export type ErrorCode =
   | "not-supported" //        a feature that is left out; HTTP 501
   | "no-leader" //            "No cluster leader"; HTTP 500
   | "no-datacenter" //        "No path to datacenter"; HTTP 500
+  | "not-here" //             a replica cannot do this; the main thread can
   | "config-invalid" //       a configuration file or flag is wrong
   | "address-in-use"
   | "exhausted" //            this machine has no file descriptors or memory to spare at the moment
