@@ -5,6 +5,7 @@ import { connectName } from "../catalog/tables.ts";
 
 /** A proxy gets the traffic of its destination, so it needs that right, too (CVE-2021-38698). */
 export function permissionsForService(fields: Pick<ServiceFields, "kind" | "service" | "proxy">): readonly Permission[] {
-  const destination = fields.kind === "connect-proxy" ? [connectName({ ...fields, connectNative: false }) ?? ""] : [];
-  return [fields.service, ...destination].map((name) => ({ resource: "service", action: "write", name }));
+  const own: Permission = { resource: "service", action: "write", name: fields.service };
+  if (fields.kind !== "connect-proxy") return [own];
+  return [own, { ...own, name: connectName({ ...fields, connectNative: false }) ?? "" }];
 }

@@ -47,7 +47,7 @@ import type { AutopilotRecord } from "./records.ts";
 import { Refusal } from "./refusal.ts";
 import { remember, takeOffice } from "./remember.ts";
 import { preludeTo } from "./prelude.ts";
-import { premisesHold } from "./premises.ts";
+import { NotedRows, premisesHold } from "./premises.ts";
 import { createSession, endSession } from "./sessions.ts";
 import { Restoring } from "./restoring.ts";
 import { type CatalogSnapshot, SnapshotReader, stateHash, takeSnapshot } from "./snapshot.ts";
@@ -168,10 +168,10 @@ export class Catalog {
    * for one entry of the log. None when it may be applied itself.
    */
   preludeTo(command: Command): readonly Command[] {
-    const { premises } = command;
     const parts = preludeTo(this.#tables, command);
-    if (premises === undefined || parts.length === 0) return parts;
-    return premisesHold(premises, this.rows) ? parts.map((part) => ({ ...part, premises })) : [];
+    if (command.premises === undefined || parts.length === 0) return parts;
+    const rows = new NotedRows(this.rows);
+    return premisesHold(command, rows) ? parts.map((part) => ({ ...part, premises: rows.premises })) : [];
   }
 
   /**
@@ -186,7 +186,7 @@ export class Catalog {
     this.#tables.advance(this.lastIndex, "now" in command ? command.now : 0);
     this.#tables.kv.sweep(sweptPerCommand);
     try {
-      if (!premisesHold(command.premises, this.rows)) return outdated;
+      if (!premisesHold(command, this.rows)) return outdated;
       return this.#apply(logIndex + this.#offset, command, isAwaited);
     } catch (error) {
       if (this.#tables.journal.open) this.#tables.journal.rollback();

@@ -10,7 +10,7 @@ import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { AclCommand } from "./acl-records.ts";
 import type { Leader, Retention } from "./changes.ts";
-import type { Premise } from "./premises.ts";
+import type { Premises } from "./premises.ts";
 import type {
   AutopilotSettings,
   CheckFields,
@@ -33,7 +33,7 @@ import type { StringMap } from "../types/json.ts";
 export const commandDepthMax = 64;
 
 /** A command whose `premises` no longer hold is `rejected` as outdated. The guard sets them. */
-export type Command = BareCommand & { readonly premises?: readonly Premise[] };
+export type Command = BareCommand & { readonly premises?: Premises };
 
 type BareCommand =
   | RegisterCommand

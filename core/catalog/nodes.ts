@@ -6,6 +6,7 @@
  * under the old name is then forgotten.
  */
 import { goQuote } from "../go/text.ts";
+import { extended } from "../types/extended.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { serfHealth } from "./check-ids.ts";
 import { deleteCheck, putCheck } from "./checks.ts";
@@ -32,14 +33,7 @@ export function register(tables: Tables, index: LogIndex, command: RegisterComma
   }
   const service = command.service === undefined ? undefined : withServiceId(command.service);
 
-  const node: NodeFields = {
-    id: command.id,
-    node: command.node,
-    address: command.address,
-    datacenter: command.datacenter,
-    taggedAddresses: command.taggedAddresses,
-    meta: command.nodeMeta,
-  };
+  const node = nodeOf(command);
   const known = tables.nodes.get(foldedKey(command.node));
   const changes = known === undefined || (!command.skipNodeUpdate && !sameNode(known, node));
   if (changes)
@@ -62,6 +56,11 @@ export function register(tables: Tables, index: LogIndex, command: RegisterComma
       () => putCheck(tables, index, command.node, { ...check, checkId }, command.now),
     );
   }
+}
+
+/** The node as a registration describes it. */
+export function nodeOf({ id, node, address, datacenter, taggedAddresses, nodeMeta }: RegisterCommand): NodeFields {
+  return { id, node, address, datacenter, taggedAddresses, meta: nodeMeta };
 }
 
 export function deregister(tables: Tables, index: LogIndex, command: DeregisterCommand): void {
@@ -92,7 +91,7 @@ export function putNode(tables: Tables, index: LogIndex, node: NodeFields, now: 
   // Readers that found the node by the beginning of its old ID no longer find it. To them, the node
   // is gone.
   if (before !== undefined && before.id !== "" && before.id !== node.id) tables.bump(topics.nodeExtinctions, index);
-  const after = { ...node, createIndex: before?.createIndex ?? index, modifyIndex: index };
+  const after = extended(node, { createIndex: before?.createIndex ?? index, modifyIndex: index });
   tables.note({ kind: "node", before: tables.nodes.get(foldedKey(node.node)), after });
   tables.nodes.put(after);
   markNode(tables, node.node, index);

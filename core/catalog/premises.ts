@@ -5,11 +5,15 @@
  * A premise holds only the names that rights depend on. So writers of the same row do not disturb
  * each other.
  */
+import type { Command, RegisterCommand } from "./commands.ts";
 import { isNamed } from "./routing-records.ts";
 import type { Rows } from "./rows.ts";
 
 /** A look-up in {@link Rows}, and the names that it found. Null if it found no row. */
-export type Premise = readonly [lookUp: keyof Rows, node: string, id: string, names: string | null];
+type Premise = readonly [lookUp: keyof Rows, node: string, id: string, names: string | null];
+
+/** "own" is the short form for the usual registration: {@link replacesOnlyOwn} holds. */
+export type Premises = readonly Premise[] | "own";
 
 type Row = ReturnType<Rows[keyof Rows]>;
 
@@ -54,14 +58,30 @@ export class NotedRows implements Rows {
   }
 
   #note<Found extends Row>(lookUp: keyof Rows, node: string, id: string, row: Found): Found {
-    const isSame = (premise: Premise) => premise[0] === lookUp && premise[1] === node && premise[2] === id;
-    if (!this.premises.slice(-comparedMax).some(isSame)) this.premises.push([lookUp, node, id, namesOf(row)]);
+    const { premises } = this;
+    for (let at = Math.max(0, premises.length - comparedMax); at < premises.length; at++) {
+      const noted = premises[at] as Premise;
+      if (noted[0] === lookUp && noted[1] === node && noted[2] === id) return row;
+    }
+    premises.push([lookUp, node, id, namesOf(row)]);
     return row;
   }
 }
 
-export function premisesHold(premises: readonly Premise[] | undefined, rows: Rows): boolean {
+export function premisesHold(command: Command, rows: Rows): boolean {
+  const { premises } = command;
+  if (premises === "own") return command.kind === "register" && replacesOnlyOwn(command, rows);
   return premises === undefined || premises.every(([lookUp, node, id, names]) => namesOf(rows[lookUp](node, id)) === names);
+}
+
+/** Whether each row that a registration replaces has the node and service name that it gives. */
+export function replacesOnlyOwn({ node, id, service, checks }: RegisterCommand, rows: Rows): boolean {
+  if ((rows.node(node)?.node ?? node) !== node || (rows.nodeById(id)?.node ?? node) !== node) return false;
+  const replaced = service && rows.service(node, service.id || service.service);
+  if (replaced !== undefined && replaced.service !== service?.service) return false;
+  return checks.every(
+    ({ checkId, name, serviceId }) => (rows.check(node, checkId || name)?.serviceId ?? serviceId) === serviceId,
+  );
 }
 
 function namesOf(row: Row): string | null {

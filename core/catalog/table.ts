@@ -19,6 +19,9 @@ export class Table<Row, Index extends string = never> {
   readonly #keyOf: (row: Row) => string;
   readonly #indexes: readonly { readonly name: Index; readonly keyOf: KeyOf<Row>; rows: OrderedMap<Row> }[];
   #rows = new OrderedMap<Row>();
+  /** The latest look-up. A command's premises, its checks and its write ask for the same row. */
+  #latestKey: string | undefined;
+  #latestRow: Row | undefined;
 
   constructor(journal: Journal, keyOf: (row: Row) => string, indexes: Readonly<Record<Index, KeyOf<Row>>>) {
     this.#journal = journal;
@@ -35,20 +38,24 @@ export class Table<Row, Index extends string = never> {
   }
 
   get(key: string): Row | undefined {
-    return this.#rows.get(key);
+    if (key !== this.#latestKey) {
+      this.#latestKey = key;
+      this.#latestRow = this.#rows.get(key);
+    }
+    return this.#latestRow;
   }
 
   /** Inserts, or replaces the row with the same key. */
   put(row: Row): void {
     const key = this.#keyOf(row);
-    const before = this.#rows.get(key);
+    const before = this.get(key);
     this.#change(key, before, row);
     if (this.#journal.open) this.#journal.record(() => this.#change(key, row, before));
   }
 
   /** Deletes a row and returns it. */
   delete(key: string): Row | undefined {
-    const before = this.#rows.get(key);
+    const before = this.get(key);
     if (before === undefined) return undefined;
     this.#change(key, before, undefined);
     if (this.#journal.open) this.#journal.record(() => this.#change(key, undefined, before));
@@ -88,6 +95,7 @@ export class Table<Row, Index extends string = never> {
 
   /** Takes over the rows and indexes that another such table has now. O(1). */
   copy(other: Table<Row, Index>): void {
+    this.#latestKey = undefined;
     this.#rows = other.#rows.clone();
     this.#indexes.forEach((index, at) => {
       index.rows = (other.#indexes[at] as { readonly rows: OrderedMap<Row> }).rows.clone();
@@ -104,6 +112,8 @@ export class Table<Row, Index extends string = never> {
   }
 
   #change(key: string, before: Row | undefined, after: Row | undefined): void {
+    this.#latestKey = key;
+    this.#latestRow = after;
     if (after === undefined) this.#rows.delete(key);
     else this.#rows.set(key, after);
     for (const { keyOf, rows } of this.#indexes) {
@@ -122,12 +132,14 @@ export class Table<Row, Index extends string = never> {
  * that preserves the order.
  */
 function compoundKey(...parts: readonly string[]): string {
-  if (parts.every(needsNoEscape)) return parts.length === 1 ? (parts[0] as string) : parts.join("\0");
-  return parts.map((part) => part.replaceAll("\u0001", "\u0001\u0002").replaceAll("\0", "\u0001\u0001")).join("\0");
+  let key = escaped(parts[0] ?? "");
+  for (let at = 1; at < parts.length; at++) key += `\0${escaped(parts[at] as string)}`;
+  return key;
 }
 
-function needsNoEscape(part: string): boolean {
-  return !part.includes("\0") && !part.includes("\u0001");
+function escaped(part: string): string {
+  if (!part.includes("\0") && !part.includes("\u0001")) return part;
+  return part.replaceAll("\u0001", "\u0001\u0002").replaceAll("\0", "\u0001\u0001");
 }
 
 /** Like {@link compoundKey}, in lower case. */

@@ -8,6 +8,7 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import { reservedFor } from "../../catalog/check-ids.ts";
 import type { Command, CommandResult, DeregisterCommand, RegisterCommand, TxnOp } from "../../catalog/commands.ts";
 import { sameNode } from "../../catalog/equal.ts";
+import { nodeOf } from "../../catalog/nodes.ts";
 import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/records.ts";
 import { nonExistent } from "../../catalog/refusal.ts";
 import { isNamed, type RoutingCommand } from "../../catalog/routing-records.ts";
@@ -165,13 +166,22 @@ function needsOfKvOp({ verb, key }: Extract<TxnOp, { readonly on: "kv" }>): read
 }
 
 /**
+ * Whether the caller may write the node and the service of a registration, and each check belongs to
+ * one of the two. Under the premise "own", the registration then needs nothing else.
+ */
+export function ownsNames({ node, service, checks }: RegisterCommand, access: Access): boolean {
+  if (!access.allows("node", "write", node) || (service && !mayWrite(access, permissionsForService(service)))) return false;
+  return checks.every(({ serviceId }) => serviceId === "" || serviceId === (service?.id || service?.service));
+}
+
+/**
  * A registration needs no right to a node that it repeats. The node may change before the command
  * is applied, and a caller without that right must not change it back.
  */
 export function sparingNode(command: RegisterCommand, rows: Rows, access: Access): RegisterCommand {
   if (command.skipNodeUpdate || mayWrite(access, onNode("node", command.node, rows))) return command;
   const known = rows.node(command.node);
-  return known && sameNode(known, { ...command, meta: command.nodeMeta }) ? { ...command, skipNodeUpdate: true } : command;
+  return known && sameNode(known, nodeOf(command)) ? { ...command, skipNodeUpdate: true } : command;
 }
 
 /** Takes the result of {@link sparingNode}. A command that needs no right stays out of the log. */
@@ -207,7 +217,9 @@ function needsOfDeregister(command: DeregisterCommand, rows: Rows, access: Acces
 
 /** A known ID under a new name removes the node that had it. */
 function needsOfNode({ node, id }: { readonly node: string; readonly id: string }, rows: Rows): readonly Need[] {
-  return [...onNode("node", node, rows), ...stored("node", rows.nodeById(id)?.node)];
+  const needs = onNode("node", node, rows);
+  const owner = rows.nodeById(id)?.node ?? node;
+  return owner === node ? needs : [...needs, ...stored("node", owner)];
 }
 
 function needsOfService(node: string, service: ServiceFields, rows: Rows): readonly Need[] {
@@ -242,7 +254,9 @@ function mayWrite(access: Access, needs: readonly Need[]): boolean {
 }
 
 function onNode(resource: "node" | "session", node: string, rows: Rows): readonly Need[] {
-  return [toWrite(resource, node), ...stored(resource, rows.node(node)?.node)];
+  const need = toWrite(resource, node);
+  const known = rows.node(node)?.node ?? node;
+  return known === node ? [need] : [need, ...stored(resource, known)];
 }
 
 function stored(resource: Need["resource"], name: string | undefined): readonly Need[] {

@@ -8,12 +8,13 @@ import type { AclApi } from "../../api/acl.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult, TxnOp } from "../../catalog/commands.ts";
-import { NotedRows } from "../../catalog/premises.ts";
+import { NotedRows, replacesOnlyOwn } from "../../catalog/premises.ts";
 import type { Rows } from "../../catalog/rows.ts";
 import { Sight } from "../../catalog/sight.ts";
 import type { TxnError } from "../../catalog/txn.ts";
 import { messageOf } from "../../types/errors.ts";
-import { type Need, needsOfCommand, needsOfOps, needsOfSession, sparingNode } from "./commands.ts";
+import { extended } from "../../types/extended.ts";
+import { type Need, needsOfCommand, needsOfOps, needsOfSession, ownsNames, sparingNode } from "./commands.ts";
 import { needsOfGet, veiled } from "./gets.ts";
 import type { Views } from "./view.ts";
 
@@ -39,11 +40,13 @@ export class GuardedWrites {
   /** Throws `permission-denied`. A transaction has its denials among its errors instead. */
   write(caller: Caller, command: Command, options: WriteOptions): CommandResult | Promise<CommandResult> {
     if (command.kind === "txn") return this.#transact(caller, command, options);
-    const { store } = this.#options;
+    const { store, catalog } = this.#options;
     if (command.kind === "kv") {
       const signed = { kind: command.kind, op: command.op, now: command.now, author: authorOf(caller) };
       return this.check(caller, command) ?? store.write(signed, options);
     }
+    if (command.kind === "register" && ownsNames(command, caller.access) && replacesOnlyOwn(command, catalog.rows))
+      return store.write(needsPremises(caller) ? extended(command, { premises: "own" as const }) : command, options);
     const rows = this.#rowsFor(caller);
     const spared = command.kind === "register" ? sparingNode(command, rows, caller.access) : command;
     return this.check(caller, spared, rows) ?? store.write(withPremises(spared, rows), options);
@@ -83,15 +86,17 @@ export class GuardedWrites {
     if (errors.length > 0) return { kind: "txn", results: [], errors };
     const view = this.#options.views.of(caller);
     const ops = command.ops.map((op) => veiled(op, rows, view));
-    const result = await this.#options.store.write(withPremises({ ...command, ops, author: authorOf(caller) }, rows), options);
+    const result = await this.#options.store.write(
+      withPremises(extended(command, { ops, author: authorOf(caller) }), rows),
+      options,
+    );
     const sight = new Sight(view);
     return result.kind === "txn" ? { ...result, results: result.results.filter((found) => sight.result(found)) } : result;
   }
 
-  /** A manager of ACLs could give itself any right, so its commands need no premises. */
-  #rowsFor({ access }: Caller): Rows {
+  #rowsFor(caller: Caller): Rows {
     const { rows } = this.#options.catalog;
-    return access.allows("acl", "write") ? rows : new NotedRows(rows);
+    return needsPremises(caller) ? new NotedRows(rows) : rows;
   }
 
   #demand(caller: Caller, needs: readonly Need[]): void {
@@ -104,8 +109,13 @@ export class GuardedWrites {
   }
 }
 
+/** A manager of ACLs could give itself any right, so its commands need no premises. */
+function needsPremises({ access }: Caller): boolean {
+  return !access.allows("acl", "write");
+}
+
 function withPremises(command: Command, rows: Rows): Command {
-  return rows instanceof NotedRows && rows.premises.length > 0 ? { ...command, premises: rows.premises } : command;
+  return rows instanceof NotedRows && rows.premises.length > 0 ? extended(command, { premises: rows.premises }) : command;
 }
 
 function authorOf({ accessor, grants }: Caller): string {

@@ -57,6 +57,23 @@ describe("a registration right behind another write to its node", () => {
     });
   }
 
+  const id = "20de0000-0000-0000-0000-000000000000";
+  const withCheck = (service: string) => ({
+    service: serviceFields(service),
+    checks: [checkFields("c", { serviceId: service })],
+  });
+  for (const [foreign, ahead, own] of [
+    ["spelling of the node", registration("OWN-1"), registration("own-1")],
+    ["owner of the ID", registration("other", { id }), registration("own-2", { id })],
+    ["service", registration("own-3", db), registration("own-3", web)],
+    ["check", registration("own-4", withCheck("db")), registration("own-4", withCheck("web"))],
+  ] as const) {
+    it(`is denied for a foreign ${foreign}, although the caller may write all that it names`, async () => {
+      const token = await tokenWith(agent.fetch, 'node_prefix "own" { policy = "write" } service "web" { policy = "write" }');
+      await Promise.all([write(ahead), assert.rejects(write(own, token), /Permission denied/)]);
+    });
+  }
+
   it("does not bring the node back for a caller without rights", async () => {
     await write(registration("old"));
     await Promise.allSettled([write(removal("old")), write(registration("old", { skipNodeUpdate: true }), "")]);
