@@ -8,7 +8,7 @@ const floors = [
   ["core/types", "core/version[.]ts", "core/globals[.]d[.]ts", "adapters/client"],
   ["core/ports", "core/go", "core/structures", "core/codec", "core/machine[.]ts"],
   ["core/time", "core/invites"],
-  ["core/dns", "core/connect"],
+  ["core/dns", "core/connect", "core/threads"],
   ["core/mesh"],
   ["core/hcl", "core/raft", "core/swim", "core/catalog", "core/peers", "adapters/shared"],
   ["core/acl", "core/rpc", "core/definitions", "core/watch", "adapters/node-api/http-connection", "adapters/sim/judges"],

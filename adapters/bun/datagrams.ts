@@ -3,8 +3,8 @@ import type { Datagrams, DatagramSocket, Packet } from "../../core/ports/datagra
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { fromSocketHost, toSocketHost } from "../node-api/datagrams.ts";
-import { datagramsOver } from "../node-api/every-address.ts";
+import { createDatagrams as createNodeDatagrams, fromSocketHost, toSocketHost } from "../node-api/datagrams.ts";
+import { datagramsOver, type Reuse } from "../node-api/every-address.ts";
 import { bindErrorCode, errnoOf, goText } from "../node-api/go-errors.ts";
 
 /** The part of Bun's own sockets that is used here. No installed package declares it. */
@@ -46,16 +46,20 @@ const reuseAddress = 4;
  * processor time; with node:dgram it takes 6.6.
  */
 export function createDatagrams(clock: Clock): Datagrams {
-  return datagramsOver(clock, (at, receive, shared) => open(clock, at, receive, shared));
+  const own = datagramsOver(clock, (at, receive, reuse) => open(clock, at, receive, reuse));
+  // Bun's own sockets cannot share an address.
+  return {
+    bind: (at, receive, options) => (options?.isShared === true ? createNodeDatagrams(clock) : own).bind(at, receive, options),
+  };
 }
 
-async function open(clock: Clock, at: Address, receive: (packet: Packet) => void, shared: boolean): Promise<DatagramSocket> {
+async function open(clock: Clock, at: Address, receive: (packet: Packet) => void, reuse: Reuse): Promise<DatagramSocket> {
   try {
     const socket = await bunSockets().udpSocket({
       hostname: at.host,
       port: at.port,
       binaryType: "uint8array",
-      ...(shared ? { flags: reuseAddress } : {}),
+      ...(reuse.reuseAddr === true ? { flags: reuseAddress } : {}),
       socket: {
         data: (_socket, payload, port, host) =>
           receive({ from: { host: fromSocketHost(host), port }, payload, receivedAt: clock.monotonic() } satisfies Packet),

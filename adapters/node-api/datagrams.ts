@@ -8,7 +8,7 @@ import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { addressesOf, type NameGround } from "../shared/dial.ts";
 import { builtin } from "./builtin.ts";
-import { datagramsOver } from "./every-address.ts";
+import { datagramsOver, type Reuse } from "./every-address.ts";
 import { bindErrorCode, errnoOf, goText, isShortage } from "./go-errors.ts";
 
 const dgram = builtin<typeof import("node:dgram")>("node:dgram");
@@ -31,12 +31,12 @@ const sendAttemptsMax = 4;
  * Deno allocates that much for each packet, and throughput falls to a tenth.
  */
 export function createDatagrams(clock: Clock): Datagrams {
-  return datagramsOver(clock, (at, receive, shared) => open(clock, at, receive, shared));
+  return datagramsOver(clock, (at, receive, reuse) => open(clock, at, receive, reuse));
 }
 
-function open(clock: Clock, at: Address, receive: (packet: Packet) => void, shared: boolean): Promise<NodeDatagramSocket> {
+function open(clock: Clock, at: Address, receive: (packet: Packet) => void, reuse: Reuse): Promise<NodeDatagramSocket> {
   return new Promise((resolve, reject) => {
-    const socket = dgram().createSocket({ type: at.host.includes(":") ? "udp6" : "udp4", reuseAddr: shared });
+    const socket = dgram().createSocket({ type: at.host.includes(":") ? "udp6" : "udp4", ...reuse });
     const refuse = (error: Error): void => {
       socket.close();
       const code = bindErrorCode(error, at.port);
@@ -58,7 +58,7 @@ export async function joinGroup(
   receive: (packet: Packet) => void,
 ): Promise<DatagramSocket> {
   const isIpv6 = group.host.includes(":");
-  const socket = await open(clock, { host: isIpv6 ? "::" : "0.0.0.0", port: group.port }, receive, true);
+  const socket = await open(clock, { host: isIpv6 ? "::" : "0.0.0.0", port: group.port }, receive, { reuseAddr: true });
   try {
     socket.join(group, isIpv6 ? `::%${via.name}` : via.address);
     return socket;

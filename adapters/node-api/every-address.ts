@@ -19,11 +19,16 @@ import { formatIp } from "../../core/go/ip.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 
-/**
- * Opens one socket. If `shared`, other sockets of this process may have the same port at other
- * addresses.
- */
-export type OpenSocket = (at: Address, receive: (packet: Packet) => void, shared: boolean) => Promise<DatagramSocket>;
+/** The other sockets that may have the port of a socket. The names are those of node:dgram. */
+export interface Reuse {
+  /** Sockets at other addresses, and members of a multicast group. */
+  readonly reuseAddr?: boolean;
+  /** Sockets at any address that set this, too. Those at the same address split its senders. */
+  readonly reusePort?: boolean;
+}
+
+/** Opens one socket. */
+export type OpenSocket = (at: Address, receive: (packet: Packet) => void, reuse: Reuse) => Promise<DatagramSocket>;
 
 /** Beyond this, answers come from the address that the system chooses. */
 const addressesMax = 256;
@@ -36,7 +41,11 @@ export function datagramsOver(clock: Clock, open: OpenSocket): Datagrams {
   return {
     bind(at, receive, options) {
       const everywhere = (at.host === "0.0.0.0" || at.host === "::") && process.platform !== "win32";
-      return options?.answers === true && everywhere ? bindEverywhere(clock, open, at, receive) : open(at, receive, false);
+      const reusePort = options?.isShared === true;
+      if (options?.answers !== true || !everywhere) return open(at, receive, { reusePort });
+      return reusePort
+        ? new EverySocket(clock, open, receive, { reusePort }).start(at)
+        : bindEverywhere(clock, open, at, receive);
     },
   };
 }
@@ -47,13 +56,11 @@ async function bindEverywhere(
   at: Address,
   receive: (packet: Packet) => void,
 ): Promise<DatagramSocket> {
-  // A shared socket does not notice that another program has the port. This one does.
-  const probe = await open(at, () => {}, false);
+  // A socket with `reuseAddr` does not notice that another program has the port. This one does.
+  const probe = await open(at, () => {}, {});
   const { port } = probe.local;
   await probe.close();
-  const sockets = new EverySocket(clock, open, receive);
-  await sockets.start({ host: at.host, port });
-  return sockets;
+  return new EverySocket(clock, open, receive, { reuseAddr: true }).start({ host: at.host, port });
 }
 
 /** The sender of a packet, together with the socket at which the packet arrived. */
@@ -78,6 +85,7 @@ class EverySocket implements DatagramSocket {
   readonly #clock: Clock;
   readonly #open: OpenSocket;
   readonly #receive: (packet: Packet) => void;
+  readonly #reuse: Reuse;
   readonly #own = new Map<string, DatagramSocket>();
   #any: DatagramSocket | undefined;
   #listedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -86,7 +94,8 @@ class EverySocket implements DatagramSocket {
   #searches = 0;
   #closed = false;
 
-  constructor(clock: Clock, open: OpenSocket, receive: (packet: Packet) => void) {
+  constructor(clock: Clock, open: OpenSocket, receive: (packet: Packet) => void, reuse: Reuse) {
+    this.#reuse = reuse;
     this.#clock = clock;
     this.#open = open;
     this.#receive = receive;
@@ -96,9 +105,10 @@ class EverySocket implements DatagramSocket {
     return (this.#any as DatagramSocket).local;
   }
 
-  async start(at: Address): Promise<void> {
-    this.#any = await this.#open(at, (packet) => this.#deliver(packet, undefined), true);
+  async start(at: Address): Promise<this> {
+    this.#any = await this.#open(at, (packet) => this.#deliver(packet, undefined), this.#reuse);
     await this.#newSockets();
+    return this;
   }
 
   send(to: Address, payload: Bytes): void {
@@ -161,7 +171,7 @@ class EverySocket implements DatagramSocket {
     const known = this.#own.get(host);
     if (known !== undefined || this.#own.size >= addressesMax || this.#closed) return known;
     const deliver = (packet: Packet): void => this.#deliver(packet, socket);
-    const socket = await this.#open({ host, port: this.local.port }, deliver, true).catch(() => undefined);
+    const socket = await this.#open({ host, port: this.local.port }, deliver, this.#reuse).catch(() => undefined);
     if (socket === undefined) return undefined;
     const other = this.#own.get(host);
     if (other !== undefined || this.#closed) await socket.close();

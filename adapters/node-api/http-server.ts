@@ -56,7 +56,7 @@ export function createHttpServer(
       if ("path" in options.at && (await removeLeftSocket(options.at.path)))
         logger.child("agent").log("warn", "Replacing socket", { path: options.at.path });
       const listener = await open(
-        "path" in options.at ? { ...options.at, access: options.socketAccess } : options.at,
+        "path" in options.at ? { ...options.at, access: options.socketAccess } : { ...options.at, isShared: options.isShared },
         createServer,
         (socket) => connections.accept(socket),
       );

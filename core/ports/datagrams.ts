@@ -36,6 +36,11 @@ interface BindOptions {
    * object `from` of a packet leaves from the address to which that packet was sent.
    */
   readonly answers?: boolean;
+  /**
+   * Other shared sockets may have the same address, and the system spreads senders over all of
+   * them. Only where there are `Threads`. Rejects with `not-supported` if it would not spread them.
+   */
+  readonly isShared?: boolean;
 }
 
 /**

@@ -34,6 +34,8 @@ export interface SocketAccess {
 export interface HttpServeOptions {
   /** An address, or the path of a Unix socket. Port 0 picks a free port. */
   readonly at: Address | { readonly path: string };
+  /** As in `Streams.listen`. Not for Unix sockets. */
+  readonly isShared?: boolean;
   /** Used if `at` is a Unix socket. */
   readonly socketAccess?: SocketAccess;
   /** Called for each handshake, so certificates can change while the listener runs. */
@@ -69,6 +71,8 @@ export interface DirectRequest {
   readonly target: string;
   /** `name` must be in lower case. */
   header(name: string): string | undefined;
+  /** Name, value, name, value… as sent. Every request that came through a socket has it. */
+  headers?(): readonly string[];
   readonly from: Address;
   /**
    * The whole body. Rejects with `too-large` beyond `bytesMax`, and with `connection-closed` when
