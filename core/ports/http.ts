@@ -49,7 +49,7 @@ export interface HttpServeOptions {
    * undefined, `fetch` handles the request. On a runtime that can answer only through `fetch`, the
    * same function is called from there, so that both ways return the same bytes.
    */
-  readonly direct?: (request: DirectRequest) => DirectResponse | Promise<DirectResponse> | undefined;
+  readonly direct?: (request: DirectRequest) => DirectAnswer;
   readonly limits: HttpLimits;
 }
 
@@ -82,6 +82,9 @@ export interface DirectRequest {
   /** Aborted when the client disconnects. Created on first use. */
   readonly cancel: Cancel;
 }
+
+/** Undefined leaves the request to `fetch`, also if it comes later. */
+export type DirectAnswer = DirectResponse | Promise<DirectResponse | undefined> | undefined;
 
 export interface DirectResponse {
   readonly status: number;

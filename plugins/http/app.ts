@@ -16,7 +16,7 @@ import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import { isBlocked, mayWrite } from "../../core/config/http-access.ts";
 import { callerOf, guardedStream, permissionFor } from "./access.ts";
-import type { ApiContext } from "./context.ts";
+import type { ReadContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./extension.ts";
 import { FetchRequest } from "./fetch-request.ts";
 import { acceptsGzip, gzip, gzipRendered } from "./gzip.ts";
@@ -49,7 +49,7 @@ export interface Incoming {
 const noQuery = parseQueryString("") as QueryValues;
 
 export class HttpApp {
-  readonly #context: ApiContext;
+  readonly #context: ReadContext;
   readonly #hono: Hono<{ Bindings: Bindings }>;
   /** The key is the route's pattern in Hono's router. */
   readonly #routes: ReadonlyMap<string, Route>;
@@ -57,7 +57,7 @@ export class HttpApp {
   readonly #metrics: ReadonlyMap<Route, RouteMetrics>;
   #lastHeaders: Readonly<Record<"own" | "extra" | "all", readonly string[]>> | undefined;
 
-  constructor(context: ApiContext, routes: readonly Route[]) {
+  constructor(context: ReadContext, routes: readonly Route[]) {
     this.#context = context;
     const { metrics, agent } = context;
     const counted = routes.filter((route) => route.kind !== "page");
@@ -73,6 +73,11 @@ export class HttpApp {
         return this.#respond(route, hono.req.raw, target, path, rawQuery, from);
       });
     }
+  }
+
+  /** The paths of all routes. */
+  get paths(): readonly string[] {
+    return [...this.#routes.values()].map((route) => route.path);
   }
 
   /** Never throws and never rejects. */
@@ -243,7 +248,7 @@ function inOrder(routes: readonly Route[]): Route[] {
   });
 }
 
-type Config = ApiContext["agent"]["config"];
+type Config = ReadContext["agent"]["config"];
 const extras = new WeakMap<Config, { readonly api: readonly string[]; readonly page: readonly string[] }>();
 
 /**

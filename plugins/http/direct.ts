@@ -19,7 +19,7 @@ import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { extraHeaders, type Found, type HttpApp } from "./app.ts";
-import type { ApiContext } from "./context.ts";
+import type { ReadContext } from "./context.ts";
 import type { HttpReply, HttpRequest } from "./extension.ts";
 import { tooLarge } from "./fetch-request.ts";
 import { acceptsGzip, gzipRendered } from "./gzip.ts";
@@ -40,7 +40,7 @@ const kvNumber = /^(flags|cas)=(\d{1,15})$/;
 const kvSession = /^(acquire|release)=([0-9a-fA-F-]{36})$/;
 
 export class DirectApi {
-  readonly #context: ApiContext;
+  readonly #context: ReadContext;
   readonly #app: HttpApp;
   /** Found at the first write, because the first match compiles the router. */
   #kvMetrics: RouteMetrics | undefined;
@@ -51,7 +51,7 @@ export class DirectApi {
   /** False if the configuration limits writes or blocks endpoints. */
   #writesOpen = false;
 
-  constructor(context: ApiContext, app: HttpApp) {
+  constructor(context: ReadContext, app: HttpApp) {
     this.#context = context;
     this.#app = app;
     this.#follow(context.agent.config);

@@ -43,6 +43,7 @@ const unlogged: ReadonlySet<ErrorCode> = new Set([
   "not-found",
   "too-large",
   "not-supported",
+  "not-here",
   "cancelled",
   "connection-closed",
 ]);

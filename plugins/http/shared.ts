@@ -41,7 +41,7 @@ export interface ReplyRead {
 }
 
 export function replyRead<Kind extends QueryKind>(
-  { store, cache }: AgentApi,
+  { store, cache }: Pick<AgentApi, "store" | "cache">,
   { onError, isCached }: { readonly onError: ReplyRead["onError"]; readonly isCached: boolean },
   shared: SharedRead<Kind, RenderedBody>,
 ): ReplyRead {

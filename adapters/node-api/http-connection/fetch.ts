@@ -1,5 +1,6 @@
 import type { HttpServeOptions } from "../../../core/ports/http.ts";
 import type { PeerCertificate } from "../../../core/ports/streams.ts";
+import { abortWith } from "../../../core/time/cancel-source.ts";
 import { type Bytes, concat, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { headersOf } from "./head.ts";
@@ -34,7 +35,7 @@ export async function answerByFetch(
   peer?: PeerCertificate,
 ): Promise<FetchAnswer> {
   const controller = new AbortController();
-  request.cancel.addEventListener("abort", () => controller.abort(request.cancel.reason));
+  abortWith(request.cancel, { abort: () => controller.abort(request.cancel.reason) });
   const refused = refusal && (await refusal(peer));
   if (refused) return answerOf(refused as Response);
   const takesBody = request.method !== "GET" && request.method !== "HEAD";

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import type { ByteAllowance } from "../../../core/codec/byte-budget.ts";
-import type { DirectRequest, DirectResponse } from "../../../core/ports/http.ts";
+import type { DirectAnswer, DirectRequest, DirectResponse } from "../../../core/ports/http.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -22,7 +22,7 @@ const sentAheadBytesMax = 65_536;
 
 /** The parts of the server that all connections share. */
 export interface ConnectionOwner {
-  readonly direct: (request: DirectRequest) => DirectResponse | Promise<DirectResponse> | undefined;
+  readonly direct: (request: DirectRequest) => DirectAnswer;
   /** Answers requests that `direct` has declined. */
   readonly fetch: (request: IncomingRequest) => Promise<FetchAnswer>;
   readonly headerBytesMax: number;
@@ -270,9 +270,11 @@ export class HttpConnection implements BodySource {
     return body;
   }
 
-  async #answerLater(request: IncomingRequest, answer: Promise<DirectResponse>): Promise<void> {
+  async #answerLater(request: IncomingRequest, answer: Promise<DirectResponse | undefined>): Promise<void> {
     try {
-      this.#answer(request, await answer);
+      const response = await answer;
+      if (response !== undefined) this.#answer(request, response);
+      else if (this.#request === request) return this.#answerByFetch(request, this.#owner.fetch(request));
     } catch (error) {
       this.#fail(request, error);
     }

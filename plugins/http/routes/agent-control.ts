@@ -144,7 +144,8 @@ async function host(context: ApiContext, request: HttpRequest): Promise<HttpRepl
   );
 }
 
-function metrics(context: ApiContext, request: HttpRequest): HttpReply {
+async function metrics(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  await context.collectMetrics?.();
   const accept = request.header("accept") ?? "";
   const { metrics: readable } = context;
   const prometheus = request.query.get("format") === "prometheus" || /openmetrics|version=0\.0\.4/.test(accept);
