@@ -18,7 +18,7 @@ const floors = [
   ["core/api", "adapters/sim/gossip"],
   ["core/agent/guard", "core/agent/collectors", "core/agent/login"],
   ["core/plugin", "core/endpoints", "core/agent/cache", "core/agent/events", "core/agent/leaves", "core/agent/members"],
-  ["core/agent/acl", "core/agent/ca"],
+  ["core/agent/acl", "core/agent/ca", "core/front"],
   ["core/archive", "core/agent/local", "core/agent/leader", "core/agent/founding", "core/agent/repair", "plugins/dns"],
   ["core/agent/client", "core/agent/newcomer", "plugins/http", "adapters/sim/group"],
   ["core/agent/server", "plugins/watches", "plugins/ui", "plugins/auto-join"],
@@ -86,7 +86,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(acl|api|plugin|catalog|config|connect|mesh|definitions|watch|invites|go|hcl|codec|dns|ports|types|time|archive/(format|tar)\\.ts|version\\.ts)",
+          "^core/(acl|api|plugin|catalog|config|connect|mesh|definitions|watch|invites|go|hcl|codec|dns|ports|types|time|threads|archive/(format|tar)\\.ts|version\\.ts)",
       },
     ),
     rule(
