@@ -37,11 +37,13 @@ const common = {
 if (process.argv[2] === "tests") {
   const filter = process.argv[3] ?? "";
   const tests = filesBelow("tests").filter((file) => file.endsWith(".test.ts") && file.includes(filter));
+  // Tests start these programs in threads.
+  const threads = filesBelow("tests").filter((file) => file.endsWith(".thread.ts"));
   const outdir = process.env.UNIT_OUT ?? ".build/tests";
   rmSync(outdir, { recursive: true, force: true });
   await build({
     ...common,
-    entryPoints: tests,
+    entryPoints: [...tests, ...threads],
     outdir,
     outbase: "tests",
     sourcemap: true,
@@ -55,6 +57,7 @@ if (process.argv[2] === "tests") {
     for (const [name, file] of [
       ["consul", "main"],
       ["embed", "embed"],
+      ["replica", "replica"],
     ]) {
       const source = `adapters/${runtime}/${file}.ts`;
       if (existsSync(source)) entryPoints[`${name}-${runtime}`] = source;

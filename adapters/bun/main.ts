@@ -2,4 +2,4 @@
 import { runConsul } from "../compose/main.ts";
 import { createRuntime } from "./runtime.ts";
 
-await runConsul(createRuntime({ gated: true }));
+await runConsul(createRuntime({ gated: true }), () => new URL("./replica-bun.mjs", import.meta.url));

@@ -5,15 +5,19 @@
 import { runCommandLine } from "../../plugins/cli/command-line.ts";
 import { becomeProgram } from "../node-api/program.ts";
 import type { FullRuntime } from "../node-api/runtime.ts";
+import type { ThreadProgram } from "../node-api/threads.ts";
 
-/** Runs the command with which the runtime's host was started, then exits. */
-export async function runConsul(runtime: FullRuntime): Promise<void> {
+/**
+ * Runs the command with which the runtime's host was started, then exits. `replica` finds the
+ * program for an agent's further threads.
+ */
+export async function runConsul(runtime: FullRuntime, replica?: () => ThreadProgram): Promise<void> {
   becomeProgram("consul", runtime.host.argv);
-  runtime.host.exit(await runCommand(runtime));
+  runtime.host.exit(await runCommand(runtime, replica));
 }
 
 /** Runs the command in the host's arguments, and resolves with its exit code. */
-export function runCommand(runtime: FullRuntime): Promise<number> {
+export function runCommand(runtime: FullRuntime, replica?: () => ThreadProgram): Promise<number> {
   return runCommandLine({
     argv: runtime.host.argv,
     host: runtime.host,
@@ -42,7 +46,8 @@ export function runCommand(runtime: FullRuntime): Promise<number> {
     discovery: async (plugins) => (await import("./discover.ts")).cliDiscovery(runtime, plugins),
     runAgent: async ({ flags }) => {
       const [{ runAgent }, { ourPlugins }] = await Promise.all([import("./run-agent.ts"), import("./plugins.ts")]);
-      return runAgent({ runtime, flags, plugins: ourPlugins });
+      const openThreads = replica && (async () => (await import("../node-api/threads.ts")).openThreads(runtime, replica));
+      return runAgent({ runtime, flags, plugins: ourPlugins, openThreads });
     },
   });
 }

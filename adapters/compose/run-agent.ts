@@ -23,6 +23,7 @@ import { type ConfigSources, loadConfig } from "../../core/config/load.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { LogLevel, Runtime } from "../../core/ports/mod.ts";
+import type { OpenThreads } from "../../core/ports/threads.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -47,6 +48,7 @@ export interface RunAgentOptions {
   readonly plugins: readonly AnyPlugin[];
   /** The flags as on the command line, in the same order. */
   readonly flags: readonly { readonly name: string; readonly value: string }[];
+  readonly openThreads?: OpenThreads | undefined;
 }
 
 /**

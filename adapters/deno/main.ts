@@ -4,4 +4,4 @@ import { closeDebuggerAtSignal } from "./debugger.ts";
 import { createRuntime } from "./runtime.ts";
 
 closeDebuggerAtSignal();
-await runConsul(createRuntime({ gated: true }));
+await runConsul(createRuntime({ gated: true }), () => new URL("./replica-deno.mjs", import.meta.url));

@@ -1,4 +1,4 @@
-import { Places } from "../../core/types/places.ts";
+import { type Elsewhere, nowhereElse, Places } from "../../core/types/places.ts";
 import type { Shortages } from "./shortage.ts";
 
 /**
@@ -9,12 +9,17 @@ const descriptorsAssumed = 8192;
 /** Most descriptors that are kept back for the agent's own work. */
 const keptBackMax = 1024;
 
+/** Everything that clients hold in the other threads. */
+export type Holdings = Readonly<Record<"descriptors" | "httpConnections" | "requestBytes", Elsewhere>>;
+
 /**
  * Admits connections from others, at whatever port, so that they never take the last file
  * descriptors. A third of all, up to 1,024, is kept back for the log, snapshots, health checks and
  * connections to others. And no client can take so many that none are left for another.
  */
 export class Admission {
+  /** A process with several threads sets this before anything listens. */
+  elsewhere: Holdings = { descriptors: nowhereElse, httpConnections: nowhereElse, requestBytes: nowhereElse };
   readonly #descriptorsMax: () => number | undefined;
   readonly #shortages: Pick<Shortages, "tell">;
   #places: Places | undefined;
@@ -29,7 +34,7 @@ export class Admission {
    * Otherwise `leave` must follow when it has ended.
    */
   take(client: string): boolean {
-    this.#places ??= new Places(placesOf(this.#descriptorsMax() ?? descriptorsAssumed));
+    this.#places ??= new Places(placesOf(this.#descriptorsMax() ?? descriptorsAssumed), undefined, this.elsewhere.descriptors);
     if (this.#places.take(client)) return true;
     this.#shortages.tell(
       "Closing connections, because too few file descriptors are left for their client. A higher limit may help (ulimit -n)",

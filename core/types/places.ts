@@ -1,3 +1,14 @@
+/** The amounts of something limited that clients hold in the other threads of this process. */
+export interface Elsewhere {
+  heldBy(client: string): number;
+  heldByAll(): number;
+  /** Tells the other threads that a client holds more in this thread or, if negative, less. */
+  note(client: string, change: number): void;
+}
+
+/** For a limit that only one thread counts. */
+export const nowhereElse: Elsewhere = { heldBy: () => 0, heldByAll: () => 0, note() {} };
+
 /**
  * A number of places for which clients compete, such as connections.
  *
@@ -8,21 +19,27 @@
 export class Places {
   readonly #placesMax: number;
   readonly #perClientMax: () => number;
+  readonly #elsewhere: Elsewhere;
   readonly #taken = new Map<string, number>();
   #takenByAll = 0;
 
   /**
    * `perClientMax` limits a single client further. It is a function where a reload may change it.
    */
-  constructor(placesMax: number, perClientMax: number | (() => number) = Number.POSITIVE_INFINITY) {
+  constructor(
+    placesMax: number,
+    perClientMax: number | (() => number) = Number.POSITIVE_INFINITY,
+    elsewhere: Elsewhere = nowhereElse,
+  ) {
+    this.#elsewhere = elsewhere;
     this.#placesMax = placesMax;
     this.#perClientMax = typeof perClientMax === "number" ? () => perClientMax : perClientMax;
   }
 
   /** Whether the client could take a place. */
   hasRoom(client: string): boolean {
-    const taken = this.#taken.get(client) ?? 0;
-    return taken < this.#perClientMax() && taken < this.#placesMax - this.#takenByAll;
+    const taken = (this.#taken.get(client) ?? 0) + this.#elsewhere.heldBy(client);
+    return taken < this.#perClientMax() && taken < this.#placesMax - this.#takenByAll - this.#elsewhere.heldByAll();
   }
 
   /** Takes a place, unless the client has too many. If this returns true, `leave` must follow. */
@@ -30,6 +47,7 @@ export class Places {
     if (!this.hasRoom(client)) return false;
     this.#taken.set(client, (this.#taken.get(client) ?? 0) + 1);
     this.#takenByAll++;
+    this.#elsewhere.note(client, 1);
     return true;
   }
 
@@ -38,5 +56,6 @@ export class Places {
     if (left > 0) this.#taken.set(client, left);
     else this.#taken.delete(client);
     this.#takenByAll--;
+    this.#elsewhere.note(client, -1);
   }
 }

@@ -2,10 +2,8 @@
 import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { simThreads } from "../../adapters/sim/threads.ts";
 import { World } from "../../adapters/sim/world.ts";
-import { createRuntime as createBunRuntime } from "../../adapters/bun/runtime.ts";
-import { createRuntime as createDenoRuntime } from "../../adapters/deno/runtime.ts";
-import { createRuntime as createNodeRuntime } from "../../adapters/node/runtime.ts";
 import { compression } from "../../adapters/shared/compression.ts";
 import { clockContract } from "../contract/clock.ts";
 import { compressionContract } from "../contract/compression.ts";
@@ -20,19 +18,19 @@ import { processesContract } from "../contract/processes.ts";
 import { randomContract } from "../contract/random.ts";
 import { streamsContract } from "../contract/streams.ts";
 import { telemetryContract } from "../contract/telemetry.ts";
+import { echo } from "../contract/thread-program.ts";
+import { threadsContract } from "../contract/threads.ts";
 import { tlsContract } from "../contract/tls.ts";
 import { freePorts } from "../support/free-ports.ts";
+import { createRuntime, name } from "../support/this-runtime.ts";
 
-const name = "Bun" in globalThis ? "bun" : "Deno" in globalThis ? "deno" : "node";
-
-const create = { node: createNodeRuntime, bun: createBunRuntime, deno: createDenoRuntime }[name];
 const lines: string[] = [];
 const folder = mkdtempSync(join(tmpdir(), "proconsul-contract-"));
 process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
 
 const real = {
   name,
-  runtime: create({ logSink: (line) => lines.push(line) }),
+  runtime: createRuntime({ logSink: (line) => lines.push(line) }),
   address: "127.0.0.1",
   port: async (): Promise<number> => (await freePorts(1))[0] as number,
   run: (body: () => Promise<void>): Promise<void> => body(),
@@ -104,3 +102,10 @@ fileWatchContract(
 );
 streamsContract(simulated);
 httpClientContract(simulated);
+threadsContract(
+  simulated,
+  simThreads(host.runtime.clock, (channel) => {
+    channel.onMessage((message) => echo(channel, message));
+    return () => {};
+  }),
+);

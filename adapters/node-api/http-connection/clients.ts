@@ -1,6 +1,6 @@
 import { type ByteAllowance, ByteBudget } from "../../../core/codec/byte-budget.ts";
 import type { Address } from "../../../core/ports/net.ts";
-import type { Places } from "../../../core/types/places.ts";
+import type { Elsewhere, Places } from "../../../core/types/places.ts";
 import type { Client } from "./http-connection.ts";
 
 /**
@@ -15,6 +15,11 @@ export interface AdmittedClient extends Client {
   left(): void;
 }
 
+/** The places that connections at all ports share, and what clients hold in other threads. */
+interface SharedPlaces extends Pick<Places, "take" | "leave"> {
+  readonly elsewhere: Readonly<Record<"httpConnections" | "requestBytes", Elsewhere>>;
+}
+
 interface Usage {
   connections: number;
   readonly allowance: ByteAllowance;
@@ -27,10 +32,9 @@ interface Usage {
 export class Clients {
   readonly #budget = new ByteBudget(requestBytesMax);
   readonly #usages = new Map<string, Usage>();
-  readonly #admission: Pick<Places, "take" | "leave">;
+  readonly #admission: SharedPlaces;
 
-  /** `admission` has the places that connections at all ports share. */
-  constructor(admission: Pick<Places, "take" | "leave">) {
+  constructor(admission: SharedPlaces) {
     this.#admission = admission;
   }
 
@@ -41,8 +45,14 @@ export class Clients {
    */
   admit(address: Address, connectionsMax: number): AdmittedClient | undefined {
     const { host } = address;
-    const usage = this.#usages.get(host) ?? { connections: 0, allowance: this.#budget.share() };
-    if ((host !== "" && usage.connections >= connectionsMax) || !this.#admission.take(host)) return undefined;
+    const { httpConnections, requestBytes } = this.#admission.elsewhere;
+    const usage = this.#usages.get(host) ?? { connections: 0, allowance: this.#budget.share(requestBytes, host) };
+    // Noting comes before looking, so that two threads cannot both give away the last place.
+    httpConnections.note(host, 1);
+    if ((host !== "" && usage.connections + httpConnections.heldBy(host) >= connectionsMax) || !this.#admission.take(host)) {
+      httpConnections.note(host, -1);
+      return undefined;
+    }
     usage.connections++;
     this.#usages.set(host, usage);
     return { address, allowance: usage.allowance, left: () => this.#left(host, usage) };
@@ -50,6 +60,7 @@ export class Clients {
 
   #left(host: string, usage: Usage): void {
     this.#admission.leave(host);
+    this.#admission.elsewhere.httpConnections.note(host, -1);
     usage.connections--;
     if (usage.connections === 0) this.#usages.delete(host);
   }

@@ -1,0 +1,115 @@
+/**
+ * `Threads` over node:worker_threads, on Node, Bun and Deno.
+ *
+ *   main.ts ─► openThreads ─► start(slot) ─► replica.ts of the same runtime ─► joinMainThread
+ *
+ * Each thread has a runtime of its own. Only the limits for clients are common (holdings.ts).
+ */
+import type { Worker } from "node:worker_threads";
+import type { Channel, OpenThreads, Thread } from "../../core/ports/threads.ts";
+import { assert, messageOf } from "../../core/types/errors.ts";
+import { builtin } from "./builtin.ts";
+import { countCores } from "./cores.ts";
+import { clearHoldings, createHoldingsTable, holdingsFor, type HoldingsTable } from "./holdings.ts";
+import type { FullRuntime, RuntimeOptions } from "./runtime.ts";
+
+const os = builtin<typeof import("node:os")>("node:os");
+const workers = builtin<typeof import("node:worker_threads")>("node:worker_threads");
+
+/** Three times the semi-space that adapters/node/launcher gives the main thread. */
+const youngGenerationMegabytes = 12;
+
+/** The file of a module, or the text of a script. */
+export type ThreadProgram = URL | string;
+
+interface ThreadData {
+  readonly slot: number;
+  readonly table: HoldingsTable;
+}
+
+/** {@link OpenThreads}. */
+export async function openThreads(runtime: FullRuntime, program: () => ThreadProgram): ReturnType<OpenThreads> {
+  const lack = lackOf({ name: runtime.name, platform: runtime.host.platform, version: process.versions.node });
+  if (lack !== undefined) return { lack };
+  const cores = await countCores(runtime.host, os().availableParallelism());
+  const table = createHoldingsTable(cores, runtime.random);
+  runtime.shareLimits(holdingsFor(table, 0));
+  return {
+    cores,
+    memory: (bytes) => new SharedArrayBuffer(bytes),
+    start(slot) {
+      assert(slot >= 1 && slot < cores, `slot ${slot} has a core`);
+      try {
+        return startThread(program(), { slot, table });
+      } catch (error) {
+        return { ended: Promise.resolve(messageOf(error)), async end() {}, send() {}, onMessage() {} };
+      }
+    },
+  };
+}
+
+/** Says why threads cannot share a port on a runtime, or returns undefined if they can. */
+export function lackOf({
+  name,
+  platform,
+  version,
+}: Readonly<Record<"name" | "platform" | "version", string>>): string | undefined {
+  if (platform !== "linux") return "only Linux spreads the clients of a port over threads";
+  if (name !== "node") return undefined;
+  const [major = 0, minor = 0] = version.split(".").map(Number);
+  const hasReusePort = major > 23 || (major === 23 && minor >= 1) || (major === 22 && minor >= 12);
+  return hasReusePort ? undefined : `Node ${version} cannot share a port between threads; use Node 22.12 or 24, Bun or Deno`;
+}
+
+function startThread(program: ThreadProgram, workerData: ThreadData): Thread {
+  const worker: Worker = new (workers().Worker)(program, {
+    eval: typeof program === "string",
+    workerData,
+    resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMegabytes },
+    // Node would otherwise open `process.stdout`, after which a full pipe halts the main thread.
+    stdout: true,
+    stderr: true,
+  });
+  let reason: string | undefined;
+  const stop = (why: string): void => {
+    if (reason !== undefined) return;
+    reason = why;
+    void worker.terminate();
+  };
+  worker.on("error", (error) => stop(messageOf(error)));
+  worker.on("messageerror", (error) => stop(messageOf(error)));
+  const ended = new Promise<string>((resolve) => {
+    worker.once("exit", (code) => {
+      reason ??= `it exited with code ${code}`;
+      clearHoldings(workerData.table, workerData.slot);
+      resolve(reason);
+    });
+  });
+  return {
+    ended,
+    async end() {
+      stop("it was ended");
+      await ended;
+    },
+    send(message) {
+      if (reason === undefined) worker.postMessage(message);
+    },
+    onMessage: (receive) => void worker.on("message", (message) => reason === undefined && receive(message)),
+  };
+}
+
+/** Begins the program of a thread. Its runtime prints nothing; see `FullRuntime.divertLog`. */
+export function joinMainThread(
+  createRuntime: (options: RuntimeOptions) => FullRuntime,
+  run: (runtime: FullRuntime, channel: Channel) => unknown,
+): void {
+  const { parentPort, workerData } = workers();
+  assert(parentPort !== null, "this program runs in a thread");
+  const { slot, table } = workerData as ThreadData;
+  const runtime = createRuntime({ logSink() {} });
+  runtime.shareLimits(holdingsFor(table, slot));
+  run(runtime, {
+    send: (message) => parentPort.postMessage(message),
+    onMessage: (receive) => void parentPort.on("message", receive),
+  });
+}
