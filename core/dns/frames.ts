@@ -4,7 +4,7 @@
  */
 import type { ByteStream } from "../ports/streams.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
-import { copyOf } from "./packets.ts";
+import { copyOf, roomToSend, word } from "./packets.ts";
 
 /** A stream together with the bytes that were read beyond the last message. */
 export interface FrameReader {
@@ -15,25 +15,38 @@ export interface FrameReader {
 /** Returns the next message, or undefined at the end of the stream. */
 export async function readFrame(reader: FrameReader): Promise<Bytes | undefined> {
   for (;;) {
-    const { held } = reader;
-    if (held.length >= 2) {
-      const length = ((held[0] as number) << 8) | (held[1] as number);
-      if (held.length >= 2 + length) {
-        reader.held = held.subarray(2 + length);
-        return copyOf(held.subarray(2, 2 + length));
-      }
-    }
+    const message = takeFrame(reader);
+    if (message !== undefined) return copyOf(message);
     const chunk = await reader.stream.read();
     if (chunk === undefined) return undefined;
-    reader.held = held.length === 0 ? chunk : concat([held, chunk]);
+    reader.held = reader.held.length === 0 ? chunk : concat([reader.held, chunk]);
   }
+}
+
+/** Returns a view of the next message, if all of it has been read already. */
+export function takeFrame(reader: FrameReader): Bytes | undefined {
+  const { held } = reader;
+  if (held.length < 2) return undefined;
+  const end = 2 + word(held, 0);
+  if (held.length < end) return undefined;
+  reader.held = held.subarray(end);
+  return held.subarray(2, end);
 }
 
 /** Resolves when the stream accepts further data. */
 export async function writeFrame(stream: ByteStream, message: Bytes): Promise<void> {
-  const framed = new Uint8Array(2 + message.length);
-  framed[0] = message.length >> 8;
-  framed[1] = message.length & 255;
-  framed.set(message, 2);
-  if (!stream.write(framed)) await stream.drained();
+  if (!stream.write(framed([message]))) await stream.drained();
+}
+
+/** Joins messages for one write. */
+export function framed(messages: readonly Bytes[]): Bytes {
+  const frames = roomToSend(messages.reduce((sum, message) => sum + 2 + message.length, 0));
+  let at = 0;
+  for (const message of messages) {
+    frames[at] = message.length >> 8;
+    frames[at + 1] = message.length & 255;
+    frames.set(message, at + 2);
+    at += 2 + message.length;
+  }
+  return frames;
 }

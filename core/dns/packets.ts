@@ -17,6 +17,22 @@ export function copyOf(bytes: Bytes): Bytes {
   return new Uint8Array(bytes);
 }
 
+/** Outgoing messages share buffers of this size, no part of which is written twice. */
+const sharedBytes = 8 * 1024;
+let shared = new ArrayBuffer(0);
+let used = 0;
+
+/**
+ * Returns room for bytes that are sent and then forgotten. Memory of their own would cost more than
+ * a cached answer. Use {@link copyOf} to keep them.
+ */
+export function roomToSend(length: number): Bytes {
+  if (length > sharedBytes / 2) return new Uint8Array(length);
+  if (used + length > shared.byteLength) [shared, used] = [new ArrayBuffer(sharedBytes), 0];
+  used += length;
+  return new Uint8Array(shared, used - length, length);
+}
+
 /** A query that asks for recursion. Undefined if no message can hold the name. Its ID is 0. */
 export function encodeQuery(name: string, type: number): Bytes | undefined {
   const bytes: number[] = [0, 0, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];

@@ -16,7 +16,7 @@ import { failedWith, messageOf } from "../../core/types/errors.ts";
 import type { Steps } from "../../core/types/steps.ts";
 import { type Eventually, then } from "./eventually.ts";
 import { ServiceView } from "./instances.ts";
-import type { NodeView, Share, SharedView } from "./shared-view.ts";
+import type { AddressView, NodeView, Share, SharedView } from "./shared-view.ts";
 import type { ServiceTarget } from "./names.ts";
 import type { Settings } from "./settings.ts";
 
@@ -76,7 +76,7 @@ export class CatalogReads {
       return view;
     };
     if (usesCache(target.datacenter, settings)) return this.#cachedView(query, target.datacenter, make, settings);
-    if (!isOwn(target.datacenter, settings)) return then(this.read(query, target.datacenter, settings), (answer) => make(answer));
+    if (!isOwn(target.datacenter, settings)) return this.#readLater(query, target.datacenter, consistencyOf(settings), settings).then(make);
     return this.#view(query, make, (view) => view.instances.length > 0, settings);
   }
 
@@ -84,8 +84,17 @@ export class CatalogReads {
     const query: QueryOf<"nodeServices"> = { kind: "nodeServices", node: name };
     const make = (found: Answers["nodeServices"], share?: Share): NodeView => ({ node: found?.node, share });
     if (usesCache(datacenter, settings)) return this.#cachedView(query, datacenter, make, settings);
-    if (!isOwn(datacenter, settings)) return then(this.read(query, datacenter, settings), (answer) => make(answer));
+    if (!isOwn(datacenter, settings)) return this.#readLater(query, datacenter, consistencyOf(settings), settings).then(make);
     return this.#view(query, make, (view) => view.node !== undefined, settings);
+  }
+
+  addressView(address: string, settings: Settings): Eventually<AddressView> {
+    const query: QueryOf<"byAddress"> = { kind: "byAddress", address };
+    const make = ({ nodes: [node], services: [instance] }: Answers["byAddress"], share?: Share): AddressView => ({
+      prefix: node === undefined ? instance && `${instance.service.service}.service` : `${node.node}.node`,
+      share,
+    });
+    return this.#view(query, make, (view) => view.prefix !== undefined, settings);
   }
 
   /** Executes a prepared query. Undefined if there is no such query. */
@@ -189,18 +198,6 @@ export class CatalogReads {
         this.#parts.logger.log("debug", "could not keep what a name stands for", { error: messageOf(error) }),
       )
       .finally(() => this.#filling.delete(key));
-  }
-
-  /**
-   * Reads the catalog. Errors such as `no-datacenter` and `no-leader` are thrown if the answer is
-   * available at once, and reject the promise otherwise.
-   */
-  read<Kind extends QueryKind>(query: QueryOf<Kind>, datacenter: string, settings: Settings): Eventually<Answers[Kind]> {
-    const consistency = consistencyOf(settings);
-    if (!isOwn(datacenter, settings)) return this.#readLater(query, datacenter, consistency, settings);
-    const now = this.#parts.agent.store.readNow(query, consistency, this.#token);
-    if (now !== undefined && !this.#tooStale(now.meta.lastContact, settings)) return now.answer;
-    return this.#readLater(query, "", consistency, settings);
   }
 
   async #readLater<Kind extends QueryKind>(

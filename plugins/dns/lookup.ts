@@ -30,6 +30,7 @@ import { nameFits } from "./message.ts";
 import { insideZones, type ServiceTarget, splitName, type Target, targetOf } from "./names.ts";
 import { preparedEntries, sourceIpOf } from "./prepared.ts";
 import { addressRecord, type DnsRecord, type Owner, rcodes, recordType, recordTypes, wantsAddress } from "./records.ts";
+import type { Origin } from "./replies.ts";
 import type { Settings } from "./settings.ts";
 import type { Share } from "./shared-view.ts";
 
@@ -63,8 +64,8 @@ export interface Outcome {
    */
   readonly anyFew: boolean;
   /**
-   * Set if the answer depends only on this view, the question, the settings and the random choices.
-   * Such an answer can be reused while the view is unchanged.
+   * Set if the answer depends only on this view, the question, the settings, the random choices
+   * and the serial number. Such an answer can be reused.
    */
   readonly from?: Share | undefined;
 }
@@ -121,8 +122,9 @@ export class Lookup {
     }
   }
 
-  /** Whether the data of this view are unchanged, so that answers made from it are still valid. */
-  isFresh(share: Share, settings: Settings): boolean {
+  /** Whether answers of this origin are still valid. */
+  isFresh({ share, serial }: Origin, settings: Settings): boolean {
+    if (serial !== undefined && serial !== this.#serial()) return false;
     return this.#catalog.sharedNow(share.key, settings)?.share === share;
   }
 
@@ -296,10 +298,7 @@ export class Lookup {
 
   #reverse(address: string | undefined, question: Question, settings: Settings): Eventually<Outcome | undefined> {
     if (address === undefined) return undefined;
-    return then(this.#catalog.read({ kind: "byAddress", address }, "", settings), ({ nodes, services }): Outcome | undefined => {
-      const [node, instance] = [nodes[0], services[0]];
-      const prefix =
-        node !== undefined ? `${node.node}.node` : instance !== undefined ? `${instance.service.service}.service` : undefined;
+    return then(this.#catalog.addressView(address, settings), ({ prefix, share }): Outcome | undefined => {
       const target = `${prefix}.${settings.datacenter}.${settings.domain}`;
       if (prefix === undefined || !nameFits(target)) return undefined;
       const authorities = question.type === recordTypes.SOA ? [this.#soa(settings)] : [];
@@ -307,6 +306,7 @@ export class Lookup {
         ...nothing,
         answers: [{ kind: "name", type: recordTypes.PTR, owner: question.owner, ttl: 0, target }],
         authorities,
+        from: share,
       };
     });
   }
@@ -329,26 +329,29 @@ export class Lookup {
         servers.push({ kind: "name", type: recordTypes.NS, owner: settings.domain, ttl: settings.nodeTtl, target: name });
         glue.push(addressRecord(name, settings.nodeTtl, ip));
       }
-      if (question.type === recordTypes.NS) return { ...nothing, answers: servers, additionals: glue };
-      return { ...nothing, answers: [this.#soa(settings)], authorities: servers, additionals: glue };
+      if (question.type === recordTypes.NS) return { ...nothing, answers: servers, additionals: glue, from: view.share };
+      return { ...nothing, answers: [this.#soa(settings)], authorities: servers, additionals: glue, from: view.share };
     });
   }
 
   #soa(settings: Settings): DnsRecord {
     const { refresh, retry, expire, minTtl } = settings.config.dns.soa;
-    const serial = Math.floor(this.#parts.clock.wall() / 1000);
     return {
       kind: "soa",
       owner: settings.domain,
       ttl: minTtl,
       primary: `ns.${settings.domain}`,
       mailbox: `hostmaster.${settings.domain}`,
-      numbers: [serial, refresh, retry, expire, minTtl],
+      numbers: [this.#serial(), refresh, retry, expire, minTtl],
     };
   }
 
+  #serial(): number {
+    return Math.floor(this.#parts.clock.wall() / 1000);
+  }
+
   #withSoaWhenEmpty(outcome: Outcome, settings: Settings): Outcome {
-    return outcome.answers.length > 0 ? outcome : { ...outcome, authorities: [this.#soa(settings)], from: undefined };
+    return outcome.answers.length > 0 ? outcome : { ...outcome, authorities: [this.#soa(settings)] };
   }
 
   // Host names, for services and nodes
@@ -376,7 +379,7 @@ export class Lookup {
   }
 }
 
-const nothing: Outcome = { rcode: rcodes.success, answers: [], authorities: [], additionals: [], more: false, anyFew: false };
+const nothing: Outcome = { rcode: rcodes.success, answers: [], authorities: [], additionals: [], more: false, anyFew: false, from: undefined };
 
 /**
  * The addresses to ask for behind a host name. Other questions than those for one family want both,

@@ -4,12 +4,12 @@
  *
  *   packet without its ID ──► hash ──► the question, the shared view that answered it, and a reply for each order of its records
  *
- * A cached reply is valid while the store still shares the same view; the caller checks that. The
+ * A cached reply is valid while its view and its serial are current; the caller checks that. The
  * number of entries and their total size are limited, and the oldest entries are removed first. Two
  * questions with the same hash replace each other.
  */
 import type { Bytes } from "../../core/types/bytes.ts";
-import { copyOf } from "../../core/dns/packets.ts";
+import { copyOf, roomToSend } from "../../core/dns/packets.ts";
 import type { Share } from "./shared-view.ts";
 import type { Transport } from "./size.ts";
 
@@ -22,11 +22,20 @@ const bytesMax = 8 * 1024 * 1024;
 /** The approximate memory that an entry needs in addition to its bytes. */
 const entryBytes = 256;
 
+/** The sources of an answer, besides its question and the settings. */
+export interface Origin {
+  readonly share: Share;
+  /** The serial number of the answer's SOA record, if it has one. It changes each second. */
+  readonly serial?: number | undefined;
+  /** Questions about addresses have a metric of their own. */
+  readonly isReverse?: boolean;
+}
+
 export interface KnownQuestion {
   /** The packet after its ID. */
   readonly asked: Bytes;
   readonly transport: Transport;
-  readonly share: Share;
+  readonly origin: Origin;
   readonly orders: number;
   /** Whole messages, indexed by the order of their records. */
   readonly replies: (Bytes | undefined)[];
@@ -48,13 +57,13 @@ export class Replies {
     return known !== undefined && isSame(known, packet, transport) ? known : undefined;
   }
 
-  keep(packet: Bytes, transport: Transport, share: Share, order: number, orders: number, reply: Bytes): void {
+  keep(packet: Bytes, transport: Transport, origin: Origin, order: number, orders: number, reply: Bytes): void {
     if (orders > ordersMax || packet.length > packetBytesMax) return;
     const hash = hashOf(packet);
     let known = this.#known.get(hash);
-    if (known === undefined || known.share !== share || known.orders !== orders || !isSame(known, packet, transport)) {
+    if (known === undefined || !isSameOrigin(known.origin, origin) || known.orders !== orders || !isSame(known, packet, transport)) {
       this.#drop(hash);
-      known = { asked: copyOf(packet.subarray(2)), transport, share, orders, replies: [], bytes: 0 };
+      known = { asked: copyOf(packet.subarray(2)), transport, origin, orders, replies: [], bytes: 0 };
       this.#known.set(hash, known);
       this.#count(known, entryBytes + packet.length);
     }
@@ -89,10 +98,15 @@ export class Replies {
 
 /** Copies a reply and gives it the ID of the new query. */
 export function repeat(reply: Bytes, packet: Bytes): Bytes {
-  const copy = copyOf(reply);
+  const copy = roomToSend(reply.length);
+  copy.set(reply);
   copy[0] = packet[0] as number;
   copy[1] = packet[1] as number;
   return copy;
+}
+
+function isSameOrigin(left: Origin, right: Origin): boolean {
+  return left.share === right.share && left.serial === right.serial;
 }
 
 function isSame({ asked, transport }: KnownQuestion, packet: Bytes, by: Transport): boolean {
@@ -101,9 +115,9 @@ function isSame({ asked, transport }: KnownQuestion, packet: Bytes, by: Transpor
   return true;
 }
 
-/** An FNV-1a hash of the packet without its ID. */
+/** An FNV-1a hash of the packet without its ID, in the 30 bits that need no allocation. */
 function hashOf(packet: Bytes): number {
   let hash = 0x811c9dc5;
   for (let at = 2; at < packet.length; at++) hash = Math.imul(hash ^ (packet[at] as number), 0x01000193);
-  return hash;
+  return hash >>> 2;
 }

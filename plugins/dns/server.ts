@@ -1,6 +1,6 @@
 /** Answers one DNS packet, which arrived over UDP or TCP. */
 import type { ReadingAgent } from "../../core/api/replicas.ts";
-import type { Clock, Logger, Metrics, Random } from "../../core/ports/mod.ts";
+import type { Clock, Logger, Metrics, Random, Sample } from "../../core/ports/mod.ts";
 import { below } from "../../core/ports/random.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { failedWith, messageOf } from "../../core/types/errors.ts";
@@ -41,8 +41,8 @@ export interface ServerParts {
 
 export class DnsServer {
   readonly #parts: ServerParts;
-  readonly #domainQuery: { observe(value: number): void };
-  readonly #ptrQuery: { observe(value: number): void };
+  readonly #domainQuery: Sample;
+  readonly #ptrQuery: Sample;
   readonly #replies = new Replies();
   #settings: Settings;
   readonly #waiting = new Places(waitingMax);
@@ -67,11 +67,11 @@ export class DnsServer {
     const settings = this.#settings;
     const began = this.#parts.clock.monotonic();
     const known = this.#replies.find(packet, transport);
-    const repeats = known !== undefined && this.#parts.lookup.isFresh(known.share, settings);
+    const repeats = known !== undefined && this.#parts.lookup.isFresh(known.origin, settings);
     const order = repeats ? below(this.#parts.random, known.orders) : undefined;
     const kept = order === undefined ? undefined : known?.replies[order];
     if (kept !== undefined) {
-      this.#domainQuery.observe(this.#parts.clock.monotonic() - began);
+      this.#observe(known?.origin.isReverse === true, began);
       return repeat(kept, packet);
     }
     const decoded = decodeQuery(packet);
@@ -133,16 +133,23 @@ export class DnsServer {
       return undefined;
     }
     return then(outcome, (found) => {
-      (target.kind === "reverse" ? this.#ptrQuery : this.#domainQuery).observe(this.#parts.clock.monotonic() - began);
+      const isReverse = target.kind === "reverse";
+      this.#observe(isReverse, began);
       if (found === undefined) return this.#recurse(kept, client, settings);
       const echoed = target.kind === "query" && found.rcode === rcodes.success ? scopedToSubnet(kept) : kept;
       const reply = this.#write(echoed, flagAuthoritative, found, transport, settings);
       if (found.from !== undefined && !(outcome instanceof Promise)) {
         const { order, orders } = this.#parts.lookup.draws;
-        this.#replies.keep(query.packet, transport, found.from, order, orders, reply);
+        const origin = { share: found.from, serial: serialIn(found), isReverse };
+        this.#replies.keep(query.packet, transport, origin, order, orders, reply);
       }
       return reply;
     });
+  }
+
+  #observe(isReverse: boolean, began: number): void {
+    const now = this.#parts.clock.monotonic();
+    (isReverse ? this.#ptrQuery : this.#domainQuery).observe(now - began, now);
   }
 
   #recurse(query: DnsQuery, client: Client, settings: Settings): Eventually<Bytes | undefined> {
@@ -193,6 +200,11 @@ export class DnsServer {
     }
     return settings;
   }
+}
+
+/** An SOA record is the first of its section. */
+function serialIn({ answers, authorities }: Outcome): number | undefined {
+  return [answers[0], authorities[0]].find((record) => record?.kind === "soa")?.numbers[0];
 }
 
 const refused: Outcome = { rcode: rcodes.refused, answers: [], authorities: [], additionals: [], more: false, anyFew: false };

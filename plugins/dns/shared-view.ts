@@ -19,3 +19,8 @@ export interface SharedView {
 export interface NodeView extends SharedView {
   readonly node: NodeRecord | undefined;
 }
+
+/** `prefix` is "NAME.node" or "NAME.service". Undefined if nothing has the address. */
+export interface AddressView extends SharedView {
+  readonly prefix: string | undefined;
+}

@@ -2,13 +2,13 @@
  * DNS over TCP, and over TLS (RFC 7858).
  *
  * A connection handles one question at a time. Further questions stay in the socket until the
- * answer is written, so a client cannot queue an unlimited number of them.
+ * answers are written, so a client cannot queue an unlimited number of them.
  */
 import type { ByteStream, Clock, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { Places } from "../../core/types/places.ts";
-import { type FrameReader, readFrame, writeFrame } from "../../core/dns/frames.ts";
+import { type FrameReader, framed, readFrame, takeFrame } from "../../core/dns/frames.ts";
 import { headerBytes } from "../../core/dns/packets.ts";
 import { SharedTurns } from "../../core/time/turns.ts";
 
@@ -18,6 +18,8 @@ const connectionsMax = 1024;
 const connectionsPerClientMax = 128;
 /** In milliseconds. A connection is closed if it sends no complete question within this time. */
 const idleMax = 8000;
+/** Answers that are ready together share one write, until they have so many bytes. */
+const batchBytesMax = 4096;
 
 export interface TcpService {
   readonly clock: Clock;
@@ -53,26 +55,51 @@ export class TcpConnections {
   }
 
   async #serve(accepted: ByteStream, secure: Secure | undefined): Promise<void> {
-    const { clock, logger, answer } = this.#service;
     let stream = accepted;
-    const idle = (): void => stream.abort(new AgentError("timeout", { message: "The DNS connection was idle" }));
     try {
       if (secure !== undefined) stream = await secure(accepted);
       const reader: FrameReader = { stream, held: new Uint8Array(0) };
       for (;;) {
-        const timer = clock.after(idleMax, idle);
-        const packet = await readFrame(reader).finally(() => timer.cancel());
-        if (packet === undefined || packet.length < headerBytes) break;
-        const reply = await answer(packet, stream.remote.host);
-        if (reply === undefined) break;
-        const stuck = clock.after(idleMax, idle);
-        await writeFrame(stream, reply).finally(() => stuck.cancel());
+        const packet = await this.#unlessIdle(stream, readFrame(reader));
+        if (packet === undefined || !(await this.#answerBatch(packet, reader))) break;
         if (reader.held.length > 0 && this.#turns.over) await this.#turns.next();
       }
       await stream.closeWrite();
     } catch (error) {
-      logger.log("debug", "DNS connection ended", { error: messageOf(error), client: stream.remote.host });
+      this.#service.logger.log("debug", "DNS connection ended", { error: messageOf(error), client: stream.remote.host });
     }
     stream.abort(new AgentError("closed", { message: "The DNS connection is over" }));
+  }
+
+  /** Answers `first` and questions that arrived with it. False if the connection must end. */
+  async #answerBatch(first: Bytes, reader: FrameReader): Promise<boolean> {
+    const { stream } = reader;
+    const replies: Bytes[] = [];
+    let bytes = 0;
+    let packet: Bytes | undefined = first;
+    while (packet !== undefined && packet.length >= headerBytes) {
+      let reply = this.#service.answer(packet, stream.remote.host);
+      if (reply instanceof Promise) {
+        await this.#write(stream, replies.splice(0));
+        reply = await reply;
+      }
+      if (reply === undefined) break;
+      replies.push(reply);
+      bytes += reply.length;
+      packet = bytes < batchBytesMax && reader.held.length > 0 && !this.#turns.over ? takeFrame(reader) : undefined;
+    }
+    await this.#write(stream, replies);
+    return packet === undefined;
+  }
+
+  async #write(stream: ByteStream, replies: readonly Bytes[]): Promise<void> {
+    if (replies.length > 0 && !stream.write(framed(replies))) await this.#unlessIdle(stream, stream.drained());
+  }
+
+  /** Aborts the stream if `progress` takes too long. */
+  #unlessIdle<Value>(stream: ByteStream, progress: Promise<Value>): Promise<Value> {
+    const idle = (): void => stream.abort(new AgentError("timeout", { message: "The DNS connection was idle" }));
+    const timer = this.#service.clock.after(idleMax, idle);
+    return progress.finally(() => timer.cancel());
   }
 }

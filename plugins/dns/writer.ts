@@ -7,7 +7,7 @@
  */
 import { assert, unreachable } from "../../core/types/errors.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { headerBytes, word } from "../../core/dns/packets.ts";
+import { headerBytes, roomToSend, word } from "../../core/dns/packets.ts";
 import { byteString, type DnsQuery, messageBytesMax } from "./message.ts";
 import { type DnsRecord, type Owner, recordType, recordTypes } from "./records.ts";
 
@@ -36,7 +36,7 @@ let used = 0;
  * message. Returns undefined if the message would exceed 64 KiB.
  */
 export function writeReply(query: DnsQuery, flags: number, sections: Sections, compress: boolean): number | undefined {
-  offsets.clear();
+  if (offsets.size > 0) offsets.clear();
   compressing = compress;
   questionKnown = false;
   used = query.questionEnd;
@@ -56,7 +56,9 @@ export function writeReply(query: DnsQuery, flags: number, sections: Sections, c
 
 /** Returns a copy of the message that `writeReply` has written. */
 export function takeWritten(): Bytes {
-  return scratch.slice(0, used);
+  const message = roomToSend(used);
+  message.set(scratch.subarray(0, used));
+  return message;
 }
 
 /** The size of the answer's OPT record. */

@@ -1,4 +1,4 @@
-/** Measures DNS over UDP, for services with few and with many instances, and for a node. */
+/** Measures DNS, for each kind of question. */
 import type { Figure } from "./figures.ts";
 import { questions } from "./load.ts";
 import { registerServices } from "./services.ts";
@@ -7,12 +7,18 @@ import { startServer, type Terms } from "./terms.ts";
 export async function* dns(terms: Terms): AsyncGenerator<Figure> {
   const agent = await startServer(terms);
   await registerServices(agent);
-  for (const [name, question] of [
+  for (const [name, question, asking] of [
     ["3 instances, A", "few.service.consul A"],
     ["3 instances, SRV", "few.service.consul SRV"],
     ["97 instances, A", "many.service.consul A"],
     ["a node, A", "node1.node.consul A"],
+    ["no such record, AAAA", "few.service.consul AAAA"],
+    ["no such service", "none.service.consul A", { rcode: "NXDOMAIN" }],
+    ["an address, PTR", "1.0.1.10.in-addr.arpa PTR"],
+    ["the zone, SOA", "consul SOA"],
+    ["the zone, NS", "consul NS"],
+    ["3 instances, A, over TCP", "few.service.consul A", { transport: "tcp" }],
   ] as const) {
-    yield { name: `DNS: ${name}`, unit: "/s", value: await questions(agent.ports.dns, question, terms.seconds) };
+    yield { name: `DNS: ${name}`, unit: "/s", value: await questions(agent.ports.dns, question, terms.seconds, asking) };
   }
 }

@@ -61,25 +61,32 @@ const outstandingMax = 200;
  */
 const lostShareMax = 0.01;
 
-/** Asks the same question repeatedly, and returns the number of answers per second. */
-export async function questions(port: number, question: string, seconds: number): Promise<number> {
-  await dnsperf(port, question, warmUpSeconds);
-  return (await answers(port, question, seconds)).perSecond;
+export interface Asking {
+  /** Default: "udp". */
+  readonly transport?: "udp" | "tcp";
+  /** The right response code. Default: "NOERROR". */
+  readonly rcode?: "NOERROR" | "NXDOMAIN";
 }
 
-function dnsperf(port: number, question: string, seconds: number): Promise<string> {
+/** Asks the same question repeatedly, and returns the number of answers per second. */
+export async function questions(port: number, question: string, seconds: number, asking: Asking = {}): Promise<number> {
+  await dnsperf(port, question, warmUpSeconds, asking);
+  return (await answers(port, question, seconds, asking)).perSecond;
+}
+
+function dnsperf(port: number, question: string, seconds: number, { transport = "udp" }: Asking): Promise<string> {
   const file = join(temporaryFolder(), "questions");
   writeFileSync(file, `${question}\n`);
   const how = ["-s", "127.0.0.1", "-p", String(port), "-d", file, "-c", "8", "-q", String(outstandingMax)];
-  return output("dnsperf", [...how, "-l", String(seconds)]);
+  return output("dnsperf", [...how, "-m", transport, "-l", String(seconds)]);
 }
 
 /** Like {@link questions}, without warming up. */
-export async function answers(port: number, question: string, seconds: number) {
-  const said = await dnsperf(port, question, seconds);
+export async function answers(port: number, question: string, seconds: number, asking: Asking = {}) {
+  const said = await dnsperf(port, question, seconds, asking);
   const number = (pattern: RegExp): number => Number(pattern.exec(said)?.[1]);
   const sent = number(/Queries sent:\s+(\d+)/);
-  const right = number(/Response codes:.*NOERROR (\d+)/);
+  const right = number(new RegExp(`Response codes:.*${asking.rcode ?? "NOERROR"} (\\d+)`));
   if (!(right >= sent * (1 - lostShareMax))) throw new Error(`${question}: ${sent} questions, ${right} answers`);
   return { count: right, perSecond: number(/Queries per second:\s+([\d.]+)/) };
 }

@@ -78,6 +78,29 @@ describe("a question that was answered before", () => {
     }
   });
 
+  it("has the current serial number in its SOA record", async () => {
+    const on = await warm();
+    const serial = async () => Buffer.from((await answer(on, encodeQuery("web.service.consul", "AAAA"))).slice(-20)).readUInt32BE();
+    const first = await serial();
+    assert.equal(await serial(), first);
+    await on.clock.advance(1000);
+    assert.deepEqual([await serial(), await serial()], [first + 1, first + 1]);
+  });
+
+  it("names the owner of an address without a search, until another has it", async () => {
+    const on = await warm();
+    const { store } = on.agent;
+    const owner = async () => printReply(await answer(on, encodeQuery("1.0.0.127.in-addr.arpa", "PTR"))).join();
+    await owner();
+    await new Promise((resolve) => setImmediate(resolve));
+    const searched = store.evaluations;
+    assert.match(await owner(), /node-a\.node/);
+    assert.equal(store.evaluations, searched);
+    store.nodes.splice(0, 1, nodeRecord({ node: "node-b", address: "127.0.0.1" }));
+    store.changed();
+    assert.match(await owner(), /node-b\.node/);
+  });
+
   it("is answered anew under a new configuration", async () => {
     const on = await warm();
     const packet = encodeQuery("web.service.consul", "A");
@@ -93,11 +116,11 @@ describe("kept replies", () => {
     const share = { key: "one" };
     const packet = (number: number): Uint8Array =>
       new Uint8Array(40).fill(1).map((_, at) => (at < 6 && at > 1 ? number >> (at * 4 - 8) : at));
-    for (let number = 0; number < 5000; number++) replies.keep(packet(number), "udp", share, 0, 1, new Uint8Array(100));
+    for (let number = 0; number < 5000; number++) replies.keep(packet(number), "udp", { share }, 0, 1, new Uint8Array(100));
     assert.ok(replies.counts.questions <= 4096);
     assert.equal(replies.find(packet(0), "udp"), undefined);
     assert.ok(replies.find(packet(4999), "udp") !== undefined);
-    for (let number = 0; number < 5000; number++) replies.keep(packet(number), "tcp", share, 0, 1, new Uint8Array(60_000));
+    for (let number = 0; number < 5000; number++) replies.keep(packet(number), "tcp", { share }, 0, 1, new Uint8Array(60_000));
     assert.ok(replies.counts.bytes <= 8 * 1024 * 1024);
     replies.clear();
     assert.deepEqual(replies.counts, { questions: 0, bytes: 0 });
@@ -106,18 +129,18 @@ describe("kept replies", () => {
   it("of an older view give way to those of a newer one", () => {
     const replies = new Replies();
     const packet = new Uint8Array(40);
-    replies.keep(packet, "udp", { key: "one" }, 0, 2, new Uint8Array(10));
-    const newer = { key: "one" };
+    replies.keep(packet, "udp", { share: { key: "one" } }, 0, 2, new Uint8Array(10));
+    const newer = { share: { key: "one" } };
     replies.keep(packet, "udp", newer, 1, 2, new Uint8Array(20));
     const known = replies.find(packet, "udp");
-    assert.equal(known?.share, newer);
+    assert.equal(known?.origin, newer);
     assert.equal(known?.replies[0], undefined);
     assert.equal(known?.replies[1]?.length, 20);
   });
 
   it("are not kept where there are too many orders", () => {
     const replies = new Replies();
-    replies.keep(new Uint8Array(40), "udp", { key: "one" }, 0, 121, new Uint8Array(10));
+    replies.keep(new Uint8Array(40), "udp", { share: { key: "one" } }, 0, 121, new Uint8Array(10));
     assert.equal(replies.counts.questions, 0);
   });
 });

@@ -33,6 +33,7 @@ export const noMetrics: Metrics = {
 };
 
 export interface Bench {
+  readonly clock: VirtualClock;
   readonly agent: ReturnType<typeof fakeAgent>;
   readonly server: DnsServer;
   /** The addresses that the recursor returns, by name. */
@@ -55,7 +56,7 @@ export function bench(random = constantRandom(0)): Bench {
   });
   const recursors = { forward: async () => undefined } as unknown as Recursors;
   const server = new DnsServer({ ...common, random, lookup, recursors });
-  return { agent, server, recursor, answer: (packet, transport) => server.answer(packet, transport, "127.0.0.1") };
+  return { agent, clock, server, recursor, answer: (packet, transport) => server.answer(packet, transport, "127.0.0.1") };
 }
 
 /** Runs the commands of one block and returns the output of its queries. */
