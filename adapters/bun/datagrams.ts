@@ -16,6 +16,8 @@ interface BunSocket {
    * sent at all.
    */
   send(payload: Bytes, port: number, host: string): boolean;
+  /** Takes payload, port and host of each packet in a row. Returns how many were sent, or throws. */
+  sendMany(packets: readonly (Bytes | number | string)[]): number;
   close(): void;
 }
 
@@ -40,20 +42,31 @@ interface BunSockets {
 const sendAttemptsMax = 4;
 /** SO_REUSEADDR, in the numbers of libuv, which Bun's node:dgram passes here, too. */
 const reuseAddress = 4;
+/** A server's answers of one turn leave with one call of the system, up to this many. */
+const answersPerBatchMax = 32;
 
 /**
  * `Datagrams` over Bun's own sockets. Receiving one packet and sending another takes 5.4 µs of
  * processor time; with node:dgram it takes 6.6.
  */
 export function createDatagrams(clock: Clock): Datagrams {
-  const own = datagramsOver(clock, (at, receive, reuse) => open(clock, at, receive, reuse));
-  // Bun's own sockets cannot share an address.
   return {
-    bind: (at, receive, options) => (options?.isShared === true ? createNodeDatagrams(clock) : own).bind(at, receive, options),
+    bind(at, receive, options) {
+      // Bun's own sockets cannot share an address.
+      if (options?.isShared === true) return createNodeDatagrams(clock).bind(at, receive, options);
+      const batchMax = options?.answers === true ? answersPerBatchMax : 1;
+      return datagramsOver(clock, (...socket) => open(clock, batchMax, ...socket)).bind(at, receive, options);
+    },
   };
 }
 
-async function open(clock: Clock, at: Address, receive: (packet: Packet) => void, reuse: Reuse): Promise<DatagramSocket> {
+async function open(
+  clock: Clock,
+  batchMax: number,
+  at: Address,
+  receive: (packet: Packet) => void,
+  reuse: Reuse,
+): Promise<DatagramSocket> {
   try {
     const socket = await bunSockets().udpSocket({
       hostname: at.host,
@@ -68,7 +81,7 @@ async function open(clock: Clock, at: Address, receive: (packet: Packet) => void
         error: () => {},
       },
     });
-    return new BunDatagramSocket(socket);
+    return new BunDatagramSocket(socket, batchMax);
   } catch (error) {
     const code = bindErrorCode(error, at.port);
     throw new AgentError(code, { message: `listen udp ${formatAddress(at)}: bind: ${goText(error)}`, cause: error });
@@ -78,18 +91,41 @@ async function open(clock: Clock, at: Address, receive: (packet: Packet) => void
 class BunDatagramSocket implements DatagramSocket {
   readonly local: Address;
   readonly #socket: BunSocket;
+  readonly #batchMax: number;
+  /** In the form that `sendMany` takes. */
+  #batch: (Bytes | number | string)[] = [];
   #closed = false;
 
-  constructor(socket: BunSocket) {
+  constructor(socket: BunSocket, batchMax: number) {
+    this.#batchMax = batchMax;
     this.#socket = socket;
     this.local = { host: socket.hostname, port: socket.port };
   }
 
   send(to: Address, payload: Bytes): void {
-    const host = toSocketHost(this.local, to.host);
-    for (let attempt = 1; attempt <= sendAttemptsMax && !this.#closed; attempt++) {
+    if (this.#closed) return;
+    const packets = this.#batch.push(payload, to.port, toSocketHost(this.local, to.host)) / 3;
+    if (packets === this.#batchMax) this.#flush();
+    else if (packets === 1) setImmediate(() => this.#flush());
+  }
+
+  #flush(): void {
+    const batch = this.#batch;
+    this.#batch = [];
+    let sent = 0;
+    try {
+      if (batch.length > 3) sent = this.#socket.sendMany(batch);
+    } catch {
+      // One bad packet must not cost the others, so each is sent alone. Some may arrive twice.
+    }
+    for (let at = 3 * sent; at < batch.length; at += 3)
+      this.#sendAlone(batch[at] as Bytes, batch[at + 1] as number, batch[at + 2] as string);
+  }
+
+  #sendAlone(payload: Bytes, port: number, host: string): void {
+    for (let attempt = 1; attempt <= sendAttemptsMax; attempt++) {
       try {
-        this.#socket.send(payload, to.port, host);
+        this.#socket.send(payload, port, host);
         return;
       } catch (error) {
         if (errnoOf(error) !== "ECONNREFUSED") return;
@@ -98,6 +134,7 @@ class BunDatagramSocket implements DatagramSocket {
   }
 
   close(): Promise<void> {
+    this.#flush();
     if (!this.#closed) this.#socket.close();
     this.#closed = true;
     return Promise.resolve();

@@ -22,6 +22,6 @@ export function underTopic<Answer>(tables: Tables, topic: Topic, answer: Answer)
   return { index: atLeastOne(tables.maxIndex(topic)), answer, wakes: [topic], stales: [] };
 }
 
-export function finished<Answer>({ answer, ...selecting }: Selecting<Answer>): Evaluation<Answer> {
-  return { ...selecting, answer: finish(answer) };
+export function finished<Answer>(selecting: Selecting<Answer>): Evaluation<Answer> {
+  return { ...selecting, answer: finish(selecting.answer) };
 }

@@ -234,6 +234,8 @@ function decodeCustom(
 function decodeNumber(type: Scalar, node: NumberLiteral, context: Context | undefined): Decoded {
   const { literal } = node;
   if (type.kind === "float64") return finite(node, context);
+  // Most numbers are short, and need no bigint.
+  if (type.kind !== "uint" && /^\d{1,15}$/.test(literal)) return Number(literal);
   const isDigits = type.kind === "int" ? /^-?\d{1,19}$/ : /^\d{1,20}$/;
   const low = type.kind === "int" ? -(2n ** 63n) : 0n;
   const high = type.kind === "int" ? 2n ** 63n - 1n : type.kind === "uint" ? 255n : 2n ** 64n - 1n;

@@ -72,11 +72,12 @@ export class CatalogReads {
       if (known !== undefined) return known;
       const healthy = instances.filter(({ checks }) => checks.every((check) => check.status !== "critical"));
       const view = new ServiceView(healthy, share, this.#parts.clock);
-      if (share === undefined) this.#ofList.set(instances, view);
+      if (share === undefined && instances.length > 0) this.#ofList.set(instances, view);
       return view;
     };
     if (usesCache(target.datacenter, settings)) return this.#cachedView(query, target.datacenter, make, settings);
-    if (!isOwn(target.datacenter, settings)) return this.#readLater(query, target.datacenter, consistencyOf(settings), settings).then(make);
+    if (!isOwn(target.datacenter, settings))
+      return this.#readLater(query, target.datacenter, consistencyOf(settings), settings).then(make);
     return this.#view(query, make, (view) => view.instances.length > 0, settings);
   }
 

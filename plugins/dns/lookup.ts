@@ -379,7 +379,15 @@ export class Lookup {
   }
 }
 
-const nothing: Outcome = { rcode: rcodes.success, answers: [], authorities: [], additionals: [], more: false, anyFew: false, from: undefined };
+const nothing: Outcome = {
+  rcode: rcodes.success,
+  answers: [],
+  authorities: [],
+  additionals: [],
+  more: false,
+  anyFew: false,
+  from: undefined,
+};
 
 /**
  * The addresses to ask for behind a host name. Other questions than those for one family want both,

@@ -61,7 +61,12 @@ export class Replies {
     if (orders > ordersMax || packet.length > packetBytesMax) return;
     const hash = hashOf(packet);
     let known = this.#known.get(hash);
-    if (known === undefined || !isSameOrigin(known.origin, origin) || known.orders !== orders || !isSame(known, packet, transport)) {
+    if (
+      known === undefined ||
+      !isSameOrigin(known.origin, origin) ||
+      known.orders !== orders ||
+      !isSame(known, packet, transport)
+    ) {
       this.#drop(hash);
       known = { asked: copyOf(packet.subarray(2)), transport, origin, orders, replies: [], bytes: 0 };
       this.#known.set(hash, known);

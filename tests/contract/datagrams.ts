@@ -69,6 +69,24 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
       await Promise.all([receiver.close(), sender.close()]);
     });
 
+    claim(subject, "a server's answers arrive, although others of the same turn cannot", async () => {
+      const all = deferred<void>();
+      const arrived = new Set<string>();
+      const receiver = await datagrams.bind(at, ({ payload }) => {
+        if (arrived.add(text(payload)).size === 50) all.resolve();
+      });
+      const server = await datagrams.bind(at, () => {}, { answers: true });
+      const nobody = await datagrams.bind(at, () => {});
+      await nobody.close();
+      for (let answer = 0; answer < 50; answer++) {
+        if (answer === 5) server.send(nobody.local, utf8("nobody is here"));
+        if (answer === 40) server.send(at, utf8("no port"));
+        server.send(receiver.local, utf8(String(answer)));
+      }
+      await all.promise;
+      await Promise.all([receiver.close(), server.close()]);
+    });
+
     claim(subject, "sending never throws: to nobody, to nonsense, too much, or after the close", async () => {
       const socket = await datagrams.bind(at, () => {});
       const nobody = await datagrams.bind(at, () => {});

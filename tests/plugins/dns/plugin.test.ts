@@ -136,6 +136,20 @@ describe("a DNS connection", () => {
     assert.deepEqual(stream.written.map(unframed), [webAnswer, webAnswer]);
   });
 
+  it("answers the questions of a turn with one write, even before a frame that is no message", async () => {
+    const bench = new Bench();
+    const stream = bench.connection(await bench.start());
+    const question = framed(encodeQuery("web.service.consul", "A"));
+    stream.feed(Uint8Array.of(...question, ...question, ...question, 0, 0));
+    // The first question does not wait for a turn.
+    await settle();
+    await bench.clock.advance(1);
+    await settle();
+    const halves = stream.written.slice(1).flatMap((both) => [both.slice(0, both.length / 2), both.slice(both.length / 2)]);
+    assert.deepEqual(halves.map(unframed), [webAnswer, webAnswer]);
+    assert.ok(stream.aborted);
+  });
+
   it("has one question in hand at a time", async () => {
     const bench = new Bench();
     const stream = bench.connection(await bench.start());

@@ -80,7 +80,8 @@ describe("a question that was answered before", () => {
 
   it("has the current serial number in its SOA record", async () => {
     const on = await warm();
-    const serial = async () => Buffer.from((await answer(on, encodeQuery("web.service.consul", "AAAA"))).slice(-20)).readUInt32BE();
+    const serial = async () =>
+      Buffer.from((await answer(on, encodeQuery("web.service.consul", "AAAA"))).slice(-20)).readUInt32BE();
     const first = await serial();
     assert.equal(await serial(), first);
     await on.clock.advance(1000);
