@@ -3,6 +3,8 @@
  * accept a connection because the system has no file descriptor to spare. Nothing but a connection
  * that is not accepted shows this. So when a listener has been quiet for a while, this module
  * connects to it, and replaces the listener if nothing arrives.
+ *
+ * At a shared port, the system may give that connection to another thread, so trials are repeated.
  */
 import type { Server, Socket } from "node:net";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
@@ -20,6 +22,9 @@ const busyInterval: Millis = 500;
 const quietInterval: Millis = 10_000;
 /** Twice this long, a listener may take to accept the connection that tries it. */
 const acceptTimeout: Millis = 250;
+/** With 64 threads, all these trials miss a healthy listener once in ten million looks. */
+const sharedTrialsMax = 1024;
+const sharedAcceptTimeout: Millis = 2;
 
 export function lastingListeners(clock: Clock): OpenListener {
   return async (at, make, accept) => {
@@ -55,6 +60,10 @@ class LastingListener {
     return this.#local ?? { path: "" };
   }
 
+  get #isShared(): boolean {
+    return this.#at !== undefined && "port" in this.#at && this.#at.isShared === true;
+  }
+
   async open(at: Place): Promise<void> {
     const server = this.#make((socket) => {
       if (this.#trial?.connecting === true) setImmediate(() => this.#pass(socket));
@@ -62,7 +71,8 @@ class LastingListener {
     });
     server.on("connection", () => {
       this.#accepted++;
-      if (this.#isQuiet) this.#lookAfter(busyInterval);
+      // Threads would keep each other busy with their trials.
+      if (this.#isQuiet && !this.#isShared) this.#lookAfter(busyInterval);
     });
     await listen(server, at);
     this.#server = server;
@@ -94,13 +104,19 @@ class LastingListener {
     const isBusy = this.#accepted !== this.#acceptedAtLastLook;
     if (!isBusy && !(await this.#accepts())) await this.#replace();
     this.#acceptedAtLastLook = this.#accepted;
-    if (!this.#closed) this.#lookAfter(isBusy ? busyInterval : quietInterval);
+    if (!this.#closed) this.#lookAfter(isBusy && !this.#isShared ? busyInterval : quietInterval);
+  }
+
+  async #accepts(): Promise<boolean> {
+    for (let left = this.#isShared ? sharedTrialsMax : 0; left > 0; left--)
+      if (this.#closed || (await this.#acceptsWithin(sharedAcceptTimeout))) return true;
+    return this.#acceptsWithin(acceptTimeout);
   }
 
   /**
    * Tries the listener. Also returns true if this machine cannot make a connection at the moment.
    */
-  async #accepts(): Promise<boolean> {
+  async #acceptsWithin(timeout: Millis): Promise<boolean> {
     const before = this.#accepted;
     let isTried = true;
     const trial = net().connect(reachable(this.local));
@@ -110,7 +126,7 @@ class LastingListener {
     this.#trial = trial;
     // With two pauses, the listener has its turn in between, even if this process stood still.
     for (let pauses = 0; pauses < 2 && this.#accepted === before; pauses++)
-      await new Promise<void>((resolve) => void this.#clock.after(acceptTimeout, resolve));
+      await new Promise<void>((resolve) => void this.#clock.after(timeout, resolve));
     trial.destroy();
     this.#trial = undefined;
     return this.#accepted !== before || !isTried;
@@ -124,7 +140,9 @@ class LastingListener {
     if (this.#closed || this.#server === undefined) return;
     void closed(this.#server);
     if ("path" in this.local) await removeLeftSocket(this.local.path);
-    await this.open("path" in this.local ? (this.#at ?? this.local) : this.local).catch(() => {});
+    await this.open("path" in this.local ? (this.#at ?? this.local) : { ...this.local, isShared: this.#isShared }).catch(
+      () => {},
+    );
   }
 }
 

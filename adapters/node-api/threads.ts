@@ -5,19 +5,23 @@
  *
  * Each thread has a runtime of its own. Only the limits for clients are common (holdings.ts).
  */
-import type { Worker } from "node:worker_threads";
+import type { Clock } from "../../core/ports/clock.ts";
 import type { Channel, OpenThreads, Thread } from "../../core/ports/threads.ts";
 import { assert, messageOf } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
 import { builtin } from "./builtin.ts";
 import { countCores } from "./cores.ts";
 import { clearHoldings, createHoldingsTable, holdingsFor, type HoldingsTable } from "./holdings.ts";
 import type { FullRuntime, RuntimeOptions } from "./runtime.ts";
 
+const fs = builtin<typeof import("node:fs")>("node:fs");
 const os = builtin<typeof import("node:os")>("node:os");
 const workers = builtin<typeof import("node:worker_threads")>("node:worker_threads");
 
 /** Three times the semi-space that adapters/node/launcher gives the main thread. */
 const youngGenerationMegabytes = 12;
+/** The longest time between two looks at a thread that should have ended. */
+const lookIntervalMax: Millis = 500;
 
 /** The file of a module, or the text of a script. */
 export type ThreadProgram = URL | string;
@@ -25,6 +29,8 @@ export type ThreadProgram = URL | string;
 interface ThreadData {
   readonly slot: number;
   readonly table: HoldingsTable;
+  /** One shared cell, into which the thread writes its number at the system. */
+  readonly task: Int32Array;
 }
 
 /** {@link OpenThreads}. */
@@ -40,7 +46,7 @@ export async function openThreads(runtime: FullRuntime, program: () => ThreadPro
     start(slot) {
       assert(slot >= 1 && slot < cores, `slot ${slot} has a core`);
       try {
-        return startThread(program(), { slot, table });
+        return startThread(runtime.clock, program(), { slot, table, task: new Int32Array(new SharedArrayBuffer(4)) });
       } catch (error) {
         return { ended: Promise.resolve(messageOf(error)), async end() {}, send() {}, onMessage() {} };
       }
@@ -61,8 +67,8 @@ export function lackOf({
   return hasReusePort ? undefined : `Node ${version} cannot share a port between threads; use Node 22.12 or 24, Bun or Deno`;
 }
 
-function startThread(program: ThreadProgram, workerData: ThreadData): Thread {
-  const worker: Worker = new (workers().Worker)(program, {
+function startThread(clock: Clock, program: ThreadProgram, workerData: ThreadData): Thread {
+  const worker = new (workers().Worker)(program, {
     eval: typeof program === "string",
     workerData,
     resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMegabytes },
@@ -79,8 +85,9 @@ function startThread(program: ThreadProgram, workerData: ThreadData): Thread {
   worker.on("error", (error) => stop(messageOf(error)));
   worker.on("messageerror", (error) => stop(messageOf(error)));
   const ended = new Promise<string>((resolve) => {
-    worker.once("exit", (code) => {
+    worker.once("exit", async (code) => {
       reason ??= `it exited with code ${code}`;
+      await taskGone(clock, Atomics.load(workerData.task, 0));
       clearHoldings(workerData.table, workerData.slot);
       resolve(reason);
     });
@@ -98,6 +105,17 @@ function startThread(program: ThreadProgram, workerData: ThreadData): Thread {
   };
 }
 
+/** Deno reports the exit of a thread that still runs and still has its sockets. */
+async function taskGone(clock: Clock, task: number): Promise<void> {
+  for (let interval = 1; fs().existsSync(`/proc/self/task/${task}`); interval = Math.min(2 * interval, lookIntervalMax))
+    await new Promise<void>((resolve) => void clock.after(interval, resolve));
+}
+
+/** The number of this thread at the system, or 0 where /proc is hidden. */
+function ownTask(): number {
+  return fs().existsSync("/proc/thread-self") ? Number(fs().readlinkSync("/proc/thread-self").split("/").at(-1)) : 0;
+}
+
 /** Begins the program of a thread. Its runtime prints nothing; see `FullRuntime.divertLog`. */
 export function joinMainThread(
   createRuntime: (options: RuntimeOptions) => FullRuntime,
@@ -105,7 +123,8 @@ export function joinMainThread(
 ): void {
   const { parentPort, workerData } = workers();
   assert(parentPort !== null, "this program runs in a thread");
-  const { slot, table } = workerData as ThreadData;
+  const { slot, table, task } = workerData as ThreadData;
+  Atomics.store(task, 0, ownTask());
   const runtime = createRuntime({ logSink() {} });
   runtime.shareLimits(holdingsFor(table, slot));
   run(runtime, {

@@ -14,7 +14,10 @@ export interface Threads {
 export interface Thread extends Channel {
   /** Resolves with the reason, and never rejects. The thread's sockets are closed by then. */
   readonly ended: Promise<string>;
-  /** Ends the thread by force, also in an endless loop. Resolves after `ended`. */
+  /**
+   * Ends the thread by force, and resolves after `ended`. Node and Bun also end an endless loop.
+   * Deno ends a thread only between two of its turns.
+   */
   end(): Promise<void>;
 }
 

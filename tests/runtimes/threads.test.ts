@@ -1,6 +1,8 @@
 /** Real threads and the ports that they share. An old Node runs this file again in a newer one. */
 import { spawnSync } from "node:child_process";
+import { createServer, type Server } from "node:net";
 import { fileURLToPath } from "node:url";
+import { lastingListeners } from "../../adapters/deno/lasting-listener.ts";
 import { openThreads } from "../../adapters/node-api/threads.ts";
 import type { Address, ByteStream } from "../../core/ports/mod.ts";
 import type { Threads } from "../../core/ports/threads.ts";
@@ -121,6 +123,36 @@ if ("lack" in threads) {
       await first.thread.end();
       assert.equal(await ask("http", other), "2");
     });
+
+    if (name === "deno")
+      test("a lasting listener at a shared port is replaced only when it has stopped accepting", async (at) => {
+        await serving(1, "tcp", at);
+        // The test decides when the next look begins. Trials take the shortest time.
+        let planned = deferred<() => void>();
+        const after = (delay: number, fire: () => void) => {
+          if (delay < 10_000) setImmediate(fire);
+          else planned.resolve(fire);
+          return { cancel() {} };
+        };
+        const look = async (): Promise<void> => {
+          const begin = await planned.promise;
+          planned = deferred();
+          begin();
+          await planned.promise;
+        };
+        const servers: Server[] = [];
+        const listener = await lastingListeners({ ...runtime.clock, after })(
+          { ...at, isShared: true },
+          (accept) => servers[servers.push(createServer(accept)) - 1] as Server,
+          (socket) => socket.on("error", () => {}).end("0"),
+        );
+        cleanUps.push(() => listener.close());
+        for (let looks = 0; looks < 20; looks++) await look();
+        assert.equal(servers.length, 1);
+        servers[0]?.close();
+        for (let looks = 0; looks < 2 && servers.length < 2; looks++) await look();
+        assert.deepEqual(await answering("tcp", at), ["0", "1"]);
+      });
 
     test("a thread whose program is missing ends with the reason", async () => {
       assert.match(await ((await open("./missing.mjs")) as Threads).start(1).ended, /missing\.mjs/);

@@ -4,7 +4,7 @@ import type { FullRuntime } from "../../adapters/node-api/runtime.ts";
 import type { Address, DatagramSocket } from "../../core/ports/mod.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { echo } from "../contract/thread-program.ts";
-import { createRuntime } from "../support/this-runtime.ts";
+import { createRuntime, name } from "../support/this-runtime.ts";
 
 /** Makes a thread answer with `word` at a shared address. */
 export interface Order {
@@ -35,6 +35,8 @@ joinMainThread(createRuntime, (runtime, channel) =>
     echo(channel, message);
     if (message === "exit") process.exit(3);
     if (message === "reject") void Promise.reject(new Error("rejected as ordered"));
-    if (message === "spin") for (;;);
+    // Deno cannot end an endless loop. There, the thread's end must wait for that of the loop.
+    const until = name === "deno" ? performance.now() + 200 : Infinity;
+    while (message === "spin" && performance.now() < until);
   }),
 );
