@@ -23,7 +23,7 @@ const floors = [
   ["core/agent/client", "core/agent/newcomer", "plugins/http", "adapters/sim/group"],
   ["core/agent/server", "plugins/watches", "plugins/ui", "plugins/auto-join"],
   ["core/agent", "plugins/cli"],
-  ["adapters/compose/loading"],
+  ["core/agent/replicas", "adapters/compose/loading"],
   ["adapters/compose"],
   ["adapters/compose/cluster"],
   ["adapters/node", "adapters/node/launcher", "adapters/bun", "adapters/deno", "adapters/web"],

@@ -15,19 +15,25 @@ import { RateLimit } from "../time/rate-limit.ts";
 
 export class LimitedStore implements StoreApi {
   readonly #store: StoreApi;
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, "monotonic">;
   readonly #limits: () => AgentConfig["limits"];
-  readonly #limit: RateLimit;
+  readonly #limit: Pick<RateLimit, "take">;
   readonly #calls: Counter;
   readonly #exceeded: Counter;
 
-  constructor(store: StoreApi, clock: Clock, limits: () => AgentConfig["limits"], metrics: Metrics = noMetrics) {
+  constructor(
+    store: StoreApi,
+    clock: Pick<Clock, "monotonic">,
+    limits: () => AgentConfig["limits"],
+    metrics: Metrics = noMetrics,
+    limit: Pick<RateLimit, "take"> = new RateLimit(limits().rpcMaxBurst, clock.monotonic()),
+  ) {
     this.#store = store;
     this.#clock = clock;
     this.#limits = limits;
     this.#calls = metrics.counter("client.rpc");
     this.#exceeded = metrics.counter("client.rpc.exceeded");
-    this.#limit = new RateLimit(limits().rpcMaxBurst, clock.monotonic());
+    this.#limit = limit;
   }
 
   now(): number {

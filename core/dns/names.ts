@@ -13,7 +13,7 @@ import type { Timer } from "../ports/clock.ts";
 import type { Host } from "../ports/host.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import { CancelSource } from "../time/cancel-source.ts";
-import type { Cancel } from "../types/cancel.ts";
+import { type Cancel, unlessCancelled } from "../types/cancel.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { askServer, type DnsPorts } from "./exchange.ts";
@@ -292,14 +292,4 @@ class MachineFile<Content> {
     if (text !== this.#known?.text) this.#known = { text, content: this.#parse(text) };
     return this.#known.content;
   }
-}
-
-function unlessCancelled<Value>(promise: Promise<Value>, cancel: Cancel | undefined): Promise<Value> {
-  if (cancel === undefined) return promise;
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(cancel.reason);
-    cancel.addEventListener("abort", onAbort);
-    if (cancel.aborted) onAbort();
-    promise.finally(() => cancel.removeEventListener("abort", onAbort)).then(resolve, reject);
-  });
 }

@@ -44,7 +44,7 @@ export class AgentTls {
   #sources: PolicySources;
   #policy: Policy;
   #edition = 0;
-  #onChange: (() => void) | undefined;
+  readonly #listeners: (() => void)[] = [];
   #unfollow: (() => void) | undefined;
   #isStopped = false;
 
@@ -96,6 +96,16 @@ export class AgentTls {
     this.#change({ callerRoots });
   }
 
+  /** Plain data, from which `policyOf` makes the current policy in another thread. */
+  get sources(): PolicySources {
+    return this.#sources;
+  }
+
+  /** Calls `listener` whenever there is a new policy. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
   /** The authorities that vouch for servers, as PEM. */
   get authorities(): readonly string[] {
     return this.#policy.dialing.caPem;
@@ -133,9 +143,7 @@ export class AgentTls {
         return options.certificatePem === undefined ? undefined : this.#port.wrap(stream, "server", options);
       },
       refusal: ({ protocol, peer }) => refusalOf(this.#policy, peer, protocol === firstByte.ownRaft ? serverName : undefined),
-      onChange: (changed) => {
-        this.#onChange = changed;
-      },
+      onChange: (changed) => this.onChange(changed),
     };
   }
 
@@ -191,6 +199,6 @@ export class AgentTls {
     this.#policy = after;
     if (!sameData(before.dialing, after.dialing) || before.verifyServerHostname !== after.verifyServerHostname) this.#edition++;
     this.expiry.follow(sources.loaded, sources.adopted?.identity);
-    this.#onChange?.();
+    for (const listener of this.#listeners) listener();
   }
 }

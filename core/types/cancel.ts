@@ -12,3 +12,18 @@ export interface Cancel {
 export function clientGone(): AgentError {
   return new AgentError("cancelled", { message: "The client went away" });
 }
+
+/** Settles as `promise` does, or rejects with `reason()` on `cancel`. The work itself goes on. */
+export function unlessCancelled<Value>(
+  promise: Promise<Value>,
+  cancel: Cancel | undefined,
+  reason = (): unknown => cancel?.reason,
+): Promise<Value> {
+  if (cancel === undefined) return promise;
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(reason());
+    cancel.addEventListener("abort", onAbort);
+    if (cancel.aborted) onAbort();
+    promise.finally(() => cancel.removeEventListener("abort", onAbort)).then(resolve, reject);
+  });
+}

@@ -105,17 +105,9 @@ export const mutations: readonly Mutation[] = [
   {
     name: "stale lease",
     file: "core/raft/reads.ts",
-    edits: [
-      ["if (!raft.isSoleVoter && !clocksAgree(leadership, now, wall)) return false;", ""],
-      ["return raft.isSoleVoter || (now < leadership.leaseUntil && !leadership.handedOver);", "return true;"],
-    ],
+    edits: [["return leadership.handedOver ? undefined : leadership;", "return endless;"]],
   },
-  one(
-    "a lease by the clock that stood still",
-    "core/raft/reads.ts",
-    "if (!raft.isSoleVoter && !clocksAgree(leadership, now, wall)) return false;",
-    "",
-  ),
+  one("a lease by the clock that stood still", "core/raft/reads.ts", " && clocksAgree(lease, now, wall)", ""),
   {
     name: "keep the lease while handing over",
     file: "core/raft/transfer.ts",

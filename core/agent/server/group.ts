@@ -20,6 +20,7 @@ import { type LeaderEvent, loadRaft, RaftDriver } from "../../raft/driver.ts";
 import { entryCommand, entryPiece, type MembershipChange, type RaftServer, raftTiming } from "../../raft/messages.ts";
 import { commandBytesMax, cut, wholeBytesMax } from "../../raft/pieces.ts";
 import type { RaftMachine } from "../../raft/raft.ts";
+import type { Lease } from "../../raft/reads.ts";
 import type { Held } from "../../raft/recovery.ts";
 import type { RaftStatus } from "../../raft/status.ts";
 import { decodeMessage, encodeMessage } from "../../raft/wire.ts";
@@ -68,12 +69,18 @@ export class Group {
   readonly #logger: Logger;
   #driver: RaftDriver | undefined;
   #machine: RaftMachine | undefined;
+  #onStanding: (() => void) | undefined;
   #leading = false;
   #leader: NodeId | undefined;
 
   constructor(options: GroupOptions) {
     this.#options = options;
     this.#logger = options.logger.child("raft");
+  }
+
+  /** Sets the driver's `onStanding`. Must precede `start`. */
+  onStanding(listener: () => void): void {
+    this.#onStanding = listener;
   }
 
   /** `address`: where other servers reach this one. Rejects with `config-invalid` or `storage-failed`. */
@@ -98,6 +105,7 @@ export class Group {
         events.onConfiguration();
       },
       onLeader: (event) => this.#onLeader(event, log, events),
+      onStanding: this.#onStanding,
       onFatal: events.onFatal,
     });
     log.onStart();
@@ -269,6 +277,16 @@ export class Group {
    */
   leaseValid(): boolean {
     return this.#driver?.leaseValid() === true;
+  }
+
+  /** Returns the lease by which {@link leaseValid} judges. */
+  lease(): Lease | undefined {
+    return this.isLeader() ? this.#machine?.lease : undefined;
+  }
+
+  /** The moment from which {@link lastContact} counts on a server that does not lead. */
+  get lastLed(): Millis {
+    return this.#machine?.lastLed ?? Number.NEGATIVE_INFINITY;
   }
 
   /** Returns the time since the last contact with the leader. 0 on the leader. */

@@ -58,14 +58,21 @@ import { GroupCalls, raftStatsOf } from "./group-calls.ts";
 import { Invites } from "./invites.ts";
 import { leaveFault } from "./leave.ts";
 import { createListener } from "./listener.ts";
+import { sharedReadsOf } from "./local-reads.ts";
 import { answerPeer } from "./peer-answers.ts";
 import { PeerRequests } from "./peer-requests.ts";
 import { PreparedQueries } from "./prepared-queries.ts";
-import { SharedReads } from "./shared-reads.ts";
 import { StateMachine } from "./state-machine.ts";
 import { serverStats } from "./stats.ts";
-import { metaOf, ServerStore } from "./store.ts";
+import { contactOf, ServerStore } from "./store.ts";
 import { StoreMetrics } from "./store-metrics.ts";
+
+/** The parts of a server from which its replicas are fed. */
+export interface ServerState {
+  readonly state: StateMachine;
+  readonly group: Group;
+  readonly store: ServerStore;
+}
 
 export class Server implements Role {
   readonly acl: AclApi;
@@ -105,6 +112,11 @@ export class Server implements Role {
     this.ca = parts.ca;
     this.queries = parts.queries;
     this.snapshots = parts.snapshots;
+  }
+
+  get replicated(): ServerState {
+    const { state, group, store } = this.#parts;
+    return { state, group, store };
   }
 
   async start(): Promise<void> {
@@ -313,14 +325,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const calls = new GroupCalls({ ...given, peers, group });
   const founding = new Founding({ ...given, random: random.fork("bootstrap"), files: storage.files, members, group, requests });
 
-  const shared = new SharedReads({
-    catalog,
-    clock,
-    random: random.fork("shared-reads"),
-    limits: { defaultWait: config.defaultQueryTime, maxWait: config.maxQueryTime },
-    meta: (index) => metaOf(group, index),
-    onQuery: (query, found) => storeMetrics.onQuery(query, found),
-  });
+  const shared = sharedReadsOf({ config, catalog, clock, random, contact: contactOf(group), metrics: storeMetrics });
   const sessions = new Sessions({ ...given, clock: listeningClock(clock), catalog, group });
   const store = new ServerStore({ ...given, catalog, group, shared, sessions, requests, datacenters, metrics: storeMetrics });
   const authority = new Authority({ ...given, catalog, store });
@@ -348,7 +353,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   state.onApplied((command, result) => duties.onApplied(command, result));
 
   const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard, authority };
-  return { ...core, shared, sessions, store, autopilot, health, duties, aclDuties, replication };
+  return { ...core, state, shared, sessions, store, autopilot, health, duties, aclDuties, replication };
 }
 
 /** Builds what others use: plugins, operators, and callers on the server port. */

@@ -23,7 +23,7 @@ import { decodePlainWrite, encodePlainWrite } from "./plain-write.ts";
 import type { StoreMetrics } from "./store-metrics.ts";
 
 /** How much of a snapshot is written or read in one turn. It takes some milliseconds. */
-const bytesBetween = 256 * 1024;
+export const bytesBetween = 256 * 1024;
 
 /** Encodes a command for the log. */
 export function encodeCommand(command: Command): Bytes {
@@ -45,12 +45,21 @@ export interface StateMachineOptions {
 
 export type AppliedListener = (command: Command, result: CommandResult) => void;
 
+/** Learns of each change of the catalog in the same turn, before anybody else does. */
+interface Tap {
+  /** `data` is the whole encoded command. */
+  onCommand(index: LogIndex, data: Bytes): void;
+  /** A snapshot has replaced the state. */
+  onReplaced(): void;
+}
+
 export class StateMachine implements SnapshotContent {
   readonly catalog: Catalog;
   readonly #clock: Clock;
   readonly #metrics: Pick<StoreMetrics, "onApplied">;
   readonly #assembler = new Assembler();
   readonly #listeners: AppliedListener[] = [];
+  #tap: Tap | undefined;
   #sweeping = false;
   #waking = false;
 
@@ -58,6 +67,10 @@ export class StateMachine implements SnapshotContent {
     this.catalog = catalog;
     this.#clock = clock;
     this.#metrics = metrics;
+  }
+
+  tap(tap: Tap): void {
+    this.#tap = tap;
   }
 
   /** Calls `listener` after each command, in the order of the log. */
@@ -75,6 +88,7 @@ export class StateMachine implements SnapshotContent {
       if (entry.type !== entryCommand) return undefined;
       const command = decodeCommand(entry.data);
       const result = this.catalog.apply(entry.index, command, entry.index >= awaitedFrom);
+      this.#tap?.onCommand(entry.index, entry.data);
       for (const listener of this.#listeners) listener(command, result);
       const now = this.#clock.monotonic();
       this.#metrics.onApplied(command, begun, now);
@@ -115,6 +129,7 @@ export class StateMachine implements SnapshotContent {
     const restoring = this.catalog.restore();
     for await (const chunk of givingWay(this.#clock, content)) restoring.push(chunk);
     restoring.finish();
+    this.#tap?.onReplaced();
     this.#assembler.reset();
     if (!this.#waking) this.#wake();
   }
