@@ -6,6 +6,9 @@
  * Waking a thread costs more than the data, so all notes of a turn travel together, in order. They
  * are cloned only then: copy borrowed bytes before you pass them. A stream is a series of calls by
  * its reader.
+ *
+ * The other files of this folder need no messages, because they use shared memory: ring.ts (records
+ * for many readers), head.ts (the lease) and shared-rate-limit.ts.
  */
 import { type Clock, runSoon } from "../ports/clock.ts";
 import type { Channel } from "../ports/threads.ts";

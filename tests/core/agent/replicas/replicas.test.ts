@@ -1,6 +1,7 @@
 /** One server with two replicas, in virtual time. */
 import { simThreads } from "../../../../adapters/sim/threads.ts";
 import { World } from "../../../../adapters/sim/world.ts";
+import { anonymous } from "../../../../core/acl/acl.ts";
 import { Agent } from "../../../../core/agent/agent.ts";
 import { openReplica, type Replica } from "../../../../core/agent/replicas/replica.ts";
 import { Replicas } from "../../../../core/agent/replicas/replicas.ts";
@@ -14,7 +15,7 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { configHost } from "../../config/host.ts";
 
 const query = { kind: "kvGet", key: "k" } as const;
-const withAcls = 'acl { enabled = true default_policy = "deny" tokens { master = "root" } }';
+const withAcls = 'acl { enabled = true default_policy = "deny" down_policy = "allow" tokens { master = "root" } }';
 
 async function start(world: World, hcl: string) {
   const { runtime, address } = world.host("a");
@@ -59,7 +60,16 @@ async function start(world: World, hcl: string) {
   };
 }
 
-function scene(name: string, hcl: string, act: (rig: Awaited<ReturnType<typeof start>>) => Promise<void>): void {
+type Rig = Awaited<ReturnType<typeof start>>;
+
+/** Overtakes the first replica while the second one hangs in a load. */
+async function strand({ links, threads, put }: Rig): Promise<void> {
+  await links.get(2)?.call(toMain.load, undefined);
+  threads.pause(2);
+  await put("x".repeat(3000));
+}
+
+function scene(name: string, hcl: string, act: (rig: Rig) => Promise<void>): void {
   it(name, async () => {
     const world = new World(name);
     const rig = await world.run(start(world, hcl));
@@ -105,13 +115,33 @@ describe("a replica", () => {
   });
 
   scene("gives reads up while another hangs in its load, and loads when that one is ended", "", async (rig) => {
-    const { links, threads, put, get, pass } = rig;
-    await links.get(2)?.call(toMain.load, undefined);
-    threads.pause(2);
-    await put("x".repeat(3000));
+    const { get, pass } = rig;
+    await strand(rig);
     await assert.rejects(get(1), { code: "not-here" });
     await pass(10_000);
     assert.equal((await get(1))?.length, 3000);
+  });
+
+  scene("does not take its own delay for an outage, in which down_policy decides", withAcls, async (rig) => {
+    await strand(rig);
+    await assert.rejects(rig.at(1).agent.acl.resolve("guessed"), { code: "not-here" });
+  });
+
+  scene("tells the main thread what it denied", withAcls, async ({ agent, get, pass }) => {
+    await assert.rejects(get(1), { code: "permission-denied" });
+    await pass(10);
+    const denied = await agent.aclAdmin.perform({ kind: "denials", accessor: anonymous.accessor }, { token: "root" });
+    assert.deepEqual(
+      denied.filter(({ resource }) => resource === "key"),
+      [{ resource: "key", action: "read", name: "k" }],
+    );
+  });
+
+  scene("follows the authorities of HTTPS, and keeps the check of callers", "", async ({ agent, at, pass }) => {
+    agent.tls.trustAlso(["root"]);
+    await pass(10);
+    const { caPem, refusal } = at(1).agent.tls.serving("https");
+    assert.deepEqual([caPem, typeof refusal], [["root"], "function"]);
   });
 
   scene("leaves writes, other datacenters and the CA to the main thread", "", async ({ at, get }) => {
