@@ -27,6 +27,7 @@ import type { DiscoveryProvider } from "../../plugins/auto-join/extension.ts";
 import { captureHttp } from "../shared/capture-http.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import { compose } from "./container.ts";
+import { chooseThreads } from "./thread-count.ts";
 import { withJoinCode } from "./join-code.ts";
 import { refuseUnknownOptions } from "./known-options.ts";
 import { asPlugin } from "./loading/forms.ts";
@@ -150,6 +151,8 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
   const { config, others } = await configure(parts, options, listen, runtime);
   if (options.log !== undefined) runtime.logger.setLevel(config.logLevel);
   const plugins = await pluginsOf(parts, options, config, runtime);
+  // An embedded agent has no threads. This says so if its configuration asks for some.
+  await chooseThreads(config, runtime.logger.child("agent"));
   let fatal: AgentError | undefined;
   const agent = await compose({ ...runtime, httpServer: http }, config, plugins, {
     sockets: listen !== "none",

@@ -35,6 +35,7 @@ import { compose } from "./container.ts";
 import { withJoinCode } from "./join-code.ts";
 import { followBySyslog } from "./syslog.ts";
 import { ServiceStates } from "./service-state.ts";
+import { chooseThreads } from "./thread-count.ts";
 
 const gracefulLeaveMax: Millis = 15_000;
 /**
@@ -135,9 +136,15 @@ interface Start {
   readonly onEnd: (code: number) => void;
 }
 
-async function start({ runtime, plugins }: RunAgentOptions, { sources, config, files, states, onEnd }: Start): Promise<Agent> {
+async function start(
+  { runtime, plugins, openThreads }: RunAgentOptions,
+  { sources, config, files, states, onEnd }: Start,
+): Promise<Agent> {
   const { host, logger } = runtime;
-  const agent = await compose(runtime, config, plugins, {
+  const chosen = await chooseThreads(config, logger.child("agent"), openThreads);
+  const threads = chosen && (await import("./threads.ts")).composeThreads(runtime, chosen.threads, chosen.count);
+  const agent = await compose(runtime, config, threads === undefined ? plugins : [...plugins, threads.plugin], {
+    ...(threads && { replicas: threads.replicas }),
     sockets: true,
     readConfig: () => loadConfig(sources, host),
     configFiles: sources.files,
