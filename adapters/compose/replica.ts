@@ -8,12 +8,15 @@ import { Link } from "../../core/threads/link.ts";
 import { assert } from "../../core/types/errors.ts";
 import { dnsSocketsOfReplica } from "../../plugins/dns/replica.ts";
 import { httpSocketsOfReplica } from "../../plugins/http/threads/replica.ts";
+import type { FullRuntime } from "../node-api/runtime.ts";
 import { telemetryOver } from "../shared/thread-telemetry.ts";
 
 /** Resolves when the replica is able to listen. It then runs until its thread is ended. */
-export async function runReplica(runtime: Runtime, channel: Channel): Promise<void> {
+export async function runReplica(runtime: FullRuntime, channel: Channel): Promise<void> {
   const link = new Link(channel, runtime.clock);
-  const sockets = openSockets({ ...runtime, ...telemetryOver(link, runtime.clock) }, link);
+  const telemetry = telemetryOver(link, runtime.clock);
+  runtime.divertLog(telemetry.logger);
+  const sockets = openSockets({ ...runtime, ...telemetry }, link);
   servePorts(link, sockets);
   await sockets;
 }

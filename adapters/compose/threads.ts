@@ -47,7 +47,7 @@ export function composeThreads(runtime: MainRuntime, threads: Threads, count: nu
         await inTime(clock, collectMax, collected).catch(() => {});
       },
     });
-    for (const route of threadRoutes(context.agent, replicas, count)) context.extend(httpRoutes, route);
+    for (const route of threadRoutes(context.agent, replicas)) context.extend(httpRoutes, route);
   };
   return { replicas, plugin: { name: "threads", setup } };
 }

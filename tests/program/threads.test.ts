@@ -37,7 +37,11 @@ describe("a server with two replicas", { skip: skipWithoutThreads() }, () => {
 
   before(async () => {
     writeFileSync(join(folder, "own.mjs"), plugin);
-    const config = { plugins: { "./own.mjs": {} }, telemetry: { prometheus_retention_time: "1h" } };
+    const config = {
+      plugins: { "./own.mjs": {} },
+      telemetry: { prometheus_retention_time: "1h" },
+      performance: { leave_drain_time: "1ms" },
+    };
     writeFileSync(join(folder, "agent.json"), JSON.stringify(config));
     agent = await RunningAgent.start({ args: [...args, `-config-file=${join(folder, "agent.json")}`], env });
   });
@@ -101,7 +105,7 @@ describe("a server with two replicas", { skip: skipWithoutThreads() }, () => {
   it("answers DNS, also if an alias leads to a prepared query", needsDig, async () => {
     await put("/v1/catalog/register", { Node: "n1", Address: "192.0.2.1", Service: { Service: "web" } });
     await put("/v1/catalog/register", { Node: "alias", Address: "any.query.consul" });
-    await put("/v1/query", { Name: "any", Service: { Service: "web" } });
+    await agent.request("POST", "/v1/query", JSON.stringify({ Name: "any", Service: { Service: "web" } }));
     for (const transport of ["+notcp", "+tcp"]) {
       const dig = (name: string) => agent.dig(transport, "+short", name);
       assert.ok(await isReadByReplica(async () => assert.equal(await dig("web.service.consul"), "192.0.2.1\n")));

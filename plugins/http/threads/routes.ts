@@ -11,11 +11,12 @@ const operatorWrite: Permission = { resource: "operator", action: "write" };
 
 interface Inspected {
   report(options: { readonly withHash: boolean }): Promise<readonly ReplicaReport[]>;
+  /** Rejects with `not-found` if no replica has this slot. */
   restart(slot: number): Promise<void>;
 }
 
-/** The replicas have the slots from 1 to `count`. */
-export function threadRoutes(agent: ReadingAgent, replicas: Inspected, count: number): readonly Route[] {
+/** docs/threads.md describes these routes. */
+export function threadRoutes(agent: ReadingAgent, replicas: Inspected): readonly Route[] {
   const demandDebug = (act: string): void => {
     if (!agent.config.enableDebug) throw new Refusal(403, `${act} is for debugging. Set enable_debug to allow it.`);
   };
@@ -39,7 +40,7 @@ export function threadRoutes(agent: ReadingAgent, replicas: Inspected, count: nu
       needs: operatorWrite,
       async handle({ rest }) {
         demandDebug("Ending a thread");
-        if (!/^[1-9]\d*$/.test(rest) || Number(rest) > count) throw new Refusal(404, `Name a slot from 1 to ${count}.`);
+        if (!/^\d+$/.test(rest)) throw new Refusal(400, "The path must end with the number of a slot.");
         await replicas.restart(Number(rest));
         return emptyReply();
       },
