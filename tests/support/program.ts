@@ -200,6 +200,11 @@ export class RunningAgent {
     return this.#output;
   }
 
+  /** Keeps no further output, for an agent that logs more than fits into memory. */
+  discardOutput(): void {
+    this.#child.stdout?.removeAllListeners("data").resume();
+  }
+
   get pid(): number {
     return this.#child.pid as number;
   }

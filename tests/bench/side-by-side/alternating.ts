@@ -1,6 +1,5 @@
 /** Compares two servers whose speeds differ little. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { RunningAgent } from "../../support/program.ts";
 import { processorOf } from "./process.ts";
 
 /** Milliseconds for which one server runs while the other is stopped. */
@@ -11,10 +10,10 @@ const slice = 40;
  * difference from one second to the next, and servers that ran together would slow each other.
  * `run` resolves with the number of answers. The rates are per millisecond.
  */
-export async function alternating(
-  [ours, baseline]: readonly [RunningAgent, RunningAgent],
+export async function alternating<Server extends { readonly pid: number }>(
+  [ours, baseline]: readonly [Server, Server],
   seconds: number,
-  run: (agent: RunningAgent, seconds: number) => Promise<number>,
+  run: (agent: Server, seconds: number) => Promise<number>,
 ) {
   const own = { pid: ours.pid, ran: 0 };
   const other = { pid: baseline.pid, ran: 0 };
@@ -31,7 +30,7 @@ export async function alternating(
     }
     for (const { pid } of [own, other]) process.kill(pid, "SIGCONT");
   };
-  const measure = async (agent: RunningAgent, turns: { readonly ran: number }) => {
+  const measure = async (agent: Server, turns: { readonly ran: number }) => {
     const before = processorOf(agent.pid);
     const requests = await run(agent, seconds);
     return { rate: requests / turns.ran, processor: (processorOf(agent.pid) - before) / requests };

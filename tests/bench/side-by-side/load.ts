@@ -20,7 +20,7 @@ export interface Answered {
 export interface Requests {
   readonly port: number;
   /** A kind of request that `requests.lua` generates, or a path to read. */
-  readonly send: "put" | "register" | `/${string}`;
+  readonly send: "get" | "put" | "register" | `/${string}`;
   /** Each connection sends one request after the other. Default: 64. */
   readonly connections?: number;
   readonly seconds: number;

@@ -16,6 +16,7 @@ import type { Figure } from "./figures.ts";
 import { health } from "./health.ts";
 import { kvRead } from "./kv-read.ts";
 import { kvWrite } from "./kv-write.ts";
+import { limit } from "./limit.ts";
 import { memory } from "./memory.ts";
 import type { FamilyName } from "./side-by-side.ts";
 import { startup } from "./startup.ts";
@@ -25,6 +26,7 @@ import { watch } from "./watch.ts";
 const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Figure>>> = {
   "kv-write": kvWrite,
   "kv-read": kvRead,
+  limit,
   catalog,
   health,
   dns,

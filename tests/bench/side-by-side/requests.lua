@@ -3,7 +3,15 @@
 local sent = 0
 -- A later run must not repeat the values of this one, because that would change nothing.
 local value = "v" .. os.time() % 10000 .. "-"
+local reads = {}
 local kinds = {
+  -- Reads 1,000 keys. Each request is formatted once, or wrk would be slower than the server.
+  get = function()
+    sent = sent + 1
+    local key = sent % 1000
+    reads[key] = reads[key] or wrk.format("GET", "/v1/kv/bench/" .. key)
+    return reads[key]
+  end,
   put = function()
     sent = sent + 1
     return wrk.format("PUT", "/v1/kv/bench/" .. sent % 10000, nil, value .. sent)

@@ -18,6 +18,7 @@ import { type Figure, Figures } from "./figures.ts";
 const families = [
   "kv-write",
   "kv-read",
+  "limit",
   "catalog",
   "health",
   "dns",
@@ -142,7 +143,7 @@ const subjects: Subject[] = chosen("runtimes", runtimes, given.runtimes).map((na
 for (const { name } of subjects) execFileSync(join(root, "scripts/prepare"), [name], { stdio: ["ignore", 2, 2] });
 const peer = findPeer("consul");
 if ("missing" in peer) refuse(peer.missing);
-else subjects.push({ name: peerName, command: peer.path, environment: {} });
+else subjects.push({ name: peerName, command: peer.path, environment: { CONSUL_RUNTIME: "" } });
 
 const figures = new Figures();
 let failures = 0;
