@@ -4,7 +4,8 @@
  *
  *   text ──► WaitingLines (bounded) ──► as much as the outlet takes now ──► try again a little later
  */
-import type { Clock } from "../../core/ports/clock.ts";
+import type { Clock, Timer } from "../../core/ports/clock.ts";
+import { RateLimit } from "../../core/time/rate-limit.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { type TakenLines, WaitingLines } from "../shared/waiting-lines.ts";
@@ -21,6 +22,13 @@ export interface Outlet {
 /** Most UTF-16 units of text that wait for a reader. */
 const waitingCharactersMax = 4 * 1024 * 1024;
 
+/**
+ * So many texts a second are written at once. Further ones are gathered for a moment, because a
+ * write for each line would take as long as the request that it logs.
+ */
+const atOncePerSecondMax = 200;
+const gatheringTime: Millis = 1;
+
 /** A reader that takes nothing is tried again after the first delay, then ever later. */
 const retryDelays: { readonly first: Millis; readonly last: Millis } = { first: 10, last: 200 };
 
@@ -31,6 +39,8 @@ export class BackgroundOutput {
   readonly #clock: Clock;
   readonly #outlet: Outlet;
   readonly #waiting: WaitingLines;
+  readonly #atOnce: RateLimit;
+  #gathering: Timer | undefined;
   /** The text that is being written, and its bytes that the outlet has not taken yet. */
   #current: TakenLines | undefined;
   #rest: Bytes = emptyBytes;
@@ -43,17 +53,21 @@ export class BackgroundOutput {
   constructor(clock: Clock, outlet: Outlet, missing: (lines: number) => string) {
     this.#clock = clock;
     this.#outlet = outlet;
+    this.#atOnce = new RateLimit(atOncePerSecondMax, clock.monotonic());
     this.#waiting = new WaitingLines(waitingCharactersMax, missing);
   }
 
   /** Takes whole lines, with their line breaks. Returns at once. Never throws. */
   write(text: string): void {
     this.#waiting.add(text);
-    if (this.#current === undefined) this.#drain();
+    if (this.#current !== undefined || this.#gathering !== undefined) return;
+    if (this.#atOnce.take(this.#clock.monotonic(), atOncePerSecondMax, atOncePerSecondMax)) this.#drain();
+    else this.#gathering = this.#clock.after(gatheringTime, () => this.#drain());
   }
 
   /** Resolves when everything was written, or when the reader has stood still for a second. */
   async written(): Promise<void> {
+    if (this.#gathering !== undefined) this.#drain();
     for (let before = -1; this.#current !== undefined && before !== this.#bytesTaken; ) {
       before = this.#bytesTaken;
       await new Promise<void>((resolve) => {
@@ -81,6 +95,8 @@ export class BackgroundOutput {
   }
 
   #drain(): void {
+    this.#gathering?.cancel();
+    this.#gathering = undefined;
     while (this.#writeSome());
   }
 

@@ -29,13 +29,24 @@ const paddedLevels: Readonly<Record<LogLevel, string>> = {
  *   2026-11-20T19:31:40.304+0800 [INFO]  agent.server.raft: message: key=value key2="quoted value"
  */
 export function plainLine(record: LogRecord): string {
-  const head = `${localTime(record.at, record.zone)} ${paddedLevels[record.level]} `;
-  let line = record.module === "" ? head : `${head}${record.module}: `;
-  line += oneLine(record.message);
-  const fields = record.fields === undefined ? [] : Object.entries(record.fields);
-  if (fields.length > 0) line += ":";
-  for (const [key, value] of fields) line += plainField(key, value);
-  return line;
+  const { fields = {} } = record;
+  let written = "";
+  for (const key in fields) written += plainField(key, fields[key]);
+  return written === "" ? plainHead(record) : `${plainHead(record)}:${written}`;
+}
+
+/** A busy agent logs the same message many times in a millisecond. */
+let lastHead: (Omit<LogRecord, "fields"> & { readonly text: string }) | undefined;
+
+/** The line without its fields. */
+function plainHead({ at, zone, level, module, message }: LogRecord): string {
+  const last = lastHead;
+  if (last?.at === at && last.zone === zone && last.level === level && last.module === module && last.message === message)
+    return last.text;
+  const source = module === "" ? [] : [`${module}:`];
+  const text = [localTime(at, zone), paddedLevels[level], ...source, oneLine(message)].join(" ");
+  lastHead = { at, zone, level, module, message, text };
+  return text;
 }
 
 /**
@@ -62,7 +73,11 @@ function plainField(key: string, value: unknown): string {
   return ` ${key}=${written}`;
 }
 
+/** A text without these characters needs neither quotes nor escapes. */
+const unusual = /[\x00-\x20\x7f\\]/;
+
 function quoted(value: unknown): string {
+  if (typeof value === "string" && !unusual.test(value)) return value;
   const written = oneLine(textOf(value));
   return /[ \t]|\\n|\\r/.test(written) ? `"${written}"` : written;
 }

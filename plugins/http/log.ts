@@ -28,11 +28,14 @@ function withShortAccessor(text: string, { target }: Logged): string {
   return id === undefined ? text : text.replaceAll(id, `${id.slice(0, 8)}<hidden>`);
 }
 
-const fieldsOf = (request: Logged) => ({
-  method: request.method,
-  url: withShortAccessor(redact(request.target), request),
-  from: `${request.from.host}:${request.from.port}`,
-});
+/** Matches every target that the two functions above would change. */
+const mayHoldSecret = /%|token=|accessor=|\/acl\//;
+
+function fieldsOf(request: Logged): Record<"method" | "url" | "from", string> {
+  const { method, target, from } = request;
+  const url = mayHoldSecret.test(target) ? withShortAccessor(redact(target), request) : target;
+  return { method, url, from: `${from.host}:${from.port}` };
+}
 
 /**
  * Errors that no operator can do anything about: mistakes of clients, and clients that
@@ -55,5 +58,6 @@ export function logError(context: { readonly logger: Logger }, request: Logged, 
 
 export function logFinished(context: { readonly logger: Logger }, request: Logged, took: Millis): void {
   if (!context.logger.enabled("debug")) return;
-  context.logger.log("debug", "Request finished", { ...fieldsOf(request), latency: formatDuration(took) });
+  const { method, url, from } = fieldsOf(request);
+  context.logger.log("debug", "Request finished", { method, url, from, latency: formatDuration(took) });
 }

@@ -1,0 +1,25 @@
+import { BackgroundOutput } from "../../../adapters/node-api/background-output.ts";
+import { type Bytes, text } from "../../../core/types/bytes.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
+
+describe("a flood of output", () => {
+  for (const moment of ["a moment later", "at the end", "at a crash"]) {
+    it(`takes few writes, and is complete ${moment}`, async () => {
+      const clock = new VirtualClock();
+      const writes: string[] = [];
+      const write = (bytes: Bytes): number => {
+        writes.push(text(bytes));
+        return bytes.length;
+      };
+      const output = new BackgroundOutput(clock, { write }, String);
+      const lines = Array.from({ length: 1000 }, (_, line) => `${line}\n`);
+      for (const line of lines) output.write(line);
+      assert.deepEqual(writes, lines.slice(0, 200));
+      if (moment === "a moment later") await clock.advance(1);
+      else if (moment === "at the end") await output.written();
+      else output.flushNow();
+      assert.deepEqual(writes.slice(200), [lines.slice(200).join("")]);
+    });
+  }
+});
