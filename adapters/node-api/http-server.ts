@@ -9,6 +9,7 @@ import { SharedTurns } from "../../core/time/turns.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
 import type { Admission } from "./admission.ts";
 import { builtin } from "./builtin.ts";
+import { Batches } from "./http-connection/batches.ts";
 import { type AdmittedClient, Clients } from "./http-connection/clients.ts";
 import { type ConnectionOwner, HttpConnection } from "./http-connection/http-connection.ts";
 import { answerByFetch } from "./http-connection/fetch.ts";
@@ -80,6 +81,7 @@ class Connections implements ConnectionOwner {
   readonly fetch: ConnectionOwner["fetch"];
   readonly headerBytesMax: number;
   readonly turns: SharedTurns;
+  readonly batches: Batches;
   readonly #clock: Clock;
   readonly #options: HttpServeOptions;
   readonly #logger: Logger;
@@ -108,6 +110,7 @@ class Connections implements ConnectionOwner {
     this.#logger = logger;
     this.#clients = shared.clients;
     this.turns = shared.turns;
+    this.batches = new Batches(clock);
     this.#now = clock.monotonic();
     this.headerBytesMax = options.limits.headerBytesMax;
     this.fetch = (request) =>

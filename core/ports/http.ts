@@ -91,6 +91,8 @@ export interface DirectResponse {
   /** Name, value, name, value… Content-Length is added. */
   readonly headers: readonly string[];
   readonly body: Bytes;
+  /** This same object is likely to be sent again, so a server may keep its encoding. */
+  readonly isRepeated?: boolean;
 }
 
 export interface HttpListener {

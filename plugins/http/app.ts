@@ -220,7 +220,7 @@ export class HttpApp {
     if (kind === "page") return extra.length === 0 ? reply : { ...reply, headers: [...reply.headers, ...extra] };
     const rendered = (reply as Partial<SharedReply>).rendered;
     const own = rendered === undefined ? [...reply.headers, "Vary", "Accept-Encoding"] : reply.headers;
-    const headers = this.withExtra(own, extra);
+    const headers = this.#withExtra(own, extra);
     if (reply.stream !== undefined) return { ...reply, headers };
     if (reply.body.length === 0 || !acceptsGzip(acceptEncoding)) return { status: reply.status, headers, body: reply.body };
     const zipped = { status: reply.status, headers: [...headers, "Content-Encoding", "gzip"] };
@@ -229,7 +229,7 @@ export class HttpApp {
   }
 
   /** Returns the same list for the same reply in a row, which an adapter then encodes only once. */
-  withExtra(own: readonly string[], extra: readonly string[]): readonly string[] {
+  #withExtra(own: readonly string[], extra: readonly string[]): readonly string[] {
     if (extra.length === 0) return own;
     if (this.#lastHeaders?.own !== own || this.#lastHeaders.extra !== extra)
       this.#lastHeaders = { own, extra, all: [...own, ...extra] };

@@ -22,7 +22,6 @@ import { extraHeaders, type Found, type HttpApp } from "./app.ts";
 import type { ReadContext } from "./context.ts";
 import type { HttpReply, HttpRequest } from "./extension.ts";
 import { tooLarge } from "./fetch-request.ts";
-import { acceptsGzip, gzipRendered } from "./gzip.ts";
 import { splitBlocking } from "./hot-reads.ts";
 import { logError, logFinished } from "./log.ts";
 import { headerToken, parseWait } from "./query.ts";
@@ -30,7 +29,8 @@ import type { QueryValues } from "./query-string.ts";
 import type { RouteMetrics } from "./request-metrics.ts";
 import { booleanReply, errorReply } from "./reply.ts";
 import { type KvChange, kvOp, writeKv } from "./routes/kv.ts";
-import { currentHeaders, type FoundBody, type ReplyRead } from "./shared.ts";
+import type { FoundBody, ReplyRead } from "./shared.ts";
+import { sharedResponse } from "./shared-response.ts";
 import { parseTarget } from "./target.ts";
 
 type Answer = DirectResponse | Promise<DirectResponse> | undefined;
@@ -44,8 +44,6 @@ export class DirectApi {
   readonly #app: HttpApp;
   /** Found at the first write, because the first match compiles the router. */
   #kvMetrics: RouteMetrics | undefined;
-  /** Metrics of reads that were requested before. */
-  readonly #readMetrics = new WeakMap<ReplyRead, RouteMetrics>();
   #config: AgentConfig | undefined;
   #extra: readonly string[] = [];
   /** False if the configuration limits writes or blocks endpoints. */
@@ -129,14 +127,7 @@ export class DirectApi {
   }
 
   #answer(request: DirectRequest, shared: FoundBody): DirectResponse | Promise<DirectResponse> {
-    const { status, body } = shared.rendered;
-    const current = currentHeaders(shared);
-    const headers = this.#app.withExtra(current, this.#extra);
-    if (body.length === 0 || !acceptsGzip(request.header("accept-encoding"))) return { status, headers, body };
-    const compressed = gzipRendered(shared.rendered);
-    const zipped = [...headers, "Content-Encoding", "gzip"];
-    if (compressed instanceof Uint8Array) return { status, headers: zipped, body: compressed };
-    return compressed.then((bytes) => ({ status, headers: zipped, body: bytes }));
+    return sharedResponse(shared, this.#extra, request.header("accept-encoding"));
   }
 
   #put(request: DirectRequest): Answer {
@@ -171,12 +162,10 @@ export class DirectApi {
   }
 
   #metricsOf(request: DirectRequest, read: ReplyRead): RouteMetrics | undefined {
-    let metrics = this.#readMetrics.get(read);
-    if (metrics !== undefined) return metrics;
+    if (read.metrics !== undefined) return read.metrics;
     const target = parseTarget(request.target, this.#context.agent.config.http.unprintableCharFilter);
-    metrics = target.kind === "path" ? this.#metricsFor(target.path) : undefined;
-    if (metrics !== undefined) this.#readMetrics.set(read, metrics);
-    return metrics;
+    read.metrics = target.kind === "path" ? this.#metricsFor(target.path) : undefined;
+    return read.metrics;
   }
 
   #metricsFor(path: string): RouteMetrics | undefined {

@@ -7,11 +7,13 @@ import type { QueryKind } from "../../core/catalog/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { Cached } from "../../core/api/cache.ts";
 import type { Blocking, Consistency, ReadMeta, Shared, SharedRead } from "../../core/api/store.ts";
+import type { DirectResponse } from "../../core/ports/http.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { finish, type Steps } from "../../core/types/steps.ts";
 import { cacheHeaders } from "./cache.ts";
 import type { HttpReply } from "./extension.ts";
 import type { SharedBody } from "./gzip.ts";
+import type { RouteMetrics } from "./request-metrics.ts";
 import { type JsonList, jsonObjectPieces, type JsonParts, jsonPieces } from "../../core/go/json-write.ts";
 
 /** A complete reply. */
@@ -27,6 +29,16 @@ export interface RenderedBody extends SharedBody {
   readonly fixedHeaders?: boolean;
   /** The headers without the index headers. */
   readonly ownHeaders: readonly string[];
+  /** Kept by shared-response.ts. */
+  responses: Responses | undefined;
+}
+
+/** The responses with one rendering. They hold while `meta` and the `extra` headers are the same. */
+export interface Responses {
+  readonly meta: ReadMeta;
+  readonly extra: readonly string[];
+  readonly plain: DirectResponse;
+  zipped: DirectResponse | undefined;
 }
 
 /** A reply from the store or from the cache. */
@@ -38,6 +50,8 @@ export interface ReplyRead {
   now(token: string | undefined): FoundBody | undefined;
   read(blocking: Blocking, token: string | undefined): Promise<FoundBody>;
   onError(error: unknown): HttpReply;
+  /** The metrics of its route, once direct.ts has looked them up. */
+  metrics: RouteMetrics | undefined;
 }
 
 export function replyRead<Kind extends QueryKind>(
@@ -48,6 +62,7 @@ export function replyRead<Kind extends QueryKind>(
   const { key, options } = shared;
   return {
     onError,
+    metrics: undefined,
     now: (token) =>
       isCached ? cache.sharedNow<RenderedBody>(key, token) : store.sharedNow<RenderedBody>(key, options.consistency, token),
     read(blocking, token) {
@@ -59,7 +74,7 @@ export function replyRead<Kind extends QueryKind>(
 
 const jsonAndVary: readonly string[] = ["Content-Type", "application/json", "Vary", "Accept-Encoding"];
 const varyAlone: readonly string[] = ["Vary", "Accept-Encoding"];
-const replyHeadersOverhead = 400;
+const replyHeadersOverhead = 800;
 
 /** `headers` replaces the content type of JSON. It is [] if the body is empty. */
 export function rendered(
@@ -79,6 +94,7 @@ export function rendered(
     meta,
     ownHeaders,
     gzip: undefined,
+    responses: undefined,
   };
 }
 
@@ -180,15 +196,14 @@ export function currentHeaders(found: FoundBody): readonly string[] {
 }
 
 function withCurrentMeta({ meta, rendered }: Shared<RenderedBody>): readonly string[] {
-  const made = rendered.meta;
-  if (
-    rendered.fixedHeaders === true ||
-    made === meta ||
-    (made.index === meta.index && made.knownLeader === meta.knownLeader && made.lastContact === meta.lastContact)
-  ) {
-    return rendered.headers;
-  }
+  if (rendered.fixedHeaders === true || isSameMeta(rendered.meta, meta)) return rendered.headers;
   return [...rendered.ownHeaders, ...metaHeaders(meta)];
+}
+
+/** Compares what can change during the life of a rendering. */
+export function isSameMeta(left: ReadMeta, right: ReadMeta): boolean {
+  if (left === right) return true;
+  return left.index === right.index && left.knownLeader === right.knownLeader && left.lastContact === right.lastContact;
 }
 
 /** Consul's name for a consistency, in the header X-Consul-Effective-Consistency. */

@@ -32,8 +32,9 @@ export interface RequestHead {
 // token characters with the colon directly behind them, and values of visible characters and blanks
 // (no folded lines, no CR or LF alone). Matching takes linear time, because no two neighbouring
 // parts can match the same character.
-const head =
-  /(GET|PUT|POST|DELETE|HEAD) (\/[\x21-\x7e]*) HTTP\/1\.1\r\n((?:[-!#$%&'*+.^_`|~0-9A-Za-z]+:[\t\x20-\x7e\x80-\xff]*\r\n)+)\r\n/y;
+const requestLine = /^(GET|PUT|POST|DELETE|HEAD) (\/[\x21-\x7e]*) HTTP\/1\.1\r\n/;
+const headerLines = /((?:[-!#$%&'*+.^_`|~0-9A-Za-z]+:[\t\x20-\x7e\x80-\xff]*\r\n)+)\r\n/;
+const head = new RegExp(requestLine.source + headerLines.source);
 
 /**
  * Reads the head of a request if it is a plain one, which every HTTP parser in the world reads in
@@ -43,23 +44,31 @@ const head =
  * attacks. For these, grammar.ts decides what they mean.
  */
 export function readPlainHead(bytes: Bytes): RequestHead | undefined {
-  head.lastIndex = 0;
   const match = head.exec(latin1(bytes, 0, Math.min(bytes.length, plainHeadBytesMax)));
   if (match === null) return undefined;
   const lines = match[3] as string;
   const framing = framingOf(lines);
-  if (framing === undefined) return undefined;
-  const { contentLength, close, nameBits } = framing;
-  const [, method, target] = match as unknown as readonly [string, string, string];
+  return framing && plainHead(match, lines, framing, match[0].length);
+}
+
+/** Replaces the first line of a plain head. Undefined if `line`, with its break, is not plain. */
+export function withRequestLine(known: RequestHead, line: string): RequestHead | undefined {
+  const match = requestLine.exec(line);
+  return match === null ? undefined : plainHead(match, known.lines, known, line.length + known.lines.length + "\r\n".length);
+}
+
+type Framing = Pick<RequestHead, "contentLength" | "close" | "nameBits">;
+
+function plainHead(match: RegExpExecArray, lines: string, framing: Framing, length: number): RequestHead {
   return {
-    method,
-    target,
+    method: match[1] as string,
+    target: match[2] as string,
     lines,
-    nameBits,
-    length: head.lastIndex,
-    contentLength,
+    nameBits: framing.nameBits,
+    length,
+    contentLength: framing.contentLength,
     chunked: false,
-    close,
+    close: framing.close,
     expectsContinue: false,
     isOld: false,
   };
@@ -71,7 +80,10 @@ export function readPlainHead(bytes: Bytes): RequestHead | undefined {
  */
 export function headerIn({ lines, nameBits }: Pick<RequestHead, "lines" | "nameBits">, name: string): string | undefined {
   // Most headers that are asked for are missing, which this finds out quickly.
-  if ((nameBits & nameBit(name, 0, name.length)) === 0) return undefined;
+  return (nameBits & nameBit(name, 0, name.length)) === 0 ? undefined : search(lines, name);
+}
+
+function search(lines: string, name: string): string | undefined {
   for (let at = 0; at < lines.length; ) {
     const end = lines.indexOf("\r", at);
     const colon = at + name.length;
@@ -125,7 +137,7 @@ const plainHost = /^[ \t]*[-.:0-9A-Z[\]_a-z]*[ \t]*$/;
  * Checks the headers that determine how the rest of the connection is read. Undefined if one of
  * them is unusual.
  */
-function framingOf(lines: string): Pick<RequestHead, "contentLength" | "close" | "nameBits"> | undefined {
+function framingOf(lines: string): Framing | undefined {
   let nameBits = 0;
   let hosts = 0;
   let contentLength = -1;

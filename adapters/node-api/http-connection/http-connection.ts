@@ -6,11 +6,13 @@ import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { SharedTurns } from "../../../core/time/turns.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import type { Batches, BatchMember } from "./batches.ts";
 import { type BodySource, RequestBody } from "./body.ts";
 import type { FetchAnswer, PiecesReader } from "./fetch.ts";
 import { type Refusal, readHead, refusal } from "./grammar.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
-import { type RequestHead, readPlainHead } from "./head.ts";
+import type { RequestHead } from "./head.ts";
+import { HeadReader } from "./head-reader.ts";
 import { IncomingRequest } from "./request.ts";
 import { continueLine, encodeChunk, encodeChunkedHead, encodeRefusal, encodeResponse, lastChunk } from "./response.ts";
 
@@ -19,6 +21,8 @@ import { continueLine, encodeChunk, encodeChunkedHead, encodeRefusal, encodeResp
  * paused.
  */
 const sentAheadBytesMax = 65_536;
+/** A longer request joins no batch, because its further pieces would pile up meanwhile. */
+const batchedBytesMax = 4096;
 
 /** The parts of the server that all connections share. */
 export interface ConnectionOwner {
@@ -30,6 +34,7 @@ export interface ConnectionOwner {
   failed(error: unknown): void;
   now(): Millis;
   readonly turns: SharedTurns;
+  readonly batches: Batches;
 }
 
 /** The other end of a connection. */
@@ -51,13 +56,15 @@ export interface Client {
  *
  * `#unread` holds what came after the current request.
  *
- *   head.ts      plain heads, fast          body.ts, chunks.ts   bodies that come in pieces
- *   grammar.ts   all other heads            fetch.ts             answers that may stream
+ *   head.ts          plain heads, fast      body.ts, chunks.ts   bodies that come in pieces
+ *   head-reader.ts   repeated heads         fetch.ts             answers that may stream
+ *   grammar.ts       all other heads        batches.ts           many connections at a time
  */
-export class HttpConnection implements BodySource {
+export class HttpConnection implements BodySource, BatchMember {
   readonly #owner: ConnectionOwner;
   readonly #socket: Socket;
   readonly #client: Client;
+  readonly #heads = new HeadReader();
   #unread: Bytes = emptyBytes;
   /** Holds `#unread` if that came in several pieces. */
   #growing: GrowingBytes | undefined;
@@ -77,6 +84,9 @@ export class HttpConnection implements BodySource {
   #whenDrained: (() => void) | undefined;
   /** Further requests have arrived, and other connections come first. */
   #waitsForTurn = false;
+  #batchStep: "waiting" | "working" | undefined;
+  /** The pieces of an answer that waits for the rest of its batch. */
+  #held: readonly Bytes[] | undefined;
   /** A part of the current answer has been sent. */
   #isStreaming = false;
   /**
@@ -111,6 +121,7 @@ export class HttpConnection implements BodySource {
 
   /** Accepts no further requests after the current one. */
   closeSoon(): void {
+    this.work();
     if (this.#request === undefined) this.#end();
     else this.#closing = true;
     this.since = this.#owner.now();
@@ -124,6 +135,7 @@ export class HttpConnection implements BodySource {
   #end(): void {
     this.#closing = true;
     if (this.#socket.writableEnded) return;
+    this.send();
     this.#forgetUnread();
     this.#body?.drop();
     this.#body = undefined;
@@ -143,9 +155,28 @@ export class HttpConnection implements BodySource {
       this.#refuse(refusalFor(error));
       return;
     }
-    if (this.#request === undefined) this.#advance();
-    else this.flowChanged();
+    if (!this.#isIdle()) this.flowChanged();
+    else if (this.#unread.length > batchedBytesMax) this.#advance();
+    else {
+      this.#batchStep = "waiting";
+      this.#owner.batches.add(this);
+    }
   };
+
+  work(): void {
+    if (this.#batchStep !== "waiting") return;
+    this.#batchStep = "working";
+    this.#advance();
+    this.#batchStep = undefined;
+  }
+
+  send(): void {
+    const held = this.#held;
+    if (held === undefined) return;
+    this.#held = undefined;
+    this.#write(held);
+    if (this.#blocked) this.flowChanged();
+  }
 
   /** Returns what follows the body. */
   #takeBody(body: RequestBody, bytes: Bytes): Bytes {
@@ -216,11 +247,11 @@ export class HttpConnection implements BodySource {
 
   #isIdle(): boolean {
     const isFree = this.#request === undefined && this.#body === undefined && !this.#waitsForTurn;
-    return isFree && !this.#blocked && !this.#closing && !this.#closed;
+    return isFree && this.#batchStep !== "waiting" && !this.#blocked && !this.#closing && !this.#closed;
   }
 
   #readHead(): RequestHead | Refusal | "incomplete" {
-    const plain = this.#searched === 0 ? readPlainHead(this.#unread) : undefined;
+    const plain = this.#searched === 0 ? this.#heads.read(this.#unread) : undefined;
     if (plain !== undefined) return plain;
     const head = readHead(this.#unread, this.#searched, this.#owner.headerBytesMax);
     if (head === "incomplete") this.#searched = this.#unread.length;
@@ -349,16 +380,20 @@ export class HttpConnection implements BodySource {
     const options = { head: request.method === "HEAD", close: close && !saysClose, isOld: request.isOld };
     const pieces = encodeResponse(response, options);
     this.#finish(request);
+    this.#closing ||= close;
+    // An answer is held only if no request follows, so that nothing can overtake it.
+    if (this.#batchStep === "working" && this.#unread.length === 0) this.#held = pieces;
+    else this.#write(pieces);
+    if (close) this.#end();
+  }
+
+  #write(pieces: readonly Bytes[]): void {
     const socket = this.#socket;
     if (pieces.length > 1) socket.cork();
     let room = true;
     for (const piece of pieces) room = socket.write(piece);
     if (pieces.length > 1) socket.uncork();
-    if (close) this.#end();
-    else if (!room) {
-      this.#blocked = true;
-      this.since = this.#owner.now();
-    }
+    if (!room && !this.#closing) this.#blocked = true;
   }
 
   #mustClose(request: IncomingRequest): boolean {
@@ -403,7 +438,7 @@ export class HttpConnection implements BodySource {
 
   /** Reads on if there is room for more, and makes the client wait otherwise. */
   flowChanged(): void {
-    const isBusy = this.#request !== undefined || this.#waitsForTurn;
+    const isBusy = this.#request !== undefined || this.#waitsForTurn || this.#batchStep === "waiting";
     const aheadMax = isBusy ? sentAheadBytesMax : Number.POSITIVE_INFINITY;
     const isFull = this.#blocked || this.#unread.length > aheadMax || this.#body?.isFull === true;
     if (isFull === this.#socket.isPaused()) return;
@@ -416,6 +451,11 @@ export class HttpConnection implements BodySource {
    * it is still sent.
    */
   readonly #onEnd = (): void => {
+    if (this.#batchStep === "waiting") {
+      // The request came before the end, so it must not begin as a cancelled one.
+      void this.#owner.turns.next().then(this.#onEnd);
+      return;
+    }
     this.#ended = true;
     if (this.#request !== undefined) this.#request.clientGone();
     // Earlier requests are still answered when the client reads, and when its turn comes.

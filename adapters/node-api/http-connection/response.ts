@@ -16,13 +16,46 @@ interface Encoding {
   readonly isOld: boolean;
 }
 
+/** Most bytes of repeated answers that are kept encoded. Further ones are encoded each time. */
+const repeatedBytesMax = 2 * 1024 * 1024;
+
+interface Encoded {
+  readonly response: DirectResponse;
+  readonly options: Encoding;
+  readonly pieces: readonly Bytes[];
+}
+
 /**
- * The last answer that was encoded in one piece. If thousands of clients wait for an answer, or ask
- * for it again and again, it is encoded only once per second.
+ * The answers of one piece that were encoded under one Date header: the repeated ones, and the last.
+ * So an answer that thousands of clients ask or wait for is encoded only once per second.
  */
-let last:
-  | { readonly response: DirectResponse; readonly options: Encoding; readonly date: string; readonly pieces: readonly Bytes[] }
-  | undefined;
+class RecentAnswers {
+  readonly date: string;
+  readonly #repeated = new Map<DirectResponse, Encoded>();
+  #repeatedBytes = 0;
+  #last: Encoded | undefined;
+
+  constructor(date: string) {
+    this.date = date;
+  }
+
+  find(response: DirectResponse, { head, close, isOld }: Encoding): readonly Bytes[] | undefined {
+    const last = this.#last;
+    const known = last !== undefined && isSame(last.response, response) ? last : this.#repeated.get(response);
+    if (known === undefined) return undefined;
+    const { options } = known;
+    return options.head === head && options.close === close && options.isOld === isOld ? known.pieces : undefined;
+  }
+
+  add(encoded: Encoded): void {
+    this.#last = encoded;
+    if (encoded.response.isRepeated !== true || this.#repeatedBytes > repeatedBytesMax) return;
+    this.#repeated.set(encoded.response, encoded);
+    for (const piece of encoded.pieces) this.#repeatedBytes += piece.length;
+  }
+}
+
+let recent = new RecentAnswers("");
 
 /**
  * Encodes an answer as one piece, or as two: head and body. The headers are in Go's order: the
@@ -31,12 +64,11 @@ let last:
  */
 export function encodeResponse(response: DirectResponse, options: Encoding): readonly Bytes[] {
   const date = dateLine();
-  if (last !== undefined && last.date === date && isSame(last.response, response)) {
-    const known = last.options;
-    if (known.head === options.head && known.close === options.close && known.isOld === options.isOld) return last.pieces;
-  }
+  if (recent.date !== date) recent = new RecentAnswers(date);
+  const known = recent.find(response, options);
+  if (known !== undefined) return known;
   const pieces = encode(response, options);
-  last = pieces.length === 1 ? { response, options, date, pieces } : undefined;
+  if (pieces.length === 1) recent.add({ response, options, pieces });
   return pieces;
 }
 

@@ -133,7 +133,7 @@ describe("shared reads", () => {
     assert.equal(agent.hot.size, 0);
     const first = await askDirectly(agent, { target: "/v1/catalog/services" });
     assert.equal(agent.hot.size, 1);
-    assert.deepEqual(await askDirectly(agent, { target: "/v1/catalog/services" }), first);
+    assert.deepEqual(await askDirectly(agent, { target: "/v1/catalog/services" }), { ...first, isRepeated: true });
     agent.agent.config = { ...agent.agent.config };
     await askDirectly(agent, { target: "/v1/status/leader" });
     assert.equal(agent.hot.size, 0);

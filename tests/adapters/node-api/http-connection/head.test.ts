@@ -1,5 +1,6 @@
 import { fc } from "../../../support/property.ts";
 import { headerIn, readPlainHead } from "../../../../adapters/node-api/http-connection/head.ts";
+import { HeadReader } from "../../../../adapters/node-api/http-connection/head-reader.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
 const read = (text: string): ReturnType<typeof readPlainHead> => readPlainHead(Buffer.from(text, "latin1"));
@@ -80,6 +81,22 @@ describe("plain request heads", () => {
         },
       ),
       { numRuns: 2000 },
+    );
+  });
+
+  it("a head is read in the same way, whatever came before it on the connection", () => {
+    const request = fc.tuple(
+      fc.constantFrom("GET /a", "GET /b", "PUT /a", "GET /longer", "get /a", "GET /a\r"),
+      fc.constantFrom(" HTTP/1.1\r\n", " HTTP/1.1\r\n", " HTTP/1.0\r\n", " HTTP/1.1\n"),
+      fc.constantFrom("Host: x\r\nToken: 1\r\n", "Host: x\r\nToken: 2\r\n", "Host: x\r\n"),
+      fc.constantFrom("\r\n", "\r\nmore", "\r", "Content-Length: 1\r\n\r\nx", "Transfer-Encoding: chunked\r\n\r\n"),
+    );
+    fc.assert(
+      fc.property(fc.array(request, { minLength: 200 }), (requests) => {
+        const reader = new HeadReader();
+        for (const text of requests.map((parts) => parts.join(""))) assert.deepEqual(reader.read(Buffer.from(text)), read(text));
+      }),
+      { numRuns: 30 },
     );
   });
 

@@ -40,6 +40,14 @@ describe("an answer on the wire", () => {
     assert.match(others[4] as string, /Content-Length: 5\r\n\r\n$/);
   });
 
+  it("that is repeated follows the wishes of each client, also with other answers in between", () => {
+    const repeated = { status: 200, headers, body, isRepeated: true };
+    for (const head of [false, false, true, true, false]) {
+      assert.equal(written(repeated, { ...plain, head }).endsWith("hello"), !head);
+      assert.match(written({ ...repeated, body: utf8("world") }), /world$/);
+    }
+  });
+
   it("of more than a page goes as head and body", () => {
     const large = new Uint8Array(20_000).fill(65);
     for (let round = 0; round < 2; round++) {

@@ -1,0 +1,72 @@
+import { once } from "node:events";
+import type { Socket } from "node:net";
+import { Duplex } from "node:stream";
+import { createClock } from "../../../../adapters/node-api/clock.ts";
+import { Batches } from "../../../../adapters/node-api/http-connection/batches.ts";
+import { type ConnectionOwner, HttpConnection } from "../../../../adapters/node-api/http-connection/http-connection.ts";
+import { SharedTurns } from "../../../../core/time/turns.ts";
+import { utf8 } from "../../../../core/types/bytes.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+
+const client = { address: { host: "", port: 0 }, allowance: { take: () => true, give() {} } };
+const get = (target: string, more = ""): string => `GET ${target} HTTP/1.1\r\nHost: x\r\n${more}\r\n`;
+const last = "Connection: close\r\n";
+
+/** A server that has answered one request in this turn, so that further ones form a batch. */
+function busyServer() {
+  const clock = createClock();
+  const events: string[] = [];
+  const owner: ConnectionOwner = {
+    direct({ target, cancel }) {
+      events.push(`${cancel.aborted ? "cancelled" : "asked"} ${target}`);
+      return { status: 200, headers: [], body: utf8(target) };
+    },
+    fetch: () => assert.fail("nothing streams"),
+    failed: (error) => assert.fail(String(error)),
+    headerBytesMax: 1024,
+    now: () => 0,
+    turns: new SharedTurns(clock),
+    batches: new Batches(clock),
+  };
+  const arrive = (requests: string) => {
+    const socket = new Duplex({
+      read() {},
+      write(answer, _encoding, done) {
+        events.push(`sent ${String(answer).split("\r\n").at(-1)}`);
+        done();
+      },
+    });
+    const connection = new HttpConnection(owner, socket as Socket, client);
+    socket.emit("data", Buffer.from(requests));
+    return { socket, connection, finished: once(socket, "finish") };
+  };
+  arrive(get("/first"));
+  assert.deepEqual(events.splice(0), ["asked /first", "sent /first"]);
+  return { events, arrive };
+}
+
+describe("requests that arrive in one turn", () => {
+  it("are all handled before their answers are sent", async () => {
+    const { events, arrive } = busyServer();
+    for (const target of ["/a", "/b"]) arrive(get(target));
+    await new Promise((resolve) => setImmediate(resolve));
+    assert.deepEqual(events, ["asked /a", "asked /b", "sent /a", "sent /b"]);
+  });
+
+  it("keep their order on a connection", async () => {
+    const { events, arrive } = busyServer();
+    await arrive(get("/a") + get("/b", last)).finished;
+    assert.deepEqual(events, ["asked /a", "sent /a", "asked /b", "sent /b"]);
+  });
+
+  for (const side of ["client", "server"]) {
+    it(`are answered although the ${side} closes in the same turn`, async () => {
+      const { events, arrive } = busyServer();
+      const { socket, connection, finished } = arrive(get("/a"));
+      if (side === "client") socket.emit("end");
+      else connection.closeSoon();
+      await finished;
+      assert.deepEqual(events, ["asked /a", "sent /a"]);
+    });
+  }
+});
