@@ -78,6 +78,8 @@ function dnsperf(port: number, question: string, seconds: number, { transport = 
   const file = join(temporaryFolder(), "questions");
   writeFileSync(file, `${question}\n`);
   const how = ["-s", "127.0.0.1", "-p", String(port), "-d", file, "-c", "8", "-q", String(outstandingMax)];
+  // Consul closes a connection after 128 questions, and further ones would be lost.
+  if (transport === "tcp") how.push("-O", "num-queries-per-conn=100");
   return output("dnsperf", [...how, "-m", transport, "-l", String(seconds)]);
 }
 
