@@ -7,7 +7,7 @@ import { denial } from "../../acl/denial.ts";
 import type { AclApi } from "../../api/acl.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { Command, CommandResult, TxnOp } from "../../catalog/commands.ts";
+import type { Command, CommandResult, RegisterCommand, TxnOp } from "../../catalog/commands.ts";
 import { NotedRows, replacesOnlyOwn } from "../../catalog/premises.ts";
 import type { Rows } from "../../catalog/rows.ts";
 import { Sight } from "../../catalog/sight.ts";
@@ -46,7 +46,7 @@ export class GuardedWrites {
       return this.check(caller, command) ?? store.write(signed, options);
     }
     if (command.kind === "register" && ownsNames(command, caller.access) && replacesOnlyOwn(command, catalog.rows))
-      return store.write(needsPremises(caller) ? extended(command, { premises: "own" as const }) : command, options);
+      return store.write(needsPremises(caller) ? withOwnPremise(command) : command, options);
     const rows = this.#rowsFor(caller);
     const spared = command.kind === "register" ? sparingNode(command, rows, caller.access) : command;
     return this.check(caller, spared, rows) ?? store.write(withPremises(spared, rows), options);
@@ -112,6 +112,25 @@ export class GuardedWrites {
 /** A manager of ACLs could give itself any right, so its commands need no premises. */
 function needsPremises({ access }: Caller): boolean {
   return !access.allows("acl", "write");
+}
+
+/** Names each field, because a general copy would be a large part of the guard's cost. */
+function withOwnPremise(command: RegisterCommand): Required<RegisterCommand> & Command {
+  const { kind, node, id, address, datacenter, taggedAddresses, nodeMeta, skipNodeUpdate, service, checks, now } = command;
+  return {
+    kind,
+    node,
+    id,
+    address,
+    datacenter,
+    taggedAddresses,
+    nodeMeta,
+    skipNodeUpdate,
+    service,
+    checks,
+    now,
+    premises: "own",
+  };
 }
 
 function withPremises(command: Command, rows: Rows): Command {
