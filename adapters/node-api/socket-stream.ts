@@ -146,10 +146,10 @@ export class SocketStream implements SecureStream {
   };
 
   readonly #onError = (error: Error): void => {
-    const [verb, from, to] = ["read", formatAddress(this.local), formatAddress(this.remote)];
-    this.#fail(
-      new AgentError("connection-closed", { message: `${verb} tcp ${from}->${to}: ${verb}: ${goText(error)}`, cause: error }),
-    );
+    // Under TLS, the plain stream has described its failure already.
+    const isDescribed = error instanceof AgentError && error.code === "connection-closed";
+    const message = `read tcp ${formatAddress(this.local)}->${formatAddress(this.remote)}: read: ${goText(error)}`;
+    this.#fail(isDescribed ? error : new AgentError("connection-closed", { message, cause: error }));
   };
 
   readonly #onClose = (): void => {

@@ -86,6 +86,11 @@ describe("consul connect proxy", () => {
     for (const end of [near, far]) end.abort(new Error("done"));
   });
 
+  it("names the upstream that has no instance", async () => {
+    await ask(toVault).catch(() => {});
+    await said(web, 'to=vault error="no healthy instances found"');
+  });
+
   it("sends no byte to a server in disguise", async () => {
     assert.deepEqual(await believedServers(mesh, "vault", () => ask(toVault)), ["the true holder"]);
   });

@@ -29,7 +29,8 @@ export async function relay(parts: RelayParts, entrance: Entrance, accepted: Byt
     const service = await streams.connect(entrance.to, { timeout: entrance.timeout, cancel, allowsHalfOpen: true });
     await splice([secure, service], cancel);
   } catch (error) {
-    const fields = { from: formatAddress(accepted.remote), error: messageOf(error) };
+    const to = entrance.kind === "upstream" ? entrance.to.name : mesh.service;
+    const fields = { from: formatAddress(accepted.remote), to, error: messageOf(error) };
     if (!cancel.aborted) logger.child(entrance.kind).log("error", "connection failed", fields);
   } finally {
     close(accepted);
