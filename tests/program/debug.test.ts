@@ -84,7 +84,7 @@ describe("consul debug", () => {
     ]);
     await closed.stop();
     assert.equal(code, 0);
-    assert.match(stderr, /401.*Profiles need enable_debug/);
+    assert.match(stderr, /^\[WARN\] Unable to capture pprof\. Profiles need enable_debug.*\n$/);
     assert.deepEqual(Object.keys(filesIn(output)).sort(), ["index.json", "metrics.json"]);
   });
 });

@@ -6,14 +6,14 @@ import type { Millis } from "../../../core/types/ids.ts";
 import { isObject } from "../../../core/types/json.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
 import { allTargets, gather } from "../debug/debug.ts";
 import { type DebugFile, writeArchive, writeFolder } from "../debug/output.ts";
 
 const flags = {
   archive: { kind: "bool", initial: true, help: "Write one .tar.gz. With false, write a directory." },
   capture: { kind: "list", placeholder: "target", help: `Record only this: ${allTargets.join(", ")}. May be repeated.` },
-  duration: { kind: "duration", initial: 120_000, help: "How long to record." },
+  duration: { kind: "duration", initial: 120_000, help: "How long to record. At least one -interval." },
   interval: { kind: "duration", initial: 30_000, help: "The time that each log and profile covers." },
   output: { kind: "string", initial: "", placeholder: "path", help: "The path, without .tar.gz. Default: consul-debug-SECONDS." },
   ...clientFlags,
@@ -62,12 +62,21 @@ async function run(call: Call<typeof flags>): Promise<number> {
   async function* files(): AsyncGenerator<DebugFile> {
     const index = { Version: 1, AgentVersion: version, Interval, Duration, Targets: targets };
     yield { name: "index.json", content: utf8(JSON.stringify(index, undefined, "\t")) };
-    yield* gather({ context, api, targets, duration, interval, cancel });
+    yield* gather({ context, api, targets, duration, interval, cancel, warn: warningOnce(call) });
   }
   const write = flags.archive ? writeArchive : writeFolder;
   await orFail("Archive creation failed", write(context, path, files())).finally(() => cancel.abort());
   say(context, `    Saved debug archive: ${path}`);
   return 0;
+}
+
+/** Each interval would repeat the warnings of the first. */
+function warningOnce({ context }: Call<typeof flags>): (text: string) => void {
+  const given = new Set<string>();
+  return (text) => {
+    if (!given.has(text)) complain(context, `[WARN] ${text}`);
+    given.add(text);
+  };
 }
 
 async function agentVersion(api: Api): Promise<string> {

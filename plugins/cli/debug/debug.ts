@@ -13,8 +13,8 @@ import { type Bytes, concat } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import type { Api, ApiRequest } from "../api/api.ts";
-import { complain, say } from "../command.ts";
+import { type Api, ApiError, type ApiRequest } from "../api/api.ts";
+import { say } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import type { DebugFile } from "./output.ts";
 
@@ -23,6 +23,8 @@ export const allTargets: readonly string[] = ["metrics", "logs", "pprof", "host"
 const fileBytesMax = 64 * 1024 * 1024;
 /** How long an answer may take beyond the interval. */
 const lateMax: Millis = 30_000;
+/** An agent answers with one of these if it does not allow profiles. */
+const refusals: readonly unknown[] = [401, 403, 404];
 
 export interface Capture {
   readonly context: CliContext;
@@ -31,6 +33,7 @@ export interface Capture {
   readonly duration: Millis;
   readonly interval: Millis;
   readonly cancel: Cancel;
+  readonly warn: (text: string) => void;
 }
 
 interface Source extends Pick<ApiRequest, "path" | "query"> {
@@ -97,8 +100,9 @@ async function fetchFile(capture: Capture, { target, name, jsonSuffix, ...where 
   } catch (error) {
     // The log has no end of its own, and its last lines matter most if the agent has crashed.
     if (isLog && (cancel.aborted || bytes > 0)) return [{ name, content: concat(pieces) }];
-    const hint = target === "pprof" ? ". Profiles need enable_debug at the agent or, with ACLs, operator:read" : "";
-    if (!capture.cancel.aborted) complain(context, `[WARN] Unable to capture ${name}: ${messageOf(error)}${hint}`);
+    if (target === "pprof" && error instanceof ApiError && refusals.includes(error.status))
+      capture.warn("Unable to capture pprof. Profiles need enable_debug at the agent or, with ACLs, operator:read");
+    else if (!capture.cancel.aborted) capture.warn(`Unable to capture ${name}: ${messageOf(error)}`);
     return [];
   } finally {
     timer.cancel();
