@@ -94,6 +94,8 @@ if (process.argv[2] === "tests") {
     chunkNames: "chunks/[name]-[hash]",
     minifySyntax: true,
     minifyWhitespace: true,
+    // Node prints the whole line that threw an uncaught error, above its message.
+    lineLimit: 200,
   });
   await buildLauncher("dist.new");
   // The entry for Bun whose processes are called "consul agent".

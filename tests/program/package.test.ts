@@ -185,6 +185,9 @@ await simulate({}).catch(() => {});
     assert.equal(await call(), "403 Intentions do not allow web to call greeter\n");
     await server.stop("SIGTERM");
     assert.deepEqual(await greeter.healthy(), []);
+    const uncaught = await call();
+    assert.match(uncaught, /"greeter" has no healthy instance/);
+    assert.doesNotMatch(uncaught, /.{1000}/);
   });
 
   const required = `const { createAgent } = require("proconsul");
