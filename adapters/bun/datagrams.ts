@@ -16,7 +16,7 @@ interface BunSocket {
    * sent at all.
    */
   send(payload: Bytes, port: number, host: string): boolean;
-  /** Takes payload, port and host of each packet in a row. Returns how many were sent, or throws. */
+  /** Takes payload, port and host of each packet. Returns how many were sent, or throws. */
   sendMany(packets: readonly (Bytes | number | string)[]): number;
   close(): void;
 }
