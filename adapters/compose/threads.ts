@@ -1,4 +1,4 @@
-/** Puts together the main thread's side of `read_threads`. An agent without them never loads this. */
+/** Puts together the main thread's side of `read_threads`. Other agents never load this. */
 import { Replicas } from "../../core/agent/replicas/replicas.ts";
 import { SharedPorts } from "../../core/front/front.ts";
 import { fronts } from "../../core/plugin/listening.ts";

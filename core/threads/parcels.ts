@@ -7,7 +7,7 @@ import { assert } from "../types/errors.ts";
 import { type Link, topic } from "./link.ts";
 
 const pieceBytesMax = 256 * 1024;
-/** A clone of a view copies its whole buffer. So many needless bytes cost less than a second copy. */
+/** A clone of a view copies its whole buffer. So many needless bytes cost less than a copy. */
 const needlessBytesMax = 1024;
 
 export type Parcel = Bytes | { readonly id: number; readonly length: number };
