@@ -40,18 +40,29 @@ export async function openThreads(runtime: FullRuntime, program: () => ThreadPro
   const cores = await countCores(runtime.host, os().availableParallelism());
   const table = createHoldingsTable(cores, runtime.random);
   runtime.shareLimits(holdingsFor(table, 0));
+  const build = fingerprint(runtime, program());
   return {
     cores,
     memory: (bytes) => new SharedArrayBuffer(bytes),
     start(slot) {
       assert(slot >= 1 && slot < cores, `slot ${slot} has a core`);
       try {
+        // After an upgrade without a restart, a new thread would not understand the main thread.
+        if (fingerprint(runtime, program()) !== build) throw new Error("the program has changed on disk; restart the agent");
         return startThread(runtime.clock, program(), { slot, table, task: new Int32Array(new SharedArrayBuffer(4)) });
       } catch (error) {
         return { ended: Promise.resolve(messageOf(error)), async end() {}, send() {}, onMessage() {} };
       }
     },
   };
+}
+
+/** Covers a module's chunks, too, because their names have their hashes. "" without a file. */
+function fingerprint({ crypto }: FullRuntime, program: ThreadProgram): string {
+  if (typeof program === "string" || !fs().existsSync(program)) return "";
+  const hash = crypto.sha256();
+  hash.update(fs().readFileSync(program));
+  return hash.digest().join();
 }
 
 /** Says why threads cannot share a port on a runtime, or returns undefined if they can. */

@@ -10,7 +10,7 @@ const autoloaded = ["dotenv", "bunfig", "tsconfig", "package-json"];
 /** Compiles dist/, because Bun orders the sources so that tsyringe runs before its polyfill. */
 export function buildWithBun({ target, scratch, output }) {
   const args = [
-    ...["build", resolve("dist/consul-bun.mjs"), `--outfile=${output}`],
+    ...["build", resolve("dist/consul-bun.mjs"), resolve("dist/replica-bun.mjs"), `--outfile=${output}`],
     ...["--compile", "--bytecode", "--format=esm", "--splitting", "--keep-names"],
     ...autoloaded.map((kind) => `--no-compile-autoload-${kind}`),
   ];

@@ -1,5 +1,6 @@
 /** Real threads and the ports that they share. An old Node runs this file again in a newer one. */
 import { spawnSync } from "node:child_process";
+import { rmSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { fileURLToPath } from "node:url";
 import { lastingListeners } from "../../adapters/deno/lasting-listener.ts";
@@ -153,6 +154,15 @@ if ("lack" in threads) {
         for (let looks = 0; looks < 2 && servers.length < 2; looks++) await look();
         assert.deepEqual(await answering("tcp", at), ["0", "1"]);
       });
+
+    test("no thread starts from a program that was replaced meanwhile", async () => {
+      const file = new URL(`./upgraded-${name}.mjs`, import.meta.url);
+      cleanUps.push(() => rmSync(file));
+      writeFileSync(file, "process.exit(1)");
+      const opened = (await open(file.href)) as Threads;
+      writeFileSync(file, "process.exit(2)");
+      assert.match(await opened.start(1).ended, /changed on disk/);
+    });
 
     test("a thread whose program is missing ends with the reason", async () => {
       assert.match(await ((await open("./missing.mjs")) as Threads).start(1).ended, /missing\.mjs/);
