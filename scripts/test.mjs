@@ -136,7 +136,10 @@ if (built.status !== 0) {
     // npm has no package with the runtime that Deno puts into an executable.
     for (const runtime of runtimes.filter((name) => name !== "deno" || process.env.DENORT_BIN)) {
       const env = { CONSUL_RUNTIME: runtime, CONSUL_AS_ONE_FILE: "1" };
-      await run(`whole program as one file of ${runtime}`, "node", ofOneFile, { env, atOnce: 2 });
+      // The Node of scripts/programs is a shared library, of which no executable can be made.
+      const hasThreads = runtime !== "node" || Number.parseInt(process.versions.node, 10) >= 24;
+      const files = [...ofOneFile, ...of("program").filter((file) => hasThreads && file.includes("/threads.test"))];
+      await run(`whole program as one file of ${runtime}`, "node", files, { env, atOnce: 2 });
     }
   };
   // The first runtime runs all tests. The others run only those that depend on how a runtime

@@ -18,8 +18,7 @@ export type Holdings = Readonly<Record<"descriptors" | "httpConnections" | "requ
  * connections to others. And no client can take so many that none are left for another.
  */
 export class Admission {
-  /** A process with several threads sets this before anything listens. */
-  elsewhere: Holdings = { descriptors: nowhereElse, httpConnections: nowhereElse, requestBytes: nowhereElse };
+  #elsewhere: Holdings = { descriptors: nowhereElse, httpConnections: nowhereElse, requestBytes: nowhereElse };
   readonly #descriptorsMax: () => number | undefined;
   readonly #shortages: Pick<Shortages, "tell">;
   #places: Places | undefined;
@@ -34,8 +33,7 @@ export class Admission {
    * Otherwise `leave` must follow when it has ended.
    */
   take(client: string): boolean {
-    this.#places ??= new Places(placesOf(this.#descriptorsMax() ?? descriptorsAssumed), undefined, this.elsewhere.descriptors);
-    if (this.#places.take(client)) return true;
+    if (this.#allPlaces().take(client)) return true;
     this.#shortages.tell(
       "Closing connections, because too few file descriptors are left for their client. A higher limit may help (ulimit -n)",
       { client },
@@ -45,6 +43,21 @@ export class Admission {
 
   leave(client: string): void {
     this.#places?.leave(client);
+  }
+
+  get elsewhere(): Holdings {
+    return this.#elsewhere;
+  }
+
+  /** See `FullRuntime.shareLimits`. */
+  shareWith(elsewhere: Holdings): void {
+    this.#elsewhere = elsewhere;
+    this.#allPlaces().shareWith(elsewhere.descriptors);
+  }
+
+  #allPlaces(): Places {
+    this.#places ??= new Places(placesOf(this.#descriptorsMax() ?? descriptorsAssumed));
+    return this.#places;
   }
 }
 

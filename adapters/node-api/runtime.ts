@@ -70,7 +70,7 @@ export interface FullRuntime extends Runtime {
   readonly host: Host;
   readonly fileWatch: FileWatch;
   readonly openStorage: (dataDirectory: string | undefined) => Promise<Storage>;
-  /** Makes the limits for clients count other threads, too. Call it before anything listens. */
+  /** Makes the limits for clients count other threads, too. Call it before serving HTTP. */
   shareLimits(elsewhere: Holdings): void;
   /** The sockets of this runtime report their troubles to this logger from now on. */
   divertLog(to: Logger): void;
@@ -150,9 +150,7 @@ export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOption
       const { openStorage } = await import("./storage.ts");
       return openStorage({ dataDirectory, clock, crypto, logger });
     },
-    shareLimits(elsewhere) {
-      admission.elsewhere = elsewhere;
-    },
+    shareLimits: (elsewhere) => admission.shareWith(elsewhere),
     divertLog(to) {
       diverted = to;
     },

@@ -33,23 +33,29 @@ interface ThreadData {
   readonly task: Int32Array;
 }
 
-/** {@link OpenThreads}. */
+/** {@link OpenThreads}. Nothing changes in `runtime` until the first thread starts. */
 export async function openThreads(runtime: FullRuntime, program: () => ThreadProgram): ReturnType<OpenThreads> {
   const lack = lackOf({ name: runtime.name, platform: runtime.host.platform, version: process.versions.node });
   if (lack !== undefined) return { lack };
   const cores = await countCores(runtime.host, os().availableParallelism());
-  const table = createHoldingsTable(cores, runtime.random);
-  runtime.shareLimits(holdingsFor(table, 0));
-  const build = fingerprint(runtime, program());
+  let table: HoldingsTable | undefined;
+  let firstBuild: string | undefined;
   return {
     cores,
     memory: (bytes) => new SharedArrayBuffer(bytes),
     start(slot) {
       assert(slot >= 1 && slot < cores, `slot ${slot} has a core`);
+      if (table === undefined) {
+        table = createHoldingsTable(cores, runtime.random);
+        runtime.shareLimits(holdingsFor(table, 0));
+      }
       try {
+        const found = program();
+        const build = fingerprint(runtime, found);
+        firstBuild ??= build;
         // After an upgrade without a restart, a new thread would not understand the main thread.
-        if (fingerprint(runtime, program()) !== build) throw new Error("the program has changed on disk; restart the agent");
-        return startThread(runtime.clock, program(), { slot, table, task: new Int32Array(new SharedArrayBuffer(4)) });
+        if (build !== firstBuild) throw new Error("the program has changed on disk; restart the agent");
+        return startThread(runtime.clock, found, { slot, table, task: new Int32Array(new SharedArrayBuffer(4)) });
       } catch (error) {
         return { ended: Promise.resolve(messageOf(error)), async end() {}, send() {}, onMessage() {} };
       }
@@ -60,9 +66,7 @@ export async function openThreads(runtime: FullRuntime, program: () => ThreadPro
 /** Covers a module's chunks, too, because their names have their hashes. "" without a file. */
 function fingerprint({ crypto }: FullRuntime, program: ThreadProgram): string {
   if (typeof program === "string" || !fs().existsSync(program)) return "";
-  const hash = crypto.sha256();
-  hash.update(fs().readFileSync(program));
-  return hash.digest().join();
+  return crypto.sha256().update(fs().readFileSync(program)).digest().join();
 }
 
 /** Says why threads cannot share a port on a runtime, or returns undefined if they can. */

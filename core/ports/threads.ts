@@ -32,5 +32,5 @@ export interface Channel {
   onMessage(receive: (message: unknown) => void): void;
 }
 
-/** Must be called before anything listens. `lack` says why there are no threads here. */
+/** `lack` says why there are no threads here. The first one must start before HTTP is served. */
 export type OpenThreads = () => Promise<Threads | { readonly lack: string }>;

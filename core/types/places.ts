@@ -19,21 +19,22 @@ export const nowhereElse: Elsewhere = { heldBy: () => 0, heldByAll: () => 0, not
 export class Places {
   readonly #placesMax: number;
   readonly #perClientMax: () => number;
-  readonly #elsewhere: Elsewhere;
+  #elsewhere: Elsewhere = nowhereElse;
   readonly #taken = new Map<string, number>();
   #takenByAll = 0;
 
   /**
    * `perClientMax` limits a single client further. It is a function where a reload may change it.
    */
-  constructor(
-    placesMax: number,
-    perClientMax: number | (() => number) = Number.POSITIVE_INFINITY,
-    elsewhere: Elsewhere = nowhereElse,
-  ) {
-    this.#elsewhere = elsewhere;
+  constructor(placesMax: number, perClientMax: number | (() => number) = Number.POSITIVE_INFINITY) {
     this.#placesMax = placesMax;
     this.#perClientMax = typeof perClientMax === "number" ? () => perClientMax : perClientMax;
+  }
+
+  /** From now on, other threads give away the same places. */
+  shareWith(elsewhere: Elsewhere): void {
+    this.#elsewhere = elsewhere;
+    for (const [client, taken] of this.#taken) elsewhere.note(client, taken);
   }
 
   /** Whether the client could take a place. */

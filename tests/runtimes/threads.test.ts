@@ -160,6 +160,7 @@ if ("lack" in threads) {
       cleanUps.push(() => rmSync(file));
       writeFileSync(file, "process.exit(1)");
       const opened = (await open(file.href)) as Threads;
+      assert.match(await opened.start(1).ended, /code 1/);
       writeFileSync(file, "process.exit(2)");
       assert.match(await opened.start(1).ended, /changed on disk/);
     });

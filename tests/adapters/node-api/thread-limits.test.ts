@@ -11,7 +11,10 @@ function twoThreads(descriptors: number) {
   const table = createHoldingsTable(2, createRandom(seedFromBytes(utf8("sixteen letters."))));
   const thread = (slot: number) => {
     const admission = new Admission(() => descriptors, { tell() {} });
-    admission.elsewhere = holdingsFor(table, slot);
+    // A peer may connect before the first thread starts.
+    admission.take("a");
+    admission.shareWith(holdingsFor(table, slot));
+    admission.leave("a");
     const clients = new Clients(admission);
     return (host: string, connectionsMax = Infinity) => clients.admit({ host, port: 1 }, connectionsMax);
   };
