@@ -90,7 +90,7 @@ export class Copy {
     return ring.position >= end;
   }
 
-  /** Resolves with true when the catalog has reached a position of the ring, or false if too late. */
+  /** Resolves with true when the catalog reaches a position of the ring, or false if too late. */
   reach(position: number, { waitMax }: { readonly waitMax: Millis }): Promise<boolean> {
     if (this.#ring !== undefined && this.#ring.position >= position) return Promise.resolve(true);
     return new Promise((resolve) => {

@@ -1,4 +1,4 @@
-/** A replica inside its thread: the reading part of an agent, and its messages to the main thread. */
+/** A replica in its thread: the reading part of an agent, and its messages to the main thread. */
 import type { Permission } from "../../acl/access.ts";
 import type { ReadingAgent } from "../../api/replicas.ts";
 import type { AgentConfig } from "../../config/config.ts";

@@ -1,4 +1,4 @@
-/** Keeps one replica's thread alive: ends it when it is silent, and replaces it when it has ended. */
+/** Keeps one replica's thread alive: ends it when it is silent, and replaces it when it ends. */
 import type { ReplicaReport } from "../../api/replicas.ts";
 import { listeningClock, pause } from "../../ports/clock.ts";
 import type { Clock, Logger, Metrics, Timer } from "../../ports/mod.ts";
@@ -90,7 +90,7 @@ export class Slot {
     }
   }
 
-  /** Resolves with the reason for the thread's end. Rejects if the machine has no thread to give. */
+  /** Resolves with the reason for the thread's end. Rejects if the machine cannot start one. */
   async #run(onLoaded: () => void): Promise<string> {
     const { slot, threads, clock, onThread } = this.#options;
     const thread = threads.start(slot);

@@ -1,7 +1,7 @@
 /**
  * A replica's store and ACLs. Behind the entrance they are made of the same parts as a server's.
  *
- *   request ─► ReplicaStore: looks at head and ring ─► guard ─► LocalReads ─► SharedReads ─► catalog
+ *   request ─► ReplicaStore: looks at head and ring ─► guard ─► LocalReads ─► SharedReads
  */
 import { type AclApi, withoutAcls } from "../../api/acl.ts";
 import type { Denials } from "../../acl/denials.ts";
