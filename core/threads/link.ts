@@ -110,7 +110,7 @@ export class Link {
     this.#post({ kind: "tell", name, value: message });
   }
 
-  /** Answers a topic from now on. `cancel` is aborted when the caller cancels or the link closes. */
+  /** Answers a topic. `cancel` is aborted when the caller cancels or the link closes. */
   serve<Question, Answer>(
     { name }: Topic<Question, Answer>,
     answer: (question: Question, cancel: Cancel) => Answer | Promise<Answer>,
