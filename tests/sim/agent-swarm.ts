@@ -7,7 +7,7 @@
 import { History, type KeyOutput } from "../../adapters/sim/judges/history.ts";
 import type { SimHost } from "../../adapters/sim/host.ts";
 import { World } from "../../adapters/sim/world.ts";
-import { Agent } from "../../core/agent/agent.ts";
+import { Agent, type AgentDependencies } from "../../core/agent/agent.ts";
 import { nodeIdentity } from "../../core/agent/identity.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Consistency } from "../../core/api/store.ts";
@@ -19,12 +19,20 @@ import type { Catch } from "./mutants.ts";
 import { WanderingReader } from "./wandering-reader.ts";
 
 /** A server on a simulated machine, as `consul agent -server` starts it. */
-export async function startServer(
+export function startServer(
   host: SimHost,
   servers: readonly string[],
   joins?: readonly string[],
   expect = servers.length,
 ): Promise<Agent> {
+  return startAgent(host, {
+    retry_join: joins ?? servers.filter((address) => address !== host.address),
+    ...(expect === 1 ? { bootstrap: true } : { bootstrap_expect: expect }),
+  });
+}
+
+/** Like {@link startServer}, with any `settings` of a configuration file. */
+export async function startAgent(host: SimHost, settings: object, parts: Partial<AgentDependencies> = {}): Promise<Agent> {
   const { runtime } = host;
   const config = await loadConfig(
     {
@@ -35,8 +43,7 @@ export async function startServer(
           server: true,
           data_dir: "/data",
           bind_addr: host.address,
-          retry_join: joins ?? servers.filter((address) => address !== host.address),
-          ...(expect === 1 ? { bootstrap: true } : { bootstrap_expect: expect }),
+          ...settings,
           ports: { serf_wan: -1 },
         }),
       ],
@@ -45,7 +52,7 @@ export async function startServer(
   );
   const storage = await runtime.openStorage(config.dataDir);
   const nodeId = await nodeIdentity(config, storage.files, runtime.crypto, runtime.logger);
-  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], sockets: true });
+  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], sockets: true, ...parts });
   await agent.start();
   return agent;
 }
