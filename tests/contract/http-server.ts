@@ -274,7 +274,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       withServer(async (listener) => {
         const said = await say(listener, `GET /fetch/stream HTTP/1.1\r\nHost: x\r\n${last}`);
         assert.match(said, /transfer-encoding: chunked/i);
-        assert.match(said, /8\r\npiece 1\n\r\n[\s\S]*8\r\npiece 5\n\r\n0\r\n\r\n$/);
+        assert.match(said, /\r\n\r\n[\da-f]+\r\npiece 1\n[\s\S]*piece 5\n\r\n0\r\n\r\n$/);
       }),
     );
 

@@ -5,7 +5,7 @@ import type { Link } from "../../../core/threads/link.ts";
 import { Parcels, tight } from "../../../core/threads/parcels.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import { clientGone } from "../../../core/types/cancel.ts";
-import { assert } from "../../../core/types/errors.ts";
+import { AgentError, assert } from "../../../core/types/errors.ts";
 import type { Entrance, Scheme } from "../listener.ts";
 import { errorReply } from "../reply.ts";
 import { type Batch, batches, bodies, departures, requests, streams, waitingRequests } from "./threads.ts";
@@ -47,7 +47,8 @@ export class Forwarder implements Entrance {
       const reply = await answered;
       return reply && { status: reply.status, headers: reply.headers, body: await this.#parcels.unpack(reply.body) };
     } catch (error) {
-      return errorReply(error);
+      if (error instanceof AgentError) return errorReply(error);
+      throw error; // the listener logs a mistake, and keeps its words from the client
     } finally {
       cancel.removeEventListener("abort", depart);
       this.#unread.delete(id);
