@@ -117,9 +117,9 @@ if (built.status !== 0) {
   const units = async () => {
     for (const runtime of runtimes) await run(`unit, contract and runtime tests on ${runtime}`, runtime, unit);
   };
-  // These tests measure how well the simulator finds planted errors. The simulated histories are
-  // the same on every runtime, so one runtime is enough.
-  const onlyOnce = /mutations\.test/;
+  // These tests measure how well the simulator finds planted errors, or run many whole agents. The
+  // simulated histories are the same on every runtime, so one runtime is enough.
+  const onlyOnce = /(mutations|replicas)\.test/;
   const simulations = (async () => {
     for (const runtime of runtimes) {
       const files = of("sim").filter((file) => runtime === runtimes[0] || !onlyOnce.test(file));

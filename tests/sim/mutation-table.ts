@@ -24,11 +24,11 @@ function row({ name, profile, rare }: Mutation, caught: Catch | undefined): stri
   return `| ${name.padEnd(54)} | ${(profile ?? "any").padEnd(9)} | ${rule.padEnd(32)} | ${String(seed).padStart(5)} |`;
 }
 
-export function found(
+export function found<Planted extends Mutation>(
   title: string,
-  list: readonly Mutation[],
+  list: readonly Planted[],
   budget: number,
-  search: (mutation: Mutation) => Promise<Catch | undefined>,
+  search: (mutation: Planted) => Promise<Catch | undefined>,
 ): void {
   describe(title, () => {
     const table = [...head];
