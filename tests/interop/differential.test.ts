@@ -15,7 +15,8 @@ import { isDeepStrictEqual } from "node:util";
 import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/patience.ts";
 import { findPeer } from "../support/peer.ts";
-import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
+import { consulPath, RunningAgent, root, temporaryFolder, testReadThreads } from "../support/program.ts";
+import { checkReplicasRead } from "../support/replicas.ts";
 import { Likeness, maskPorts } from "./differential/likeness.ts";
 import { Side, secondSync } from "./differential/side.ts";
 import { readSteps, type Step } from "./differential/steps.ts";
@@ -99,4 +100,6 @@ describe("our agent and Consul 1.8.7, asked the same", { skip }, () => {
         if (report !== undefined && flaws.length > 0) appendFileSync(report, `== ${title}\n${flaws.join("\n")}\n`);
         assert.ok(flaws.length === 0, `\n${flaws.join("\n")}`);
       });
+
+  if (testReadThreads > 0) it("replicas have answered reads themselves", () => checkReplicasRead(ours.agent));
 });

@@ -11,6 +11,7 @@ import { delimiter, join } from "node:path";
 import { after } from "node:test";
 import { freePorts } from "./free-ports.ts";
 import { insist } from "./patience.ts";
+import { environmentWithThreads } from "./threads.ts";
 
 export { freePorts };
 
@@ -118,6 +119,17 @@ export interface StartOptions {
    * are then in the leader's catalog.
    */
   readonly ready?: RegExp;
+  /** The key `read_threads`. Default: {@link testReadThreads} for our servers, otherwise 0. */
+  readonly readThreads?: number | undefined;
+}
+
+/** TEST_READ_THREADS=2 gives two replicas to each of our servers that runs as a program. */
+export const testReadThreads = Number(process.env["TEST_READ_THREADS"] ?? 0);
+
+/** The flags and the environment that give a server `count` replicas, however few cores there are. */
+export function withReadThreads(count: number): { readonly flags: readonly string[]; readonly env: Record<string, string> } {
+  if (count === 0) return { flags: [], env: {} };
+  return { flags: [`-hcl=read_threads=${count}`], env: { ...environmentWithThreads(), CONSUL_CORES: String(count + 1) } };
 }
 
 /** Processes to kill at the end, so that none outlives the tests. */
@@ -142,12 +154,14 @@ const consulPorts: Ports = { http: 8500, dns: 8600, server: 8300, serfLan: 8301,
 export class RunningAgent {
   readonly ports: Ports;
   readonly address: string;
+  readonly readThreads: number;
   readonly #child: ChildProcess;
   readonly #exit: Promise<{ code: number | null; signal: string | null }>;
   #output = "";
   #watchers: { readonly pattern: RegExp; readonly from: number; readonly resolve: () => void }[] = [];
 
-  constructor(child: ChildProcess, ports: Ports, address = "127.0.0.1") {
+  constructor(child: ChildProcess, ports: Ports, address = "127.0.0.1", readThreads = 0) {
+    this.readThreads = readThreads;
     this.ports = ports;
     this.address = address;
     this.#child = child;
@@ -166,7 +180,10 @@ export class RunningAgent {
 
   /** Starts an agent. Resolves when it runs and is ready. */
   static async start(options: StartOptions = {}): Promise<RunningAgent> {
-    const { address } = options;
+    const { address, command = consulPath, args = ["-dev"] } = options;
+    const isOurServer = command === consulPath && (args.includes("-dev") || args.includes("-server"));
+    const readThreads = options.readThreads ?? (isOurServer ? testReadThreads : 0);
+    const threads = withReadThreads(readThreads);
     const [http, dns, server, serfLan, serfWan] = (await freePorts(5)) as [number, number, number, number, number];
     const ports = address === undefined ? (options.ports ?? { http, dns, server, serfLan, serfWan }) : consulPorts;
     const flags =
@@ -179,12 +196,12 @@ export class RunningAgent {
             `-serf-wan-port=${ports.serfWan}`,
           ]
         : [`-bind=${address}`, `-client=${address}`];
-    const child = spawn(options.command ?? consulPath, ["agent", ...(options.args ?? ["-dev"]), ...flags], {
+    const child = spawn(command, ["agent", ...threads.flags, ...args, ...flags], {
       cwd: options.cwd ?? tmpdir(),
-      env: { ...process.env, ...options.env },
+      env: { ...process.env, ...threads.env, ...options.env },
       stdio: ["ignore", "pipe", "pipe"],
     });
-    const agent = new RunningAgent(child, ports, address);
+    const agent = new RunningAgent(child, ports, address, readThreads);
     startedHere.add(child);
     child.once("close", () => startedHere.delete(child));
     await Promise.race([
@@ -193,6 +210,8 @@ export class RunningAgent {
         throw new Error(`the agent ended with code ${code} before it ran:\n${agent.output}`);
       }),
     ]);
+    // Such a server would pass every test, with its main thread.
+    if (readThreads > 0 && /\[WARN\].*read_threads/.test(agent.output)) throw new Error(`replicas are missing:\n${agent.output}`);
     return agent;
   }
 
