@@ -25,6 +25,8 @@ export interface Requests {
   readonly connections?: number;
   readonly seconds: number;
   readonly token?: string;
+  /** The threads of the load generator. Default: 1. */
+  readonly threads?: number;
 }
 
 async function output(command: string, args: readonly string[]): Promise<string> {
@@ -34,10 +36,16 @@ async function output(command: string, args: readonly string[]): Promise<string>
 }
 
 /** Rejects if any request fails, because a rate that includes failures cannot be compared. */
-export async function load({ port, send, connections = 64, seconds, token }: Requests): Promise<Answered> {
+export async function load({ port, send, connections = 64, seconds, token, threads = 1 }: Requests): Promise<Answered> {
   const url = `http://127.0.0.1:${port}${send.startsWith("/") ? send : ""}`;
   const script = join(root, "tests/bench/side-by-side/requests.lua");
-  const how = ["--threads=1", `--connections=${connections}`, `--duration=${seconds}s`, "--timeout=10s", `--script=${script}`];
+  const how = [
+    `--threads=${threads}`,
+    `--connections=${connections}`,
+    `--duration=${seconds}s`,
+    "--timeout=10s",
+    `--script=${script}`,
+  ];
   if (token !== undefined) how.push(`--header=X-Consul-Token: ${token}`);
   const said = await output("wrk", [...how, url, "--", send]);
   const { failed, ...answered } = JSON.parse(said.trim().split("\n").at(-1) as string) as Answered & { readonly failed: number };
@@ -66,6 +74,8 @@ export interface Asking {
   readonly transport?: "udp" | "tcp";
   /** The right response code. Default: "NOERROR". */
   readonly rcode?: "NOERROR" | "NXDOMAIN";
+  /** The threads of the load generator. Default: 1. */
+  readonly threads?: number;
 }
 
 /** Asks the same question repeatedly, and returns the number of answers per second. */
@@ -74,13 +84,13 @@ export async function questions(port: number, question: string, seconds: number,
   return (await answers(port, question, seconds, asking)).perSecond;
 }
 
-function dnsperf(port: number, question: string, seconds: number, { transport = "udp" }: Asking): Promise<string> {
+function dnsperf(port: number, question: string, seconds: number, { transport = "udp", threads = 1 }: Asking): Promise<string> {
   const file = join(temporaryFolder(), "questions");
   writeFileSync(file, `${question}\n`);
-  const how = ["-s", "127.0.0.1", "-p", String(port), "-d", file, "-c", "8", "-q", String(outstandingMax)];
+  const how = ["-s", "127.0.0.1", "-p", String(port), "-d", file, "-c", String(8 * threads), "-q", String(outstandingMax)];
   // Consul closes a connection after 128 questions, and further ones would be lost.
   if (transport === "tcp") how.push("-O", "num-queries-per-conn=100");
-  return output("dnsperf", [...how, "-m", transport, "-l", String(seconds)]);
+  return output("dnsperf", [...how, "-T", String(threads), "-m", transport, "-l", String(seconds)]);
 }
 
 /** Like {@link questions}, without warming up. */

@@ -21,6 +21,7 @@ import { memory } from "./memory.ts";
 import type { FamilyName } from "./side-by-side.ts";
 import { startup } from "./startup.ts";
 import type { Terms } from "./terms.ts";
+import { threads } from "./threads.ts";
 import { watch } from "./watch.ts";
 
 const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Figure>>> = {
@@ -38,6 +39,7 @@ const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Fig
   acl,
   fairness,
   cluster,
+  threads,
 };
 
 // The process that wanted the figures has ended.

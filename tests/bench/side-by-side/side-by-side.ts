@@ -30,6 +30,7 @@ const families = [
   "acl",
   "fairness",
   "cluster",
+  "threads",
 ] as const;
 export type FamilyName = (typeof families)[number];
 const runtimes = ["node", "bun", "deno"] as const;
@@ -39,7 +40,7 @@ const runtimes = ["node", "bun", "deno"] as const;
  * exceeds it hangs. No family has more than `loadsMax` periods of load.
  */
 const besidesMax = 600;
-const loadsMax = 12;
+const loadsMax = 40;
 const peerName = "Consul";
 const root = process.env["TEST_ROOT"] as string;
 
