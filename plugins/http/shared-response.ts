@@ -1,4 +1,4 @@
-/** Gives all clients of a rendering the same response object, which the server encodes only once. */
+/** Gives all clients of a rendering the same response object, which the server encodes once. */
 import type { DirectResponse } from "../../core/ports/http.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { acceptsGzip, gzipRendered } from "./gzip.ts";

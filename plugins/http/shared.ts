@@ -33,7 +33,7 @@ export interface RenderedBody extends SharedBody {
   responses: Responses | undefined;
 }
 
-/** The responses with one rendering. They hold while `meta` and the `extra` headers are the same. */
+/** The responses of a rendering. They hold while `meta` and the `extra` headers are the same. */
 export interface Responses {
   readonly meta: ReadMeta;
   readonly extra: readonly string[];

@@ -26,7 +26,7 @@ interface Encoded {
 }
 
 /**
- * The answers of one piece that were encoded under one Date header: the repeated ones, and the last.
+ * The answers of one piece encoded under one Date header: the repeated ones, and the last.
  * So an answer that thousands of clients ask or wait for is encoded only once per second.
  */
 class RecentAnswers {
