@@ -26,8 +26,6 @@ export interface Replica {
   readonly agent: ReadingAgent;
   /** False while requests must go to the main thread. Ask after the request has arrived. */
   isServing(): boolean;
-  /** Calls `listener` when a reload has replaced `agent.config`. */
-  onConfig(listener: (config: AgentConfig) => void): void;
   stop(): void;
 }
 
@@ -63,7 +61,6 @@ class OpenReplica {
   readonly #given: Given;
   readonly #head: Head;
   readonly #stopped = new CancelSource();
-  readonly #listeners: ((config: AgentConfig) => void)[] = [];
   #settings: Edition;
   #policy: Policy;
 
@@ -99,7 +96,6 @@ class OpenReplica {
     return {
       agent: this.#agent(),
       isServing: () => this.#isServing(),
-      onConfig: (listener) => void this.#listeners.push(listener),
       stop,
     };
   }
@@ -107,10 +103,8 @@ class OpenReplica {
   /** An unchanged configuration or policy stays the same object, because their users compare it. */
   adopt(settings: Edition): void {
     const { config, tls } = this.#settings;
-    const isReloaded = !sameData(config, settings.config);
-    this.#settings = isReloaded ? settings : { ...settings, config };
+    this.#settings = sameData(config, settings.config) ? { ...settings, config } : settings;
     if (!sameData(tls, settings.tls)) this.#policy = policyOf(settings.tls);
-    if (isReloaded) for (const listener of this.#listeners) listener(settings.config);
   }
 
   progress(withHash: boolean): Progress {

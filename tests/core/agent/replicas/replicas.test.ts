@@ -189,11 +189,9 @@ describe("a replica", () => {
   );
 
   scene("shares a reloaded rpc_rate with all threads", "", async ({ agent, fragments, put, get, at }) => {
-    const bursts: number[] = [];
-    at(1).onConfig(({ limits }) => bursts.push(limits.rpcMaxBurst));
     fragments.push("limits { rpc_rate = 0.01 rpc_max_burst = 20 }");
     await agent.reload();
-    assert.deepEqual(bursts, [20]);
+    assert.equal(at(1).agent.config.limits.rpcMaxBurst, 20);
     await get(2);
     await Promise.allSettled(Array.from({ length: 19 }, () => get(1)));
     await assert.rejects(get(2), { code: "rate-limited" });
