@@ -20,7 +20,7 @@ import type { Keyring } from "./keyring.ts";
 import { SwimMetrics } from "./metrics.ts";
 import { openPacket, packPacket, undecipherable } from "./packets.ts";
 import type { PushPull } from "./messages.ts";
-import type { StreamPing } from "./probe.ts";
+import type { StreamOutcome, StreamPing } from "./probe.ts";
 import { encodeStream, readStream, type StreamMessage, type StreamOptions } from "./streams.ts";
 import type { GossipMachine, StreamRequest, SwimInput } from "./swim.ts";
 
@@ -298,7 +298,7 @@ export class GossipDriver {
 
   async #serve(request: StreamRequest): Promise<void> {
     if (request.kind === "ping") {
-      this.#step({ kind: "streamProbe", sequence: request.ping.sequence, ok: await this.#pingByStream(request) });
+      this.#step({ kind: "streamProbe", sequence: request.ping.sequence, outcome: await this.#pingByStream(request) });
       return;
     }
     this.#ports.logger.log("debug", `memberlist: Initiating push/pull sync with: ${formatAddress(request.to)}`);
@@ -310,13 +310,14 @@ export class GossipDriver {
     }
   }
 
-  async #pingByStream(request: StreamPing): Promise<boolean> {
+  async #pingByStream(request: StreamPing): Promise<StreamOutcome> {
     try {
       const reply = await this.#exchange(request.to, request.ping, request.timeout);
-      return reply?.kind === "ack" && reply.sequence === request.ping.sequence;
-    } catch {
-      // The member was not reached. The reason does not matter.
-      return false;
+      return reply?.kind === "ack" && reply.sequence === request.ping.sequence ? "reached" : "failed";
+    } catch (error) {
+      // The code "connection-refused" also stands for a missing route, which says nothing about the
+      // member's process.
+      return messageOf(error).endsWith("connect: connection refused") ? "refused" : "failed";
     }
   }
 

@@ -4,6 +4,10 @@
  *   ping ──timeout──► indirect pings through k others, and a ping over a stream ──interval──► suspect
  *     └────────────────── ack at any time: alive ──────────────────┘
  *
+ * A silent member may only be slow, so it gets the whole time to refute. A member whose process has
+ * ended gets half of it: it is probed again and again, and is dead if each probe shows the end (see
+ * `showsEnd`). Any other result leaves the decision to the suspicion.
+ *
  * This file also pings on behalf of other members (relays). There is one probe of this member's own
  * at a time, and a bounded number of relays.
  */
@@ -15,7 +19,8 @@ import type { SwimDelegate } from "./delegate.ts";
 import type { Grounds, HelperAnswer } from "./evidence.ts";
 import { formatIp } from "../go/ip.ts";
 import { addressOf, isGone, type MemberState, type MemberTable, protocolMax } from "./members.ts";
-import type { Ack, IndirectPing, Nack, Origin, Ping, Suspect, SwimMessage } from "./messages.ts";
+import type { Ack, Dead, IndirectPing, Nack, Origin, Ping, Suspect, SwimMessage } from "./messages.ts";
+import { suspicionMin } from "./suspicion.ts";
 
 /**
  * The maximum number of pings on behalf of others at a time. Further requests are ignored, and the
@@ -38,6 +43,9 @@ export interface StreamPing {
   readonly timeout: Millis;
 }
 
+/** "refused": the member's machine answered that nothing listens on the port. */
+export type StreamOutcome = "reached" | "refused" | "failed";
+
 export interface ProbeParts {
   readonly config: SwimConfig;
   readonly table: MemberTable;
@@ -46,6 +54,7 @@ export interface ProbeParts {
   readonly send: (to: Address, messages: readonly SwimMessage[], options?: { readonly checksum: boolean }) => void;
   readonly askStream: (ping: StreamPing) => void;
   readonly suspect: (now: Millis, suspect: Suspect, grounds: Grounds) => void;
+  readonly dead: (now: Millis, dead: Dead) => void;
 }
 
 /** A member that was asked to ping the target. */
@@ -67,7 +76,11 @@ interface Running {
   helpers: readonly Helper[];
   nacksExpected: number;
   nacks: number;
-  stream: "unasked" | "silence" | "failed" | "reached";
+  stream: "unasked" | "silence" | StreamOutcome;
+  /** True when something other than gossip has suggested that the target is gone. */
+  isDoubted: boolean;
+  /** In a repeated probe: when the first of the probes began, which have all shown the end. */
+  readonly endedSince: Millis | undefined;
   /**
    * True when this process has stood still since the ping. How long the answer took then says
    * nothing about the network.
@@ -130,7 +143,12 @@ export class Probe {
   /** Probes a member before its turn: at once, or after the probe that is under way. */
   doubt(now: Millis, name: string): void {
     const member = this.#parts.table.get(name);
-    if (member === undefined || !this.#mayBeProbed(member) || this.#running?.target.name === name) return;
+    if (member === undefined || !this.#mayBeProbed(member)) return;
+    if (this.#running?.target.name === name) {
+      this.#running.isDoubted = true;
+      if (this.#running.timeoutAt !== Number.POSITIVE_INFINITY) this.#running.timeoutAt = now;
+      return;
+    }
     if (this.#doubted.size >= doubtedMax) return;
     this.#doubted.add(name);
     if (this.#running === undefined && this.#nextAt !== Number.POSITIVE_INFINITY) this.#nextAt = now;
@@ -172,16 +190,17 @@ export class Probe {
     this.#succeed(now, running);
   }
 
-  nacked(nack: Nack, from: Address): void {
+  nacked(now: Millis, nack: Nack, from: Address): void {
     const running = this.#running;
     if (running?.ping.sequence !== nack.sequence) return;
     running.nacks++;
     const helper = running.helpers.find(({ to, nacked }) => !nacked && to.host === from.host && to.port === from.port);
     if (helper !== undefined) helper.nacked = true;
+    if (running.endedSince !== undefined && showsEnd(running)) this.#fail(now, running);
   }
 
-  streamAnswered(sequence: number, reached: boolean): void {
-    if (this.#running?.ping.sequence === sequence) this.#running.stream = reached ? "reached" : "failed";
+  streamAnswered(sequence: number, outcome: StreamOutcome): void {
+    if (this.#running?.ping.sequence === sequence) this.#running.stream = outcome;
   }
 
   /**
@@ -196,8 +215,9 @@ export class Probe {
   }
 
   #probeNext(now: Millis): void {
-    const { config, table, awareness, delegate, send } = this.#parts;
-    const target = this.#nextDoubted() ?? table.nextToProbe(now - config.gossipToTheDead, (member) => this.#mayBeProbed(member));
+    const { config, table, awareness } = this.#parts;
+    const doubted = this.#nextDoubted();
+    const target = doubted ?? table.nextToProbe(now - config.gossipToTheDead, (member) => this.#mayBeProbed(member));
     this.#nextAt = now + config.probeInterval;
     if (target === undefined) {
       // A member that is alone can accuse nobody wrongly, so it counts as healthy again after a
@@ -205,18 +225,26 @@ export class Probe {
       awareness.apply(-1);
       return;
     }
+    this.#ping(now, { target, isDoubted: doubted !== undefined, endedSince: undefined });
+  }
+
+  #ping(now: Millis, { target, isDoubted, endedSince }: Pick<Running, "target" | "isDoubted" | "endedSince">): void {
+    const { config, awareness, delegate, send } = this.#parts;
     if (awareness.score > 0) delegate.measured?.("degradedProbe", 1);
     const ping: Ping = { kind: "ping", sequence: this.#nextSequence(), node: target.name, origin: this.#origin };
     this.#running = {
       target,
       ping,
       sentAt: now,
-      timeoutAt: now + config.probeTimeout,
+      // In doubt, all ways are tried at once. Otherwise the nacks come just after the deadline.
+      timeoutAt: isDoubted ? now : now + config.probeTimeout,
       deadline: now + awareness.scale(config.probeInterval),
       helpers: [],
       nacksExpected: 0,
       nacks: 0,
       stream: "unasked",
+      isDoubted,
+      endedSince,
       stalled: false,
     };
     if (target.condition !== "suspect" || config.buddy === false) {
@@ -303,23 +331,45 @@ export class Probe {
     // lie with this member.
     awareness.apply(running.nacksExpected > 0 ? Math.max(0, running.nacksExpected - running.nacks) : 1);
     if (target === undefined || isGone(target) || target.incarnation !== running.target.incarnation) return;
-    delegate.log("info", `memberlist: Suspect ${target.name} has failed, no acks received`);
+    if (running.endedSince === undefined) delegate.log("info", `memberlist: Suspect ${target.name} has failed, no acks received`);
     const grounds: Grounds = {
       kind: "probe",
       sentAt: running.sentAt,
       directTimeout: config.probeTimeout,
       timeout: now - running.sentAt,
       helpers: running.helpers.map(answerOf),
-      stream: running.stream,
+      stream: running.stream === "refused" ? "failed" : running.stream,
       health,
     };
     suspect(now, { kind: "suspect", node: target.name, incarnation: target.incarnation, from: config.name }, grounds);
+    if (health === 0 && showsEnd(running)) this.#repeatOrDeclare(now, running);
+  }
+
+  #repeatOrDeclare(now: Millis, { target, sentAt, endedSince }: Running): void {
+    const { config, table, delegate, dead } = this.#parts;
+    const silenceMin = config.probeInterval + suspicionMin(config, table.size);
+    if (endedSince === undefined || now - endedSince < silenceMin / 2) {
+      this.#ping(now, { target: { ...target, condition: "suspect" }, isDoubted: true, endedSince: endedSince ?? sentAt });
+      return;
+    }
+    delegate.log("info", `memberlist: Marking ${target.name} as failed, it refuses connections and answers no member`);
+    dead(now, { kind: "dead", node: target.name, incarnation: target.incarnation, from: config.name });
   }
 
   #nextSequence(): number {
     this.#sequence = (this.#sequence + 1) >>> 0;
     return this.#sequence;
   }
+}
+
+/**
+ * Whether an unanswered probe shows that the target's process has ended. The kernel accepts
+ * connections for a slow or paused process, and refuses them for an ended one. A firewall may refuse
+ * them, too. So another connection must have worked until now (the doubt), and every helper must
+ * have tried in vain.
+ */
+function showsEnd({ isDoubted, stream, helpers, stalled }: Running): boolean {
+  return isDoubted && stream === "refused" && !stalled && helpers.length > 0 && helpers.every(({ nacked }) => nacked);
 }
 
 function answerOf({ name, nackExpected, nacked }: Helper): HelperAnswer {

@@ -31,7 +31,7 @@ import { GossipQueue } from "./gossip-queue.ts";
 import { addressOf, type MemberState, MemberTable, protocolMax } from "./members.ts";
 import { Membership } from "./membership.ts";
 import type { MemberClaim, Ping, PushPull, SwimMessage } from "./messages.ts";
-import { Probe, replyAddress, type StreamPing } from "./probe.ts";
+import { Probe, replyAddress, type StreamOutcome, type StreamPing } from "./probe.ts";
 import { Roster } from "./roster.ts";
 import { pushPullInterval, versionConflict } from "./push-pull.ts";
 import { type Consequence, stallOf } from "./stall.ts";
@@ -43,7 +43,7 @@ export type SwimInput =
   /** `receivedAt`: when the packet arrived, at most the step's `now`. Used for round-trip times. */
   | { readonly kind: "datagram"; readonly from: Address; readonly message: SwimMessage; readonly receivedAt?: Millis }
   /** The result of a ping over a stream. */
-  | { readonly kind: "streamProbe"; readonly sequence: number; readonly ok: boolean }
+  | { readonly kind: "streamProbe"; readonly sequence: number; readonly outcome: StreamOutcome }
   /**
    * The other side's state from a push-pull exchange, after `mergeRefusal` had nothing against it.
    * `joining`: this member asked to join.
@@ -52,7 +52,8 @@ export type SwimInput =
   /** The delegate's meta has changed. */
   | { readonly kind: "update" }
   /**
-   * Something other than gossip suggests that this member is gone. It is probed next, and at once.
+   * Another connection to this member has worked, and now shows that its process is gone. The member
+   * is probed next, and at once.
    */
   | { readonly kind: "doubt"; readonly node: string }
   | { readonly kind: "leave" };
@@ -159,6 +160,7 @@ export class SwimMachine implements GossipMachine {
         this.#post(to, messages.map(encodeMessage), options?.checksum ?? this.#isNamedLike(to), true),
       askStream: (ping) => this.#ask(ping),
       suspect: (now, suspect, grounds) => this.#membership.suspect(now, suspect, grounds),
+      dead: (now, dead) => this.#membership.dead(now, dead),
     });
   }
 
@@ -273,7 +275,7 @@ export class SwimMachine implements GossipMachine {
         this.#receive(now, input.message, input.from, input.receivedAt ?? now);
         break;
       case "streamProbe":
-        this.#probe.streamAnswered(input.sequence, input.ok);
+        this.#probe.streamAnswered(input.sequence, input.outcome);
         break;
       case "remoteState":
         this.#merge(now, input.state, input.joining === true);
@@ -357,7 +359,7 @@ export class SwimMachine implements GossipMachine {
         this.#probe.acknowledged(now, message, receivedAt);
         return;
       case "nack":
-        this.#probe.nacked(message, from);
+        this.#probe.nacked(now, message, from);
         return;
       case "alive":
         this.#membership.alive(now, message);

@@ -18,6 +18,7 @@ import type { Sealer } from "../../../core/swim/encryption.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import type { MemberClaim } from "../../../core/swim/messages.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
+import type { StreamOutcome } from "../../../core/swim/probe.ts";
 import type { SerfRosters } from "../../../core/serf/serf.ts";
 import { Roster } from "../../../core/swim/roster.ts";
 import type { StreamRequest } from "../../../core/swim/swim.ts";
@@ -330,8 +331,19 @@ export class GossipWorld {
       return;
     }
     const { ping, timeout } = request;
-    const answer = (ok: boolean): void => this.feed(host, { kind: "streamProbe", sequence: ping.sequence, ok });
-    this.#converse<boolean>(host, request.to.host, timeout, (target) => target.machine.isMeant(ping), answer);
+    const answer = (outcome: StreamOutcome): void => this.feed(host, { kind: "streamProbe", sequence: ping.sequence, outcome });
+    const to = this.#byIp.get(request.to.host)?.number;
+    if (to !== undefined && this.network.refuses(host.number, to)) {
+      this.at(2 * this.network.delay(host.number, to), () => this.#whenRunning(host, () => answer("refused")));
+      return;
+    }
+    this.#converse<boolean>(
+      host,
+      request.to.host,
+      timeout,
+      (target) => target.machine.isMeant(ping),
+      (isMeant) => answer(isMeant ? "reached" : "failed"),
+    );
   }
 
   #pushPull(host: GossipHost, ip: string, join: boolean, joining = false): void {
@@ -375,6 +387,7 @@ export class GossipWorld {
     const targetLife = target.life;
     const open = (): boolean =>
       this.network.streams &&
+      !this.network.refuses(host.number, target.number) &&
       target.up &&
       host.up &&
       host.life === life &&

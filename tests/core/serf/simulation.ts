@@ -189,7 +189,7 @@ export class PoolSimulation {
         const target = this.#byIp.get(request.to.host);
         const ok = target !== undefined && this.#reaches(host, target) && target.machine.isMeant(request.ping);
         this.#after(ok ? 10 : request.timeout, () =>
-          this.feed(host, { kind: "streamProbe", sequence: request.ping.sequence, ok }),
+          this.feed(host, { kind: "streamProbe", sequence: request.ping.sequence, outcome: ok ? "reached" : "failed" }),
         );
       }
     }

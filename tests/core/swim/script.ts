@@ -11,7 +11,7 @@
  *   dead NAME [inc=1] from=NAME
  *   ping NAME seq=N [from=ip] [origin=ip]      NAME "-" names nobody
  *   indirect NAME target=ip seq=N [nack] [from=ip]
- *   ack SEQ [from=NAME] | nack SEQ | streamed SEQ reached|failed
+ *   ack SEQ [from=NAME] | nack SEQ | streamed SEQ reached|refused|failed
  *   merge NAME/STATE/INC…                      the other side of a push-pull exchange
  *   update meta=…                              the layer above has new meta
  *   user TEXT                                  a user message arrives
@@ -89,7 +89,11 @@ export class SwimScript {
         this.#receive(this.#message(command, name, options, plain), options);
         return;
       case "streamed":
-        this.#step({ kind: "streamProbe", sequence: Number(name), ok: detail === "reached" });
+        this.#step({
+          kind: "streamProbe",
+          sequence: Number(name),
+          outcome: detail === "reached" || detail === "refused" ? detail : "failed",
+        });
         return;
       case "merge":
         this.#merge(plain);
