@@ -14,6 +14,21 @@ export const asScript = {
   define: { "import.meta.url": "__filename" },
 };
 
+const asShortCommands = {
+  ...asScript,
+  // launcher.sh sends the commands that need these files to the whole program.
+  external: [
+    ...["compose/run-agent", "compose/plugins", "compose/discover", "node-api/threads", "shared/x509"].map(
+      (name) => `./adapters/${name}.ts`,
+    ),
+    "reflect-metadata",
+    // Only Deno loads this one.
+    "./adapters/shared/x509-form.ts",
+  ],
+  minify: true,
+  legalComments: "none",
+};
+
 export async function buildLauncher(folder) {
   const hash = await buildCommands(folder);
   const shell = readFileSync("adapters/node/launcher/launcher.sh", "utf8").replace("@BUILD@", hash.slice(-16));
@@ -27,24 +42,15 @@ export async function buildLauncher(folder) {
   });
   chmodSync(`${folder}/consul.cjs`, 0o755);
   await build({ ...asScript, entryPoints: ["adapters/node/launcher/image-builder.ts"], outfile: `${folder}/image-builder.cjs` });
+  // scripts/prepare compiles this script. Bytecode fits one version of Bun, so no package has it.
+  await build({ ...asShortCommands, entryPoints: ["adapters/bun/main.ts"], outfile: `${folder}/.bun/commands.cjs` });
 }
 
 /** Resolves with the hash of the script. */
 async function buildCommands(folder) {
   const { outputFiles } = await build({
-    ...asScript,
+    ...asShortCommands,
     entryPoints: ["adapters/node/commands.ts"],
-    // launcher.sh sends the commands that need these files to the whole program.
-    external: [
-      ...["compose/run-agent", "compose/plugins", "compose/discover", "node-api/threads", "shared/x509"].map(
-        (name) => `./adapters/${name}.ts`,
-      ),
-      "reflect-metadata",
-      // Only Deno loads this one.
-      "./adapters/shared/x509-form.ts",
-    ],
-    minify: true,
-    legalComments: "none",
     write: false,
   });
   // esbuild escapes all characters beyond ASCII, except those in regular expressions.

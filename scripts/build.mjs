@@ -1,6 +1,7 @@
 // Builds dist/, which has the program with one entry per runtime. With "tests", builds all test
 // files into .build/tests/ instead, ready for any runtime.
 // usage: build.mjs [tests [FILTER]]
+import { isAscii } from "node:buffer";
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -15,6 +16,12 @@ function filesBelow(folder) {
   return readdirSync(folder, { withFileTypes: true, recursive: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath ?? entry.path, entry.name));
+}
+
+/** Spares Bun the time and memory to transpile a file again. Bun then reads the file as Latin-1. */
+function markAsBuilt(file) {
+  const code = readFileSync(file);
+  if (isAscii(code)) writeFileSync(file, `// @bun\n${code}`);
 }
 
 const common = {
@@ -86,8 +93,9 @@ if (process.argv[2] === "tests") {
   const portable = { ...common, outdir: "dist.new", platform: "neutral", splitting: false, banner: {} };
   await build({ ...portable, entryPoints: { rendezvous } });
   await build({ ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true });
-  await build({
+  const { metafile } = await build({
     ...common,
+    metafile: true,
     // Where there are sockets, the client also has `connect` and `serve`.
     entryPoints: { ...sharing, "client-mesh": client },
     outdir: "dist.new",
@@ -97,9 +105,10 @@ if (process.argv[2] === "tests") {
     // Node prints the whole line that threw an uncaught error, above its message.
     lineLimit: 200,
   });
+  for (const file of Object.keys(metafile.outputs)) markAsBuilt(file);
   await buildLauncher("dist.new");
   // The entry for Bun whose processes are called "consul agent".
-  writeFileSync("dist.new/consul", 'import "./consul-bun.mjs";\n');
+  writeFileSync("dist.new/consul", '// @bun\nimport "./consul-bun.mjs";\n');
   writeFileSync("dist.new/.built", "");
   // A file that changed during the build must count as newer than the build.
   utimesSync("dist.new/.built", stampedBefore, stampedBefore);

@@ -2,4 +2,5 @@
 import { runConsul } from "../compose/main.ts";
 import { createRuntime } from "./runtime.ts";
 
-await runConsul(createRuntime({ gated: true }), () => new URL("./replica-bun.mjs", import.meta.url));
+// This file is also built as a script, which cannot `await`.
+void runConsul(createRuntime({ gated: true }), () => new URL("./replica-bun.mjs", import.meta.url));

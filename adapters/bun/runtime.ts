@@ -1,6 +1,9 @@
 import { createDatagrams } from "./datagrams.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
 
+/** No installed package declares it. `shrink` is deprecated, but `Bun.gc` keeps the freed pages. */
+declare const Bun: { shrink?(): void };
+
 /**
  * The runtime on Bun. Only the datagrams are its own; all other ports are those of node-api, which
  * pass their contracts here. `Bun.serve` is not used. It answers `direct` routes more slowly than
@@ -8,5 +11,5 @@ import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../
  * for headers or connections.
  */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
-  return createNodeApiRuntime({ name: "bun", createDatagrams }, options);
+  return { ...createNodeApiRuntime({ name: "bun", createDatagrams }, options), releaseMemory: () => Bun.shrink?.() };
 }

@@ -45,7 +45,12 @@ const gracefulLeaveMax: Millis = 15_000;
 const hurriedStopMax: Millis = 300;
 
 export interface RunAgentOptions {
-  readonly runtime: Runtime & { readonly host: Host; readonly logger: RootLogger; readonly metrics: MetricsReader };
+  readonly runtime: Runtime & {
+    readonly host: Host;
+    readonly logger: RootLogger;
+    readonly metrics: MetricsReader;
+    releaseMemory?(): void;
+  };
   readonly plugins: readonly AnyPlugin[];
   /** The flags as on the command line, in the same order. */
   readonly flags: readonly { readonly name: string; readonly value: string }[];
@@ -77,6 +82,8 @@ export async function runAgent(options: RunAgentOptions): Promise<number> {
     return code;
   };
 
+  // Loading has left garbage. Later, a full collection would hold up clients and heartbeats.
+  runtime.releaseMemory?.();
   let running: Agent | undefined;
   const states = new ServiceStates(host, log);
   states.feedWatchdog(runtime.clock);

@@ -5,6 +5,7 @@ import { AgentError } from "../../core/types/errors.ts";
 import { createDatagrams } from "../node-api/datagrams.ts";
 import type { OutputDescriptor } from "../node-api/outlet.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
+import { aesGcm } from "../shared/aes-gcm.ts";
 import { lastingListeners } from "./lasting-listener.ts";
 
 /**
@@ -15,7 +16,7 @@ import { lastingListeners } from "./lasting-listener.ts";
  */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
   return createNodeApiRuntime(
-    { name: "deno", createDatagrams: unsharedDatagrams, createListeners: lastingListeners, outlet: { write } },
+    { name: "deno", aes192: aesGcm, createDatagrams: unsharedDatagrams, createListeners: lastingListeners, outlet: { write } },
     options,
   );
 }

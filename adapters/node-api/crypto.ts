@@ -4,22 +4,21 @@
  * Deno;
  * @noble/ciphers, in JavaScript, takes 45, 20 and 22. SHA-256 runs at 1,700 MB/s, with @noble/hashes
  * at 130.
- *
- * Deno's node:crypto has no AES-GCM with keys of 24 bytes. There @noble/ciphers fills the gap.
  */
 import type { CipherGCMTypes } from "node:crypto";
-import type { Crypto, Sha256 } from "../../core/ports/crypto.ts";
+import { type Crypto, nonceLength, type Sha256, tagLength } from "../../core/ports/crypto.ts";
 import type { WebCrypto } from "../../core/ports/web-crypto.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
-import { aesGcm, nonceLength, tagLength } from "../shared/aes-gcm.ts";
 import { builtin } from "./builtin.ts";
 
 const crypto = builtin<typeof import("node:crypto")>("node:crypto");
 
-const hasAes192 = !("Deno" in globalThis);
-
-export function createCrypto(): Crypto {
+/**
+ * `aes192` serves keys of 24 bytes, which Deno's node:crypto lacks. The caller imports it, because
+ * the library computes its tables when it is loaded, which would delay every command.
+ */
+export function createCrypto(aes192?: Pick<Crypto, "seal" | "open">): Crypto {
   return {
     randomBytes: (length) => plain(crypto().randomBytes(length)),
     md5: (content) => plain(crypto().createHash("md5").update(content).digest()),
@@ -27,7 +26,7 @@ export function createCrypto(): Crypto {
     web: () => globalThis.crypto as WebCrypto,
     seal(key, nonce, content, extra) {
       assert(nonce.length === nonceLength, "the nonce is of 12 bytes");
-      if (key.length === 24 && !hasAes192) return aesGcm.seal(key, nonce, content, extra);
+      if (key.length === 24 && aes192 !== undefined) return aes192.seal(key, nonce, content, extra);
       const cipher = crypto().createCipheriv(cipherOf(key), key, nonce);
       cipher.setAAD(extra);
       const head = cipher.update(content);
@@ -40,7 +39,7 @@ export function createCrypto(): Crypto {
     },
     open(key, nonce, sealed, extra) {
       if (nonce.length !== nonceLength || sealed.length < tagLength) return undefined;
-      if (key.length === 24 && !hasAes192) return aesGcm.open(key, nonce, sealed, extra);
+      if (key.length === 24 && aes192 !== undefined) return aes192.open(key, nonce, sealed, extra);
       const decipher = crypto().createDecipheriv(cipherOf(key), key, nonce);
       decipher.setAAD(extra);
       decipher.setAuthTag(sealed.subarray(sealed.length - tagLength));

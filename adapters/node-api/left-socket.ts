@@ -2,11 +2,13 @@
  * The file of a Unix socket outlives a process that was killed, and then nobody can listen at its
  * path. Such a file may be removed, but never one whose owner is alive.
  */
-import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
 import { link, lstat, rename, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { builtin } from "./builtin.ts";
 import { errnoOf } from "./go-errors.ts";
+
+const crypto = builtin<typeof import("node:crypto")>("node:crypto");
 
 /**
  * Removes the socket at `path` if nobody listens there. Resolves with whether it did. Leaves all
@@ -22,7 +24,7 @@ export async function removeLeftSocket(path: string): Promise<boolean> {
   const found = await lstat(path).catch(() => undefined);
   if (found === undefined || !found.isSocket() || (await isAnswered(path))) return false;
   // A short name, because the path of a socket has 107 bytes at most.
-  const aside = join(dirname(path), `~${randomBytes(2).toString("hex")}`);
+  const aside = join(dirname(path), `~${crypto().randomBytes(2).toString("hex")}`);
   try {
     await rename(path, aside);
   } catch {

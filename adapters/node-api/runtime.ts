@@ -74,6 +74,8 @@ export interface FullRuntime extends Runtime {
   shareLimits(elsewhere: Holdings): void;
   /** The sockets of this runtime report their troubles to this logger from now on. */
   divertLog(to: Logger): void;
+  /** Returns unused memory to the system. Absent where the engine does that by itself. */
+  releaseMemory?(): void;
 }
 
 /** The parts that each runtime has for itself. */
@@ -81,6 +83,8 @@ export interface RuntimeParts {
   readonly name: string;
   /** How standard output is written without waiting. */
   readonly outlet?: OutletParts;
+  /** AES-GCM for keys of 24 bytes. Default: node:crypto. */
+  readonly aes192?: Pick<Crypto, "seal" | "open">;
   /** Default: node:dgram. */
   createDatagrams?(clock: Clock): Datagrams;
   /** Default: plain listeners of node:net and node:tls. */
@@ -89,7 +93,7 @@ export interface RuntimeParts {
 
 export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOptions): FullRuntime {
   const clock = createClock();
-  const crypto = createCrypto();
+  const crypto = createCrypto(parts.aes192);
   let diverted: Logger | undefined;
   const socketLog: Logger = lateLogger(() => diverted ?? logger);
   const shortages = new Shortages(clock, socketLog);

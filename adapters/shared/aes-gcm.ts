@@ -1,9 +1,6 @@
 /** AES-GCM in JavaScript, for platforms that cannot compute it at once. */
 import { gcm } from "@noble/ciphers/aes.js";
-import type { Crypto } from "../../core/ports/crypto.ts";
-
-export const tagLength = 16;
-export const nonceLength = 12;
+import { type Crypto, nonceLength } from "../../core/ports/crypto.ts";
 
 export const aesGcm: Pick<Crypto, "seal" | "open"> = {
   seal: (key, nonce, plain, extra) => gcm(key, nonce, extra).encrypt(plain),

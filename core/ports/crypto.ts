@@ -1,6 +1,10 @@
 import type { Bytes } from "../types/bytes.ts";
 import type { WebCrypto } from "./web-crypto.ts";
 
+/** Lengths of AES-GCM, in bytes. */
+export const nonceLength = 12;
+export const tagLength = 16;
+
 /**
  * Synchronous on purpose: WebCrypto completes its operations out of order, differently on each
  * runtime, and takes 2 to 20 times as long per packet.

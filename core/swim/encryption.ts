@@ -3,12 +3,10 @@
  * bytes, the ciphertext and a tag of 16 bytes. Version 0, which only very old members send, pads
  * the plain text to whole blocks (PKCS #7). Version 1 does not.
  */
-import type { Crypto } from "../ports/crypto.ts";
+import { type Crypto, nonceLength, tagLength } from "../ports/crypto.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import type { Keyring } from "./keyring.ts";
 
-const nonceLength = 12;
-const tagLength = 16;
 const blockLength = 16;
 const sentVersion = 1;
 

@@ -5,6 +5,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
+import { aesGcm } from "../../../adapters/shared/aes-gcm.ts";
 import { type Bytes, fromBase64, fromHex } from "../../../core/types/bytes.ts";
 
 export interface Vector {
@@ -51,4 +52,4 @@ export function keysOf(vector: Vector): readonly Bytes[] {
   });
 }
 
-export const platformCrypto = createCrypto();
+export const platformCrypto = createCrypto(aesGcm);
