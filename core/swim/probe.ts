@@ -364,9 +364,9 @@ export class Probe {
 
 /**
  * Whether an unanswered probe shows that the target's process has ended. The kernel accepts
- * connections for a slow or paused process, and refuses them for an ended one. A firewall may refuse
- * them, too. So another connection must have worked until now (the doubt), and every helper must
- * have tried in vain.
+ * connections for a slow or paused process, and refuses them for an ended one. A firewall may
+ * refuse them, too. So another connection must have worked until now (the doubt), and every helper
+ * must have tried in vain.
  */
 function showsEnd({ isDoubted, stream, helpers, stalled }: Running): boolean {
   return isDoubted && stream === "refused" && !stalled && helpers.length > 0 && helpers.every(({ nacked }) => nacked);

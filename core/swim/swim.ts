@@ -52,8 +52,8 @@ export type SwimInput =
   /** The delegate's meta has changed. */
   | { readonly kind: "update" }
   /**
-   * Another connection to this member has worked, and now shows that its process is gone. The member
-   * is probed next, and at once.
+   * Another connection to this member has worked, and now shows that its process is gone. The
+   * member is probed next, and at once.
    */
   | { readonly kind: "doubt"; readonly node: string }
   | { readonly kind: "leave" };

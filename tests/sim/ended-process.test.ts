@@ -1,6 +1,6 @@
 /**
- * A server whose process has ended is declared failed early (core/swim/probe.ts). Each fault runs on
- * equal seeds with connections that are refused, and with connections that only fail. memberlist
+ * A server whose process has ended is declared failed early (core/swim/probe.ts). Each fault runs
+ * on equal seeds with connections that are refused, and with connections that only fail. memberlist
  * makes no difference between the two.
  */
 import { poolOf } from "../../adapters/sim/gossip/experiments.ts";
