@@ -9,7 +9,7 @@ import { assert } from "../../core/types/errors.ts";
 import { dnsSocketsOfReplica } from "../../plugins/dns/replica.ts";
 import { httpSocketsOfReplica } from "../../plugins/http/threads/replica.ts";
 import type { FullRuntime } from "../node-api/runtime.ts";
-import { telemetryOver } from "../shared/thread-telemetry.ts";
+import { telemetryOver } from "./thread-telemetry.ts";
 
 /** Resolves when the replica is able to listen. It then runs until its thread is ended. */
 export async function runReplica(runtime: FullRuntime, channel: Channel): Promise<void> {

@@ -16,7 +16,7 @@ import { answerForwardedRequests } from "../../plugins/http/threads/forwarded.ts
 import { threadRoutes } from "../../plugins/http/threads/routes.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import type { MetricsReader } from "../shared/metrics.ts";
-import { receiveTelemetry } from "../shared/thread-telemetry.ts";
+import { receiveTelemetry } from "./thread-telemetry.ts";
 
 /** A request for metrics waits so long for a busy thread. Its numbers then count later. */
 const collectMax: Millis = 100;

@@ -10,7 +10,7 @@ import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { AclCommand } from "./acl-records.ts";
 import type { Leader, Retention } from "./changes.ts";
-import type { Premises } from "./premises.ts";
+import type { Premises } from "./rows.ts";
 import type {
   AutopilotSettings,
   CheckFields,

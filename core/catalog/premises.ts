@@ -7,13 +7,7 @@
  */
 import type { Command, RegisterCommand } from "./commands.ts";
 import { isNamed } from "./routing-records.ts";
-import type { Rows } from "./rows.ts";
-
-/** A look-up in {@link Rows}, and the names that it found. Null if it found no row. */
-type Premise = readonly [lookUp: keyof Rows, node: string, id: string, names: string | null];
-
-/** "own" is the short form for the usual registration: {@link replacesOnlyOwn} holds. */
-export type Premises = readonly Premise[] | "own";
+import type { Premise, Rows } from "./rows.ts";
 
 type Row = ReturnType<Rows[keyof Rows]>;
 

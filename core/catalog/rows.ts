@@ -13,3 +13,9 @@ export interface Rows {
   configEntry(kind: string, name: string): ConfigEntryRecord | undefined;
   intention(id: string): IntentionRecord | undefined;
 }
+
+/** A look-up in {@link Rows}, and the names that it found. Null if it found no row. */
+export type Premise = readonly [lookUp: keyof Rows, node: string, id: string, names: string | null];
+
+/** "own" is the short form for the usual registration: `replacesOnlyOwn` (premises.ts) holds. */
+export type Premises = readonly Premise[] | "own";

@@ -126,7 +126,7 @@ export interface StartOptions {
 /** TEST_READ_THREADS=2 gives two replicas to each of our servers that runs as a program. */
 export const testReadThreads = Number(process.env["TEST_READ_THREADS"] ?? 0);
 
-/** The flags and the environment that give a server `count` replicas, however few cores there are. */
+/** The flags and the environment that give a server `count` replicas, even on few cores. */
 export function withReadThreads(count: number): { readonly flags: readonly string[]; readonly env: Record<string, string> } {
   if (count === 0) return { flags: [], env: {} };
   return { flags: [`-hcl=read_threads=${count}`], env: { ...environmentWithThreads(), CONSUL_CORES: String(count + 1) } };

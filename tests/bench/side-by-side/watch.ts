@@ -15,7 +15,7 @@ const watchers = 2000;
  * show this.
  */
 const settled = 1000;
-/** The first change meets code that is not compiled yet, so it is reported apart from the others. */
+/** The first change meets code that is not compiled yet, so it is reported apart. */
 const laterChanges = 5;
 const key = "/v1/kv/watched";
 

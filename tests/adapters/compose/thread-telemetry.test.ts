@@ -1,5 +1,5 @@
 import { createTelemetry } from "../../../adapters/shared/telemetry.ts";
-import { receiveTelemetry, telemetryOver } from "../../../adapters/shared/thread-telemetry.ts";
+import { receiveTelemetry, telemetryOver } from "../../../adapters/compose/thread-telemetry.ts";
 import { simThreads } from "../../../adapters/sim/threads.ts";
 import { Link } from "../../../core/threads/link.ts";
 import { assert, describe, it } from "../../support/harness.ts";

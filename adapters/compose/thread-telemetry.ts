@@ -12,9 +12,9 @@ import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { Labels, Logger, LogLevel, Metrics } from "../../core/ports/telemetry.ts";
 import { type Link, topic } from "../../core/threads/link.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { type LogRecord, plainFields } from "./log-lines.ts";
-import { NamedLogger, type RootLogger, ranks } from "./logger.ts";
-import type { MetricsReader } from "./metrics.ts";
+import { type LogRecord, plainFields } from "../shared/log-lines.ts";
+import { NamedLogger, type RootLogger, ranks } from "../shared/logger.ts";
+import type { MetricsReader } from "../shared/metrics.ts";
 
 const numbersPerBatchMax = 4096;
 const linesPerBatchMax = 256;
