@@ -124,8 +124,15 @@ class Connections implements ConnectionOwner {
 
   accept(socket: Socket): void {
     socket.on("error", ignored);
+    const from = addressOf(socket);
+    // After a reset, the request can still be read, but not the address. Its sender would pass for
+    // a client of a Unix socket, which counts as local.
+    if (from.host === "" && "port" in this.#options.at) {
+      socket.destroy();
+      return;
+    }
     socket.setKeepAlive(true, keepAliveDelay);
-    const client = this.#clients.admit(addressOf(socket), this.#options.limits.connectionsPerClientMax());
+    const client = this.#clients.admit(from, this.#options.limits.connectionsPerClientMax());
     const { tls } = this.#options;
     if (client === undefined) socket.end(tls === undefined ? tooManyConnections : "", () => socket.destroy());
     else if (tls === undefined) this.#serve(socket, client);

@@ -1,0 +1,38 @@
+/** The system forgets the address of a client that has reset its connection, but not its request. */
+import { execFileSync } from "node:child_process";
+import { Admission } from "../../adapters/node-api/admission.ts";
+import { createClock } from "../../adapters/node-api/clock.ts";
+import { createHttpServer } from "../../adapters/node-api/http-server.ts";
+import { emptyBytes } from "../../core/types/bytes.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { silent } from "../support/raft-driver.ts";
+
+/** Halts this process meanwhile, so that the server accepts the connection only after the reset. */
+function askAndReset(port: number): void {
+  const request = JSON.stringify("PUT / HTTP/1.1\r\nHost: x\r\n\r\n");
+  const script = `const socket = net.connect(${port}, "127.0.0.1"); socket.write(${request}, () => socket.resetAndDestroy());`;
+  execFileSync("node", ["-e", script]);
+}
+
+describe("an HTTP client that resets its connection at once", () => {
+  it("does not pass for a client of a Unix socket", async () => {
+    const hosts = new Set<string>();
+    const listener = await createHttpServer(createClock(), silent, new Admission(() => undefined, { tell() {} })).serve({
+      at: { host: "127.0.0.1", port: 0 },
+      fetch: () => assert.fail("`direct` answers all"),
+      direct({ from }) {
+        hosts.add(from.host);
+        return { status: 200, headers: [], body: emptyBytes };
+      },
+      limits: { headerBytesMax: 1024, connectionsPerClientMax: () => 10 },
+    });
+    try {
+      assert.ok("port" in listener.local);
+      askAndReset(listener.local.port);
+      await (await fetch(`http://127.0.0.1:${listener.local.port}/`)).text();
+      assert.deepEqual([...hosts], ["127.0.0.1"]);
+    } finally {
+      await listener.close(0);
+    }
+  });
+});
