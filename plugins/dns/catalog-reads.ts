@@ -173,14 +173,31 @@ export class CatalogReads {
     const key = readKey(query, { consistency }, rendering);
     const shared = this.sharedNow<View>(key, settings);
     if (shared !== undefined) return shared;
-    const now = this.#parts.agent.store.readNow(query, consistency, this.#token);
+    const now = this.#readNow(query, settings);
     // An agent that has to ask a server does not share the view: it could not tell how long the
     // view stays fresh. A server keeps long answers itself.
-    if (now === undefined || this.#tooStale(now.meta.lastContact, settings))
-      return this.#readLater(query, "", consistency, settings).then((answer) => make(answer));
+    if (now === undefined) return this.#readLater(query, "", consistency, settings).then((answer) => make(answer));
     const view = make(now.answer);
-    if (exists(view)) this.#share(key, query, consistency, (answer) => make(answer, { key }));
-    return view;
+    if (exists(view)) {
+      this.#share(key, query, consistency, (answer) => make(answer, { key }));
+      return view;
+    }
+    const isStillMissing = (): boolean => {
+      try {
+        const again = this.#readNow(query, settings);
+        return again !== undefined && !exists(make(again.answer));
+      } catch {
+        // The look-up that follows meets the same failure, and reports it.
+        return false;
+      }
+    };
+    return make(now.answer, { key, isStillMissing });
+  }
+
+  /** Undefined if a server has to be asked. */
+  #readNow<Kind extends QueryKind>(query: QueryOf<Kind>, settings: Settings): { readonly answer: Answers[Kind] } | undefined {
+    const now = this.#parts.agent.store.readNow(query, consistencyOf(settings), this.#token);
+    return now === undefined || this.#tooStale(now.meta.lastContact, settings) ? undefined : now;
   }
 
   #share<Kind extends QueryKind>(

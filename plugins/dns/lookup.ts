@@ -125,12 +125,13 @@ export class Lookup {
   /** Whether answers of this origin are still valid. */
   isFresh({ share, serial }: Origin, settings: Settings): boolean {
     if (serial !== undefined && serial !== this.#serial()) return false;
+    if (share.isStillMissing !== undefined) return share.isStillMissing();
     return this.#catalog.sharedNow(share.key, settings)?.share === share;
   }
 
   /** The answer for a name that does not exist, with the SOA record. */
-  missing(settings: Settings): Outcome {
-    return { ...nothing, rcode: rcodes.nameError, authorities: [this.#soa(settings)] };
+  missing(settings: Settings, from?: Share): Outcome {
+    return { ...nothing, rcode: rcodes.nameError, authorities: [this.#soa(settings)], from };
   }
 
   #dispatch(
@@ -159,7 +160,7 @@ export class Lookup {
   // Services
 
   #service(view: ServiceView, target: ServiceTarget, question: Question, settings: Settings): Eventually<Outcome> {
-    if (view.instances.length === 0) return this.missing(settings);
+    if (view.instances.length === 0) return this.missing(settings, view.share);
     const made = view.entries(question.type, target.service, target.datacenter || settings.datacenter, settings);
     return then(made, (all) => this.#instances(withoutLoops(all, question.labels), view.share, question, settings));
   }
@@ -267,7 +268,7 @@ export class Lookup {
     if (type !== recordTypes.A && type !== recordTypes.AAAA && type !== recordTypes.ANY && type !== recordTypes.TXT)
       return nothing;
     return then(this.#catalog.nodeView(name, datacenter, settings), ({ node, share }) => {
-      if (node === undefined) return this.missing(settings);
+      if (node === undefined) return this.missing(settings, share);
       const addresses = type === recordTypes.TXT ? [] : this.#nodeRecords(node, datacenter, question, settings);
       return then(addresses, (records): Outcome => {
         const inAnswer = type === recordTypes.TXT || type === recordTypes.ANY;

@@ -16,7 +16,7 @@
  *   - No packet can cause an exception outside the server.
  *   - Waiting questions, open connections and requests to recursors each have a limit.
  *   - A UDP answer is never longer than the client accepts.
- *   - Questions for names that do not exist leave nothing in memory.
+ *   - Names that do not exist leave nothing in the store, and displace no replies for other names.
  */
 import type { ListenAddress } from "../../core/config/config.ts";
 import { type Listening, offer } from "../../core/plugin/listening.ts";

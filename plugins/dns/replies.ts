@@ -17,7 +17,8 @@ import type { Transport } from "./size.ts";
 const packetBytesMax = 320;
 /** If the records of an answer can be in more orders than this, the answer is not cached. */
 const ordersMax = 120;
-const entriesMax = 4096;
+const entriesMaxDefault = 4096;
+const missingNamesMax = 256;
 const bytesMax = 8 * 1024 * 1024;
 /** The approximate memory that an entry needs in addition to its bytes. */
 const entryBytes = 256;
@@ -44,7 +45,12 @@ export interface KnownQuestion {
 
 export class Replies {
   readonly #known = new Map<number, KnownQuestion>();
+  readonly #entriesMax: number;
   #bytes = 0;
+
+  constructor(entriesMax = entriesMaxDefault) {
+    this.#entriesMax = entriesMax;
+  }
 
   /** For tests that look for leaks. */
   get counts(): { readonly questions: number; readonly bytes: number } {
@@ -90,7 +96,7 @@ export class Replies {
 
   #evict(): void {
     for (const hash of this.#known.keys()) {
-      if (this.#known.size <= entriesMax && this.#bytes <= bytesMax) return;
+      if (this.#known.size <= this.#entriesMax && this.#bytes <= bytesMax) return;
       this.#drop(hash);
     }
   }
@@ -98,6 +104,26 @@ export class Replies {
   #drop(hash: number): void {
     this.#bytes -= this.#known.get(hash)?.bytes ?? 0;
     this.#known.delete(hash);
+  }
+}
+
+/**
+ * The replies for names that do not exist. Anyone can invent such names, so they have a small place
+ * of their own, which a question enters only when it arrives for the second time.
+ */
+export class MissingNameReplies extends Replies {
+  /** The hashes of recent questions. */
+  readonly #seen = new Uint32Array(4 * missingNamesMax);
+
+  constructor() {
+    super(missingNamesMax);
+  }
+
+  override keep(packet: Bytes, transport: Transport, origin: Origin, order: number, orders: number, reply: Bytes): void {
+    const hash = hashOf(packet);
+    const slot = hash % this.#seen.length;
+    if (this.#seen[slot] === hash) super.keep(packet, transport, origin, order, orders, reply);
+    this.#seen[slot] = hash;
   }
 }
 

@@ -12,7 +12,7 @@ import { targetOf } from "./names.ts";
 import { scopedToSubnet } from "./prepared.ts";
 import { rcodes } from "./records.ts";
 import type { Recursors } from "./recursors.ts";
-import { Replies, repeat } from "./replies.ts";
+import { type KnownQuestion, MissingNameReplies, Replies, repeat } from "./replies.ts";
 import { type Settings, settingsOf } from "./settings.ts";
 import { answersMax, type Client, fitForeign, fitReply, type Transport } from "./size.ts";
 
@@ -44,6 +44,7 @@ export class DnsServer {
   readonly #domainQuery: Sample;
   readonly #ptrQuery: Sample;
   readonly #replies = new Replies();
+  readonly #missing = new MissingNameReplies();
   #settings: Settings;
   readonly #waiting = new Places(waitingMax);
 
@@ -63,12 +64,12 @@ export class DnsServer {
     if (this.#parts.agent.config !== this.#settings.config) {
       this.#settings = this.#read();
       this.#replies.clear();
+      this.#missing.clear();
     }
     const settings = this.#settings;
     const began = this.#parts.clock.monotonic();
-    const known = this.#replies.find(packet, transport);
-    const repeats = known !== undefined && this.#parts.lookup.isFresh(known.origin, settings);
-    const order = repeats ? below(this.#parts.random, known.orders) : undefined;
+    const known = this.#freshIn(this.#replies, packet, transport) ?? this.#freshIn(this.#missing, packet, transport);
+    const order = known && below(this.#parts.random, known.orders);
     const kept = order === undefined ? undefined : known?.replies[order];
     if (kept !== undefined) {
       this.#observe(known?.origin.isReverse === true, began);
@@ -88,6 +89,11 @@ export class DnsServer {
     } finally {
       draws.begin();
     }
+  }
+
+  #freshIn(replies: Replies, packet: Bytes, transport: Transport): KnownQuestion | undefined {
+    const known = replies.find(packet, transport);
+    return known !== undefined && this.#parts.lookup.isFresh(known.origin, this.#settings) ? known : undefined;
   }
 
   async #later(
@@ -141,7 +147,8 @@ export class DnsServer {
       if (found.from !== undefined && !(outcome instanceof Promise)) {
         const { order, orders } = this.#parts.lookup.draws;
         const origin = { share: found.from, serial: serialIn(found), isReverse };
-        this.#replies.keep(query.packet, transport, origin, order, orders, reply);
+        const replies = found.rcode === rcodes.nameError ? this.#missing : this.#replies;
+        replies.keep(query.packet, transport, origin, order, orders, reply);
       }
       return reply;
     });

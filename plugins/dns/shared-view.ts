@@ -5,6 +5,8 @@ import type { NodeRecord } from "../../core/catalog/records.ts";
  */
 export interface Share {
   readonly key: string;
+  /** Set if the name does not exist. The store keeps no such result, so this reads it again. */
+  readonly isStillMissing?: () => boolean;
 }
 
 /**

@@ -4,7 +4,8 @@
  */
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { Draws } from "../../../plugins/dns/draws.ts";
-import { Replies } from "../../../plugins/dns/replies.ts";
+import { rcodes } from "../../../plugins/dns/records.ts";
+import { MissingNameReplies, Replies } from "../../../plugins/dns/replies.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { nodeRecord, serviceRecord } from "./fake-agent.ts";
 import { type Bench, bench, encodeQuery, printReply } from "./script.ts";
@@ -102,6 +103,27 @@ describe("a question that was answered before", () => {
     assert.match(await owner(), /node-b\.node/);
   });
 
+  it("finds a missing name as soon as it exists", async () => {
+    const on = await warm();
+    const { store } = on.agent;
+    const packets = ["node-b.node.consul", "db.service.consul"].map((name) => encodeQuery(name, "A"));
+    for (const packet of packets) {
+      const first = [...(await answer(on, packet))];
+      for (let round = 0; round < 3; round++) assert.deepEqual([...(await answer(on, packet))], first);
+    }
+    store.nodes.push(nodeRecord({ node: "node-b", address: "127.9.9.9" }));
+    store.services.push(serviceRecord({ node: "node-b", service: "db" }));
+    for (const packet of packets) assert.match(printReply(await answer(on, packet)).join(), /127\.9\.9\.9/);
+  });
+
+  it("no longer calls a name missing once the catalog cannot be read", async () => {
+    const on = await warm();
+    const rcode = async () => ((await answer(on, encodeQuery("db.service.consul", "A")))[3] as number) & 0xf;
+    for (let round = 0; round < 3; round++) assert.equal(await rcode(), rcodes.nameError);
+    on.agent.store.failure = new Error("broken");
+    assert.equal(await rcode(), rcodes.serverFailure);
+  });
+
   it("is answered anew under a new configuration", async () => {
     const on = await warm();
     const packet = encodeQuery("web.service.consul", "A");
@@ -125,6 +147,18 @@ describe("kept replies", () => {
     assert.ok(replies.counts.bytes <= 8 * 1024 * 1024);
     replies.clear();
     assert.deepEqual(replies.counts, { questions: 0, bytes: 0 });
+  });
+
+  it("for missing names are few, and only of questions that repeat", () => {
+    const keptAfter = (times: number): number => {
+      const replies = new MissingNameReplies();
+      for (let number = 0; number < 1000 * times; number++) {
+        const packet = encodeQuery(`n${Math.floor(number / times)}.node.consul`, "A");
+        replies.keep(packet, "udp", { share: { key: "one" } }, 0, 1, packet);
+      }
+      return replies.counts.questions;
+    };
+    assert.deepEqual([keptAfter(1), keptAfter(2)], [0, 256]);
   });
 
   it("of an older view give way to those of a newer one", () => {
