@@ -3,6 +3,7 @@
  * are kept.
  */
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { AgentError } from "../../../core/types/errors.ts";
 import { Draws } from "../../../plugins/dns/draws.ts";
 import { rcodes } from "../../../plugins/dns/records.ts";
 import { MissingNameReplies, Replies } from "../../../plugins/dns/replies.ts";
@@ -120,7 +121,7 @@ describe("a question that was answered before", () => {
     const on = await warm();
     const rcode = async () => ((await answer(on, encodeQuery("db.service.consul", "A")))[3] as number) & 0xf;
     for (let round = 0; round < 3; round++) assert.equal(await rcode(), rcodes.nameError);
-    on.agent.store.failure = new Error("broken");
+    on.agent.store.failure = new AgentError("closed", { message: "The agent is shutting down" });
     assert.equal(await rcode(), rcodes.serverFailure);
   });
 

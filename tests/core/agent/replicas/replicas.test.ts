@@ -12,6 +12,7 @@ import { Link } from "../../../../core/threads/link.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { text, utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { registration, serviceFields } from "../../../support/registration.ts";
 import { configHost } from "../../config/host.ts";
 
 const query = { kind: "kvGet", key: "k" } as const;
@@ -85,6 +86,14 @@ describe("a replica", () => {
       assert.deepEqual(at(1).agent.store.readNow(query, consistency), await agent.store.read(query, { consistency }));
     }
     assert.deepEqual(at(1).agent.config, agent.config);
+  });
+
+  scene("finds a new instance with a query that found none before, as the main thread does", "", async ({ agent, at }) => {
+    const web = { kind: "checkedInstances", service: "web", passingOnly: false } as const;
+    const counts = () => [agent, at(1).agent].map(({ store }) => store.readNow<"checkedInstances">(web, "stale")?.answer.length);
+    assert.deepEqual([...counts(), ...counts()], [0, 0, 0, 0]);
+    await agent.store.write(registration("n1", { service: serviceFields("web") }));
+    assert.deepEqual(counts(), [1, 1]);
   });
 
   scene("wakes blocking reads, and ends them with the agent", "", async ({ world, agent, put, next, pass }) => {
