@@ -1,5 +1,6 @@
 import { simThreads } from "../../../adapters/sim/threads.ts";
 import { Link, topic } from "../../../core/threads/link.ts";
+import { Parcels } from "../../../core/threads/parcels.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -96,5 +97,18 @@ describe("a link", () => {
     far.close();
     assert.deepEqual(await outcomes(call, near.call(echo, 1)), ["closed", "closed"]);
     assert.deepEqual([near.closed.aborted, hanging[0]?.aborted], [true, true]);
+  });
+});
+
+describe("parcels of the same long bytes", () => {
+  it("share a copy while they are under way together, and are kept until the last is unpacked", async () => {
+    const { near, far, outcomes } = await linked();
+    const [receiver, sender] = [new Parcels(near), new Parcels(far)];
+    const bytes = new Uint8Array(300_000).fill(7);
+    const [first, second, late] = [sender.pack(bytes), sender.pack(bytes), sender.pack(bytes)];
+    const copies = await outcomes(receiver.unpack(first), receiver.unpack(second));
+    assert.equal(new Set(copies).size, 1);
+    assert.deepEqual([copies[0], ...(await outcomes(receiver.unpack(late)))], [bytes, bytes]);
+    assert.deepEqual(await outcomes(receiver.unpack(late)), ["Error"]);
   });
 });
