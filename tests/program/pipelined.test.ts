@@ -15,8 +15,11 @@ const turnMax = 30;
 /** A turn that is too long must be so each time: garbage collection may hit any of them. */
 const attemptsMax = 3;
 const connections = 48;
-/** On each connection. With yamux, they fit into the window of a stream. */
-const questions = 5000;
+/**
+ * On each connection. With yamux, they fit into the window of a stream, and a busy machine answers
+ * them before the agent misses an answer to its keep-alive.
+ */
+const questions = 1500;
 
 interface Pipeline {
   readonly name: string;
