@@ -117,12 +117,12 @@ if (built.status !== 0) {
   const units = async () => {
     for (const runtime of runtimes) await run(`unit, contract and runtime tests on ${runtime}`, runtime, unit);
   };
-  // These tests measure how well the simulator finds planted errors, or run many whole agents. The
-  // simulated histories are the same on every runtime, so one runtime is enough.
-  const onlyOnce = /(mutations|replicas)\.test/;
+  // Simulated histories are the same on every runtime, so the first one searches them for errors.
+  // The others run the tests that pin this sameness, and those of the entry for users.
+  const everywhere = /\/(determinism|gossip|simulate)\.test/;
   const simulations = (async () => {
     for (const runtime of runtimes) {
-      const files = of("sim").filter((file) => runtime === runtimes[0] || !onlyOnce.test(file));
+      const files = of("sim").filter((file) => runtime === runtimes[0] || everywhere.test(file));
       await run(`simulations on ${runtime}`, runtime, files, { inBackground: true });
     }
   })();
