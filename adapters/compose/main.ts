@@ -13,7 +13,9 @@ import type { ThreadProgram } from "../node-api/threads.ts";
  */
 export async function runConsul(runtime: FullRuntime, replica?: () => ThreadProgram): Promise<void> {
   becomeProgram("consul", runtime.host.argv);
-  runtime.host.exit(await runCommand(runtime, replica));
+  const code = await runCommand(runtime, replica);
+  await runtime.host.outputWritten();
+  runtime.host.exit(code);
 }
 
 /** Runs the command in the host's arguments, and resolves with its exit code. */

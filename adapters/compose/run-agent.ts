@@ -78,7 +78,7 @@ export async function runAgent(options: RunAgentOptions): Promise<number> {
   host.stdout("==> Starting Consul agent...\n");
   const exit = async (code: number): Promise<number> => {
     log.log("info", "Exit code", { code });
-    await Promise.all([files.flushed(), host.outputWritten()]);
+    await files.flushed();
     return code;
   };
 

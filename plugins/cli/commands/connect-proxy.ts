@@ -82,7 +82,6 @@ async function run(call: ProxyCall): Promise<number> {
     stop.abort();
     await proxy.close();
     say(context, "==> Consul Connect proxy shutdown");
-    await host.outputWritten();
   }
   return 0;
 }

@@ -88,7 +88,6 @@ async function run(call: HostCall): Promise<number> {
       await Promise.all(listeners.map((listener) => listener.close(closeTimeMax)));
     }
   });
-  await host.outputWritten();
   return 0;
 }
 
