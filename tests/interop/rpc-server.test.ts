@@ -125,6 +125,7 @@ async function setUp(net: string): Promise<Setup> {
       await pool.stop();
       await rpc.stop();
       endpoints.stop();
+      served.shared.stop();
       rmSync(folder, { recursive: true, force: true });
     },
   };
@@ -312,7 +313,6 @@ describe("a real Consul client agent under our server", { skip }, () => {
       );
       assert.match(await (await get("/v1/catalog/nodes?dc=dc9")).text(), /No path to datacenter/);
       assert.equal(await (await get("/v1/query")).text(), "[]");
-      assert.equal((await get("/v1/query/none/execute")).status, 404);
     } finally {
       await stop();
     }

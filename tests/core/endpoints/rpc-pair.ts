@@ -46,6 +46,7 @@ export interface ServedCatalog extends CatalogStore {
 }
 
 export interface CatalogStore {
+  readonly shared: SharedReads;
   readonly catalog: Catalog;
   readonly store: StoreApi;
   leading: boolean;
@@ -91,7 +92,7 @@ export function catalogStore(clock: Clock): CatalogStore {
       return catalog.evaluate<"session">({ kind: "session", id }).answer !== undefined;
     },
   };
-  return Object.assign(served, { catalog, store, apply });
+  return Object.assign(served, { catalog, store, apply, shared });
 }
 
 /** Creates a catalog, and the handlers that answer from it. */
