@@ -181,7 +181,8 @@ export class RunningAgent {
   /** Starts an agent. Resolves when it runs and is ready. */
   static async start(options: StartOptions = {}): Promise<RunningAgent> {
     const { address, command = consulPath, args = ["-dev"] } = options;
-    const isOurServer = command === consulPath && (args.includes("-dev") || args.includes("-server"));
+    const isOurServer =
+      !args.includes("-hcl=server = false") && command === consulPath && (args.includes("-dev") || args.includes("-server"));
     const readThreads = options.readThreads ?? (isOurServer ? testReadThreads : 0);
     const threads = withReadThreads(readThreads);
     const [http, dns, server, serfLan, serfWan] = (await freePorts(5)) as [number, number, number, number, number];
