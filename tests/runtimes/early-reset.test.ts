@@ -1,4 +1,6 @@
-/** The system forgets the address of a client that has reset its connection, but not its request. */
+/**
+ * The system forgets the address of a client that has reset its connection, but not its request.
+ */
 import { execFileSync } from "node:child_process";
 import { Admission } from "../../adapters/node-api/admission.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
