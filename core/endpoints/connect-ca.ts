@@ -1,4 +1,5 @@
 /** ConnectCA.*: the roots, the configuration, and certificates for services, agents and datacenters. */
+import { writeRoots } from "../api/ca-roots.ts";
 import type { CaApi, Issued } from "../api/ca.ts";
 import type { ReadOptions } from "../api/store.ts";
 import type { CaRootRecord } from "../catalog/ca-records.ts";
@@ -19,7 +20,6 @@ import {
   encodeMap,
   encodeTime,
   indexField,
-  listOrNil,
   type Struct,
   stringMapField,
   structs,
@@ -122,27 +122,8 @@ function decodeIssued(fields: Fields): Issued {
   };
 }
 
-export function encodeRoots({ roots, activeId, trustDomain }: Roots): Struct {
-  return {
-    ActiveRootID: activeId,
-    TrustDomain: trustDomain,
-    Roots: roots.map((root) => ({
-      ID: root.id,
-      Name: root.name,
-      SerialNumber: BigInt(root.serial),
-      SigningKeyID: root.keyId,
-      ExternalTrustDomain: root.clusterId,
-      NotBefore: encodeTime(root.notBefore),
-      NotAfter: encodeTime(root.notAfter),
-      RootCert: root.cert,
-      IntermediateCerts: listOrNil(root.intermediates),
-      Active: root.id === activeId,
-      PrivateKeyType: root.keyKind.type,
-      PrivateKeyBits: root.keyKind.bits,
-      CreateIndex: root.createIndex,
-      ModifyIndex: root.modifyIndex,
-    })),
-  };
+export function encodeRoots(roots: Roots): Struct {
+  return writeRoots(roots, encodeTime);
 }
 
 export function decodeRoots(fields: Fields): Roots {

@@ -1,4 +1,5 @@
 /** /v1/connect/ca/: the roots and the configuration of the servers' certificate authority. */
+import { writeRoots } from "../../../core/api/ca-roots.ts";
 import type { Answers } from "../../../core/catalog/queries.ts";
 import { stateIsReadOnly } from "../../../core/connect/ca-settings.ts";
 import { any, bool, custom, map, string, struct, uint64 } from "../../../core/go/json-decode.ts";
@@ -46,27 +47,8 @@ function roots(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   });
 }
 
-export function rootsJson({ roots, activeId, trustDomain }: Answers["caRoots"]): string {
-  return jsonInOrder({
-    ActiveRootID: activeId,
-    TrustDomain: trustDomain,
-    Roots: roots.map((root) => ({
-      ID: root.id,
-      Name: root.name,
-      SerialNumber: BigInt(root.serial),
-      SigningKeyID: root.keyId,
-      ExternalTrustDomain: root.clusterId,
-      NotBefore: timeJson(root.notBefore),
-      NotAfter: timeJson(root.notAfter),
-      RootCert: root.cert,
-      IntermediateCerts: root.intermediates.length === 0 ? null : root.intermediates,
-      Active: root.id === activeId,
-      PrivateKeyType: root.keyKind.type,
-      PrivateKeyBits: root.keyKind.bits,
-      CreateIndex: root.createIndex,
-      ModifyIndex: root.modifyIndex,
-    })),
-  });
+export function rootsJson(roots: Answers["caRoots"]): string {
+  return jsonInOrder(writeRoots(roots, timeJson));
 }
 
 async function configuration({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
