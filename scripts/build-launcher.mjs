@@ -38,9 +38,10 @@ export async function buildLauncher(folder) {
     outfile: `${folder}/consul.cjs`,
     supported: {},
     // The shell takes ":" for a command that does nothing, and JavaScript for a string.
-    banner: { js: `#!/usr/bin/env sh\n":" /*\n${shell}*/;` },
+    banner: { js: `#!/usr/bin/env sh\n":" /*\n_script=$0\n${shell}*/;` },
   });
   chmodSync(`${folder}/consul.cjs`, 0o755);
+  writeFileSync(`${folder}/.launcher.sh`, shell);
   await build({ ...asScript, entryPoints: ["adapters/node/launcher/image-builder.ts"], outfile: `${folder}/image-builder.cjs` });
   // scripts/prepare compiles this script. Bytecode fits one version of Bun, so no package has it.
   await build({ ...asShortCommands, entryPoints: ["adapters/bun/main.ts"], outfile: `${folder}/.bun/commands.cjs` });

@@ -14,6 +14,15 @@ import { chmodSync, mkdirSync, readdirSync, realpathSync, renameSync, rmSync, st
 import { dirname } from "node:path";
 import type { Millis } from "../../../core/types/ids.ts";
 
+const v8Flags = [
+  // V8 keeps the random seed of its hash tables that it drew for the image.
+  "--no-rehash-snapshot",
+  // These two cost a short command more than they save. Loops still reach the optimizing compiler.
+  "--no-sparkplug",
+  "--no-short-builtin-calls",
+  // No image is used after a reboot, so a loss of power cannot leave a torn one.
+  "--no-verify-snapshot-checksum",
+];
 const stepTimeout: Millis = 10_000;
 
 /**
@@ -38,7 +47,7 @@ export function buildImage(folder: string, foundNode: string): void {
     execFileSync(command, args, { cwd: folder, env: { PATH: process.env["PATH"] }, stdio: "ignore", timeout: stepTimeout });
   symlinkSync(process.execPath, `${folder}/node`);
   step("touch", "-r", process.execPath, "stamp"); // Node's own call loses the nanoseconds
-  const flags = ["--no-rehash-snapshot", "--snapshot-blob=draft"];
+  const flags = [...v8Flags, "--snapshot-blob=draft"];
   step(process.execPath, ...flags, "--build-snapshot", `${home}/image-builder.cjs`);
   step(process.execPath, ...flags, "consul", "version");
   chmodSync(`${folder}/draft`, 0o644);
