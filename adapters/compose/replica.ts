@@ -22,14 +22,14 @@ export async function runReplica(runtime: FullRuntime, channel: Channel): Promis
 }
 
 async function openSockets(runtime: Runtime, link: Link) {
-  const { clock, crypto, metrics, random, httpServer: server } = runtime;
+  const { clock, compression, crypto, metrics, random, httpServer: server } = runtime;
   assert(server !== undefined, "a runtime with threads has sockets");
   const replica = await openReplica(runtime, link);
   const cache = new AgentCache({ ...replica.agent, clock, metrics, random, config: () => replica.agent.config });
   const parts = { agent: Object.assign(replica.agent, { cache }), link, isServing: () => replica.isServing() };
   const logger = runtime.logger.child("agent");
   return {
-    ...httpSocketsOfReplica({ ...parts, server, clock, crypto, metrics, logger: logger.child("http") }),
+    ...httpSocketsOfReplica({ ...parts, server, clock, compression, crypto, metrics, logger: logger.child("http") }),
     ...dnsSocketsOfReplica({ ...parts, runtime, logger: logger.child("dns") }),
   };
 }

@@ -224,7 +224,8 @@ export class HttpApp {
     if (reply.stream !== undefined) return { ...reply, headers };
     if (reply.body.length === 0 || !acceptsGzip(acceptEncoding)) return { status: reply.status, headers, body: reply.body };
     const zipped = { status: reply.status, headers: [...headers, "Content-Encoding", "gzip"] };
-    const body = rendered === undefined ? gzip(reply.body) : gzipRendered(rendered);
+    const { compression } = this.#context;
+    const body = rendered === undefined ? gzip(reply.body, compression) : gzipRendered(rendered, compression);
     return body instanceof Uint8Array ? { ...zipped, body } : body.then((bytes) => ({ ...zipped, body: bytes }));
   }
 

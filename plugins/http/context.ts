@@ -7,6 +7,7 @@ import { stalenessOf } from "../../core/api/cache.ts";
 import { readKey } from "../../core/api/read-key.ts";
 import type { Blocking, Consistency, ReadMeta, ReadOptions } from "../../core/api/store.ts";
 import type { Clock } from "../../core/ports/clock.ts";
+import type { Compression } from "../../core/ports/compression.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { LogFollow, Logger, Metrics } from "../../core/ports/telemetry.ts";
@@ -32,6 +33,7 @@ import {
 export interface ReadContext {
   readonly agent: ReadingAgent & Pick<AgentApi, "cache">;
   readonly clock: Clock;
+  readonly compression: Compression | undefined;
   readonly crypto: Crypto;
   readonly logger: Logger;
   readonly metrics: Metrics;

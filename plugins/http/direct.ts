@@ -127,7 +127,7 @@ export class DirectApi {
   }
 
   #answer(request: DirectRequest, shared: FoundBody): DirectResponse | Promise<DirectResponse> {
-    return sharedResponse(shared, this.#extra, request.header("accept-encoding"));
+    return sharedResponse(shared, this.#extra, request.header("accept-encoding"), this.#context.compression);
   }
 
   #put(request: DirectRequest): Answer {

@@ -1,5 +1,12 @@
-/** Compression with the web-standard CompressionStream. */
+/**
+ * Compresses replies. Consul's Go client accepts gzip in every request, so this is the usual case,
+ * also for a reply of a few bytes.
+ */
+import type { Compression } from "../../core/ports/compression.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
+
+/** Compressing so much takes about a millisecond. */
+const inOneTurnBytesMax = 64 * 1024;
 
 /** A body that many replies share. */
 export interface SharedBody {
@@ -8,7 +15,7 @@ export interface SharedBody {
    * The compressed body, or undefined until a client needs it. No other field of a rendering
    * changes.
    */
-  gzip: Bytes | undefined;
+  gzip: Bytes | Promise<Bytes> | undefined;
 }
 
 /**
@@ -27,7 +34,12 @@ export function acceptsGzip(header: string | undefined): boolean {
   return false;
 }
 
-export async function gzip(body: Bytes): Promise<Bytes> {
+/** The result is a promise if the body is long, or if the runtime has only streams. */
+export function gzip(body: Bytes, compression: Compression | undefined): Bytes | Promise<Bytes> {
+  return (body.length <= inOneTurnBytesMax ? compression?.gzipNow?.(body) : undefined) ?? gzipAsStream(body);
+}
+
+async function gzipAsStream(body: Bytes): Promise<Bytes> {
   const stream = new CompressionStream("gzip");
   const writer = stream.writable.getWriter();
   // This must not be awaited: the write completes only while the other end is read. Errors appear
@@ -37,11 +49,18 @@ export async function gzip(body: Bytes): Promise<Bytes> {
   return new Uint8Array(await new Response(stream.readable).arrayBuffer());
 }
 
-/** Compresses a shared body once, and keeps the result with it. */
-export function gzipRendered(rendered: SharedBody): Bytes | Promise<Bytes> {
+/**
+ * Compresses a shared body once, and keeps the result with it. Watchers that wake together share
+ * the promise of a long one.
+ */
+export function gzipRendered(rendered: SharedBody, compression: Compression | undefined): Bytes | Promise<Bytes> {
   if (rendered.gzip !== undefined) return rendered.gzip;
-  return gzip(rendered.body).then((compressed) => {
-    rendered.gzip = compressed;
-    return compressed;
-  });
+  const compressed = gzip(rendered.body, compression);
+  rendered.gzip = compressed;
+  if (compressed instanceof Promise)
+    compressed.then(
+      (bytes) => (rendered.gzip = bytes),
+      () => (rendered.gzip = undefined),
+    );
+  return compressed;
 }

@@ -55,6 +55,7 @@ class HttpSurface implements Lifecycle {
     const api: ApiContext = {
       agent,
       clock: runtime.clock,
+      compression: runtime.compression,
       crypto: runtime.crypto,
       logger,
       metrics: runtime.metrics,

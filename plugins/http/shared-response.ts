@@ -1,4 +1,5 @@
 /** Gives all clients of a rendering the same response object, which the server encodes once. */
+import type { Compression } from "../../core/ports/compression.ts";
 import type { DirectResponse } from "../../core/ports/http.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { acceptsGzip, gzipRendered } from "./gzip.ts";
@@ -9,11 +10,12 @@ export function sharedResponse(
   found: FoundBody,
   extra: readonly string[],
   acceptEncoding: string | undefined,
+  compression: Compression | undefined,
 ): DirectResponse | Promise<DirectResponse> {
   const responses = responsesOf(found, extra);
   if (!acceptsGzip(acceptEncoding) || found.rendered.body.length === 0) return responses.plain;
   if (responses.zipped !== undefined) return responses.zipped;
-  const compressed = gzipRendered(found.rendered);
+  const compressed = gzipRendered(found.rendered, compression);
   return compressed instanceof Uint8Array ? zipped(responses, compressed) : compressed.then((body) => zipped(responses, body));
 }
 

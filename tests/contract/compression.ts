@@ -21,6 +21,15 @@ export function compressionContract(name: string, compression: Compression): voi
       assert.equal(gunzipSync(await whole(compression.gzip(pieces(new Uint8Array(0), 1)))).length, 0);
     });
 
+    if (compression.gzipNow !== undefined)
+      it("in one turn makes a gzip file that holds no other memory", () => {
+        for (const length of [0, 4, content.length]) {
+          const file = compression.gzipNow!(content.subarray(0, length));
+          assert.deepEqual(new Uint8Array(gunzipSync(file)), content.subarray(0, length));
+          assert.equal(file.buffer.byteLength, file.length);
+        }
+      });
+
     it("throws for a file that ends early, one with a wrong checksum, and one that is none", async () => {
       const file = new Uint8Array(gzipSync(content));
       const wrong = file.slice();

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { simThreads } from "../../adapters/sim/threads.ts";
 import { World } from "../../adapters/sim/world.ts";
-import { compression } from "../../adapters/shared/compression.ts";
+import { compression } from "../../adapters/node-api/compression.ts";
 import { clockContract } from "../contract/clock.ts";
 import { compressionContract } from "../contract/compression.ts";
 import { cryptoContract } from "../contract/crypto.ts";
@@ -69,7 +69,7 @@ httpClientContract(real);
 httpServerContract(real, join(folder, "http.sock"));
 telemetryContract();
 logFollowContract(real);
-compressionContract("web streams", compression);
+compressionContract("node-api", compression);
 
 const world = new World("contract");
 const host = world.host("a");

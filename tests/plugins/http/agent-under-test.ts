@@ -6,7 +6,7 @@
 import { noAclAdmin } from "../../support/acl.ts";
 import { withoutAcls } from "../../../core/api/acl.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import { compression } from "../../../adapters/shared/compression.ts";
+import { compression } from "../../../adapters/node-api/compression.ts";
 import { AgentCache } from "../../../core/agent/cache/cache.ts";
 import { Events } from "../../../core/agent/events/events.ts";
 import { LocalState } from "../../../core/agent/local/local.ts";
@@ -154,7 +154,10 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
   const writeLog = (level: LogLevel, line: string): void => {
     for (const follower of followers) if (rank(level) >= rank(follower.level)) follower.take(line);
   };
-  const handlers = createHandlers({ agent, clock, crypto, logger, metrics: silentMetrics, hot, logFollow }, extensions);
+  const handlers = createHandlers(
+    { agent, clock, compression, crypto, logger, metrics: silentMetrics, hot, logFollow },
+    extensions,
+  );
   for (const command of founding(config)) apply(command);
   const setLeader = (known: boolean): void => {
     leading = known;

@@ -104,6 +104,16 @@ describe("compression", () => {
     assert.deepEqual(direct!.body, bytes);
   });
 
+  it("a long body is compressed once for all who ask at the same time", async () => {
+    const agent = await createAgentUnderTest();
+    const value = "long ".repeat(20_000);
+    await ask(agent, put("/v1/kv/long", value));
+    const request = { target: "/v1/kv/long?raw", headers: { "Accept-Encoding": "gzip" } };
+    const [first, second] = await Promise.all([askDirectly(agent, request), askDirectly(agent, request)]);
+    assert.equal(await gunzip(first!.body), value);
+    assert.ok(first!.body === second!.body);
+  });
+
   it("a weight of zero refuses it, and an empty body is never compressed", async () => {
     const agent = await createAgentUnderTest();
     const refused = await ask(agent, { target: "/v1/status/leader", headers: { "Accept-Encoding": "gzip;q=0" } });
