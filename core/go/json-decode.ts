@@ -145,7 +145,8 @@ function decodeStruct(
   rules: Rules,
 ): DecodedFields {
   const fields: Record<string, Decoded> = {};
-  for (const [key, value] of Object.entries(node)) {
+  for (const key of Object.keys(node)) {
+    const value = node[key] as LiteralJson;
     const name = fieldName(type.fields, key);
     if (name === undefined) {
       if (rules.unknownFields === "refuse") refuseUnlessLater(type.later, key, value);

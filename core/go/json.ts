@@ -167,8 +167,10 @@ class JsonReader {
     let out = "";
     const start = this.#at;
     let from = start;
+    let bits = 0; // of all characters, to tell whether any can be a surrogate
     for (;;) {
       const code = this.#text.charCodeAt(this.#at);
+      bits |= code;
       if (code === 34) break;
       if (code === 92) {
         const whole = from === start ? this.#escapedString(start) : undefined;
@@ -180,7 +182,7 @@ class JsonReader {
     }
     out += this.#text.slice(from, this.#at);
     this.#at++;
-    return wellFormed(out);
+    return from === start && bits < 0xd800 ? out : wellFormed(out);
   }
 
   /**
