@@ -15,15 +15,9 @@ import type { Millis } from "../../../core/types/ids.ts";
 /** The keys can be in any order, because they are sorted when they are written. */
 export function debugConfig(agent: AgentApi): JsonObject {
   const config = withPortsInUse(agent);
-  return {
-    ...identity(agent),
-    ...network(config),
-    ...surfaces(config),
-    ...behaviour(config),
-    ...gossip(config),
-    ...encryption(config),
-    ...switchedOff,
-  };
+  const parts = [identity(agent), network(config), surfaces(config), behaviour(config), gossip(config), encryption(config)];
+  // In a literal, V8 copies the object's whole shape for each of some 200 keys.
+  return Object.assign(Object.create(null), ...parts, switchedOff);
 }
 
 /** Replaces port 0, which asks for any free port, by the port that the agent got. */

@@ -25,6 +25,8 @@ export interface Requests {
   readonly connections?: number;
   readonly seconds: number;
   readonly token?: string;
+  /** Consul's Go client always does. */
+  readonly acceptsGzip?: boolean;
   /** The threads of the load generator. Default: 1. */
   readonly threads?: number;
 }
@@ -36,7 +38,8 @@ async function output(command: string, args: readonly string[]): Promise<string>
 }
 
 /** Rejects if any request fails, because a rate that includes failures cannot be compared. */
-export async function load({ port, send, connections = 64, seconds, token, threads = 1 }: Requests): Promise<Answered> {
+export async function load(requests: Requests): Promise<Answered> {
+  const { port, send, connections = 64, seconds, token, acceptsGzip = false, threads = 1 } = requests;
   const url = `http://127.0.0.1:${port}${send.startsWith("/") ? send : ""}`;
   const script = join(root, "tests/bench/side-by-side/requests.lua");
   const how = [
@@ -47,6 +50,7 @@ export async function load({ port, send, connections = 64, seconds, token, threa
     `--script=${script}`,
   ];
   if (token !== undefined) how.push(`--header=X-Consul-Token: ${token}`);
+  if (acceptsGzip) how.push("--header=Accept-Encoding: gzip");
   const said = await output("wrk", [...how, url, "--", send]);
   const { failed, ...answered } = JSON.parse(said.trim().split("\n").at(-1) as string) as Answered & { readonly failed: number };
   if (failed > 0) throw new Error(`${failed} requests failed (${send}), ${answered.requests} were answered`);

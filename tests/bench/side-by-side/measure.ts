@@ -6,6 +6,7 @@
  * usage: measure.mjs FAMILY COMMAND SECONDS      COMMAND: scripts/consul, or the real Consul
  */
 import { acl } from "./acl.ts";
+import { agent } from "./agent.ts";
 import { catalog } from "./catalog.ts";
 import { changes } from "./changes.ts";
 import { client } from "./client.ts";
@@ -30,6 +31,7 @@ const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Fig
   limit,
   catalog,
   health,
+  agent,
   dns,
   client,
   watch,

@@ -21,6 +21,7 @@ const families = [
   "limit",
   "catalog",
   "health",
+  "agent",
   "dns",
   "client",
   "watch",

@@ -1,0 +1,17 @@
+/** Measures answers that are made anew for each request, and compressed as for Consul's Go client. */
+import type { Figure } from "./figures.ts";
+import { load, warmUp } from "./load.ts";
+import { startServer, type Terms } from "./terms.ts";
+
+export async function* agent(terms: Terms): AsyncGenerator<Figure> {
+  const { ports } = await startServer(terms);
+  for (const send of ["/v1/status/leader", "/v1/agent/members", "/v1/agent/self"] as const) {
+    const requests = { port: ports.http, send, acceptsGzip: true };
+    await warmUp(requests);
+    yield {
+      name: `\`${send}\` with gzip, 64 clients`,
+      unit: "/s",
+      value: (await load({ ...requests, seconds: terms.seconds })).perSecond,
+    };
+  }
+}
