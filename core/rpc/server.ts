@@ -21,6 +21,7 @@ import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { Places } from "../types/places.ts";
 import { CancelSource } from "../time/cancel-source.ts";
+import { inTime } from "../time/in-time.ts";
 import { SharedTurns } from "../time/turns.ts";
 import { encodeResponse, type RpcRequest, readRequest } from "./codec.ts";
 import { firstByte, readFirstByte } from "./first-byte.ts";
@@ -57,7 +58,7 @@ export interface RpcServerOptions {
   readonly strangerMethods?: readonly string[];
   /**
    * Handlers that take over a connection by its first byte, such as `firstByte.ownRaft` and
-   * `firstByte.snapshot`. Their stream begins after that byte.
+   * `firstByte.snapshot`. Their stream begins after that byte, and is closed when they have ended.
    */
   readonly upgrades?: ReadonlyMap<number, (stream: ByteStream) => Promise<void>>;
 }
@@ -184,7 +185,10 @@ class Server implements RpcServer {
     this.#connections.set(stream, entrant);
     const upgrade = upgrades?.get(type);
     if (type === firstByte.ownRaft) this.#handedOver.add(1);
-    if (upgrade !== undefined) return upgrade(rest);
+    if (upgrade !== undefined) {
+      await upgrade(rest);
+      return this.#close(rest);
+    }
     switch (type) {
       case firstByte.consul:
         await this.#serveCalls(rest, new CancelSource(), this.#budget.share());
@@ -198,6 +202,12 @@ class Server implements RpcServer {
     const reason = refusals.get(type);
     logger.log(reason === undefined ? "error" : "warn", reason ?? "unrecognized RPC byte", { byte: type, conn: from(stream) });
     stream.abort(new AgentError("rejected", { message: reason ?? "unrecognized RPC byte" }));
+  }
+
+  /** A connection that stayed open after its handler would hold a descriptor outside all limits. */
+  async #close(stream: ByteStream): Promise<void> {
+    const { clock, limits } = this.#options;
+    await inTime(clock, limits.handshakeTimeout, finish(stream)).catch((error: Error) => stream.abort(error));
   }
 
   async #serveTls(stream: ByteStream, rest: ByteStream, surface: "rpc" | "stranger"): Promise<void> {

@@ -263,6 +263,21 @@ describe("the server port", () => {
     assert.deepEqual(taken, ["hi"]);
   });
 
+  it("a connection that its handler has left is closed, and counts against its client until then", async () => {
+    const { world, lines } = await serving({}, { upgrades: new Map([[firstByte.snapshot, async () => {}]]) });
+    const connect = async () => {
+      const stream = await world.settle(world.streams("127.0.0.9").connect(at, { timeout: 1000 }));
+      stream.write(Uint8Array.of(firstByte.snapshot));
+      await world.pass(100);
+      return stream;
+    };
+    for (let held = 0; held < 4; held++) assert.equal(await world.settle((await connect()).read(), 1000), undefined);
+    await connect();
+    await world.pass(5001);
+    await connect();
+    assert.deepEqual(lines, ["error: rpc: too many connections"]);
+  });
+
   it("a session without calls is closed after its idle time, and the next call dials anew", async () => {
     const { world, client } = await serving({ "Status.Ping": async () => ({}) });
     await world.settle(client.call(at, "Status.Ping", {}));
