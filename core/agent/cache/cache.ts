@@ -8,10 +8,10 @@
  *
  *   shelf.ts   holds entries within a number, a size and an idle time
  *
- * An entry belongs to one secret, and ends as soon as a server denies that secret. An unused cache
- * has no timer and makes no call.
+ * An entry belongs to one secret, and ends as soon as a server denies that secret, or the agent does
+ * while no server answers. An unused cache has no timer and makes no call.
  */
-import type { AclApi, AgentTokensApi } from "../../api/acl.ts";
+import type { AgentTokensApi } from "../../api/acl.ts";
 import type { Answered, CacheApi, Cached, FetchTerms, Freshness } from "../../api/cache.ts";
 import { readKey } from "../../api/read-key.ts";
 import type { Blocking, ReadOptions, SharedRead } from "../../api/store.ts";
@@ -21,12 +21,11 @@ import type { Counter, Metrics } from "../../ports/telemetry.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import { secretOrAnonymous } from "../guard/resolver.ts";
 import { FetchedValues } from "./fetched.ts";
-import { watch, type WatchParts } from "./watch.ts";
-import { type SizedRead, WatchedReads } from "./watched.ts";
+import { watch } from "./watch.ts";
+import { type SizedRead, type WatchedParts, WatchedReads } from "./watched.ts";
 
-export interface CacheParts extends WatchParts {
+export interface CacheParts extends WatchedParts {
   readonly tokens: Pick<AgentTokensApi, "get">;
-  readonly acl: Pick<AclApi, "resolve">;
   readonly metrics: Metrics;
 }
 

@@ -4,6 +4,7 @@
  *   first read ──► empty ──answer──► fresh ──error──► ageing ──answer──► fresh
  *                    └─ error, or nobody waits ──► gone ◄── a denial or an eviction, in any state
  */
+import type { AclApi } from "../../api/acl.ts";
 import type { Cached } from "../../api/cache.ts";
 import { type Blocking, type Shared, type SharedRead, waitOf } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/queries.ts";
@@ -17,6 +18,10 @@ import { watch, type WatchParts } from "./watch.ts";
 
 type Sized = { readonly bytes: number };
 export type SizedRead = SharedRead<QueryKind, Sized>;
+
+export interface WatchedParts extends WatchParts {
+  readonly acl: Pick<AclApi, "resolve">;
+}
 
 interface Patience extends Terms {
   readonly minIndex: LogIndex;
@@ -32,11 +37,11 @@ interface Entry extends Named {
 }
 
 export class WatchedReads {
-  readonly #parts: WatchParts;
+  readonly #parts: WatchedParts;
   readonly #shelf: Shelf<Entry>;
   readonly #waiters: Waiters<Entry, Patience, Shared<Sized>>;
 
-  constructor(parts: WatchParts) {
+  constructor(parts: WatchedParts) {
     this.#parts = parts;
     this.#shelf = new Shelf(parts.clock, (entry) => this.#onEvicted(entry));
     this.#waiters = new Waiters({
@@ -76,16 +81,28 @@ export class WatchedReads {
     void watch(this.#parts, request, {
       cancel,
       onAnswer: (shared) => this.#onAnswer(entry, shared),
-      onError: (error) => {
-        if (entry.hit === undefined || failedWith(error, "permission-denied")) this.#end(entry, error);
-        else entry.failedAt ??= this.#parts.clock.monotonic();
-      },
+      onError: (error) => this.#onError(entry, error),
     });
     return this.#shelf.add(entry);
   }
 
+  /** No server guards an ageing entry, so the token's expiry and `down_policy` decide here. */
+  #onError(entry: Entry, error: unknown): void {
+    const { acl, clock } = this.#parts;
+    if (entry.hit === undefined || failedWith(error, "permission-denied")) {
+      this.#end(entry, error);
+      return;
+    }
+    entry.failedAt ??= clock.monotonic();
+    acl.resolve(entry.secret).catch((denial: unknown) => {
+      if (entry.failedAt !== undefined && failedWith(denial, "permission-denied")) this.#end(entry, denial);
+    });
+  }
+
   #onAnswer(entry: Entry, shared: Shared<Sized>): void {
     const { meta, rendered } = shared;
+    // The agent can prolong only a token that it has checked before the outage.
+    if (entry.hit === undefined) this.#parts.acl.resolve(entry.secret).catch(() => {});
     const wentBack = entry.hit !== undefined && meta.index < entry.hit.meta.index;
     entry.hit = { meta, rendered, isHit: true, age: 0 };
     entry.failedAt = undefined;

@@ -49,12 +49,19 @@ function setUp({ fetchRate = Number.POSITIVE_INFINITY, server = false } = {}) {
     cache: { fetchRate, fetchMaxBurst: 2 },
   };
   const store = { readShared, sharedNow: () => undefined };
+  /** The secrets that the agent has checked, and the outcome of the next check. */
+  const checks = { secrets: [] as unknown[], failure: undefined as ErrorCode | undefined };
+  const resolve = async (secret: string | undefined) => {
+    checks.secrets.push(secret);
+    if (checks.failure !== undefined) throw failure(checks.failure);
+    return withoutAcls.resolve(secret);
+  };
   const cache = new AgentCache({
     store,
     clock,
     tokens,
     random: constantRandom(),
-    acl: withoutAcls,
+    acl: { resolve },
     metrics: noMetrics,
     config: () => config,
   });
@@ -81,7 +88,7 @@ function setUp({ fetchRate = Number.POSITIVE_INFINITY, server = false } = {}) {
     last().answer(7);
     return found;
   };
-  return { cache, clock, calls, tokens, read, last, reply, fill };
+  return { cache, clock, calls, tokens, checks, read, last, reply, fill };
 }
 
 describe("a cached read", () => {
@@ -122,6 +129,20 @@ describe("a cached read", () => {
     assert.deepEqual([await read(), last().minIndex], ["HIT 7 160000", 0]);
     await reply(7);
     assert.equal(await read(), "HIT 7 0");
+  });
+
+  it("outlasts the servers only while the agent itself accepts its token", async () => {
+    const { cache, fill, reply, checks, clock, calls } = setUp();
+    await fill({ token: "team" });
+    await reply(8);
+    assert.deepEqual(checks.secrets, ["team"], "extend-cache needs a token that was checked before the outage");
+    for (const outcome of [undefined, "rate-limited", "permission-denied"] as const) {
+      assert.ok(cache.sharedNow("a", "team"));
+      checks.failure = outcome;
+      await reply("no-leader");
+      await clock.advance(20_000);
+    }
+    assert.deepEqual([cache.sharedNow("a", "team"), calls.size], [undefined, 0]);
   });
 
   it("goes back after a restore, but not for a server that has no leader", async () => {
