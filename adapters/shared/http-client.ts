@@ -1,6 +1,6 @@
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import type { HttpClient, HttpClientRequest, HttpClientResponse } from "../../core/ports/http.ts";
-import { parseHttpUrl, resolveLocation } from "../../core/go/http-url.ts";
+import { parseHttpUrl, resolveLocation, shownUrl } from "../../core/go/http-url.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { concat, emptyBytes, toBase64, utf8 } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
@@ -45,16 +45,12 @@ async function follow(ground: HttpClientGround, pool: ConnectionPool, request: H
   } catch (error) {
     const reason = ending.aborted ? ending.reason : error;
     const code = reason instanceof AgentError ? reason.code : "connection-closed";
-    const message = `${verbOf(request.method)} "${withoutPassword(current.url)}": ${messageOf(reason)}`;
+    const message = `${verbOf(request.method)} "${shownUrl(current.url)}": ${messageOf(reason)}`;
     throw new AgentError(code, { message, cause: reason });
   } finally {
     timer?.cancel();
     request.cancel?.removeEventListener("abort", onCancel);
   }
-}
-
-function withoutPassword(url: string): string {
-  return url.replace(/^([a-z]+:\/\/[^/?#@:]*):[^/?#@]*@/i, "$1:***@");
 }
 
 /** The method as in Go's url.Error: "Get" for GET. */

@@ -19,6 +19,11 @@ export interface HttpUrl {
   readonly credentials: string | undefined;
 }
 
+/** Hides the password as Go's errors do, and the secret of an ACL token. */
+export function shownUrl(url: string): string {
+  return url.replace(/^([a-z]+:\/\/[^/?#:]*):[^/?#]*@/i, "$1:***@").replace(/([?&;]token=)[^&;#]*/gi, "$1<hidden>");
+}
+
 /** Throws `bad-request` in Go's words if the URL is malformed or not for HTTP. */
 export function parseHttpUrl(text: string): HttpUrl {
   const scheme = /^([A-Za-z][A-Za-z0-9+.-]*):/.exec(text)?.[1]?.toLowerCase() ?? "";

@@ -262,11 +262,12 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       });
     });
 
-    claim(subject, "a password in a URL is sent, but not shown in errors", async () => {
+    claim(subject, "a password and a token in a URL are sent, but not shown in errors", async () => {
       await scripted(["[end]"], async ({ url, asked }) => {
-        const error = await rejection(get(url.replace("//", "//me:secret@")));
+        const error = await rejection(get(`${url.replace("//", "//me:secret@")}?token=secret&a=1`));
+        assert.match(asked[0] ?? "", /token=secret/);
         assert.match(asked[0] ?? "", /\r\nAuthorization: Basic bWU6c2VjcmV0\r\n/);
-        assert.equal(error.message, `Get "${url.replace("//", "//me:***@")}": EOF`);
+        assert.equal(error.message, `Get "${url.replace("//", "//me:***@")}?token=<hidden>&a=1": EOF`);
       });
     });
 

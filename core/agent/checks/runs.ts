@@ -1,5 +1,6 @@
 /** One run of a check through a port, with its result in Consul's words. A run never rejects. */
 import { splitHostPort } from "../../go/host-port.ts";
+import { shownUrl } from "../../go/http-url.ts";
 import type { CheckStatus } from "../../catalog/records.ts";
 import type { CheckDefinition } from "../../definitions/definitions.ts";
 import type { Address } from "../../ports/net.ts";
@@ -57,7 +58,7 @@ export async function runHttp(ports: RunPorts, definition: CheckDefinition, limi
       bodyMayBreakOff: true,
     });
     const body = text(keepBack(response.body, limits.outputBytesMax));
-    const output = `HTTP ${method} ${definition.http}: ${response.status} ${response.statusText} Output: ${body}`;
+    const output = `HTTP ${method} ${shownUrl(definition.http)}: ${response.status} ${response.statusText} Output: ${body}`;
     return { status: httpStatus(response.status), output, certain: false };
   } catch (error) {
     return failed(error, false);

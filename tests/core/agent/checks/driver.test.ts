@@ -125,6 +125,11 @@ describe("an HTTP check", () => {
     assert.equal(request?.body, undefined);
   });
 
+  it("keeps the password and the token of its URL out of the output, which the catalog publishes", async () => {
+    const output = await new Bench().once({ http: "http://me:se@cret@127.0.0.1:80/?a=1&token=secret" });
+    assert.equal(output, "c passing HTTP GET http://me:***@127.0.0.1:80/?a=1&token=<hidden>: 200 OK Output: fine");
+  });
+
   it("asks with the definition's method, body and headers", async () => {
     const bench = new Bench();
     const header = { "user-agent": ["mine"], "X-A": ["1", "2"] };
