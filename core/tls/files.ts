@@ -49,6 +49,15 @@ export async function loadFiles(runtime: Runtime, config: TlsConfig, isAutoEncry
   return loaded;
 }
 
+/** Throws `config-invalid` if an expired certificate would replace one that peers still accept. */
+export function requireLasting(next: Loaded, current: Loaded, now: EpochMillis): void {
+  for (const surface of ["rpc", "https"] as const) {
+    const [before, after] = [current[surface].identity, next[surface].identity];
+    if (before !== undefined && after !== undefined && before.expiresAt > now && after.expiresAt <= now)
+      throw refuse(`A certificate in ${next.config[surface].certFile} has expired, and the one in use has not. Make a new one`);
+  }
+}
+
 export function pathsOf({ caFile, caPath, certFile, keyFile }: SurfaceTls): readonly string[] {
   return [caFile || caPath, certFile, keyFile].filter((path) => path !== "");
 }

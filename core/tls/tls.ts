@@ -17,7 +17,7 @@ import type { Gate } from "../rpc/gate.ts";
 import { AgentError, assert, messageOf } from "../types/errors.ts";
 import { sameData } from "../types/same.ts";
 import { Expiry } from "./expiry.ts";
-import { identityOf, type Loaded, loadFiles, noFiles, pathsOf } from "./files.ts";
+import { identityOf, type Loaded, loadFiles, noFiles, pathsOf, requireLasting } from "./files.ts";
 import { meshRefusal, type Policy, policyOf, type PolicySources, refusalOf, type TlsSurface } from "./policy.ts";
 
 /** The servers that connections lead to. */
@@ -67,8 +67,10 @@ export class AgentTls {
   }
 
   /** Reads the files for {@link use}, and changes nothing. Rejects with `config-invalid`. */
-  load(config: TlsConfig): Promise<Loaded> {
-    return loadFiles(this.#runtime, config, this.#config.autoEncrypt.tls);
+  async load(config: TlsConfig): Promise<Loaded> {
+    const loaded = await loadFiles(this.#runtime, config, this.#config.autoEncrypt.tls);
+    requireLasting(loaded, this.#sources.loaded, this.#runtime.clock.wall());
+    return loaded;
   }
 
   /** Takes the files over, and reads them again whenever they change. */

@@ -274,6 +274,17 @@ describe("HTTPS", () => {
     assert.match(await (await agent.fetch("/v1/agent/metrics")).text(), /consul.agent.tls.cert.expiry/);
   });
 
+  scene("does not replace a valid certificate with one that has expired", async ({ start, folder, files }) => {
+    const agent = await start({ ports });
+    const expired = await tlsFiles(folder, ours, { role: "server", days: -1 });
+    copyFileSync(expired.cert_file, files.cert_file);
+    copyFileSync(expired.key_file, files.key_file);
+    await assert.rejects(agent.api.reload(), /Failed reloading tls configuration: .* has expired/);
+    assert.equal((await https(agent, "/v1/status/leader")).status, 200);
+    // An agent that has nothing better still starts and reloads.
+    await (await start({})).api.reload();
+  });
+
   scene("passes the checks of an agent that lends them its certificate", async ({ start }) => {
     const target = formatAddress(at(await start({ ports, verify_incoming: true }), "https"));
     for (const lends of [true, false]) {
