@@ -140,9 +140,9 @@ export interface RoutingAnswers {
   readonly caRoots: { readonly roots: readonly CaRootRecord[]; readonly activeId: string; readonly trustDomain: string };
 }
 
-/** Throws `permission-denied` for "hidden". */
+/** Throws `permission-denied` for "hidden". The guard knows the cause, and names the token. */
 export function unlessHidden<Answer>(answer: Answer | "hidden"): Answer {
-  if (answer === "hidden") throw new AgentError("permission-denied", { message: "Permission denied" });
+  if (answer === "hidden") throw new AgentError("permission-denied", { message: "Permission denied", cause: answer });
   return answer;
 }
 

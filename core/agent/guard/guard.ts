@@ -18,6 +18,7 @@
  *   departed.ts   the index of a narrowed answer
  */
 import type { Caller } from "../../acl/acl.ts";
+import { denial } from "../../acl/denial.ts";
 import type {
   Blocking,
   CatalogView,
@@ -31,8 +32,10 @@ import type {
 } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/commands.ts";
 import type { Answers, Query, QueryKind, QueryOf } from "../../catalog/queries.ts";
+import { unlessHidden } from "../../catalog/routing-records.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
+import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { Admitted } from "./admitted.ts";
 import type { FreshCatalog } from "./catalog-resolver.ts";
@@ -84,7 +87,9 @@ export class GuardedStore implements StoreApi {
   async read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions): Promise<Found<Kind>> {
     if (this.#isElsewhere(options)) return this.#store.read<Kind>(query, await this.#leaving(options));
     return this.#checked(query, options, options.cancel, async (caller, view) => {
-      return this.#deniedTxn<Kind>(caller, query) ?? this.#store.read<Kind>(query, options, view);
+      const found = this.#deniedTxn<Kind>(caller, query) ?? (await this.#store.read<Kind>(query, options, view));
+      unlessHidden(found.answer);
+      return found;
     });
   }
 
@@ -170,7 +175,12 @@ export class GuardedStore implements StoreApi {
       if (terms.demands === "server") throw onlyForServers(query.kind);
       if (terms.demands !== undefined) this.#options.acl.demand(caller, terms.demands);
       for (const permission of terms.demandsEach ?? []) this.#options.acl.demand(caller, permission);
-      const made = await answer(caller, this.#viewFor(caller, terms), attempt === 0);
+      let made: Answer | undefined;
+      try {
+        made = await answer(caller, this.#viewFor(caller, terms), attempt === 0);
+      } catch (error) {
+        throw withAccessor(error, caller, terms);
+      }
       const rights = caller.access.id;
       caller = this.#resolver.resolveNow(secret, "stale") ?? (await this.#resolver.resolve(secret, cancel, "stale"));
       if (made !== undefined && caller.access.id === rights) return made;
@@ -234,4 +244,10 @@ export class GuardedStore implements StoreApi {
   async #leaving<Options extends WriteOptions>(options: Options): Promise<Options> {
     return { ...options, token: await tokenForElsewhere(this.#resolver, options.token) };
   }
+}
+
+/** Readers with equal rights share the error about a hidden row, so each gets its own denial here. */
+function withAccessor(error: unknown, { accessor }: Caller, { rows: [resource] }: Terms): unknown {
+  if (!(error instanceof AgentError) || error.cause !== "hidden" || resource === undefined || resource === "secret") return error;
+  return denial(accessor, { resource, action: "read" });
 }

@@ -2,6 +2,7 @@ import { copiedIntentions } from "../../../../core/agent/leader/intentions.ts";
 import { tableCopy } from "../../../../core/agent/leader/table-copy.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command } from "../../../../core/catalog/commands.ts";
+import { unlessHidden } from "../../../../core/catalog/routing-records.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { putDefaults, putIntention, putQuery } from "../../../support/routing-records.ts";
@@ -34,11 +35,24 @@ describe("prepared queries, config entries and intentions", () => {
     assert.equal(queries.answer.map(({ id, token }) => `${id} ${token}`).join(), "q <hidden>");
     const entries = await guard.read<"configEntries">({ kind: "configEntries", entryKind: "" }, as("t"));
     assert.equal(entries.answer.map(({ entry }) => entry.Name).join(), "web");
-    assert.equal(
-      (await guard.read({ kind: "configEntry", entryKind: "service-defaults", name: "DB" }, as("t"))).answer,
-      "hidden",
-    );
+    await assert.rejects(guard.read({ kind: "configEntry", entryKind: "service-defaults", name: "DB" }, as("t")), /service:read/);
     assert.equal((await guard.read<"intentions">({ kind: "intentions" }, as("t"))).answer.map(({ id }) => id).join(), "a");
+  });
+
+  it("are denied with the reader's own accessor and the permission, but without the hidden name", async () => {
+    const rig = filled();
+    const render = (answer: unknown) => ({ answer: unlessHidden(answer) });
+    for (const [query, resource] of [
+      [{ kind: "preparedQuery", id: "q" }, "query"],
+      [{ kind: "preparedLookup", idOrName: "q" }, "query"],
+      [{ kind: "intention", id: "a" }, "intention"],
+    ] as const)
+      for (const token of ["first", "second"]) {
+        rig.grant(token, "key:a:read");
+        const message = `Permission denied: token with AccessorID 'id-${token}' lacks permission '${resource}:read'`;
+        await assert.rejects(rig.guard.read(query, as(token)), { message });
+        await assert.rejects(rig.guard.readShared({ key: query.kind, query, options: as(token), render }), { message });
+      }
   });
 
   it("are written only with rights to all that they replace or name", async () => {
