@@ -8,6 +8,7 @@ import type { AclFields, TokenRecord } from "../../catalog/acl-records.ts";
 import { refused } from "../../endpoints/method.ts";
 import { inTurns } from "../../time/turns.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
+import type { Steps } from "../../types/steps.ts";
 import { hiddenSecret } from "../guard/catalog-resolver.ts";
 import { find, type Ground, managementToken, newToken } from "./records.ts";
 
@@ -42,8 +43,17 @@ export async function legacyToken(
 export async function listLegacy(store: Pick<StoreApi, "readShared">, blocking: Blocking): Promise<AclResults["legacyList"]> {
   const [query, options] = [{ kind: "aclTokens", isLocal: false }, { consistency: "default" }] as const;
   const { meta, rendered } = await store.readShared<"aclTokens", readonly LegacyToken[]>(
-    { key: readKey(query, options, ["rpc", "legacy"]), query, options, render: legacyTokens },
+    { key: readKey(query, options, ["rpc", "legacy"]), query, options, render: legacyTokens, renderLong: pickLegacy },
     blocking,
   );
   return { tokens: rendered, index: meta.index };
+}
+
+function* pickLegacy(tokens: Iterable<TokenRecord | undefined>): Steps<readonly LegacyToken[]> {
+  const found: LegacyToken[] = [];
+  for (const token of tokens) {
+    found.push(...legacyTokens([token]));
+    yield;
+  }
+  return found;
 }
