@@ -16,9 +16,11 @@ export function redact(target: string): string {
   // Escapes could spell the same names.
   const plain = target.replace(/%(?:2f|6[1-9a-f]|7[0-9a])/gi, decodeURIComponent);
   const redacted = plain
-    .replace(/([?&;]token=)[^&;#]*/g, "$1<hidden>")
-    // A path with doubled slashes is logged before it is redirected.
-    .replace(/^(\/+v1\/+acl\/+(?:create|update|destroy|info|clone|list|rules\/+translate)\/)[^?]+/, "$1<hidden>");
+    .replace(/([?&;]token=)[^&;#]*/gi, "$1<hidden>")
+    // A path with doubled slashes or dots is logged before it is redirected.
+    .replace(/^(\/[/.]*v1\/[/.]*acl\/[/.]*(?:create|update|destroy|info|clone|list|rules\/+translate)\/)[^?]+/, "$1<hidden>")
+    // The kinds of the agent's tokens are words, so anything else there may be the secret itself.
+    .replace(/^(\/+v1\/+agent\/+token\/)(?![a-z_]*(?:\?|$))[^?]+/, "$1<hidden>");
   return redacted === plain ? target : redacted;
 }
 
@@ -29,7 +31,7 @@ function withShortAccessor(text: string, { target }: Logged): string {
 }
 
 /** Matches every target that the two functions above would change. */
-const mayHoldSecret = /%|token=|accessor=|\/acl\//;
+const mayHoldSecret = /%|token[=/]|accessor=|\/acl\//i;
 
 function fieldsOf(request: Logged): Record<"method" | "url" | "from", string> {
   const { method, target, from } = request;

@@ -15,9 +15,11 @@ describe("the log of requests", () => {
       enabled: () => true,
       child: () => logger,
     };
-    for (const begin of ["/?token=", "/?%74oken=", "/?accessor=", "/v1/acl/token/", "/v1/acl/info/"]) {
+    const mistakes = ["/?Token=", "/v1/acl/./info/", "/v1/agent/token/"];
+    for (const begin of ["/?token=", "/?%74oken=", "/?accessor=", "/v1/acl/token/", "/v1/acl/info/", ...mistakes]) {
       logFinished({ logger }, { method: "GET", target: `${begin}12345678-secret`, from: { host: "", port: 0 } }, 0);
       assert.match(String(urls.pop()), /<hidden>$/);
     }
+    assert.equal(redact("/v1/agent/token/agent_recovery"), "/v1/agent/token/agent_recovery");
   });
 });
