@@ -152,7 +152,7 @@ describe("connect and serve", () => {
     assert.equal(await said(db.fetch("/")), "web");
   });
 
-  it("send no byte to a server in disguise", async () => {
+  it("send no byte to a server in disguise (CVE-2021-32574)", async () => {
     await using vault = await reach("vault");
     assert.deepEqual(await believedServers(mesh, "vault", () => vault.fetch("/")), ["the true holder"]);
   });

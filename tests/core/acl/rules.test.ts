@@ -1,7 +1,7 @@
 /** tests/interop/acl-rules.test.ts compares errors and decisions with those of the real Consul. */
 import { rulesText } from "../../../core/acl/rule-text.ts";
 import { parseRules } from "../../../core/acl/rules.ts";
-import { templateFault } from "../../../core/acl/templates.ts";
+import { templateFault, templates } from "../../../core/acl/templates.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { policyCharactersMax } from "../../../core/types/work-limits.ts";
@@ -127,6 +127,35 @@ describe("identities and templated policies", () => {
       assert.deepEqual(allowed, Array(3).fill(datacenter === "dc1"));
       assert.equal(access.allows("service", "write", "web2"), false);
     }
+  });
+
+  it("write nothing beyond their purpose (CVE-2023-2816)", () => {
+    const resources = [
+      "acl",
+      "agent",
+      "event",
+      "intention",
+      "key",
+      "keyring",
+      "node",
+      "operator",
+      "query",
+      "service",
+      "session",
+    ] as const;
+    const writes = (template: string): string => {
+      const { access } = callerWith(grantsWith([], { templatedPolicies: [{ template, name: "own", datacenters: [] }] }));
+      const allowed = (name: string) => resources.filter((resource) => access.allows(resource, "write", name)).join();
+      return `${template}: ${allowed("own")} / ${allowed("other")}`.trim();
+    };
+    assert.deepEqual([...templates.keys()].map(writes), [
+      "builtin/service: service /",
+      "builtin/node: node /",
+      "builtin/dns:  /",
+      "builtin/api-gateway: service /",
+      "builtin/nomad-server: acl,service / acl,service",
+      "builtin/nomad-client: service / service",
+    ]);
   });
 
   it("need a known template and a valid name", () => {

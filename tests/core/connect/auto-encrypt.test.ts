@@ -70,7 +70,7 @@ describe("auto_encrypt", () => {
     assert.deepEqual(roots[1], roots[0]);
   });
 
-  it("a server refuses hostile requests", async () => {
+  it("a server refuses hostile requests (CVE-2021-41803, CVE-2022-40716)", async () => {
     await using server = await signer();
     const serverNames = [
       "server.dc1.consul",

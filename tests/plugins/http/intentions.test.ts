@@ -34,7 +34,7 @@ describe("intentions by names", () => {
       return Authorized;
     };
 
-    it(`${role}: exact creates, changes and deletes, and authorize follows`, async () => {
+    it(`${role}: exact creates, changes and deletes, and authorize follows (CVE-2021-36213)`, async () => {
       assert.equal(await verdict(/^Default intention policy/), false);
       assert.equal(await ask(`PUT ${exact}`, { Action: "allow", SourcePeer: "", DestinationPartition: "default" }), true);
       const first = await ask(`GET ${exact}`);
