@@ -100,7 +100,7 @@ export class ServerCalls {
         const failure = explain(error);
         if (failure.kind === "cancelled") throw failure.error;
         const addr = formatAddress(server.address);
-        logger.log("error", "RPC failed to server", { method, server: addr, error: failure.error.message });
+        logger.log("error", "RPC failed to server", { method, server: addr, error: loggedError(method, failure.error) });
         if (failure.kind === "answer") throw failure.error;
         this.#options.metrics?.counter("client.rpc.failed", { server: server.name }).add(1);
         servers.failed(server);
@@ -180,6 +180,11 @@ function explain(thrown: unknown): Failure {
  */
 function prefixed(error: AgentError): AgentError {
   return new AgentError(error.code, { message: callPrefix + error.message, cause: error });
+}
+
+/** People paste a secret where an ID belongs, and the errors of ACLs quote that ID. */
+function loggedError(method: string, { message }: AgentError): string {
+  return method.startsWith("ACL.") ? message.replace(/([0-9a-f]{8})-[0-9a-f-]{27}/gi, "$1<hidden>") : message;
 }
 
 export function noServers(): AgentError {

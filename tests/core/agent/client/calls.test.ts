@@ -59,6 +59,25 @@ async function outcome(clock: VirtualClock, work: Promise<string>): Promise<read
   return [result ?? "never", Math.round((clock.monotonic() - began) / second)];
 }
 
+describe("a refused call about ACLs", () => {
+  it("is logged with only the beginning of the ID, which may be a secret", async () => {
+    const message = 'Cannot find token "0a1b2c3d-1111-2222-3333-444455556666"';
+    const logged: unknown[] = [];
+    const random = { uint32: () => 0, fork: () => random };
+    const calls = new ServerCalls({
+      client: { receive: () => Promise.reject(new AgentError("rejected", { message })) } as unknown as RpcClient,
+      servers: { first: () => ({ name: "s1", address: { host: "s1", port: 8300 } }) } as unknown as ServerList,
+      clock: new VirtualClock(),
+      random,
+      logger: { log: (_level, _message, fields) => void logged.push(fields?.["error"]) } as Logger,
+      holdTimeout: () => 0,
+    });
+    const call = calls.call({ method: "ACL.TokenSet", args: {}, isRead: false, timeout: second }, () => {});
+    await assert.rejects(call, /444455556666/);
+    assert.match(logged.join(), /Cannot find token "0a1b2c3d<hidden>"$/);
+  });
+});
+
 describe("calls to servers that end under them", () => {
   it("a read that each of them held for a while goes on at the next one", async () => {
     const { clock, asked, ask } = createCalls(9 * second, 4);
