@@ -141,7 +141,7 @@ export class Api {
   }
 }
 
-function unexpected(response: HttpClientResponse): ApiError {
+export function unexpected(response: HttpClientResponse): ApiError {
   return new ApiError(`Unexpected response code: ${response.status} (${text(response.body)})`, response.status);
 }
 

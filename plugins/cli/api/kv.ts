@@ -2,7 +2,7 @@
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import { type Bytes, fromBase64, text } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { type Api, ApiError, readBody } from "./api.ts";
+import { type Api, ApiError, readBody, unexpected } from "./api.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 
@@ -37,7 +37,7 @@ export async function watchPairs(api: Api, key: string, query: QueryParameters, 
   const response = await api.send({ method: "GET", path: `/v1/kv/${key}`, query, cancel });
   const index = response.headers["x-consul-index"] ?? "0";
   if (response.status === 404) return { pairs: [], index };
-  if (response.status !== 200) throw new ApiError(`Unexpected response code: ${response.status}`, response.status);
+  if (response.status !== 200) throw unexpected(response);
   const body = readBody(response);
   return { pairs: Array.isArray(body) ? body.map(pairOf) : [], index };
 }
@@ -57,8 +57,7 @@ async function readKv(api: Api, key: string, query: QueryParameters): Promise<Ht
   // Consul's client removes one leading slash when it reads.
   const response = await api.send({ method: "GET", path: `/v1/kv/${key.startsWith("/") ? key.slice(1) : key}`, query });
   if (response.status === 404) return undefined;
-  // Unlike all other errors, this one does not include the body, as in Consul.
-  if (response.status !== 200) throw new ApiError(`Unexpected response code: ${response.status}`, response.status);
+  if (response.status !== 200) throw unexpected(response);
   return response;
 }
 

@@ -7,7 +7,7 @@ import { parseDuration } from "../../../core/go/duration.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type Api, ApiError, readBody } from "../api/api.ts";
+import { type Api, ApiError, readBody, unexpected } from "../api/api.ts";
 import { isObject } from "../../../core/types/json.ts";
 
 const timeToLive = "15s";
@@ -81,7 +81,7 @@ export class LockSession {
     try {
       const response = await this.#api.send({ method: "PUT", path: `/v1/session/renew/${this.id}`, body: utf8("") });
       if (response.status === 404) return;
-      if (response.status !== 200) throw new ApiError(`Unexpected response code: ${response.status}`, response.status);
+      if (response.status !== 200) throw unexpected(response);
       const [session] = [readBody(response)].flat();
       const told = isObject(session) ? parseDuration(String(session["TTL"] ?? "")) : undefined;
       if (told?.kind === "duration" && told.millis > 0) this.#ttl = told.millis;
