@@ -9,6 +9,7 @@ import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { WatchAnswer } from "../../../core/watch/watch.ts";
 import { type ClientSettings, clientSettings, type SharedFlagValues } from "../client-settings.ts";
+import { complain } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
@@ -56,6 +57,7 @@ const redirectsMax = 10;
 export class Api {
   readonly #context: CliContext;
   readonly #settings: ClientSettings;
+  #deniesByDefault = false;
 
   constructor(context: CliContext, settings: ClientSettings) {
     this.#context = context;
@@ -114,8 +116,19 @@ export class Api {
   async request(request: ApiRequest): Promise<HttpClientResponse> {
     const response = await this.send(request);
     if (response.status !== 200) throw unexpected(response);
+    this.#deniesByDefault = response.headers["x-consul-default-acl-policy"] === "deny";
     if (response.truncated) throw new ApiError(`The answer exceeds ${request.responseBytesMax} bytes`);
     return response;
+  }
+
+  /** Call this if the last answer was an empty list. ACLs leave rows out instead of failing. */
+  explainEmptyList(permission: string): void {
+    if (!this.#deniesByDefault) return;
+    const remedy =
+      this.#settings.token === ""
+        ? "Give a token with -token or CONSUL_HTTP_TOKEN."
+        : `Try: consul acl explain ${permission} NAME`;
+    complain(this.#context, `ACLs hide the rows for which the token lacks ${permission}. ${remedy}`);
   }
 
   /** Sends one query of a watch. */

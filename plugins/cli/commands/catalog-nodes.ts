@@ -60,6 +60,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
   const nodes = Array.isArray(answer) ? answer : [];
   if (nodes.length === 0) {
     complain(context, "No nodes match the given query - try expanding your search.");
+    api.explainEmptyList(flags.service === "" ? "node:read" : "service:read");
     return 0;
   }
   const header = ["Node", "ID", "Address", "DC", ...(flags.detailed ? ["TaggedAddresses", "Meta"] : [])];

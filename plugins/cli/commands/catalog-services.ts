@@ -38,6 +38,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
       : tagsOfNode(await orFail("Error listing services for node", api.getJson(`/v1/catalog/node/${flags.node}`, query)));
   if (services.size === 0) {
     complain(context, "No services match the given query - try expanding your search.");
+    api.explainEmptyList("service:read");
     return 0;
   }
   const names = [...services.keys()].sort();

@@ -39,5 +39,6 @@ async function run(call: Call<typeof flags>): Promise<number> {
     .map((check) => ["Node", "CheckID", "ServiceID", "Status", "Since"].map((name) => field(check, name) || "-"));
   if (rows.length === 0) complain(context, "No checks match the given query.");
   else say(context, table([["Node", "Check", "Service", "Status", "Since"], ...rows]));
+  if (Array.isArray(found) && found.length === 0) api.explainEmptyList("node:read");
   return 0;
 }

@@ -83,6 +83,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
       ...(flags.wan && { wan: "1" }),
     }),
   );
+  if (Array.isArray(answer) && answer.length === 0 && flags.filter === "") api.explainEmptyList("node:read");
   const members = (Array.isArray(answer) ? answer : []).filter((member) => status.regex.test(rowOf(member).status));
   if (members.length === 0) return 2;
   if (flags.format === "json") {
