@@ -26,6 +26,7 @@ export function runCommand(runtime: FullRuntime, replica?: () => ThreadProgram):
     httpClient: runtime.httpClient,
     httpServer: runtime.httpServer,
     certificates: runtime.certificates,
+    tls: runtime.tls,
     openStorage: async (dataDirectory) => {
       const [{ openStorage }, { warningsOf }] = await Promise.all([import("../node-api/storage.ts"), import("./warnings.ts")]);
       return openStorage({ ...runtime, dataDirectory, logger: warningsOf(runtime) });

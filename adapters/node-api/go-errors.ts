@@ -61,6 +61,10 @@ export function goText(error: unknown): string {
   const code = errnoOf(error);
   const known = code === undefined ? undefined : texts[code];
   if (known !== undefined) return known;
+  // OpenSSL writes "tlsv13 alert bad certificate", and BoringSSL "TLSV1_ALERT_BAD_CERTIFICATE".
+  // Deno writes "received fatal alert: BadCertificate".
+  const alert = /\b(?:(?:ssl|tls)(?:v\d+|\/tls)[ _]alert[ _]|received fatal alert: )([a-z _]+)/i.exec(messageOf(error))?.[1];
+  if (alert !== undefined) return `remote error: tls: ${alert.replace(/_|(?<=[a-z])(?=[A-Z])/g, " ").toLowerCase()}`;
   // The platform's messages look like "EXYZ: sentence, open 'path'".
   const sentence = /^[A-Z0-9_]+: ([^,]+)/.exec(messageOf(error));
   return sentence?.[1] ?? messageOf(error);

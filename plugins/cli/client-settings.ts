@@ -133,12 +133,25 @@ async function tlsSettings(
   return {
     skipVerify: !booleanVariable(context, "CONSUL_HTTP_SSL_VERIFY", true),
     ...(caPem.length > 0 && { caPem }),
-    ...(certificate !== "" && {
-      certificatePem: await readText(context, certificate, fail),
-      keyPem: await readText(context, key, fail),
-    }),
+    ...(certificate !== "" && (await readPair(context, { certificate, key }, fail))),
     ...(serverName !== "" && { serverName }),
   };
+}
+
+/** In a handshake, each runtime would report a wrong pair in other words, and without the files. */
+async function readPair(
+  context: CliContext,
+  { certificate, key }: { readonly certificate: string; readonly key: string },
+  fail: (reason: string) => never,
+): Promise<{ readonly certificatePem: string; readonly keyPem: string }> {
+  const pair = { certificatePem: await readText(context, certificate, fail), keyPem: await readText(context, key, fail) };
+  let reason = "tls: private key does not match public key";
+  try {
+    if (context.tls?.isPair(pair) !== false) return pair;
+  } catch (error) {
+    reason = messageOf(error);
+  }
+  return fail(`Cannot use the certificate ${certificate} with the key ${key}: ${reason}`);
 }
 
 async function readText(context: CliContext, path: string, fail: (reason: string) => never): Promise<string> {

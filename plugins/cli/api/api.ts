@@ -108,7 +108,7 @@ export class Api {
     } catch (error) {
       const verb = request.method.slice(0, 1) + request.method.slice(1).toLowerCase();
       const reason = messageOf(error).replace(/^[A-Z][a-z]+ "[^"]*": /, "");
-      throw new ApiError(`${verb} "${scheme}://${escapeHost(address)}${target}": ${reason}`);
+      throw new ApiError(`${verb} "${scheme}://${escapeHost(address)}${target}": ${reason}${remedyFor(reason, tls)}`);
     }
   }
 
@@ -155,7 +155,23 @@ export class Api {
 }
 
 export function unexpected(response: HttpClientResponse): ApiError {
-  return new ApiError(`Unexpected response code: ${response.status} (${text(response.body)})`, response.status);
+  const reason = text(response.body);
+  const remedy = reason.startsWith("Client sent an HTTP request to an HTTPS server") ? "\nBegin the address with https://." : "";
+  return new ApiError(`Unexpected response code: ${response.status} (${reason})${remedy}`, response.status);
+}
+
+/** A further line for a connection that the settings of TLS have failed, or "". */
+function remedyFor(reason: string, tls: ClientSettings["tls"]): string {
+  if (tls === undefined) return "";
+  if (reason.includes("signed by unknown authority")) return "\nName the cluster's CA with -ca-file or CONSUL_CACERT.";
+  if (reason.includes("does not match certificate"))
+    return "\nGive a name of that certificate with -tls-server-name or CONSUL_TLS_SERVER_NAME.";
+  if (reason.includes("does not speak TLS")) return "\nUse http://, or the port of the agent's ports.https.";
+  // Some runtimes refuse a caller without an alert.
+  if (!/remote error: tls: .*(?:certificate|\bca\b)|\bEOF$|reset by peer$|broken pipe$/.test(reason)) return "";
+  return tls.certificatePem === undefined
+    ? "\nIf the agent has verify_incoming, give -client-cert and -client-key, or CONSUL_CLIENT_CERT and CONSUL_CLIENT_KEY."
+    : "\nIf the agent has verify_incoming, the client's certificate must be valid, and come from the agent's CA.";
 }
 
 export function readBody(response: HttpClientResponse): ExactJson {
