@@ -71,6 +71,7 @@ describe("a client with two servers", () => {
     await send(client, "", "GET /v1/kv/customers/ann");
     assert.equal((await send(client, "", "GET /v1/acl/suggest")).status, 403);
     assert.match((await send(client, managementSecret, `GET /v1/acl/suggest?accessor=${anonymous.accessor}`)).text, /customers/);
+    assert.match((await type(managementSecret, "suggest -accessor-id=anonymous")).stdout, /customers/);
   });
 
   it("suggests a policy that ends the denials of the client and of each server", async () => {
@@ -87,6 +88,7 @@ describe("a client with two servers", () => {
       'key "server-2" { policy = "write" }',
     ]);
     assert.equal((await type(managementSecret, `suggest -accessor-id=${AccessorID}`)).stdout, stdout);
+    assert.equal((await type(managementSecret, `suggest -accessor-id=${AccessorID.slice(0, 8)}`)).stdout, stdout);
     await make(client, "policy", { Name: "suggested", Rules: stdout });
     await make(client, `token/${AccessorID}`, { Policies: [{ Name: "suggested" }] });
     assert.deepEqual(await work(), [200, 200, 200]);

@@ -1,12 +1,14 @@
 /** `consul acl explain` and `consul acl suggest`, which Consul does not have. */
 import { type Fields, fieldsOf, listOf, textFlag, textOf } from "../acl/acl.ts";
+import { tokens } from "../acl/kinds.ts";
 import { block, labelled, printer, printFlags } from "../acl/print.ts";
+import { completeId } from "../acl/records.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, refuseArguments } from "../command.ts";
 
 const flags = {
-  "accessor-id": textFlag("Ask about this token instead of your own. Needs acl:read.", "id"),
+  "accessor-id": textFlag('Ask about another token: its ID, a unique prefix, or "anonymous". Needs acl:read.', "id"),
   format: printFlags.format,
   ...clientFlags,
   datacenter: clientAndServerFlags.datacenter,
@@ -57,7 +59,10 @@ async function report(
   show: (answer: Fields) => readonly string[],
 ): Promise<Fields> {
   const print = printer({ ...call, flags: { ...call.flags, meta: false } });
-  const asked = (await openApi(call)).getJson(`/v1/acl/${verb}`, { ...query, accessor: call.flags["accessor-id"] });
+  const api = await openApi(call);
+  const given = call.flags["accessor-id"];
+  const accessor = given === "" ? "" : await completeId(api, tokens, given);
+  const asked = api.getJson(`/v1/acl/${verb}`, { ...query, accessor });
   const answer = fieldsOf(await orFail(`Failed to ${verb}`, asked));
   print(answer, show);
   return answer;
