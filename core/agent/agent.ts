@@ -23,7 +23,7 @@ import { listeningClock } from "../ports/clock.ts";
 import { inTime } from "../time/in-time.ts";
 import type { StringMap } from "../types/json.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
-import { planReload } from "../config/reload.ts";
+import { keyOfField, planReload } from "../config/reload.ts";
 import { type AclApi, withoutAcls } from "../api/acl.ts";
 import { permissionsTo } from "../acl/operations.ts";
 import { admit } from "../api/admit.ts";
@@ -299,7 +299,8 @@ export class Agent implements AgentApi {
     if (readConfig !== undefined) {
       const plan = planReload(before, this.hooks.filter("reloadConfig", await readConfig()));
       for (const warning of plan.config.warnings) if (!before.warnings.includes(warning)) this.#logger.log("warn", warning);
-      for (const key of plan.ignored) this.#logger.log("warn", "this setting takes effect only after a restart", { key });
+      for (const key of plan.ignored.map(keyOfField))
+        this.#logger.log("warn", "this setting takes effect only after a restart", { key });
       next = plan.config;
     }
     const certificates = await this.tls.load(next.tls).catch((error: unknown) => {

@@ -55,6 +55,39 @@ export const reloadableFields: ReadonlyMap<string, string> = new Map([
   ["telemetry.prefixFilter", "telemetry.prefix_filter"],
 ]);
 
+/** The fields that need a restart, and whose key is not their name in snake case. */
+const irregularKeys: ReadonlyMap<string, string> = new Map([
+  ["acl.demandsKeyList", "acl.enable_key_list_policy"],
+  ["acl.initialManagement", "acl.tokens.initial_management"],
+  ["acl.intentionPolicy", "default_intention_policy"],
+  ["acl.isEnabled", "acl.enabled"],
+  ["acl.persistsTokens", "acl.enable_token_persistence"],
+  ["acl.primaryDatacenter", "primary_datacenter"],
+  ["acl.replicatesTokens", "acl.enable_token_replication"],
+  ["clientAddrs", "client_addr"],
+  ["dnsAddrs", "addresses.dns"],
+  ["dnsTlsAddrs", "addresses.dns_tls"],
+  ["http.unprintableCharFilter", "disable_http_unprintable_char_filter"],
+  ["httpAddrs", "addresses.http"],
+  ["httpsAddrs", "addresses.https"],
+  ["leaveDrainTime", "performance.leave_drain_time"],
+  ["ports.sidecarMax", "ports.sidecar_max_port"],
+  ["ports.sidecarMin", "ports.sidecar_min_port"],
+  ["raftMultiplier", "performance.raft_multiplier"],
+  ["reconnectTimeoutLan", "reconnect_timeout"],
+  ["rpcHoldTimeout", "performance.rpc_hold_timeout"],
+  ["serfLanBind", "serf_lan"],
+  ["serfWanBind", "serf_wan"],
+  ["telemetry.dogstatsdAddress", "telemetry.dogstatsd_addr"],
+]);
+
+/** The key or block that people write for a field of {@link ReloadPlan.ignored}. */
+export function keyOfField(field: string): string {
+  return (
+    irregularKeys.get(field) ?? field.replace(/^http\./, "http_config.").replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
+  );
+}
+
 const groups = ["acl", "cache", "dns", "limits", "http", "ports", "gossipLan", "gossipWan", "telemetry"] as const;
 
 export function planReload(running: AgentConfig, next: AgentConfig): ReloadPlan {

@@ -1,7 +1,7 @@
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { configKeys } from "../../../core/config/keys.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
-import { planReload, reloadableFields } from "../../../core/config/reload.ts";
+import { keyOfField, planReload, reloadableFields } from "../../../core/config/reload.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { configHost } from "./host.ts";
 
@@ -55,6 +55,19 @@ describe("a reload", () => {
       "ports.http",
     ]);
     assert.deepEqual(plan.config, { ...running, limits: { ...running.limits, httpMaxConnsPerClient: 5 } });
+  });
+
+  it("names each such field by a key that a configuration can have", async () => {
+    const running = await read("");
+    const unlike = (value: unknown) => Object.fromEntries(Object.keys(value ?? {}).map((name) => [name, Symbol()]));
+    const next = Object.fromEntries(Object.entries(running).map(([field, value]) => [field, unlike(value)]));
+    const isKnown = (name: string) => configKeys.some(({ key }) => key === name || key.startsWith(`${name}.`));
+    const names = planReload(running, next as unknown as AgentConfig).ignored.map(keyOfField);
+    // The table of keys has neither the flag -dev nor the list of plugins.
+    assert.deepEqual(
+      names.filter((name) => !isKnown(name)),
+      ["dev_mode", "plugins"],
+    );
   });
 
   it("takes the warnings of the new sources", async () => {
