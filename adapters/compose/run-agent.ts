@@ -61,7 +61,22 @@ export interface RunAgentOptions {
  * Resolves with the exit code. If the configuration is invalid, rejects with `config-invalid`
  * before anything is started.
  */
-export async function runAgent(options: RunAgentOptions): Promise<number> {
+export function runAgent(options: RunAgentOptions): Promise<number> {
+  return run(options).catch((error: unknown) => {
+    const isRefusal = error instanceof AgentError && error.code === "config-invalid";
+    throw isRefusal ? new AgentError(error.code, { message: withRemedy(error.message), cause: error }) : error;
+  });
+}
+
+/** Root has often copied the files, or has started the agent once before. */
+function withRemedy(reason: string): string {
+  if (!reason.endsWith(": permission denied")) return reason;
+  return reason.endsWith("bind: permission denied")
+    ? `${reason}. A port below 1024 needs the capability CAP_NET_BIND_SERVICE, and a Unix socket a folder of the agent's user`
+    : `${reason}. Give the configuration, the keys, the data and the log to the agent's user: chown -R USER FOLDER`;
+}
+
+async function run(options: RunAgentOptions): Promise<number> {
   const { runtime } = options;
   const { host, logger } = runtime;
   const tell = (sentence: string): void => host.stdout(`==> ${sentence}\n`);
@@ -92,7 +107,7 @@ export async function runAgent(options: RunAgentOptions): Promise<number> {
     running = await start({ ...options, plugins }, { sources, config, files, states, onEnd: signals.end });
   } catch (error) {
     logger.openGate();
-    log.log("error", "Error starting agent", { error: messageOf(error) });
+    log.log("error", "Error starting agent", { error: withRemedy(messageOf(error)) });
     return exit(1);
   }
   const agent = running;

@@ -85,6 +85,12 @@ describe("the packages for servers", { skip }, () => {
     await system.type("systemctl stop consul");
   });
 
+  it("say how to mend a configuration that only root can read", async () => {
+    await system.type("chmod 600 /etc/consul.d/server.hcl; systemctl start --no-block consul");
+    await system.insist("journalctl | grep 'server.hcl: permission denied.*chown -R'");
+    await system.type("systemctl stop consul; chown -R consul /etc/consul.d");
+  });
+
   it("start a server as its own user, with a log file", async () => {
     await configure("server", 'server = true, bootstrap = true, bind_addr = "127.0.0.1", enable_local_script_checks = true');
     await system.type("echo GREETING=hello >>/etc/default/consul; systemctl enable consul");

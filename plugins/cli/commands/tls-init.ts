@@ -116,6 +116,11 @@ on every other machine. The agent's user must own them. Then start each agent:
 
     consul agent -config-dir ${home} -data-dir /var/lib/consul
 
+With the package for servers, use these commands instead:
+
+    chown -R consul ${home}
+    systemctl enable --now --no-block consul
+
 Keep ${out}/${domain}-agent-ca-key.pem away from the agents. You need it to renew the
 certificates within ${flags.days} days.`,
   );
