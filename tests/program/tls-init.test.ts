@@ -59,6 +59,7 @@ describe("consul tls init", () => {
     for (const [line, expected] of [
       ["init", /^Name each server/],
       ["init ../a=10.0.0.1", /is not \[NAME=\]ADDRESS/],
+      ["init a=10.0.1", /is not \[NAME=\]ADDRESS/],
       ["init a=10.0.0.1 A=10.0.0.2", /its own name and address/],
       ["cert create -client -additional-dnsname=*.DC2.consul", /a client could pose as a server/],
       ["init -days=0 a", /^-days must be between/],
