@@ -32,4 +32,7 @@ describe("a link into the console", needsChromium, () => {
 
   it("names a page of Consul that is not built", () =>
     visit(url("dc1/intentions"), {}, (page) => sees(page, "no pages for intentions")));
+
+  it("opens Access for a link to Consul's pages of ACLs", () =>
+    visit(url("dc1/acls/tokens"), {}, (page) => page.getByRole("heading", { level: 1, name: "Access" }).waitFor()));
 });

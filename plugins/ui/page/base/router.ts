@@ -22,7 +22,9 @@ function readAddress() {
   const rest = query.get("at")?.split("/").map(decoded) ?? segments;
   // Consul's own page has its settings outside of any datacenter.
   if (first === "settings" && !page) return { datacenter: "", page: first, rest, query };
-  return { datacenter: /^\w[\w-]*$/.test(first) ? first : "", page: page || "overview", rest, query };
+  // Consul's own page has tokens, policies and roles below "acls".
+  const name = page === "acls" ? "access" : page || "overview";
+  return { datacenter: /^\w[\w-]*$/.test(first) ? first : "", page: name, rest, query };
 }
 
 function decoded(segment: string): string {

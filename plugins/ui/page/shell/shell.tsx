@@ -113,14 +113,12 @@ function loadStyle(name: string): Promise<unknown> {
   });
 }
 
-/** Tutorials of Consul link to these. */
-const unbuiltPages = ["intentions", "acls"];
-
 function CurrentPage({ name }: { name: string }) {
   const [error] = useErrorBoundary((error) => reportError(error));
   const Page = loaded.value.get(name);
   useLayoutEffect(() => void load(name), [name]);
-  if (!pages.has(name)) return <h1>{unbuiltPages.includes(name) ? t.unbuilt : t.noPage}</h1>;
+  // Tutorials of Consul link to the page of intentions.
+  if (!pages.has(name)) return <h1>{name === "intentions" ? t.unbuilt : t.noPage}</h1>;
   if (error) return <Broken error={error} />;
   return Page === undefined ? <Loading /> : <Page />;
 }
