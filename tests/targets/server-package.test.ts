@@ -153,9 +153,9 @@ describe("the packages for servers", { skip }, () => {
   });
 
   it("install and upgrade from the tarball, with the same data", async () => {
-    await system.type(`cd /tmp; tar -xf /mnt/*.tar; proconsul-*/install
-      cat server.hcl >>/etc/consul.d/consul.hcl; systemctl enable --now consul
-      proconsul-*/install; systemctl restart consul`);
+    await system.type(`cd /tmp; tar -xf /mnt/*.tar; mkdir /etc/consul.d; cp -p server.hcl /etc/consul.d; proconsul-*/install
+      echo "# mine" >>/etc/consul.d/consul.hcl; systemctl enable --now consul
+      proconsul-*/install; grep mine /etc/consul.d/consul.hcl; systemctl restart consul`);
     assert.equal(await system.type("/usr/local/bin/consul kv get motto"), "kept");
   });
 
