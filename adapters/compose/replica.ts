@@ -25,8 +25,9 @@ async function openSockets(runtime: Runtime, link: Link) {
   const { clock, compression, crypto, metrics, random, httpServer: server } = runtime;
   assert(server !== undefined, "a runtime with threads has sockets");
   const replica = await openReplica(runtime, link);
-  const cache = new AgentCache({ ...replica.agent, clock, metrics, random, config: () => replica.agent.config });
-  const parts = { agent: Object.assign(replica.agent, { cache }), link, isServing: () => replica.isServing() };
+  const { agent, memos } = replica;
+  const cache = new AgentCache({ ...agent, clock, metrics, random, memos, config: () => agent.config });
+  const parts = { agent: Object.assign(agent, { cache }), link, isServing: () => replica.isServing() };
   const logger = runtime.logger.child("agent");
   return {
     ...httpSocketsOfReplica({ ...parts, server, clock, compression, crypto, metrics, logger: logger.child("http") }),

@@ -4,6 +4,7 @@ import { SharedPorts } from "../../core/front/front.ts";
 import { fronts } from "../../core/plugin/listening.ts";
 import type { ExtensionPoint, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
 import type { Clock } from "../../core/ports/clock.ts";
+import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Threads } from "../../core/ports/threads.ts";
 import { inTime } from "../../core/time/in-time.ts";
 import { assert } from "../../core/types/errors.ts";
@@ -23,14 +24,22 @@ const collectMax: Millis = 100;
 
 interface MainRuntime {
   readonly clock: Clock;
+  readonly crypto: Crypto;
   readonly logger: RootLogger;
   readonly metrics: MetricsReader;
 }
 
 /** Give both to the agent. The plugin connects the replicas with the plugins for HTTP and DNS. */
 export function composeThreads(runtime: MainRuntime, threads: Threads, count: number): { replicas: Replicas; plugin: Plugin } {
-  const { clock, metrics } = runtime;
-  const replicas = new Replicas({ threads, count, clock, metrics, logger: runtime.logger.child("agent").child("threads") });
+  const { clock, crypto, metrics } = runtime;
+  const replicas = new Replicas({
+    threads,
+    count,
+    clock,
+    crypto,
+    metrics,
+    logger: runtime.logger.child("agent").child("threads"),
+  });
   const setup = (context: PluginContext<undefined>): void => {
     const ports = new SharedPorts({ clock, logger: context.logger });
     const telemetryBySlot = new Map<number, { collect(): Promise<void> }>();

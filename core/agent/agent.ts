@@ -176,7 +176,8 @@ export class Agent implements AgentApi {
     const store = this.#createStore();
     this.store = store;
     this.acl = config.acl.isEnabled ? agentAcl(this.#role.acl, { ...runtime, config, tokens: this.tokens }) : withoutAcls;
-    this.cache = new AgentCache({ ...given, random: random.fork("cache"), store, acl: this.acl, config: () => this.#config });
+    const caching = { random: random.fork("cache"), store, acl: this.acl, memos: dependencies.replicas?.memos };
+    this.cache = new AgentCache({ ...given, ...caching, config: () => this.#config });
     this.aclAdmin = agentAdmin(this.#role.aclAdmin, this.tokens);
     this.cluster = cluster;
     this.events = events;
@@ -437,13 +438,14 @@ export class Agent implements AgentApi {
   }
 
   #createRole(events: Events): Role {
-    const { config, sockets, onEnd } = this.#dependencies;
+    const { config, sockets, onEnd, replicas } = this.#dependencies;
     const options: RoleOptions = {
       ...this.#dependencies,
       sockets: sockets && !config.snapshotCopy,
       tls: this.tls,
       currentConfig: () => this.#config,
       tokens: this.tokens,
+      memos: replicas?.memos,
       denials: new Denials(this.#dependencies.runtime.clock),
       logger: this.#logger,
       onMember: (member) => this.#onMember(member),

@@ -8,6 +8,7 @@ import type { AgentConfig } from "../config/config.ts";
 import type { RateLimit } from "../time/rate-limit.ts";
 import type { PolicySources } from "../tls/policy.ts";
 import type { StringMap } from "../types/json.ts";
+import type { Memos } from "../types/memos.ts";
 import type { ServerState } from "./server/server.ts";
 
 /** Everything beside the catalog on which a replica's answers depend. */
@@ -27,6 +28,7 @@ export interface Replicated extends ServerState {
 export interface AgentReplicas {
   /** The bucket of `limits.rpc_rate`, which all threads share. */
   readonly rateLimit: Pick<RateLimit, "take">;
+  readonly memos: Memos;
   /** Must precede the start of the server. */
   attach(agent: Replicated): void;
   /** Resolves when each replica has loaded the catalog, has failed, or has taken too long. */

@@ -129,7 +129,7 @@ export interface CatalogView {
   evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): Evaluation<Answers[Kind]>;
   isLong(query: Query): boolean;
   evaluateLong(query: Query): LongEvaluation | undefined;
-  /** Stops holding the index of the answer steady, if it is below `index`. */
+  /** Stops holding the index of the answer steady, if it is below an `index` of the past. */
   forgetBelow(query: Query, index: LogIndex): void;
 }
 

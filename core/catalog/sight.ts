@@ -56,8 +56,8 @@ export class Sight {
    * The same for two evaluations of a query that showed the same rows: a new or changed row raises
    * the latest index, and a removal alone lowers the count.
    */
-  get digest(): string {
-    return `${this.#rows} ${this.#latest} ${this.#places}`;
+  get digest(): readonly [number, number, number] {
+    return [this.#rows, this.#latest, this.#places];
   }
 
   key(key: string, modifyIndex: number): boolean {

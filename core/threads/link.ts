@@ -8,7 +8,7 @@
  * its reader.
  *
  * The other files of this folder need no messages, because they use shared memory: ring.ts (records
- * for many readers), head.ts (the lease) and shared-rate-limit.ts.
+ * for many readers), head.ts (the lease), shared-rate-limit.ts and shared-memos.ts.
  */
 import { type Clock, runSoon } from "../ports/clock.ts";
 import type { Channel } from "../ports/threads.ts";

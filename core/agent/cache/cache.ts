@@ -19,6 +19,7 @@ import type { Answers, QueryKind, QueryOf } from "../../catalog/queries.ts";
 import { sizeOf } from "../../catalog/size.ts";
 import type { Counter, Metrics } from "../../ports/telemetry.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
+import type { Memos } from "../../types/memos.ts";
 import { secretOrAnonymous } from "../guard/resolver.ts";
 import { FetchedValues } from "./fetched.ts";
 import { watch } from "./watch.ts";
@@ -27,6 +28,8 @@ import { type SizedRead, type WatchedParts, WatchedReads } from "./watched.ts";
 export interface CacheParts extends WatchedParts {
   readonly tokens: Pick<AgentTokensApi, "get">;
   readonly metrics: Metrics;
+  /** Lets an answer count as a hit that another thread has given before. */
+  readonly memos?: Memos | undefined;
 }
 
 export class AgentCache implements CacheApi {
@@ -65,10 +68,16 @@ export class AgentCache implements CacheApi {
     if (kept !== undefined && (blocking.minIndex <= 0 || kept.meta.index > blocking.minIndex)) return this.#counted(kept);
     const { server, datacenter } = this.#parts.config();
     const isHere = server && (options.datacenter || datacenter) === datacenter;
+    const memos = isHere ? this.#parts.memos : undefined;
+    const memoKey = `cached ${JSON.stringify(this.#secretOf(options.token))}${key}`;
+    const [given] = memos?.get(memoKey) ?? [];
     const shared = await (isHere || this.#stopping.aborted
       ? this.#parts.store.readShared({ ...request, options: { ...options, consistency: "stale" } }, blocking)
       : this.#watched.wait(this.#secretOf(options.token), request as unknown as SizedRead, blocking));
-    return this.#counted({ meta: shared.meta, rendered: shared.rendered as Rendered, isHit: false, age: 0 });
+    const { index } = shared.meta;
+    if (index !== given) memos?.set(memoKey, [index]);
+    const isHit = index === given && index > blocking.minIndex;
+    return this.#counted({ meta: shared.meta, rendered: shared.rendered as Rendered, isHit, age: 0 });
   }
 
   sharedNow<Rendered extends object>(key: string, token?: string): Cached<Rendered> | undefined {

@@ -18,6 +18,7 @@ import type { Clock, Crypto } from "../../ports/mod.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import type { Memos } from "../../types/memos.ts";
 import { hiddenSecret } from "./catalog-resolver.ts";
 import { lastDeparted } from "./departed.ts";
 import { isLeftOut, veiled } from "./gets.ts";
@@ -37,25 +38,40 @@ export interface ViewsOptions {
   readonly clock: Clock;
   readonly crypto: Crypto;
   readonly config: Pick<AgentConfig, "acl" | "datacenter">;
+  /** By default, the views keep memos of their own. */
+  readonly memos?: Memos | undefined;
 }
 
-type Shown = BoundedMap<string, { readonly digest: string; readonly index: LogIndex }>;
+/** The memory of all views, by rights and query. */
+interface Shown {
+  /** The index of the last answer, the catalog's index at that time, and the answer's digest. */
+  readonly answers: Memos;
+  /** An answer's index is not held below these, until the answer has been made again. */
+  readonly floors: BoundedMap<string, LogIndex>;
+}
+
+/** The state in which an evaluation was made. */
+interface Moment {
+  readonly lastIndex: LogIndex;
+  departed(): LogIndex | undefined;
+}
 
 export class Views {
   readonly #options: ViewsOptions;
   readonly #views = new BoundedMap<string, View>(viewsMax);
   readonly #ofCaller = new WeakMap<Caller, View>();
-  readonly #shown: Shown = new BoundedMap(shownMax);
+  readonly #shown: Shown;
   #serial = 0;
 
   constructor(options: ViewsOptions) {
     this.#options = options;
+    this.#shown = { answers: options.memos ?? new BoundedMap(shownMax), floors: new BoundedMap(shownMax) };
   }
 
   of(caller: Caller): View {
     const known = this.#ofCaller.get(caller);
     if (known !== undefined) return known;
-    const rights = `${caller.access.id} ${caller.accessor === anonymous.accessor}`;
+    const rights = rightsOf(caller);
     const view = this.#views.get(rights) ?? new View(`#${++this.#serial}:`, caller, this.#shown, this.#options);
     this.#views.set(rights, view);
     this.#ofCaller.set(caller, view);
@@ -99,7 +115,8 @@ export class View implements CatalogView, Visibility {
     const sight = this.#sightFor(query);
     const found = this.#options.catalog.evaluate<QueryKind>(this.#withoutHiddenGets(query), sight);
     const answer = this.#narrowed(query, found.answer, sight) as Answers[Kind];
-    const index = this.#indexOf(query, sight, found.index, () => this.#departed(query, sight));
+    const { lastIndex } = this.#options.catalog;
+    const index = this.#indexOf(query, sight, found.index, { lastIndex, departed: () => this.#departed(query, sight) });
     return { ...found, answer, index, isNarrowed: this.#isNarrowed(query, sight) };
   }
 
@@ -113,12 +130,14 @@ export class View implements CatalogView, Visibility {
     if (long === undefined) return undefined;
     // A later departure is not in this answer, so its index must not be either.
     const departed = this.#departed(query, sight);
-    return { ...long, items: () => this.#items(query, long, sight, departed), isNarrowed: () => this.#isNarrowed(query, sight) };
+    const moment = { lastIndex: this.#options.catalog.lastIndex, departed: () => departed };
+    return { ...long, items: () => this.#items(query, long, sight, moment), isNarrowed: () => this.#isNarrowed(query, sight) };
   }
 
   forgetBelow(query: Query, index: LogIndex): void {
+    if (index > this.#options.catalog.lastIndex) return;
     const key = this.#keyOf(query);
-    if ((this.#shown.get(key)?.index ?? index) < index) this.#shown.delete(key);
+    this.#shown.floors.set(key, Math.max(index, this.#shown.floors.get(key) ?? 0));
   }
 
   /** Proxies tell about their destination, so its name must be visible, too. */
@@ -161,7 +180,7 @@ export class View implements CatalogView, Visibility {
     return Array.isArray(answer) ? answer.flatMap((item) => this.#redacted(item) ?? []) : this.#redacted(answer);
   }
 
-  *#items(query: Query, long: LongEvaluation, sight: Sight, departed: LogIndex | undefined): Generator<unknown, LogIndex> {
+  *#items(query: Query, long: LongEvaluation, sight: Sight, moment: Moment): Generator<unknown, LogIndex> {
     const isSecret = hasSecrets(query);
     const all = long.items();
     let next = all.next();
@@ -170,7 +189,7 @@ export class View implements CatalogView, Visibility {
       if (query.kind === "txnRead" && item !== undefined && !sight.result(item as TxnResult)) yield undefined;
       else yield isSecret ? this.#redacted(item) : item;
     }
-    return this.#indexOf(query, sight, next.value, () => departed);
+    return this.#indexOf(query, sight, next.value, moment);
   }
 
   #redacted(item: unknown): WithSecret | undefined {
@@ -178,16 +197,22 @@ export class View implements CatalogView, Visibility {
   }
 
   /** The index of changes is a cursor that hidden changes do not move. Transactions show none. */
-  #indexOf(query: Query, sight: Sight, whole: LogIndex, departed: () => LogIndex | undefined): LogIndex {
+  #indexOf(query: Query, sight: Sight, whole: LogIndex, { lastIndex, departed }: Moment): LogIndex {
     if (query.kind === "changes" || query.kind === "txnRead" || hasSecrets(query)) return whole;
     const key = this.#keyOf(query);
+    const { answers, floors } = this.#shown;
     const { digest } = sight;
-    const before = this.#shown.get(key);
-    if (before?.digest === digest) return before.index;
+    const floor = floors.get(key) ?? 0;
+    if (floor <= lastIndex) floors.delete(key);
+    const [held = -1, heldAt = 0, ...heldDigest] = answers.get(key) ?? [];
+    const isHeld = held >= floor;
+    if (isHeld && digest.every((number, at) => Object.is(number, heldDigest[at]))) return held;
     const own = Math.max(sight.latest, sight.indexMin, departed() ?? whole);
+    // Another thread has shown a later state. Its index would promise changes that this answer lacks.
+    if (heldAt > lastIndex) return own;
     // A hidden node can change an answer, by making the beginning of a visible ID ambiguous.
-    const index = before !== undefined && own <= before.index ? Math.max(before.index, whole) : own;
-    this.#shown.set(key, { digest, index });
+    const index = isHeld && own <= held ? Math.max(held, whole) : own;
+    answers.set(key, [index, lastIndex, ...digest]);
     return index;
   }
 
@@ -217,9 +242,14 @@ export class View implements CatalogView, Visibility {
   }
 
   #keyOf(query: Query): string {
-    const key = readKey(query, { consistency: "stale" }, [this.keyPrefix]);
+    const key = readKey(query, { consistency: "stale" }, [rightsOf(this.#caller)]);
     return key.length <= keyLengthMax ? key : toHex(this.#options.crypto.sha256().update(utf8(key)).digest());
   }
+}
+
+/** The same in every thread. */
+function rightsOf({ access, accessor }: Caller): string {
+  return `${access.id} ${accessor === anonymous.accessor}`;
 }
 
 function hasSecrets(query: Query): boolean {

@@ -6,10 +6,12 @@ import { pause } from "../../ports/clock.ts";
 import type { Runtime } from "../../ports/mod.ts";
 import { Head } from "../../threads/head.ts";
 import type { Link } from "../../threads/link.ts";
+import { SharedMemos } from "../../threads/shared-memos.ts";
 import { SharedRateLimit } from "../../threads/shared-rate-limit.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { type Policy, policyOf } from "../../tls/policy.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { Memos } from "../../types/memos.ts";
 import { sameData } from "../../types/same.ts";
 import { agentAcl } from "../guard/acl.ts";
 import { withDefaultToken } from "../guard/token-store.ts";
@@ -24,6 +26,7 @@ const beatPeriod: Millis = 1000;
 
 export interface Replica {
   readonly agent: ReadingAgent;
+  readonly memos: Memos;
   /** False while requests must go to the main thread. Ask after the request has arrived. */
   isServing(): boolean;
   stop(): void;
@@ -60,6 +63,7 @@ class OpenReplica {
   readonly store: ReplicaStore;
   readonly #given: Given;
   readonly #head: Head;
+  readonly #memos: Memos;
   readonly #stopped = new CancelSource();
   #settings: Edition;
   #policy: Policy;
@@ -74,6 +78,7 @@ class OpenReplica {
     this.#settings = settings;
     this.#policy = policyOf(settings.tls);
     this.#head = new Head(memory.head);
+    this.#memos = new SharedMemos(memory.memos, runtime.crypto);
     this.copy = new Copy({ ...runtime, ...given, logger, stopped: this.#stopped, onLoaded: () => void this.#beat() });
     this.store = new ReplicaStore({
       ...runtime,
@@ -82,6 +87,7 @@ class OpenReplica {
       head: this.#head,
       copy: this.copy,
       denials: { note },
+      memos: this.#memos,
     });
   }
 
@@ -95,6 +101,7 @@ class OpenReplica {
     void this.#keepBeating();
     return {
       agent: this.#agent(),
+      memos: this.#memos,
       isServing: () => this.#isServing(),
       stop,
     };

@@ -17,11 +17,12 @@
  */
 import type { ReplicaReport } from "../../api/replicas.ts";
 import { isPrimary } from "../../config/acl.ts";
-import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
+import type { Clock, Crypto, Logger, Metrics } from "../../ports/mod.ts";
 import type { Threads } from "../../ports/threads.ts";
 import { Head, headBytes } from "../../threads/head.ts";
 import type { Link } from "../../threads/link.ts";
 import { ringMemoryBytes, RingWriter } from "../../threads/ring.ts";
+import { memosBytes, SharedMemos } from "../../threads/shared-memos.ts";
 import { rateLimitBytes, SharedRateLimit } from "../../threads/shared-rate-limit.ts";
 import { inTime } from "../../time/in-time.ts";
 import { AgentError, assert } from "../../types/errors.ts";
@@ -33,6 +34,7 @@ import { Slot } from "./slot.ts";
 import { type SharedMemory, toMain, toReplica } from "./topics.ts";
 
 const ringBytesDefault = 32 * 1024 * 1024;
+const memosMax = 65_536;
 /** The agent goes on after these times. A replica that is late forwards its requests meanwhile. */
 const startWaitMax: Millis = 10_000;
 const settingsWaitMax: Millis = 1000;
@@ -41,6 +43,7 @@ export interface ReplicasOptions {
   readonly threads: Threads;
   readonly count: number;
   readonly clock: Clock;
+  readonly crypto: Crypto;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly ringBytes?: number;
@@ -50,6 +53,7 @@ type ThreadListener = (link: Link, slot: number) => void;
 
 export class Replicas implements AgentReplicas {
   readonly rateLimit: SharedRateLimit;
+  readonly memos: SharedMemos;
   readonly #options: ReplicasOptions;
   readonly #memory: SharedMemory;
   readonly #head: Head;
@@ -64,9 +68,11 @@ export class Replicas implements AgentReplicas {
       ring: threads.memory(ringMemoryBytes(ringBytes)),
       head: threads.memory(headBytes),
       rateLimit: threads.memory(rateLimitBytes),
+      memos: threads.memory(memosBytes(memosMax)),
     };
     this.#head = new Head(this.#memory.head);
     this.rateLimit = new SharedRateLimit(this.#memory.rateLimit);
+    this.memos = new SharedMemos(this.#memory.memos, options.crypto);
     const onThread: ThreadListener = (link, slot) => this.#serve(link, slot);
     this.#slots = Array.from({ length: count }, (_, at) => new Slot({ ...options, slot: at + 1, onThread }));
   }

@@ -12,6 +12,7 @@ import type { AgentConfig } from "../../config/config.ts";
 import type { Runtime } from "../../ports/mod.ts";
 import type { Head } from "../../threads/head.ts";
 import { AgentError } from "../../types/errors.ts";
+import type { Memos } from "../../types/memos.ts";
 import { needsAuthority } from "../ca/authority.ts";
 import { roleAcl } from "../guard/acl.ts";
 import { CatalogResolver } from "../guard/catalog-resolver.ts";
@@ -31,6 +32,7 @@ interface ReplicaStoreOptions extends Pick<Runtime, "clock" | "crypto" | "random
   readonly head: Head;
   readonly copy: Copy;
   readonly denials: Pick<Denials, "note">;
+  readonly memos: Memos;
 }
 
 /** Here and in `acl`, a caller without a secret is anonymous. */

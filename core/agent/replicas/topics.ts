@@ -8,7 +8,7 @@ import type { Millis } from "../../types/ids.ts";
 import type { ReplicaSettings } from "../replicated.ts";
 import { heldMax } from "../server/leader-line.ts";
 
-export type SharedMemory = Readonly<Record<"ring" | "head" | "rateLimit", SharedArrayBuffer>>;
+export type SharedMemory = Readonly<Record<"ring" | "head" | "rateLimit" | "memos", SharedArrayBuffer>>;
 
 /** The part of a report that the thread itself knows. */
 export type Progress = Omit<ReplicaReport, "slot" | "starts">;

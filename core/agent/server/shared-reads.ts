@@ -294,6 +294,9 @@ export class SharedReads {
       this.#drop(entry);
       return;
     }
+    // This server may have reached the index of such a reader only now.
+    if (entry.request.view !== undefined)
+      for (const { terms } of entry.waiters) if (terms.minIndex > entry.index) this.#doubt(entry.request, terms.minIndex);
     if (this.#takesLong(entry.request, 0)) {
       this.#handOver(entry, [...entry.waiters], abandoned);
       return;

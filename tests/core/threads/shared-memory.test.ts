@@ -1,6 +1,8 @@
-/** Ring, head and rate limit within one thread. */
+/** Ring, head, rate limit and memos within one thread. */
+import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { Head, headBytes } from "../../../core/threads/head.ts";
 import { ringMemoryBytes, RingReader, RingWriter } from "../../../core/threads/ring.ts";
+import { memosBytes, SharedMemos } from "../../../core/threads/shared-memos.ts";
 import { rateLimitBytes, SharedRateLimit } from "../../../core/threads/shared-rate-limit.ts";
 import { RateLimit } from "../../../core/time/rate-limit.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -113,5 +115,29 @@ describe("a shared rate limit", () => {
       [5000, 4990, 5999, 6000].map((now) => limit.take(now, 1, 1)),
       [true, false, false, true],
     );
+  });
+});
+
+describe("shared memos", () => {
+  const keys = [..."abcdefgh"];
+  function filled() {
+    const memory = new SharedArrayBuffer(memosBytes(keys.length));
+    const [writer, reader] = [new SharedMemos(memory, createCrypto()), new SharedMemos(memory, createCrypto())];
+    for (const [at, key] of keys.entries()) writer.set(key, [at]);
+    return { memory, writer, reader, kept: () => [...keys, "i", "j"].filter((key) => reader.get(key) !== undefined).join("") };
+  }
+
+  it("reach another thread, and the one that was set longest ago makes room", () => {
+    const { writer, reader, kept } = filled();
+    writer.set("a", [2 ** 53, -1, 0.5]);
+    writer.set("i", [1]);
+    assert.deepEqual([reader.get("a"), kept()], [[2 ** 53, -1, 0.5, 0, 0], "acdefghi"]);
+  });
+
+  it("lose only the place at which a thread was killed in the middle of a write", () => {
+    const { memory, writer, kept } = filled();
+    Atomics.add(new Int32Array(memory), 1, 1);
+    for (const key of "aij") writer.set(key, [1]);
+    assert.equal(kept(), "defghij");
   });
 });

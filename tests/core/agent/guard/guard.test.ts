@@ -273,4 +273,24 @@ describe("a waiting reader", () => {
     await rig.read("t", list);
     assert.equal((await rig.read("t", list, rig.catalog.lastIndex - 1)).meta.index, rig.catalog.lastIndex);
   });
+
+  it("hears that a key has gone which it saw at a server that was ahead", async () => {
+    const rig = rigWith("key_prefix:a/:read");
+    const waiting = rig.read("t", list, rig.catalog.lastIndex + 1);
+    await settle();
+    rig.apply(set("a/2"), deleteTree("a/2"));
+    await settle();
+    assert.equal(rig.shared.counts.waiters, 0);
+    assert.equal((await waiting).meta.index, rig.catalog.lastIndex);
+  });
+
+  it("gets no index from a thread that is ahead, with rows that are behind", async () => {
+    const [rig, memos] = [rigWith("key_prefix:a/:read"), new Map<string, readonly number[]>()];
+    const [ahead, behind] = [rig.peer(memos), rig.peer(memos)];
+    ahead.apply(set("a/2"));
+    const { meta } = await ahead.read("t", list);
+    assert.deepEqual((await behind.read("t", list)).meta, (await rig.read("t", list)).meta);
+    behind.apply(set("a/2"), set("a/3"), deleteTree("a/3"));
+    assert.deepEqual((await behind.read("t", list)).meta, meta);
+  });
 });

@@ -6,11 +6,13 @@ import { Agent } from "../../../../core/agent/agent.ts";
 import { openReplica, type Replica } from "../../../../core/agent/replicas/replica.ts";
 import { Replicas } from "../../../../core/agent/replicas/replicas.ts";
 import { toMain } from "../../../../core/agent/replicas/topics.ts";
+import type { ReadingAgent } from "../../../../core/api/replicas.ts";
 import type { ReadOptions } from "../../../../core/api/store.ts";
 import { emptySources, loadConfig } from "../../../../core/config/load.ts";
 import { Link } from "../../../../core/threads/link.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { text, utf8 } from "../../../../core/types/bytes.ts";
+import { linksTo, tokenOf } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { registration, serviceFields } from "../../../support/registration.ts";
 import { configHost } from "../../config/host.ts";
@@ -134,6 +136,34 @@ describe("a replica", () => {
   scene("does not take its own delay for an outage, in which down_policy decides", withAcls, async (rig) => {
     await strand(rig);
     await assert.rejects(rig.at(1).agent.acl.resolve("guessed"), { code: "not-here" });
+  });
+
+  scene("gives a narrowed list the index that another thread has given it", withAcls, async ({ agent, put, at }) => {
+    const asRoot = { token: "root" };
+    const rules = 'key_prefix "a/" { policy = "read" }';
+    const policy = await agent.aclAdmin.perform(
+      {
+        kind: "put",
+        table: "policies",
+        record: { id: "", name: "p", description: "", hash: "", rules, datacenters: [] },
+        isNew: true,
+      },
+      asRoot,
+    );
+    const token = "aaaaaaaa-2222-3333-4444-555555555555";
+    const record = tokenOf("", { secret: token, policies: linksTo(policy.id) });
+    await agent.aclAdmin.perform({ kind: "put", table: "tokens", record, isNew: true }, asRoot);
+    const indexAt = async ({ store }: ReadingAgent) =>
+      (await store.read({ kind: "kvList", prefix: "" }, { consistency: "default", token })).meta.index;
+    await put("v", "a/stays");
+    const first = await indexAt(at(1).agent);
+    await put("v", "a/goes");
+    await agent.store.write({ kind: "kv", op: { op: "delete", key: "a/goes" }, now: 0 }, asRoot);
+    assert.deepEqual([await indexAt(at(2).agent), await indexAt(agent), await indexAt(at(1).agent)], [first, first, first]);
+    await put("w", "a/stays");
+    const second = await indexAt(agent);
+    assert.ok(second > first);
+    assert.deepEqual([await indexAt(at(1).agent), await indexAt(at(2).agent)], [second, second]);
   });
 
   scene("tells the main thread what it denied", withAcls, async ({ agent, get, pass }) => {
