@@ -40,6 +40,7 @@ export interface AgentReplicas {
   onSettings(): Promise<void>;
   /** Ends all waiting reads, and replaces no thread any more. */
   quiesce(): void;
+  /** Resolves when each thread has ended, or has taken too long. */
   stop(): Promise<void>;
   /** The group `threads` of `consul info`. */
   stats(): Readonly<Record<string, StringMap>>;

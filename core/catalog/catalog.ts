@@ -54,6 +54,7 @@ import { type CatalogSnapshot, SnapshotReader, stateHash, takeSnapshot } from ".
 import { Tables } from "./tables.ts";
 import { runTxn, TreeRoom } from "./txn.ts";
 import { appliedTreesMax } from "../types/work-limits.ts";
+import { finish, type Steps } from "../types/steps.ts";
 import { topics, Watches } from "./watch.ts";
 import type { Sight } from "./sight.ts";
 import { applyRouting } from "./routing.ts";
@@ -370,6 +371,11 @@ export class Catalog {
 
   /** Equal on two servers exactly when their states are equal. Reads the whole state. */
   hash(): string {
+    return finish(this.hashing());
+  }
+
+  /** Like `hash`, of the state at the first step. All steps must be taken. */
+  hashing(): Steps<string> {
     return stateHash(this.#tables, { offset: this.#offset, restoring: this.#restoring?.rows() ?? [] });
   }
 }

@@ -18,6 +18,7 @@ import { withDefaultToken } from "../guard/token-store.ts";
 import { LimitedStore } from "../limited-store.ts";
 import { secretToSend } from "../tokens.ts";
 import { Copy } from "./copy.ts";
+import { Hashes } from "./hashes.ts";
 import { MainTime } from "./main-time.ts";
 import { ReplicaStore } from "./store.ts";
 import { type Edition, type Progress, toMain, toReplica, type Welcome } from "./topics.ts";
@@ -47,7 +48,7 @@ export async function openReplica(runtime: Runtime, link: Link): Promise<Replica
   );
   link.serve(toReplica.wake, () => open?.copy.wake());
   link.serve(toReplica.quiesce, () => open?.store.shared.stop());
-  link.serve(toReplica.report, async ({ withHash }) => (await opening).progress(withHash));
+  link.serve(toReplica.report, async ({ withHash }) => (await opening).report(withHash));
   link.serve(toReplica.settingsChanged, async () => (await opening).adopt(await link.call(toMain.settings, undefined)));
   return (await opening).start();
 }
@@ -63,6 +64,7 @@ class OpenReplica {
   readonly store: ReplicaStore;
   readonly #given: Given;
   readonly #head: Head;
+  readonly #hashes: Hashes;
   readonly #memos: Memos;
   readonly #stopped = new CancelSource();
   #settings: Edition;
@@ -80,6 +82,7 @@ class OpenReplica {
     this.#head = new Head(memory.head);
     this.#memos = new SharedMemos(memory.memos, runtime.crypto);
     this.copy = new Copy({ ...runtime, ...given, logger, stopped: this.#stopped, onLoaded: () => void this.#beat() });
+    this.#hashes = new Hashes(this.copy.catalog, runtime.clock);
     this.store = new ReplicaStore({
       ...runtime,
       config: settings.config,
@@ -114,7 +117,11 @@ class OpenReplica {
     if (!sameData(tls, settings.tls)) this.#policy = policyOf(settings.tls);
   }
 
-  progress(withHash: boolean): Progress {
+  async report(withHash: boolean): Promise<Progress> {
+    return { ...this.#progress(), ...(withHash && (await this.#hashes.take())) };
+  }
+
+  #progress(): Progress {
     const { copy, store } = this;
     copy.catchUp();
     return {
@@ -122,7 +129,6 @@ class OpenReplica {
       loads: copy.loads,
       reads: store.reads,
       index: copy.catalog.lastIndex,
-      ...(withHash && { hash: copy.catalog.hash() }),
     };
   }
 
@@ -172,6 +178,6 @@ class OpenReplica {
   }
 
   async #beat(): Promise<void> {
-    await this.#given.mainTime.call(toMain.beat, this.progress(false)).catch(() => undefined); // the link has closed
+    await this.#given.mainTime.call(toMain.beat, this.#progress()).catch(() => undefined); // the link has closed
   }
 }

@@ -7,6 +7,7 @@
  *   replica   replica.ts ─► store.ts ─────► copy.ts ◄──────────── freshness.ts ─► main-time.ts
  *
  *   topics.ts   all messages between the two        pauses.ts   the waits before another attempt
+ *   hashes.ts   compares their catalogs
  *
  * Invariants
  * - The main thread never waits for a replica. One that falls a whole ring behind loads again.
@@ -30,6 +31,7 @@ import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { AgentReplicas, Replicated } from "../replicated.ts";
 import { Feed } from "./feed.ts";
+import { Hashes } from "./hashes.ts";
 import { Slot } from "./slot.ts";
 import { type SharedMemory, toMain, toReplica } from "./topics.ts";
 
@@ -38,6 +40,8 @@ const memosMax = 65_536;
 /** The agent goes on after these times. A replica that is late forwards its requests meanwhile. */
 const startWaitMax: Millis = 10_000;
 const settingsWaitMax: Millis = 1000;
+/** Deno cannot interrupt a thread, and the server must close its log all the same. */
+const stopWaitMax: Millis = 2000;
 
 export interface ReplicasOptions {
   readonly threads: Threads;
@@ -60,6 +64,7 @@ export class Replicas implements AgentReplicas {
   readonly #slots: readonly Slot[];
   readonly #listeners: ThreadListener[] = [];
   #attached: Replicated | undefined;
+  #hashes: Hashes | undefined;
 
   constructor(options: ReplicasOptions) {
     const { threads, count, ringBytes = ringBytesDefault } = options;
@@ -108,15 +113,18 @@ export class Replicas implements AgentReplicas {
     for (const slot of this.#slots) slot.quiesce();
   }
 
-  async stop(): Promise<void> {
-    await Promise.all(this.#slots.map((slot) => slot.stop()));
+  stop(): Promise<void> {
+    return this.#forAll(stopWaitMax, (slot) => slot.stop());
   }
 
-  /** Asks all threads; the main one comes first. A hash holds each of them up while it is made. */
+  /** Asks all threads; the main one comes first. */
   async report({ withHash = false }: { readonly withHash?: boolean } = {}): Promise<readonly ReplicaReport[]> {
     const { catalog } = this.#agent.state;
-    const content = { index: catalog.lastIndex, ...(withHash && { hash: catalog.hash() }) };
-    const replicas = await Promise.all(this.#slots.map((slot) => slot.report(withHash)));
+    this.#hashes ??= new Hashes(catalog, this.#options.clock);
+    const [content, ...replicas] = await Promise.all([
+      withHash ? this.#hashes.take() : { index: catalog.lastIndex },
+      ...this.#slots.map((slot) => slot.report(withHash)),
+    ]);
     return [{ slot: 0, state: "serving", starts: 1, loads: 0, reads: 0, ...content }, ...replicas];
   }
 

@@ -13,6 +13,7 @@ import { type Progress, toMain, toReplica } from "./topics.ts";
 
 const silenceMax: Millis = 10_000;
 const reportWaitMax: Millis = 2000;
+const hashWaitMax: Millis = 60_000;
 const restartPauses = { first: 100, longest: 30_000 };
 const down: Progress = { state: "down", loads: 0, reads: 0, index: 0 };
 
@@ -56,7 +57,7 @@ export class Slot {
   /** The last beat stands in for a thread that does not answer. */
   async report(withHash: boolean): Promise<ReplicaReport> {
     const asked = this.link?.call(toReplica.report, { withHash });
-    const waitMax = withHash ? silenceMax : reportWaitMax;
+    const waitMax = withHash ? hashWaitMax : reportWaitMax;
     const progress = asked && (await inTime(this.#options.clock, waitMax, asked).catch(() => undefined));
     return { ...this.lastReport, ...progress };
   }

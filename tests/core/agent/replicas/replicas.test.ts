@@ -9,6 +9,7 @@ import { toMain } from "../../../../core/agent/replicas/topics.ts";
 import type { ReadingAgent } from "../../../../core/api/replicas.ts";
 import type { ReadOptions } from "../../../../core/api/store.ts";
 import { emptySources, loadConfig } from "../../../../core/config/load.ts";
+import type { Thread } from "../../../../core/ports/threads.ts";
 import { Link } from "../../../../core/threads/link.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { text, utf8 } from "../../../../core/types/bytes.ts";
@@ -33,7 +34,17 @@ async function start(world: World, hcl: string) {
     void openReplica({ ...runtime, clock }, link).then((replica) => opened.set(slot, replica));
     return () => link.close();
   });
-  const replicas = new Replicas({ ...runtime, threads, count: 2, ringBytes: 4096 });
+  const endless = new Set<number>();
+  const startThread = (slot: number): Thread => {
+    const thread = threads.start(slot);
+    return {
+      ended: thread.ended,
+      send: (message) => thread.send(message),
+      onMessage: (receive) => thread.onMessage(receive),
+      end: () => (endless.has(slot) ? new Promise(() => {}) : thread.end()),
+    };
+  };
+  const replicas = new Replicas({ ...runtime, threads: { ...threads, start: startThread }, count: 2, ringBytes: 4096 });
   const [storage, config] = [await runtime.openStorage("/data"), await readConfig()];
   const nodeId = "8c72b39d-d713-d485-3b37-b0db8ba53c06";
   const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], sockets: true, readConfig, replicas });
@@ -42,7 +53,7 @@ async function start(world: World, hcl: string) {
   await pass(20_000);
   const at = (slot: number): Replica => opened.get(slot) ?? assert.fail("not open");
   return {
-    ...{ world, agent, replicas, threads, links, fragments, pass, at },
+    ...{ world, agent, replicas, threads, endless, links, fragments, pass, at },
     put: (value: string, key = "k") =>
       agent.store.write({ kind: "kv", op: { op: "set", key, value: utf8(value), flags: 0 }, now: 0 }, { token: "root" }),
     async get(slot: number, options: Partial<ReadOptions> = {}) {
@@ -235,6 +246,12 @@ describe("a replica", () => {
     await Promise.allSettled(Array.from({ length: 19 }, () => get(1)));
     await assert.rejects(get(2), { code: "rate-limited" });
     await assert.rejects(put("v"), { code: "rate-limited" });
+  });
+
+  scene("does not keep the agent from stopping if it cannot be ended", "", async ({ agent, threads, endless, pass }) => {
+    threads.pause(1);
+    endless.add(1);
+    assert.equal(await Promise.race([agent.stop().then(() => "stopped"), pass(5000)]), "stopped");
   });
 
   scene("is replaced after growing pauses", "", async ({ agent, threads, pass, states }) => {
