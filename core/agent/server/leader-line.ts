@@ -21,7 +21,7 @@ import { LeaderQuestions } from "./leader-questions.ts";
 
 /** How many requests may wait for a leader. Further ones are refused at once. */
 export const heldMax = 10_000;
-/** The pause between attempts to reach a leader that is known but does not answer as one. */
+/** The pause between attempts to reach a leader that is known. */
 const againAfter: Millis = 50;
 /** The prefix for errors from another server (Consul 1.8). */
 export const forwardedPrefix = "rpc error making call: ";
@@ -83,7 +83,8 @@ export class LeaderLine {
         cancel = act.ends?.at === "soon" ? late(clock, act.ends.cancel) : act.ends?.cancel;
       }
       if (clock.monotonic() >= deadline) throw noLeader();
-      await this.#hold(deadline, leader !== undefined && leader === group.leader() ? againAfter : undefined, cancel);
+      // A successor may have been announced during the act, and is not announced again.
+      await this.#hold(deadline, group.leader() === undefined ? undefined : againAfter, cancel);
     }
   }
 
