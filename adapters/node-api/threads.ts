@@ -114,10 +114,18 @@ function startThread(clock: Clock, program: ThreadProgram, workerData: ThreadDat
       await ended;
     },
     send(message) {
-      if (reason === undefined) worker.postMessage(message);
+      if (reason === undefined) worker.postMessage(enveloped(message));
     },
-    onMessage: (receive) => void worker.on("message", (message) => reason === undefined && receive(message)),
+    onMessage: (receive) => void worker.on("message", ([message]) => reason === undefined && receive(message)),
   };
+}
+
+/**
+ * Deno searches the arrays and objects of each message that arrives, down to every single byte, which
+ * takes 0.1 s for a megabyte. It does not look into a set.
+ */
+function enveloped(message: unknown): ReadonlySet<unknown> {
+  return new Set([message]);
 }
 
 /** Deno reports the exit of a thread that still runs and still has its sockets. */
@@ -143,7 +151,7 @@ export function joinMainThread(
   const runtime = createRuntime({ logSink() {} });
   runtime.shareLimits(holdingsFor(table, slot));
   run(runtime, {
-    send: (message) => parentPort.postMessage(message),
-    onMessage: (receive) => void parentPort.on("message", receive),
+    send: (message) => parentPort.postMessage(enveloped(message)),
+    onMessage: (receive) => void parentPort.on("message", ([message]) => receive(message)),
   });
 }

@@ -74,6 +74,29 @@ if ("lack" in threads) {
 } else {
   threadsContract({ name, runtime, address: host, port, run: (body) => body() }, threads);
 
+  it(`a view of bytes crosses threads for about the processor time of its buffer: ${name}`, async () => {
+    const thread = threads.start(1);
+    const bytes = new Uint8Array(4 * 1024 * 1024);
+    let echoed = deferred();
+    thread.onMessage((message) => echoed.resolve(message));
+    const leastCostOf = async (value: object): Promise<number> => {
+      let least = Number.POSITIVE_INFINITY;
+      for (let round = 0; round < 5; round++) {
+        const before = process.cpuUsage();
+        echoed = deferred();
+        thread.send([{ value }]);
+        await echoed.promise;
+        const { user, system } = process.cpuUsage(before);
+        least = Math.min(least, user + system);
+      }
+      return least;
+    };
+    const [ofView, ofBuffer] = [await leastCostOf(bytes), await leastCostOf(bytes.buffer)];
+    await thread.end();
+    // Some systems count processor time in ticks of 10 ms.
+    assert.ok(ofView < 10 * (ofBuffer + 10_000), `${ofView} µs against ${ofBuffer} µs`);
+  });
+
   describe(`threads with sockets: ${name}`, () => {
     const datagrams =
       name === "deno"
