@@ -121,8 +121,8 @@ function startThread(clock: Clock, program: ThreadProgram, workerData: ThreadDat
 }
 
 /**
- * Deno searches the arrays and objects of each message that arrives, down to every single byte, which
- * takes 0.1 s for a megabyte. It does not look into a set.
+ * Deno searches the arrays and objects of each message that arrives, down to every single byte,
+ * which takes 0.1 s for a megabyte. It does not look into a set.
  */
 function enveloped(message: unknown): ReadonlySet<unknown> {
   return new Set([message]);
