@@ -20,11 +20,19 @@ const net = builtin<typeof import("node:net")>("node:net");
 const busyInterval: Millis = 500;
 /** Time between two looks at a quiet listener. */
 const quietInterval: Millis = 10_000;
-/** Twice this long, a listener may take to accept the connection that tries it. */
-const acceptTimeout: Millis = 250;
+/**
+ * The wait for a listener to accept the connection that tries it. Deno needs several turns of the
+ * event loop for that, however long they take, and each pause lets at least one pass.
+ */
+const fullTrial: Trial = { pausesMax: 50, pause: 10 };
 /** With 64 threads, all these trials miss a healthy listener once in ten million looks. */
 const sharedTrialsMax = 1024;
-const sharedAcceptTimeout: Millis = 2;
+const sharedTrial: Trial = { pausesMax: 2, pause: 2 };
+
+interface Trial {
+  readonly pausesMax: number;
+  readonly pause: Millis;
+}
 
 export function lastingListeners(clock: Clock): OpenListener {
   return async (at, make, accept) => {
@@ -109,14 +117,14 @@ class LastingListener {
 
   async #accepts(): Promise<boolean> {
     for (let left = this.#isShared ? sharedTrialsMax : 0; left > 0; left--)
-      if (this.#closed || (await this.#acceptsWithin(sharedAcceptTimeout))) return true;
-    return this.#acceptsWithin(acceptTimeout);
+      if (this.#closed || (await this.#acceptsWithin(sharedTrial))) return true;
+    return this.#acceptsWithin(fullTrial);
   }
 
   /**
    * Tries the listener. Also returns true if this machine cannot make a connection at the moment.
    */
-  async #acceptsWithin(timeout: Millis): Promise<boolean> {
+  async #acceptsWithin({ pausesMax, pause }: Trial): Promise<boolean> {
     const before = this.#accepted;
     let isTried = true;
     const trial = net().connect(reachable(this.local));
@@ -124,9 +132,8 @@ class LastingListener {
       isTried = !isShortage(error);
     });
     this.#trial = trial;
-    // With two pauses, the listener has its turn in between, even if this process stood still.
-    for (let pauses = 0; pauses < 2 && this.#accepted === before; pauses++)
-      await new Promise<void>((resolve) => void this.#clock.after(timeout, resolve));
+    for (let pauses = 0; pauses < pausesMax && this.#accepted === before; pauses++)
+      await new Promise<void>((resolve) => void this.#clock.after(pause, resolve));
     trial.destroy();
     this.#trial = undefined;
     return this.#accepted !== before || !isTried;

@@ -1,6 +1,6 @@
 import type { Server, Socket, TcpNetConnectOpts } from "node:net";
 import type { Names } from "../../core/dns/names.ts";
-import type { Clock } from "../../core/ports/clock.ts";
+import { type Clock, listeningClock } from "../../core/ports/clock.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../../core/ports/streams.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
@@ -54,7 +54,9 @@ export interface SocketOptions extends DialOptions {
 }
 
 /** Connects a socket, which is paused at first. Rejects as described at `Streams.connect`. */
-export function connectSocket(clock: Clock, names: () => Names, to: Target, options: SocketOptions): Promise<Socket> {
+export function connectSocket(time: Clock, names: () => Names, to: Target, options: SocketOptions): Promise<Socket> {
+  // After a long turn, the timer would fire before the runtime reports a connection that is there.
+  const clock = listeningClock(time);
   const { from, cancel, timeout, allowsHalfOpen = false } = options;
   // Most connections need no name, and no command should load a resolver in vain.
   if ("path" in to || net().isIP(to.host) !== 0) return connectTo(clock, to, { from, allowsHalfOpen, cancel, timeout });
