@@ -31,6 +31,11 @@ export interface FetchTerms {
   readonly maxAge?: Millis | undefined;
   /** A value below this age is the answer if loading fails, unless the failure is a denial. */
   readonly staleIfError?: Millis | undefined;
+  /**
+   * Such a value is also the answer once loading has taken this long, and at once from then on
+   * until a load succeeds. By default the caller waits for the outcome.
+   */
+  readonly patience?: Millis | undefined;
 }
 
 /** Callers with different secrets never share what a server has answered. */

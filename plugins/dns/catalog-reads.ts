@@ -36,6 +36,8 @@ const fillingMax = 1000;
 const staleAfter = 5000;
 /** In milliseconds. Without `cache_max_age` Consul keeps an execution. */
 const executionAgeMaxDefault = 1000;
+/** In milliseconds. A call to servers that are away fails only after resolvers have given up. */
+const executionPatience = 500;
 
 /** Each kind of query is rendered to one kind of view. */
 const rendering = ["dns"];
@@ -118,6 +120,7 @@ export class CatalogReads {
       token: options.token,
       maxAge: cacheMaxAge || executionAgeMaxDefault,
       staleIfError: allowStale ? maxStale : 0,
+      patience: executionPatience,
     };
     return (await cache.fetch(`dns ${executionKey(execution, options)}`, terms, load)).value;
   }

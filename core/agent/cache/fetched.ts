@@ -2,6 +2,7 @@
 import type { FetchTerms, Freshness } from "../../api/cache.ts";
 import { sizeOf } from "../../catalog/size.ts";
 import type { Clock } from "../../ports/clock.ts";
+import { inTime } from "../../time/in-time.ts";
 import { failedWith } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { type Named, Shelf } from "./shelf.ts";
@@ -9,6 +10,8 @@ import { type Named, Shelf } from "./shelf.ts";
 interface Entry extends Named {
   loaded: { readonly value: unknown; readonly at: Millis } | undefined;
   loading: Promise<unknown> | undefined;
+  /** When the first load began that has not succeeded since. */
+  wantedAt: Millis | undefined;
 }
 
 type Fetched<Value> = { readonly value: Value } & Freshness;
@@ -24,15 +27,23 @@ export class FetchedValues {
   }
 
   async fetch<Value>(secret: string, key: string, terms: FetchTerms, load: () => Promise<Value>): Promise<Fetched<Value>> {
-    const { maxAge = Number.POSITIVE_INFINITY, staleIfError = 0 } = terms;
-    const entry = this.#shelf.get(secret, key) ?? this.#shelf.add({ secret, key, loaded: undefined, loading: undefined });
+    const { maxAge = Number.POSITIVE_INFINITY, staleIfError = 0, patience } = terms;
+    const entry =
+      this.#shelf.get(secret, key) ??
+      this.#shelf.add({ secret, key, loaded: undefined, loading: undefined, wantedAt: undefined });
     const young = this.#youngerThan<Value>(maxAge, entry);
     if (young !== undefined) return young;
+    const now = this.#clock.monotonic();
+    entry.wantedAt ??= now;
+    const left = patience === undefined ? undefined : Math.max(0, entry.wantedAt + patience - now);
     entry.loading ??= this.#load(entry, load).finally(() => {
       entry.loading = undefined;
     });
+    const { loading } = entry;
+    // The load goes on without its callers, so that a later one finds the new value.
+    const isImpatient = left !== undefined && this.#youngerThan(staleIfError - left, entry) !== undefined;
     try {
-      return { value: (await entry.loading) as Value, isHit: false, age: 0 };
+      return { value: (await (isImpatient ? inTime(this.#clock, left, loading) : loading)) as Value, isHit: false, age: 0 };
     } catch (error) {
       const stale = this.#youngerThan<Value>(staleIfError, entry);
       if (stale === undefined) throw error;
@@ -55,6 +66,7 @@ export class FetchedValues {
     try {
       const value = await load();
       entry.loaded = { value, at: this.#clock.monotonic() };
+      entry.wantedAt = undefined;
       this.#shelf.weigh(entry, sizeOf(value));
       return value;
     } catch (error) {

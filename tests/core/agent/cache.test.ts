@@ -291,4 +291,25 @@ describe("a fetched value", () => {
     await assert.rejects(failing("permission-denied", 3000), /permission-denied/);
     await assert.rejects(failing("no-leader", 3000), /no-leader/);
   });
+
+  it("stands in for a slow load after one wait, until a load succeeds", async () => {
+    const { cache, clock } = setUp();
+    const loads: ((outcome: string | Promise<string>) => void)[] = [];
+    const load = () => new Promise<string>((resolve) => loads.push(resolve));
+    const ask = async (wait: number, staleIfError = hour) => {
+      const asked = cache.fetch("a", { maxAge: 0, staleIfError, patience: 500 }, load);
+      const answer = asked.then(({ value }) => value, String);
+      await settle();
+      await clock.advance(wait);
+      return Promise.race([answer, settle().then(() => "waits")]);
+    };
+    await cache.fetch("a", {}, async () => "old");
+    assert.deepEqual([await ask(499), await ask(1), await ask(0), await ask(9000, 100)], ["waits", "old", "old", "waits"]);
+    loads[0]?.(Promise.reject(failure("no-leader")));
+    await settle();
+    assert.deepEqual([await ask(0), loads.length], ["old", 2]);
+    loads[1]?.("new");
+    await settle();
+    assert.deepEqual([await ask(499), await ask(1)], ["waits", "new"]);
+  });
 });

@@ -193,5 +193,10 @@ describe("a prepared query", () => {
     agent.queries.execute = () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" }));
     await clock.advance(1000);
     assert.equal((await orders()).length, 5);
+    agent.queries.execute = () => new Promise(() => {});
+    const answer = ask(on, "q.query.consul").then(addresses);
+    await settle();
+    await clock.advance(500);
+    assert.match(await Promise.race([answer, settle().then(() => "held back by a silent server")]), /^10\./);
   });
 });
