@@ -3,9 +3,10 @@
  * runtimes cannot be given a connection that we have verified.
  */
 import { timeoutDefault } from "../../core/mesh/mesh.ts";
-import type { Destination } from "../../core/mesh/targets.ts";
+import type { Destination, Target } from "../../core/mesh/targets.ts";
 import { formatAddress, type HttpClient, type HttpClientRequest, type HttpClientResponse } from "../../core/ports/mod.ts";
 import { abortWith } from "../../core/time/cancel-source.ts";
+import type { Cancel } from "../../core/types/cancel.ts";
 import { ConsulError } from "../client/errors.ts";
 import { abortable, scope } from "../client/waiting.ts";
 import { createHttpClient } from "../shared/http-client.ts";
@@ -42,27 +43,57 @@ interface Way extends Joined {
   readonly destination: Destination;
 }
 
-async function send({ mesh, runtime, leaving, pool, destination }: Way, request: Request): Promise<Response> {
+async function send(way: Way, request: Request): Promise<Response> {
+  const { mesh, leaving, destination } = way;
   const ending = scope(request.signal);
   const { signal: cancel } = ending;
   const end = abortWith(leaving, ending);
   const explain = (error: unknown): unknown =>
     request.signal.reason ?? failure(`The call of "${destination.name}" failed`, error);
   try {
+    const { host, pathname, search } = new URL(request.url);
+    // Bun forgets the Content-Type of a form if its body is read first.
+    const headers = { host, "user-agent": "proconsul", ...Object.fromEntries(request.headers) };
     const body = request.body && new Uint8Array(await abortable(request.arrayBuffer(), cancel));
     const targets = await abortable(mesh.find(destination), cancel);
     if (!targets[0]) throw new ConsulError("no-instance", `"${destination.name}" has no healthy instance in the mesh`);
-    const connect = () => mesh.dial(targets, timeoutDefault, cancel);
-    const client = createHttpClient({ ...runtime, proxies: () => undefined, connect }, pool);
-    const { host, pathname, search } = new URL(request.url);
-    // The scheme is "http" because `dial` has secured the stream already.
-    const url = `http://${formatAddress(targets[0].address)}${pathname}${search}`;
-    const headers = { host, "user-agent": "proconsul", ...Object.fromEntries(request.headers) };
-    return await streamed(client, { method: request.method, url, headers, cancel, ...(body && { body }) }, { end, explain });
+    const url = `${pathname}${search}`;
+    const sent = { method: request.method, url, headers, headersAreLatin1: true, cancel, ...(body && { body }) };
+    return await streamed(firstReachable(way, targets, cancel), sent, { end, explain });
   } catch (error) {
     end();
     throw explain(error);
   }
+}
+
+/**
+ * A client whose URLs are paths. Each target gets its own exchange, so that the pool keeps a
+ * connection under the instance at its other end, and uses it only while that one is healthy.
+ */
+function firstReachable({ mesh, runtime, pool }: Way, targets: readonly Target[], cancel: Cancel): HttpClient {
+  return {
+    async request(request) {
+      let firstFailure: unknown;
+      for (const target of targets) {
+        let isDialing = false;
+        const connect = async () => {
+          isDialing = true;
+          const stream = await mesh.dial([target], timeoutDefault, cancel);
+          isDialing = false;
+          return stream;
+        };
+        // The scheme is "http" because `dial` has secured the stream already.
+        const url = `http://${formatAddress(target.address)}${request.url}`;
+        try {
+          return await createHttpClient({ ...runtime, proxies: () => undefined, connect }, pool).request({ ...request, url });
+        } catch (error) {
+          if (!isDialing) throw error;
+          firstFailure ??= error;
+        }
+      }
+      throw firstFailure;
+    },
+  };
 }
 
 /** Resolves when the head is there. The body arrives as fast as it is read, and `end` follows. */

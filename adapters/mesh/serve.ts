@@ -65,7 +65,10 @@ function guarded({ mesh, transport }: Joined, handler: Handler): Pick<HttpServeO
       const caller = peer && allowed.get(peer);
       assert(caller !== undefined, "the server asks for a refusal before each request");
       try {
-        return await handler(request as Request, caller);
+        const response = await handler(request as Request, caller);
+        // A handler without types may return anything, and `Response.error()` has the status 0.
+        if (response?.status > 0) return response;
+        throw new ConsulError("invalid", `The handler of "${mesh.service}" must return a Response with a status`);
       } catch (error) {
         return fail(error, 500, "Internal Server Error");
       }

@@ -124,7 +124,8 @@ async function exchange(
   try {
     if (cancel.aborted) throw cancel.reason;
     const head = requestHead(request, route);
-    const whole = concat([utf8(head), request.body ?? emptyBytes]);
+    const headBytes = request.headersAreLatin1 ? Uint8Array.from(head, (character) => character.charCodeAt(0)) : utf8(head);
+    const whole = concat([headBytes, request.body ?? emptyBytes]);
     // A server may answer and close before it has read everything. Then its answer counts, and the
     // error of this write does not.
     stream.write(whole);

@@ -120,6 +120,8 @@ export interface HttpClientRequest {
   /** Ignore HTTP_PROXY and its like, as for the metadata service of a cloud. */
   readonly withoutProxy?: boolean;
   readonly headers?: Readonly<Record<string, string | readonly string[]>>;
+  /** Each character of a header is one byte, as in `fetch`. Default: UTF-8, as in Go. */
+  readonly headersAreLatin1?: boolean;
   readonly body?: Bytes;
   /** Timeout for the whole exchange. Undefined: no limit. */
   readonly timeout?: Millis;

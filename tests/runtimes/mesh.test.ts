@@ -40,6 +40,19 @@ describe("connect and serve", () => {
     assert.equal(await said(echo.fetch("/")), "Internal Server Error");
   });
 
+  it("keep the type of a form and the bytes of a header, and answer 500 for a handler without an answer", async () => {
+    await using _server = await offer("form", async (request) =>
+      request.method === "GET"
+        ? Response.error()
+        : Response.json([request.headers.get("a"), (await request.formData()).get("b")]),
+    );
+    await using form = await reach("form");
+    const body = new FormData();
+    body.set("b", "2");
+    assert.equal(await said(form.fetch("/", { method: "POST", headers: { a: "é" }, body })), '["é","2"]');
+    assert.equal((await form.fetch("/")).status, 500);
+  });
+
   it("stream an answer until the signal aborts", async () => {
     const endless: Handler = ({ signal }) => {
       const start = (queue: ReadableStreamDefaultController) => {
@@ -125,6 +138,22 @@ describe("connect and serve", () => {
     await using _server = await offer("spare");
     for (let calls = 0; calls < 12; calls++) assert.equal(await said(spare.fetch("/")), "web");
     await assert.rejects(connect("spare", { as: "web", consul: `127.0.0.1:${dead}` }), /Does an agent run there/);
+  });
+
+  it("stop calling an instance that stood in for a dead one once it is unhealthy", async () => {
+    await using server = await offer("shift");
+    const [dead] = await freePorts(1);
+    await mesh.list("shift", dead!);
+    const Service = { Service: "shift", Near: `n${dead}` };
+    await mesh.client.request("/v1/query", { method: "POST", body: { Name: "dead-first", Service } });
+    await using shift = await connect("dead-first", { as: "web", query: true, consul: mesh.consul });
+    assert.equal(await said(shift.fetch("/")), "web");
+    await mesh.put(`/v1/agent/service/maintenance/${server.id}?enable=true`, {});
+    await insist(
+      () => mesh.client.request<unknown[]>("/v1/health/connect/shift?passing"),
+      ({ length }) => length === 1,
+    );
+    await assert.rejects(shift.fetch("/"), { code: "unavailable", message: /connection refused/ });
   });
 
   it("find instances by a prepared query", async () => {
