@@ -1,13 +1,16 @@
 /**
  * Commands that are refused before they enter the log, because every server would need too long to
  * apply them, and they cannot be split (prelude.ts): a transaction takes effect as a whole.
+ *
+ * Proxies that break their rules are refused here, too, so that an older log replays as it did.
  */
-import { goQuote } from "../go/text.ts";
+import { proxyProblems } from "../connect/proxy-rules.ts";
+import { errorList, goQuote } from "../go/text.ts";
 import { checksPerEntryMax, copiedNamesLengthMax, effectsPerTxnMax } from "../types/work-limits.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "./commands.ts";
 import { findNodeById } from "./nodes.ts";
 import { endedBy } from "./prelude.ts";
-import type { SessionRecord } from "./records.ts";
+import type { ServiceFields, SessionRecord } from "./records.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { excessiveRead, type TxnError } from "./txn.ts";
@@ -20,9 +23,24 @@ export function refusalOf(tables: Tables, command: Command): CommandResult | und
   }
   if (command.kind === "register" && copiesLongNames(tables, command))
     return { kind: "rejected", message: "Cannot register so many checks at once: shorten the names of their node and services" };
+  const fault = command.kind === "register" && command.service ? proxyFault(command.service) : undefined;
+  if (fault !== undefined) return { kind: "rejected", message: fault };
   if (command.kind !== "txn") return undefined;
-  const excess = excessiveRead(tables, command.ops) ?? excessiveEffect(tables, command.ops);
+  const excess = faultyProxy(command.ops) ?? excessiveRead(tables, command.ops) ?? excessiveEffect(tables, command.ops);
   return excess === undefined ? undefined : { kind: "txn", results: [], errors: [excess] };
+}
+
+function proxyFault(service: ServiceFields): string | undefined {
+  const problems = proxyProblems(service);
+  return problems.length === 0 ? undefined : errorList(problems);
+}
+
+function faultyProxy(ops: readonly TxnOp[]): TxnError | undefined {
+  for (const [opIndex, op] of ops.entries()) {
+    const what = op.on === "service" && (op.verb === "set" || op.verb === "cas") ? proxyFault(op.service) : undefined;
+    if (what !== undefined) return { opIndex, what };
+  }
+  return undefined;
 }
 
 function copiesLongNames(tables: Tables, { node, service, checks }: RegisterCommand): boolean {

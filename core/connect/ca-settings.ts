@@ -4,7 +4,8 @@ import { goQuote } from "../go/text.ts";
 import type { KeyKind } from "../ports/certificates.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { isObject, type Json, type JsonObject, type StringMap } from "../types/json.ts";
+import { isDeeperThan, isObject, type Json, type JsonObject, type StringMap } from "../types/json.ts";
+import { freeDepthMax } from "../types/work-limits.ts";
 
 export interface CaConfiguration {
   readonly provider: string;
@@ -63,6 +64,7 @@ export function settingsOf({ provider, config }: CaConfiguration): CaSettings {
   if (fault !== undefined) throw new AgentError("rejected", { message: `could not initialize provider: ${fault}` });
   try {
     if (JSON.stringify(config).length > configLengthMax) throw new Error(`Config is longer than ${configLengthMax} characters`);
+    if (isDeeperThan(freeDepthMax + 1, config)) throw new Error(`Config is nested deeper than ${freeDepthMax} levels`);
     return checked(decoded(config));
   } catch (error) {
     throw new AgentError("rejected", { message: `error configuring provider: ${messageOf(error)}` });

@@ -8,14 +8,13 @@ import { errorList, goQuote, setOwn, wellFormed } from "../go/text.ts";
 import { AgentError } from "../types/errors.ts";
 import { isEmpty, isObject, type Json, type JsonObject } from "../types/json.ts";
 import { sameData } from "../types/same.ts";
+import { freeDepthMax } from "../types/work-limits.ts";
 import type { ConfigEntry, EntryKind } from "./config-entries.ts";
 import { entryShapes, isEntryKind, type Shape, type StructShape, zeroOf } from "./entry-schema.ts";
 
 /** A "user" writes HCL blocks and mistypes keys. An "agent" may know more fields than this one. */
 type Author = "user" | "agent";
 
-/** Free-form data must still fit the wire's depth when it is part of a registration. */
-const freeDepthMax = 16;
 /** In milliseconds: 285 years. Rounding must not carry a duration beyond Go's 64 bits. */
 const durationMax = 9e12;
 const minute = 60_000;

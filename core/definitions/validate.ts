@@ -4,10 +4,10 @@
  */
 import { portsFault } from "../catalog/ports.ts";
 import type { Weights } from "../catalog/records.ts";
+import { proxyProblems } from "../connect/proxy-rules.ts";
 import type { StringMap } from "../types/json.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 import { errorList } from "../go/text.ts";
-import { proxyProblems } from "./validate-proxy.ts";
 
 /** Reports only the first violation, so the rules stand in Consul's order. */
 export function validateServiceDefinition(service: ServiceDefinition): string | undefined {

@@ -73,10 +73,11 @@ export function encodeJsonObject(object: JsonObject): ReadonlyMap<string, Encoda
   return new Map(Object.entries(object).map(([key, item]) => [key, encodeJson(item)]));
 }
 
-/** The codec limits how deep the value can be. */
+/** The codec limits how deep the value can be. A number that JSON cannot write becomes null. */
 export function decodeJson(value: Value): Json {
   if (value instanceof Uint8Array) return strictText(value) ?? "";
   if (typeof value === "bigint") return Number(value);
+  if (typeof value === "number" && !Number.isFinite(value)) return null;
   if (Array.isArray(value)) return (value as readonly Value[]).map(decodeJson);
   // Object.fromEntries defines properties instead of assigning them, so "__proto__" is a key like
   // any other.

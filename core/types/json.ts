@@ -22,6 +22,12 @@ export function isObject<Value extends ExactJson | undefined>(
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
+/** True if a value lies more than `levels` lists and objects below this one. */
+export function isDeeperThan(levels: number, value: Json | undefined): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return Object.values(value).some((item) => levels === 0 || isDeeperThan(levels - 1, item));
+}
+
 /** Leaves out the fields that Go's JSON leaves out with "omitempty". */
 export function withoutEmpty(object: JsonObject): JsonObject {
   return Object.fromEntries(Object.entries(object).filter(([, value]) => !isEmpty(value)));

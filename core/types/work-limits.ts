@@ -53,6 +53,12 @@ export interface JsonLimits {
 }
 export const jsonBodyMax: JsonLimits = { values: 50_000, fields: 8000 };
 
+/**
+ * The levels of free-form data, such as the `Config` of a proxy. With the answer around it, it must
+ * fit the wire's depth, or no client agent could read a list that holds it.
+ */
+export const freeDepthMax = 16;
+
 // ---- Filters. A step is as much as comparing a character: about five nanoseconds.
 
 export interface StepLimits {

@@ -2,11 +2,20 @@
  * Rules for services that stand in front of others: proxies, gateways, and services with a sidecar.
  * Reports all violations together, in Consul's words.
  */
-import type { JsonObject } from "../types/json.ts";
-import type { ServiceDefinition } from "./definitions.ts";
 import { goQuote } from "../go/text.ts";
+import { isDeeperThan, isObject, type JsonObject } from "../types/json.ts";
+import { freeDepthMax } from "../types/work-limits.ts";
 
-export function proxyProblems(service: ServiceDefinition): readonly string[] {
+/** A definition at an agent, or a service for the catalog. */
+interface Service {
+  readonly kind: string;
+  readonly port: number;
+  readonly connectNative: boolean;
+  readonly proxy?: JsonObject | undefined;
+  readonly sidecar?: { readonly id: string; readonly sidecar?: unknown; readonly proxy?: JsonObject | undefined } | undefined;
+}
+
+export function proxyProblems(service: Service): readonly string[] {
   const proxy = service.proxy ?? {};
   const problems: string[] = [];
   if (service.kind === "connect-proxy") problems.push(...connectProxyProblems(service, proxy));
@@ -15,12 +24,16 @@ export function proxyProblems(service: ServiceDefinition): readonly string[] {
     if (service.sidecar.id !== "") problems.push("A SidecarService cannot specify an ID as this is managed by the agent");
     if (service.sidecar.sidecar !== undefined) problems.push("A SidecarService cannot have a nested SidecarService");
   }
+  const configured = [proxy, service.sidecar?.proxy ?? {}].flatMap((each) => [each, ...objectsOf(each, "Upstreams")]);
+  // The values of `Config` are one level below it.
+  if (configured.some((part) => isDeeperThan(freeDepthMax + 1, part["Config"])))
+    problems.push(`The Config of a proxy or of an upstream is nested deeper than ${freeDepthMax} levels`);
   return problems;
 }
 
 const gatewayKinds: ReadonlySet<string> = new Set(["mesh-gateway", "terminating-gateway", "ingress-gateway"]);
 
-function connectProxyProblems(service: ServiceDefinition, proxy: JsonObject): readonly string[] {
+function connectProxyProblems(service: Service, proxy: JsonObject): readonly string[] {
   const problems: string[] = [];
   if (textOf(proxy, "DestinationServiceName").trim() === "") {
     problems.push("Proxy.DestinationServiceName must be non-empty for Connect proxy services");
@@ -79,7 +92,7 @@ function exposeProblems(expose: JsonObject): readonly string[] {
   return problems;
 }
 
-function gatewayProblems(service: ServiceDefinition, proxy: JsonObject): readonly string[] {
+function gatewayProblems(service: Service, proxy: JsonObject): readonly string[] {
   const problems: string[] = [];
   // The listeners of an ingress gateway have ports of their own.
   if (service.port === 0 && service.kind !== "ingress-gateway") problems.push(`Port must be non-zero for a ${service.kind}`);
@@ -109,5 +122,5 @@ function objectOf(object: JsonObject, key: string): JsonObject {
 
 function objectsOf(object: JsonObject, key: string): readonly JsonObject[] {
   const value = object[key];
-  return Array.isArray(value) ? (value as readonly JsonObject[]) : [];
+  return Array.isArray(value) ? value.map((item) => (isObject(item) ? item : {})) : [];
 }
