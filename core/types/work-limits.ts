@@ -131,6 +131,8 @@ export const forgottenPerEntryMax = 10_000;
 /** The agent's cache keeps so many watched answers, and as many fetched ones (docs/cache.md). */
 export const cacheEntriesMax = 2048;
 export const cacheBytesMax = 64 * 1024 * 1024;
+/** A watched question with its secret. A server holds it for days after its caller has left. */
+export const cacheKeyLengthMax = 4096;
 
 /** A larger change is not remembered, because it must fit into one frame of a snapshot. */
 export const changeBytesMax = 16 * 1024 * 1024;

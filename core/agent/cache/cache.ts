@@ -20,6 +20,7 @@ import { sizeOf } from "../../catalog/size.ts";
 import type { Counter, Metrics } from "../../ports/telemetry.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import type { Memos } from "../../types/memos.ts";
+import { cacheKeyLengthMax } from "../../types/work-limits.ts";
 import { secretOrAnonymous } from "../guard/resolver.ts";
 import { FetchedValues } from "./fetched.ts";
 import { watch } from "./watch.ts";
@@ -68,12 +69,15 @@ export class AgentCache implements CacheApi {
     if (kept !== undefined && (blocking.minIndex <= 0 || kept.meta.index > blocking.minIndex)) return this.#counted(kept);
     const { server, datacenter } = this.#parts.config();
     const isHere = server && (options.datacenter || datacenter) === datacenter;
+    const secret = this.#secretOf(options.token);
     const memos = isHere ? this.#parts.memos : undefined;
-    const memoKey = `cached ${JSON.stringify(this.#secretOf(options.token))}${key}`;
+    const memoKey = `cached ${JSON.stringify(secret)}${key}`;
     const [given] = memos?.get(memoKey) ?? [];
     const shared = await (isHere || this.#stopping.aborted
       ? this.#parts.store.readShared({ ...request, options: { ...options, consistency: "stale" } }, blocking)
-      : this.#watched.wait(this.#secretOf(options.token), request as unknown as SizedRead, blocking));
+      : key.length + secret.length > cacheKeyLengthMax
+        ? this.#parts.store.readShared(request, blocking)
+        : this.#watched.wait(secret, request as unknown as SizedRead, blocking));
     const { index } = shared.meta;
     if (index !== given) memos?.set(memoKey, [index]);
     const isHit = index === given && index > blocking.minIndex;

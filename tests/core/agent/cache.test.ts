@@ -5,7 +5,7 @@ import type { Blocking, StoreApi } from "../../../core/api/store.ts";
 import { noMetrics } from "../../../core/ports/telemetry.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { AgentError, type ErrorCode } from "../../../core/types/errors.ts";
-import { cacheBytesMax, cacheEntriesMax } from "../../../core/types/work-limits.ts";
+import { cacheBytesMax, cacheEntriesMax, cacheKeyLengthMax } from "../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
 
@@ -220,6 +220,12 @@ describe("the bounds of the cache", () => {
       assert.ok(cache.sharedNow("a"));
     }
     assert.equal(calls.size, cacheEntriesMax);
+  });
+
+  it("leave no watch with a very long question or secret at the servers", async () => {
+    const { fill, calls } = setUp();
+    const long = "a".repeat(cacheKeyLengthMax);
+    assert.deepEqual([await fill({ key: long }), await fill({ token: long }), calls.size], ["MISS 7", "MISS 7", 0]);
   });
 
   it("count bytes, and let a reader wait for an answer that is too large to keep", async () => {
