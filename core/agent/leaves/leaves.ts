@@ -16,6 +16,7 @@ import { type Blocking, type WriteOptions, waitOf } from "../../api/store.ts";
 import { leafNames, refusal } from "../../connect/automatic.ts";
 import type { ServiceId } from "../../connect/spiffe.ts";
 import { between, type Runtime } from "../../ports/mod.ts";
+import { Turns } from "../../time/turns.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import { clientGone } from "../../types/cancel.ts";
@@ -47,6 +48,8 @@ export class Leaves implements LeavesApi {
   /** Holders without a certificate yet. Requests that fail must not push out those with one. */
   readonly #newcomers = new BoundedMap<string, Holder>(signingMax);
   readonly #signing = new Places(signingMax);
+  /** Keys are made one after another. Made together, they would all be encoded in one turn. */
+  #made: Promise<unknown> = Promise.resolve();
 
   constructor(agent: Agent, runtime: Runtime) {
     this.#agent = agent;
@@ -110,14 +113,19 @@ export class Leaves implements LeavesApi {
   }
 
   async #sign(id: ServiceId, token: string): Promise<Leaf> {
-    const { certificates, name } = this.#runtime;
+    const { certificates, clock, name } = this.#runtime;
     if (certificates === undefined) throw new AgentError("not-supported", { message: `The runtime "${name}" cannot make keys` });
     if (!this.#signing.take(token))
       throw new AgentError("rate-limited", { message: "Too many certificates are being signed already. Try again later" });
     try {
-      const keys = await certificates.createKeys();
-      const request = await certificates.createRequest(keys, leafNames(id));
-      return { ...(await this.#submit(request, { token, datacenter: id.datacenter })), key: keys.privateKey };
+      const made = this.#made.then(async () => {
+        await new Turns(clock).next();
+        const keys = await certificates.createKeys();
+        return { key: keys.privateKey, request: await certificates.createRequest(keys, leafNames(id)) };
+      });
+      this.#made = made.catch(() => {});
+      const { key, request } = await made;
+      return { ...(await this.#submit(request, { token, datacenter: id.datacenter })), key };
     } finally {
       this.#signing.leave(token);
     }

@@ -8,7 +8,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { constantRandom, VirtualClock } from "../../support/virtual-clock.ts";
+import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
 import { silent } from "../../support/raft-driver.ts";
 
 const hour = 3_600_000;
@@ -85,6 +85,24 @@ describe("an agent's certificates for services", () => {
   it("come for more services at once than the servers sign", async () => {
     await using agent = await createAgent({ config: { connect: { ...connect, ca_config: { csr_max_per_second: 4 } } } });
     await assert.doesNotReject(Promise.all(Array.from({ length: 14 }, (_, at) => agent.api.leaves.read(`s${at}`))));
+  });
+
+  it("get their keys one after another, also after a failure", async () => {
+    await using agent = await createAgent({ config: { connect } });
+    const steps: string[] = [];
+    const createKeys = async () => {
+      steps.push("begin");
+      await settle();
+      steps.push("end");
+      throw new Error("broken");
+    };
+    const runtime = {
+      ...createNodeApiRuntime({ name: "node" }, { logSink() {} }),
+      certificates: { ...certificates, createKeys },
+    };
+    const leaves = new Leaves(agent.api, runtime);
+    await Promise.allSettled([leaves.read("a"), leaves.read("b")]);
+    assert.deepEqual(steps, ["begin", "end", "begin", "end"]);
   });
 
   it("are not pushed out by requests that fail", async () => {
