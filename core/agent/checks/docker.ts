@@ -31,7 +31,8 @@ export async function runDocker(ports: RunPorts, definition: CheckDefinition, li
   const streams = { AttachStdin: false, AttachStdout: true, AttachStderr: true, Tty: false };
   try {
     const ask = askerOf(ports, container, limits);
-    const created = await ask("create", `/containers/${encodeURIComponent(container)}/exec`, posted({ ...streams, Cmd: args }));
+    const wanted = { ...posted({ ...streams, Cmd: args }), responseBytesMax: answerBytesMax };
+    const created = await ask("create", `/containers/${encodeURIComponent(container)}/exec`, wanted);
     const id = String(fieldOf(created, "Id"));
     await ask("start", `/exec/${id}/start`, { ...posted({ Detach: false, Tty: true }), receive });
     const ended = await ask("inspect", `/exec/${id}/json`, { method: "GET", responseBytesMax: answerBytesMax });

@@ -58,6 +58,11 @@ describe("a check in a container", () => {
     assert.deepEqual((await check(ended(2))).outcome, { status: "critical", output, certain: false });
   });
 
+  it("bounds each answer that it keeps whole", async () => {
+    const { requests } = await check(healthy);
+    assert.ok(requests.every(({ receive, responseBytesMax }) => receive !== undefined || responseBytesMax !== undefined));
+  });
+
   it("asks the daemon that DOCKER_HOST names", async () => {
     const { requests } = await check(healthy, "tcp://10.0.0.5:2375");
     assert.deepEqual([requests[0]?.url, requests[0]?.socketPath], ["http://10.0.0.5:2375/containers/web%2F1/exec", undefined]);
