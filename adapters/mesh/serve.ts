@@ -45,9 +45,9 @@ export async function openServer(name: string, handler: Handler, options: ServeO
  */
 function guarded({ mesh, transport }: Joined, handler: Handler): Pick<HttpServeOptions, "refusal" | "fetch"> {
   const allowed = new WeakMap<PeerCertificate, Caller>();
-  const fail = (error: unknown, status: number, text: string): Response => {
+  const fail = (error: unknown, status: number, text: string, headers = {}): Response => {
     transport.report(error);
-    return new Response(text, { status });
+    return new Response(text, { status, headers });
   };
   return {
     async refusal(peer) {
@@ -58,7 +58,9 @@ function guarded({ mesh, transport }: Joined, handler: Handler): Pick<HttpServeO
         if (peer) allowed.set(peer, { service, datacenter });
         return undefined;
       } catch (error) {
-        return fail(error, error instanceof ConsulError ? 503 : 403, "The caller could not be authorized");
+        const text = "The caller could not be authorized";
+        // A caller can show a newer certificate only on a new connection.
+        return error instanceof ConsulError ? fail(error, 503, text) : fail(error, 403, text, { connection: "close" });
       }
     },
     async fetch(request, _from, peer) {

@@ -42,7 +42,7 @@ export interface HttpServeOptions {
   readonly tls?: () => TlsOptions;
   /** Called before the body is read for `fetch`. If it gives an answer, `fetch` is not called. */
   readonly refusal?: (peer?: PeerCertificate) => Promise<WebResponse | undefined>;
-  /** `peer` is given with `tls`. */
+  /** `peer` is given with `tls`. An answer with "Connection: close" ends the connection. */
   readonly fetch: (request: WebRequest, from: Address, peer?: PeerCertificate) => WebResponse | Promise<WebResponse>;
   /**
    * Handles frequent requests without creating a Request. It is called first; if it returns

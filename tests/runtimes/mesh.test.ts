@@ -1,13 +1,18 @@
 /** `connect` and `serve` of `proconsul/client`, on the TLS of the runtime. */
 import { after, before } from "node:test";
 import { connect, createClient, type Handler, serve } from "../../adapters/mesh/mesh.ts";
+import { createClock } from "../../adapters/node-api/clock.ts";
+import { createTls } from "../../adapters/node-api/tls.ts";
+import { ByteReader } from "../../adapters/shared/byte-reader.ts";
 import { certificates } from "../../adapters/shared/certificates.ts";
+import { readResponseHead } from "../../adapters/shared/http-message.ts";
+import { leafNames } from "../../core/connect/automatic.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { createAgent } from "../support/embedded.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { believedCallers, believedServers, startMesh, type TestMesh } from "../support/mesh.ts";
-import { insist } from "../support/patience.ts";
+import { believedCallers, believedServers, dial, startMesh, type TestMesh } from "../support/mesh.ts";
+import { insist, patience } from "../support/patience.ts";
 
 describe("connect and serve", () => {
   let mesh: TestMesh;
@@ -95,6 +100,21 @@ describe("connect and serve", () => {
     await using db = await connect("db", { as: "web", consul });
     assert.equal(await said(db.fetch("/")), "web");
     assert.ok((await agent.api.leaves.read("web")).leaf.notAfter <= validity.notAfter);
+  });
+
+  it("end a connection whose certificate is of another trust domain, so that a renewal counts", async () => {
+    await using server = await offer("moved");
+    const authority = await mesh.authority();
+    const { publicKey, privateKey: keyPem } = await certificates.createKeys();
+    const names = leafNames({ trustDomain: "gone.consul", datacenter: "dc1", service: "web" });
+    const fields = { ...names, notBefore: 0, notAfter: Date.now() + 3_600_000, usages: ["clientAuth"] } as const;
+    const certificatePem = await certificates.issue(authority, publicKey, fields);
+    const options = { certificatePem, keyPem, caPem: [authority.cert], verifyPeer: true, timeout: patience };
+    const stream = await createTls(createClock()).wrap(await dial(server.port), "client", options);
+    stream.write(utf8("GET / HTTP/1.1\r\nHost: a\r\n\r\n"));
+    const head = await readResponseHead(new ByteReader(stream));
+    stream.abort(new Error("done"));
+    assert.deepEqual([head.status, head.keeps], [403, false]);
   });
 
   it("keep the names of one process apart", async () => {

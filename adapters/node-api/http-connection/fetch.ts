@@ -19,6 +19,8 @@ export interface FetchAnswer {
   readonly status: number;
   readonly headers: readonly string[];
   readonly body: Bytes | PiecesReader;
+  /** The handler has asked for "Connection: close". */
+  readonly closes?: boolean;
 }
 
 export interface PiecesReader {
@@ -64,7 +66,8 @@ async function answerOf(response: Response): Promise<FetchAnswer> {
     if (name !== "content-length" && name !== "transfer-encoding" && name !== "connection" && name !== "date")
       headers.push(canonical(name), value);
   });
-  return { status: response.status, headers, body: response.body === null ? new Uint8Array(0) : await bodyOf(response.body) };
+  const body = response.body === null ? new Uint8Array(0) : await bodyOf(response.body);
+  return { status: response.status, headers, body, closes: response.headers.get("connection") === "close" };
 }
 
 /**

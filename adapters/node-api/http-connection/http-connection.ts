@@ -317,6 +317,7 @@ export class HttpConnection implements BodySource, BatchMember {
   async #answerByFetch(request: IncomingRequest, promised: Promise<FetchAnswer>): Promise<void> {
     try {
       const answer = await promised;
+      if (answer.closes === true) this.#closing = true;
       if (answer.body instanceof Uint8Array) this.#answer(request, { ...answer, body: answer.body });
       else await this.#answerInPieces(request, answer, answer.body);
     } catch (error) {
