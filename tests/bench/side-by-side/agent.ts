@@ -1,4 +1,4 @@
-/** Measures answers that are made anew for each request, and compressed as for Consul's Go client. */
+/** Measures answers that no two requests share, compressed as Consul's Go client asks for them. */
 import type { Figure } from "./figures.ts";
 import { load, warmUp } from "./load.ts";
 import { startServer, type Terms } from "./terms.ts";
