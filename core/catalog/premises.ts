@@ -73,9 +73,9 @@ export function replacesOnlyOwn({ node, id, service, checks }: RegisterCommand, 
   if ((rows.node(node)?.node ?? node) !== node || (rows.nodeById(id)?.node ?? node) !== node) return false;
   const replaced = service && rows.service(node, service.id || service.service);
   if (replaced !== undefined && replaced.service !== service?.service) return false;
-  return checks.every(
-    ({ checkId, name, serviceId }) => (rows.check(node, checkId || name)?.serviceId ?? serviceId) === serviceId,
-  );
+  for (const { checkId, name, serviceId } of checks)
+    if ((rows.check(node, checkId || name)?.serviceId ?? serviceId) !== serviceId) return false;
+  return true;
 }
 
 function namesOf(row: Row): string | null {

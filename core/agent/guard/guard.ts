@@ -125,24 +125,29 @@ export class GuardedStore implements StoreApi {
     return storeKey === undefined ? undefined : this.#store.sharedNow<Rendered>(storeKey, consistency);
   }
 
-  /** The write of a key has no premises, and adds no promise to the store's own. */
   write(command: Command, given: WriteOptions = {}): Promise<CommandResult> {
     const options = directed(command, given, this.#options.config);
     if (this.#isElsewhere(options)) return this.#leaving(options).then((leaving) => this.#store.write(command, leaving));
-    const known = command.kind === "kv" ? this.#writerNow(options) : undefined;
-    if (known === undefined) return this.#decideAndWrite(command, options);
+    return this.#decideAndWrite(command, options, decisionsMax);
+  }
+
+  /** Not `async`, because that would be a tenth of the guard's cost. */
+  #decideAndWrite(command: Command, options: WriteOptions, decisionsLeft: number): Promise<CommandResult> {
+    let written: Promise<CommandResult>;
     try {
-      return Promise.resolve(this.#writes.write(known, command, options));
+      const known = this.#writerNow(options);
+      written =
+        known === undefined
+          ? this.#writer(options).then((caller) => this.#writes.write(caller, command, options))
+          : Promise.resolve(this.#writes.write(known, command, options));
     } catch (error) {
       return Promise.reject(error);
     }
-  }
-
-  async #decideAndWrite(command: Command, options: WriteOptions): Promise<CommandResult> {
-    for (let decisions = 1; ; decisions++) {
-      const result = await this.#writes.write(this.#writerNow(options) ?? (await this.#writer(options)), command, options);
-      if (result.kind !== "rejected" || !result.isOutdated || decisions === decisionsMax) return result;
-    }
+    // The write of a key has no premises.
+    if (command.kind === "kv" || decisionsLeft === 1) return written;
+    return written.then((result) =>
+      result.kind === "rejected" && result.isOutdated ? this.#decideAndWrite(command, options, decisionsLeft - 1) : result,
+    );
   }
 
   /** Rejects as `write` would, but writes nothing. For commands that are collected first. */

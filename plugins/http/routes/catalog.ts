@@ -238,11 +238,8 @@ async function deregister(context: ReadContext, request: HttpRequest): Promise<H
 function target(context: ReadContext, request: HttpRequest, body: DecodedFields): WriteOptions {
   const datacenter = text(body["Datacenter"]);
   const token = readToken(request);
-  return {
-    cancel: request.cancel,
-    ...(datacenter === "" || datacenter === context.agent.config.datacenter ? {} : { datacenter }),
-    ...(token === undefined ? {} : { token }),
-  };
+  const here = token === undefined ? { cancel: request.cancel } : { cancel: request.cancel, token };
+  return datacenter === "" || datacenter === context.agent.config.datacenter ? here : { ...here, datacenter };
 }
 
 /** The list of datacenters comes from gossip, not from the store. */
