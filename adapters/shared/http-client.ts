@@ -10,6 +10,9 @@ import { ConnectionPool, type PooledConnection } from "./http-pool.ts";
 import { readResponseBody, readResponseHead } from "./http-message.ts";
 import { type HttpClientGround, isForProxy, openRoute, proxyAuthorization, type Route, routeOf } from "./http-route.ts";
 
+/** A caller with `receive` expects no body in memory, and so names no limit for a refusal. */
+const refusalBytesMax = 65_536;
+
 /**
  * `HttpClient`: HTTP/1.1 over byte streams, for checks, the command line and discovery. The
  * platforms' own clients are not used, for three reasons. A command that asks an agent one question
@@ -137,7 +140,7 @@ async function exchange(
     const isStreamed = responseHead.status < 300 || request.receivesAnyStatus === true;
     const body = await readResponseBody(reader, responseHead, {
       toHead: request.method === "HEAD",
-      bytesMax: request.responseBytesMax ?? Infinity,
+      bytesMax: request.responseBytesMax ?? (isStreamed || request.receive === undefined ? Infinity : refusalBytesMax),
       mayBreakOff: request.bodyMayBreakOff === true,
       receive: isStreamed ? request.receive : undefined,
       receiveHead: isStreamed ? request.receiveHead : undefined,

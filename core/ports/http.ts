@@ -151,7 +151,7 @@ export interface HttpClientRequest {
   readonly receivesAnyStatus?: boolean;
   /**
    * The maximum number of bytes of the body. A longer one is cut, `truncated` is set, and the rest
-   * is not read. Default: no limit.
+   * is not read. Default: no limit, but 64 KiB for an answer that `receive` does not get.
    */
   readonly responseBytesMax?: number;
   /**

@@ -287,6 +287,13 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       }),
     );
 
+    claim(subject, "a long refusal is cut for a caller that would have received pieces", () =>
+      scripted([`HTTP/1.1 500 Error\r\nContent-Length: 9999999\r\n\r\n${"x".repeat(70_000)}[end]`], async ({ url }) => {
+        const response = await get(url, { receive: () => {} });
+        assert.deepEqual([response.body.length, response.truncated], [65_536, true]);
+      }),
+    );
+
     claim(subject, "who receives pieces may cancel between two of them", () =>
       scripted(["HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nlog \r\n"], async ({ url }) => {
         const stop = new AbortController();
