@@ -71,7 +71,8 @@ describe("a prepared query at a client agent", () => {
     await create({ Name: "lent", Token });
     assert.deepEqual([await nodes("plain/execute?cached", caller), await nodes("plain/execute?cached", "")], ["b", ""]);
     assert.deepEqual([await nodes("lent/execute", caller), await nodes("lent/execute", "")], ["a", "a"]);
-    assert.equal(await ask("GET query/lent/explain", caller), "403 Permission denied");
+    const denied = /^403 Permission denied: token with AccessorID '[0-9a-f-]{36}' lacks permission 'query:read'$/;
+    assert.match(await ask("GET query/lent/explain", caller), denied);
     const reader = await tokenWith(server.fetch, 'query "lent" { policy = "read" }');
     assert.equal((await ask("GET query/LENT/explain", reader)).Query.Token, "<hidden>");
   });
