@@ -3,6 +3,7 @@
  * that a command takes.
  */
 import { setTimeout as pause } from "node:timers/promises";
+import { findPeer } from "../../support/peer.ts";
 import { run } from "../../support/program.ts";
 import { type Figure, median } from "./figures.ts";
 import { memoryOf, processorOf } from "./process.ts";
@@ -11,7 +12,7 @@ import { startServer, type Terms } from "./terms.ts";
 /** Milliseconds to wait until the work that follows a start is done. */
 const settled = 2000;
 const idle = 5000;
-const commands = 31;
+const commands = 61;
 
 export async function* startup(terms: Terms): AsyncGenerator<Figure> {
   const started = performance.now();
@@ -25,12 +26,27 @@ export async function* startup(terms: Terms): AsyncGenerator<Figure> {
   const share = (processorOf(agent.pid) - used) / (performance.now() - since);
   yield { name: "processor, idle", unit: "% of a core", value: 100 * share };
 
-  const took: number[] = [];
+  // The machine drifts by more than the commands differ, so Consul's runs after each of ours.
+  const peer = findPeer("consul");
+  if ("missing" in peer) throw new Error(peer.missing);
+  const [own, original]: [number[], number[]] = [[], []];
   for (let at = 0; at < commands; at++) {
-    const typed = performance.now();
-    const { code, stderr } = await run(terms.command, ["members", `-http-addr=127.0.0.1:${agent.ports.http}`]);
-    if (code !== 0) throw new Error(`consul members: ${stderr}`);
-    took.push(performance.now() - typed);
+    own.push(await timeOfMembers(terms.command, agent.ports.http));
+    original.push(await timeOfMembers(peer.path, agent.ports.http));
   }
-  yield { name: "`consul members`", unit: "ms", value: median(took) as number };
+  const took = median(own) as number;
+  yield { name: "`consul members`", unit: "ms", value: took };
+  if (terms.command === peer.path) return;
+  yield {
+    name: "`consul members`, in turns: our time of Consul's",
+    unit: "%",
+    value: (100 * took) / (median(original) as number),
+  };
+}
+
+async function timeOfMembers(command: string, port: number): Promise<number> {
+  const typed = performance.now();
+  const { code, stderr } = await run(command, ["members", `-http-addr=127.0.0.1:${port}`]);
+  if (code !== 0) throw new Error(`consul members: ${stderr}`);
+  return performance.now() - typed;
 }
