@@ -16,6 +16,8 @@ interface Service {
 }
 
 export function proxyProblems(service: Service): readonly string[] {
+  // Every registration comes here, and most are of plain services, which no rule concerns.
+  if (service.kind === "" && service.proxy === undefined && service.sidecar === undefined) return [];
   const proxy = service.proxy ?? {};
   const problems: string[] = [];
   if (service.kind === "connect-proxy") problems.push(...connectProxyProblems(service, proxy));
