@@ -21,7 +21,12 @@ export interface HttpUrl {
 
 /** Hides the password as Go's errors do, and the secret of an ACL token. */
 export function shownUrl(url: string): string {
-  return url.replace(/^([a-z]+:\/\/[^/?#:]*):[^/?#]*@/i, "$1:***@").replace(/([?&;]token=)[^&;#]*/gi, "$1<hidden>");
+  return withoutToken(url.replace(/^([a-z]+:\/\/[^/?#:]*):[^/?#]*@/i, "$1:***@"));
+}
+
+/** Hides the value of `token=` in a URL or in the target of a request. */
+export function withoutToken(url: string): string {
+  return url.replace(/([?&;]token=)[^&;#]*/gi, "$1<hidden>");
 }
 
 /** Throws `bad-request` in Go's words if the URL is malformed or not for HTTP. */

@@ -1,4 +1,5 @@
 /** Writes requests to the log. */
+import { withoutToken } from "../../core/go/http-url.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -15,8 +16,7 @@ interface Logged {
 export function redact(target: string): string {
   // Escapes could spell the same names.
   const plain = target.replace(/%(?:2f|6[1-9a-f]|7[0-9a])/gi, decodeURIComponent);
-  const redacted = plain
-    .replace(/([?&;]token=)[^&;#]*/gi, "$1<hidden>")
+  const redacted = withoutToken(plain)
     // A path with doubled slashes or dots is logged before it is redirected.
     .replace(/^(\/[/.]*v1\/[/.]*acl\/[/.]*(?:create|update|destroy|info|clone|list|rules\/+translate)\/)[^?]+/, "$1<hidden>")
     // The kinds of the agent's tokens are words, so anything else there may be the secret itself.
