@@ -71,13 +71,14 @@ export class AgentCache implements CacheApi {
     const isHere = server && (options.datacenter || datacenter) === datacenter;
     const secret = this.#secretOf(options.token);
     const memos = isHere ? this.#parts.memos : undefined;
-    const memoKey = `cached ${JSON.stringify(secret)}${key}`;
+    const memoKey = memos === undefined ? "" : `cached ${JSON.stringify(secret)}${key}`;
     const [given] = memos?.get(memoKey) ?? [];
-    const shared = await (isHere || this.#stopping.aborted
-      ? this.#parts.store.readShared({ ...request, options: { ...options, consistency: "stale" } }, blocking)
-      : key.length + secret.length > cacheKeyLengthMax
-        ? this.#parts.store.readShared(request, blocking)
-        : this.#watched.wait(secret, request as unknown as SizedRead, blocking));
+    const isStale = isHere || this.#stopping.aborted;
+    const isWatched = !isStale && key.length + secret.length <= cacheKeyLengthMax;
+    const asked = isStale ? { ...request, options: { ...options, consistency: "stale" as const } } : request;
+    const shared = await (isWatched
+      ? this.#watched.wait(secret, request as unknown as SizedRead, blocking)
+      : this.#parts.store.readShared(asked, blocking));
     const { index } = shared.meta;
     if (index !== given) memos?.set(memoKey, [index]);
     const isHit = index === given && index > blocking.minIndex;
