@@ -151,7 +151,7 @@ export interface HttpClientRequest {
   readonly receivesAnyStatus?: boolean;
   /**
    * The maximum number of bytes of the body. A longer one is cut, `truncated` is set, and the rest
-   * is not read. Default: no limit, but 64 KiB for an answer that `receive` does not get.
+   * is not read. Default: no limit, but 64 KiB for a refusal of a request with `receive`.
    */
   readonly responseBytesMax?: number;
   /**
