@@ -11,6 +11,7 @@
 import type { Catalog } from "../../catalog/catalog.ts";
 import { type Command, commandDepthMax, type CommandResult } from "../../catalog/commands.ts";
 import { decodeInPlace, encode } from "../../codec/cbor.ts";
+import { decodeSmall, encodeSmall } from "../../codec/cbor-small.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import type { LogEntry } from "../../ports/storage.ts";
 import { entryCommand } from "../../raft/messages.ts";
@@ -19,7 +20,6 @@ import type { SnapshotContent } from "../../raft/snapshot-transfer.ts";
 import { Turns } from "../../time/turns.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { decodePlainWrite, encodePlainWrite } from "./plain-write.ts";
 import type { StoreMetrics } from "./store-metrics.ts";
 
 /** How much of a snapshot is written or read in one turn. It takes some milliseconds. */
@@ -27,14 +27,14 @@ export const bytesBetween = 256 * 1024;
 
 /** Encodes a command for the log. */
 export function encodeCommand(command: Command): Bytes {
-  return encodePlainWrite(command) ?? encode(command, commandDepthMax);
+  return encodeSmall(command) ?? encode(command, commandDepthMax);
 }
 
 /**
  * Decodes a command. Its byte strings are views of `bytes`, and the catalog copies what it keeps.
  */
 export function decodeCommand(bytes: Bytes): Command {
-  return decodePlainWrite(bytes) ?? (decodeInPlace(bytes) as Command);
+  return (decodeSmall(bytes) ?? decodeInPlace(bytes)) as Command;
 }
 
 export interface StateMachineOptions {
