@@ -69,7 +69,7 @@ export function premisesHold(command: Command, rows: Rows): boolean {
 }
 
 /** Whether each row that a registration replaces has the node and service name that it gives. */
-export function replacesOnlyOwn({ node, id, service, checks }: RegisterCommand, rows: Rows): boolean {
+function replacesOnlyOwn({ node, id, service, checks }: RegisterCommand, rows: Rows): boolean {
   if ((rows.node(node)?.node ?? node) !== node || (rows.nodeById(id)?.node ?? node) !== node) return false;
   const replaced = service && rows.service(node, service.id || service.service);
   if (replaced !== undefined && replaced.service !== service?.service) return false;

@@ -133,13 +133,14 @@ export class GuardedStore implements StoreApi {
 
   /** Not `async`, because that would be a tenth of the guard's cost. */
   #decideAndWrite(command: Command, options: WriteOptions, decisionsLeft: number): Promise<CommandResult> {
+    const isFirst = decisionsLeft === decisionsMax;
     let written: Promise<CommandResult>;
     try {
       const known = this.#writerNow(options);
       written =
         known === undefined
-          ? this.#writer(options).then((caller) => this.#writes.write(caller, command, options))
-          : Promise.resolve(this.#writes.write(known, command, options));
+          ? this.#writer(options).then((caller) => this.#writes.write(caller, command, options, isFirst))
+          : Promise.resolve(this.#writes.write(known, command, options, isFirst));
     } catch (error) {
       return Promise.reject(error);
     }

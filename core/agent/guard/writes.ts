@@ -8,7 +8,7 @@ import type { AclApi } from "../../api/acl.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "../../catalog/commands.ts";
-import { NotedRows, replacesOnlyOwn } from "../../catalog/premises.ts";
+import { NotedRows } from "../../catalog/premises.ts";
 import type { Rows } from "../../catalog/rows.ts";
 import { Sight } from "../../catalog/sight.ts";
 import type { TxnError } from "../../catalog/txn.ts";
@@ -37,16 +37,22 @@ export class GuardedWrites {
     this.#options = options;
   }
 
-  /** Throws `permission-denied`. A transaction has its denials among its errors instead. */
-  write(caller: Caller, command: Command, options: WriteOptions): CommandResult | Promise<CommandResult> {
+  /**
+   * Throws `permission-denied`. A transaction has its denials among its errors instead.
+   *
+   * The first attempt at a registration of the caller's own names looks no row up, which would be
+   * half of the guard's cost. The state machine looks at these rows anyway, and refuses the command
+   * as outdated if one is another's. The second attempt then looks, and decides.
+   */
+  write(caller: Caller, command: Command, options: WriteOptions, isFirst: boolean): CommandResult | Promise<CommandResult> {
     if (command.kind === "txn") return this.#transact(caller, command, options);
-    const { store, catalog } = this.#options;
+    const { store } = this.#options;
     if (command.kind === "kv") {
       const signed = { kind: command.kind, op: command.op, now: command.now, author: authorOf(caller) };
       return this.check(caller, command) ?? store.write(signed, options);
     }
-    if (command.kind === "register" && ownsNames(command, caller.access) && replacesOnlyOwn(command, catalog.rows))
-      return store.write(needsPremises(caller) ? withOwnPremise(command) : command, options);
+    if (command.kind === "register" && isFirst && ownsNames(command, caller.access))
+      return store.write(withOwnPremise(command), options);
     const rows = this.#rowsFor(caller);
     const spared = command.kind === "register" ? sparingNode(command, rows, caller.access) : command;
     return this.check(caller, spared, rows) ?? store.write(withPremises(spared, rows), options);
@@ -96,7 +102,8 @@ export class GuardedWrites {
 
   #rowsFor(caller: Caller): Rows {
     const { rows } = this.#options.catalog;
-    return needsPremises(caller) ? new NotedRows(rows) : rows;
+    // A manager of ACLs could give itself any right, so its commands need no premises.
+    return caller.access.allows("acl", "write") ? rows : new NotedRows(rows);
   }
 
   #demand(caller: Caller, needs: readonly Need[]): void {
@@ -107,11 +114,6 @@ export class GuardedWrites {
       this.#options.acl.demand(caller, { resource, action, name });
     }
   }
-}
-
-/** A manager of ACLs could give itself any right, so its commands need no premises. */
-function needsPremises({ access }: Caller): boolean {
-  return !access.allows("acl", "write");
 }
 
 /** Names each field, because a general copy would be a large part of the guard's cost. */

@@ -70,8 +70,6 @@ describe("the guard decides about a command:", () => {
       onN1("bare", { service: web, checks: [checkFields("serfHealth", { serviceId: "web" })] }),
       /node:write/,
     ],
-    ["a node with another's ID", "node:n2:write", registration("n2", { id }), /'node:write'$/],
-    ["a node in another case", "node:N1:write node:n1:read", registration("N1"), /on "n1"/],
     ["the removal of a service by its node", "node:n1:write", removal("db"), undefined],
     ["the removal of a foreign service", team, removal("db"), /service:write/],
     ["the removal of an unknown service", team, removal("zz"), /Unknown service 'zz'/],
@@ -93,6 +91,30 @@ describe("the guard decides about a command:", () => {
       assert.equal(rig.catalog.lastIndex > before, refusal === undefined);
     });
   }
+});
+
+describe("a registration of the caller's own names enters the log once, and then is decided:", () => {
+  const inPlaceOfDb = registration("n1", { id, service: { ...web, id: "db" } });
+  const state = (rig: Rig) => rig.catalog.evaluate({ kind: "nodeDump" });
+  for (const [title, rules, command, denial] of [
+    ["a node with another's ID", "node:n2:write", registration("n2", { id }), /'node:write'$/],
+    ["a node in another case", "node:N1:write node:n1:read", registration("N1"), /on "n1"/],
+    ["a service in place of another's", "node:n1:write service:web:write", inPlaceOfDb, /'service:write'$/],
+  ] as const) {
+    it(`${title} is denied, and changes no row and no index`, async () => {
+      const rig = rigWith(rules);
+      const [before, entries] = [state(rig), rig.catalog.lastIndex];
+      await assert.rejects(rig.guard.write(command, asT), denial);
+      assert.deepEqual(state(rig), before);
+      assert.equal(rig.catalog.lastIndex, entries + 1);
+    });
+  }
+
+  it("a service in place of one that the caller may write, too, is written", async () => {
+    const rig = rigWith("node:n1:write service_prefix::write");
+    assert.deepEqual(await rig.guard.write(inPlaceOfDb, asT), { kind: "done" });
+    assert.equal(rig.catalog.rows.service("n1", "db")?.service, "web");
+  });
 });
 
 describe("the guard", () => {
