@@ -377,7 +377,7 @@ export const defaultLimits: RaftLimits = {
   applyBytesMax: 4 * 1024 * 1024,
   snapshotThreshold: 16_384,
   snapshotInterval: 0,
-  snapshotBytesMin: 8 * 1024 * 1024,
+  snapshotBytesMin: 16 * 1024 * 1024,
   snapshotBytesThreshold: 64 * 1024 * 1024,
   snapshotQuiet: 1000,
   trailingEntries: 10_240,
