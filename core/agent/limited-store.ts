@@ -58,12 +58,17 @@ export class LimitedStore implements StoreApi {
     return found;
   }
 
-  async readShared<Kind extends QueryKind, Rendered extends object>(
+  /** Not `async`, like {@link write}, because that would cost each request three more promises. */
+  readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
     blocking?: Blocking,
   ): Promise<Shared<Rendered>> {
-    this.#take();
-    return this.#store.readShared(request, blocking);
+    try {
+      this.#take();
+      return this.#store.readShared(request, blocking);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined {
@@ -72,9 +77,13 @@ export class LimitedStore implements StoreApi {
     return found;
   }
 
-  async write(command: Command, options?: WriteOptions): Promise<CommandResult> {
-    this.#take();
-    return this.#store.write(command, options);
+  write(command: Command, options?: WriteOptions): Promise<CommandResult> {
+    try {
+      this.#take();
+      return this.#store.write(command, options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   async renewSession(id: string, options?: WriteOptions): Promise<boolean> {

@@ -143,6 +143,17 @@ function escaped(part: string): string {
 }
 
 /** Like {@link compoundKey}, in lower case. */
-export function foldedKey(...parts: readonly string[]): string {
-  return compoundKey(...parts).toLowerCase();
+export function foldedKey(first: string, second?: string, ...more: readonly string[]): string {
+  if (second === undefined) return folded(first);
+  const key = `${folded(first)}\0${folded(second)}`;
+  return more.length === 0 ? key : [key, ...more.map(folded)].join("\0");
+}
+
+/** Most names need no change, and one look at them is quicker than the platform's three calls. */
+function folded(part: string): string {
+  for (let at = 0; at < part.length; at++) {
+    const code = part.charCodeAt(at);
+    if (code < 2 || code > 0x7f || (code >= 0x41 && code <= 0x5a)) return escaped(part).toLowerCase();
+  }
+  return part;
 }

@@ -158,7 +158,7 @@ export class HttpApp {
     return reply;
   }
 
-  async #serve(route: Route, incoming: Incoming): Promise<HttpReply> {
+  #serve(route: Route, incoming: Incoming): HttpReply | Promise<HttpReply> {
     const { config } = this.#context.agent;
     const { method, path } = incoming;
     const query = parseQueryString(incoming.rawQuery);

@@ -191,7 +191,8 @@ export class DirectApi {
     const rest = path.slice(route.path.length);
     const withQuery = (query: QueryValues): HttpRequest => new RoutedRequest(request, path, rest, query);
     const reply = await this.#app.serve(route, { method, path, rawQuery, from, withQuery });
-    return withoutBody(method, await this.#app.finish(route.kind ?? "api", reply, request.header("accept-encoding")));
+    const finished = this.#app.finish(route.kind ?? "api", reply, request.header("accept-encoding"));
+    return withoutBody(method, finished instanceof Promise ? await finished : finished);
   }
 
   #finish(request: DirectRequest, reply: HttpReply): DirectResponse | Promise<DirectResponse> {

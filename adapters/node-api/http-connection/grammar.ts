@@ -93,6 +93,7 @@ function parse(text: string): RequestHead | Refusal {
     target: target as string,
     lines: fields.map((field) => `${field}\r\n`).join(""),
     nameBits: read.nameBits,
+    searches: [],
     length: text.length,
     contentLength: read.contentLength,
     chunked: read.encodings.length > 0,

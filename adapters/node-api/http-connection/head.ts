@@ -3,6 +3,14 @@ import type { Bytes } from "../../../core/types/bytes.ts";
 /** Longer heads are read by grammar.ts. Nearly all real ones are shorter. */
 const plainHeadBytesMax = 8_192;
 
+/** More headers than that are asked of few requests, and are then searched each time. */
+const searchesMax = 8;
+
+interface Search {
+  readonly name: string;
+  readonly value: string | undefined;
+}
+
 /** The head of a request. */
 export interface RequestHead {
   readonly method: string;
@@ -15,6 +23,8 @@ export interface RequestHead {
   readonly lines: string;
   /** Has the {@link nameBit} of each header. */
   readonly nameBits: number;
+  /** The searches in `lines` so far. A connection keeps them while its client repeats the lines. */
+  readonly searches: Search[];
   /** Number of bytes from the start of the request to the start of its body. */
   readonly length: number;
   /** The length of the body. 0 if it comes in chunks. */
@@ -57,7 +67,7 @@ export function withRequestLine(known: RequestHead, line: string): RequestHead |
   return match === null ? undefined : plainHead(match, known.lines, known, line.length + known.lines.length + "\r\n".length);
 }
 
-type Framing = Pick<RequestHead, "contentLength" | "close" | "nameBits">;
+type Framing = Pick<RequestHead, "contentLength" | "close" | "nameBits" | "searches">;
 
 function plainHead(match: RegExpExecArray, lines: string, framing: Framing, length: number): RequestHead {
   return {
@@ -65,6 +75,7 @@ function plainHead(match: RegExpExecArray, lines: string, framing: Framing, leng
     target: match[2] as string,
     lines,
     nameBits: framing.nameBits,
+    searches: framing.searches,
     length,
     contentLength: framing.contentLength,
     chunked: false,
@@ -78,9 +89,14 @@ function plainHead(match: RegExpExecArray, lines: string, framing: Framing, leng
  * The value of the first header with this name, without blanks around it. `name` must be in lower
  * case.
  */
-export function headerIn({ lines, nameBits }: Pick<RequestHead, "lines" | "nameBits">, name: string): string | undefined {
+export function headerIn(head: Pick<RequestHead, "lines" | "nameBits" | "searches">, name: string): string | undefined {
   // Most headers that are asked for are missing, which this finds out quickly.
-  return (nameBits & nameBit(name, 0, name.length)) === 0 ? undefined : search(lines, name);
+  if ((head.nameBits & nameBit(name, 0, name.length)) === 0) return undefined;
+  const { searches } = head;
+  for (const done of searches) if (done.name === name) return done.value;
+  const value = search(head.lines, name);
+  if (searches.length < searchesMax) searches.push({ name, value });
+  return value;
 }
 
 function search(lines: string, name: string): string | undefined {
@@ -179,7 +195,7 @@ function framingOf(lines: string): Framing | undefined {
     at = end + 2;
   }
   if (hosts !== 1) return undefined;
-  return { contentLength: Math.max(contentLength, 0), close, nameBits };
+  return { contentLength: Math.max(contentLength, 0), close, nameBits, searches: [] };
 }
 
 /**

@@ -20,6 +20,7 @@ export class IncomingRequest implements DirectRequest {
   /** The header lines, each with its line break. */
   readonly lines: string;
   readonly nameBits: number;
+  readonly searches: RequestHead["searches"];
   /** The bytes of the body if they all came with the head. */
   #body: Bytes | RequestBody;
   #gone = false;
@@ -33,6 +34,7 @@ export class IncomingRequest implements DirectRequest {
     this.isOld = head.isOld;
     this.lines = head.lines;
     this.nameBits = head.nameBits;
+    this.searches = head.searches;
     this.#body = body;
   }
 

@@ -12,6 +12,7 @@ describe("plain request heads", () => {
       target: "/v1/kv/a?x",
       lines: "Host: x\r\nContent-Length: 3\r\nConnection: close\r\n",
       nameBits: (1 << 12) | (1 << 25) | (1 << 29),
+      searches: [],
       length: 74,
       contentLength: 3,
       chunked: false,
