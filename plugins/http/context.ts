@@ -86,8 +86,11 @@ export interface SharedOptions<Kind extends QueryKind> {
   readonly cacheable?: boolean;
   /** Whether any server may answer if the wait for a leader was in vain. */
   readonly staleWithoutLeader?: boolean;
-  /** The route has read more for its layout, so direct.ts must not answer in its place. */
-  readonly hasOwnReads?: boolean;
+  /**
+   * The route has read more for its layout, or words errors itself. So direct.ts must not answer in
+   * its place.
+   */
+  readonly needsRoute?: boolean;
 }
 
 /**
@@ -108,12 +111,13 @@ export async function serveShared<Kind extends QueryKind>(
   const read = sharedRead(context, request, options, { consistency, said: parameters.consistency, isCached });
   const blocking = parameters.blocking ?? notBlocking(request);
   const mayFallBack = options.staleWithoutLeader === true && consistency !== "stale";
+  // This comes before the wait, so that the next thousand watchers of the target take the hot path.
+  if (parameters.maxStale === 0 && !request.query.has("token") && !mayFallBack && !options.needsRoute)
+    remember(context, request, read);
   try {
     let shared = await read.read(blocking, token);
-    if (parameters.maxStale > 0 && stalenessOf(shared) > parameters.maxStale) {
+    if (parameters.maxStale > 0 && stalenessOf(shared) > parameters.maxStale)
       shared = await sharedRead(context, request, options, fromLeader).read(blocking, token);
-    } else if (parameters.maxStale === 0 && !request.query.has("token") && !mayFallBack && !options.hasOwnReads)
-      remember(context, request, read);
     const { status, body } = shared.rendered;
     return { status, headers: currentHeaders(shared), body, rendered: shared.rendered } as SharedReply;
   } catch (error) {

@@ -131,7 +131,7 @@ async function topology(context: ReadContext, request: HttpRequest, parameters: 
   return serveShared<"serviceDump">(context, request, {
     ...shared,
     query: { kind: "serviceDump" },
-    hasOwnReads: true,
+    needsRoute: true,
     layout: JSON.stringify([name, protocol, from.meta.index, to.meta.index]),
     parameters,
     ...renderers(asObject<CheckedInstance>((found) => serviceTopology(found, centre))),
