@@ -6,6 +6,7 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { Batches, type BatchMember } from "../shared/batches.ts";
 import { addressesOf, type NameGround } from "../shared/dial.ts";
 import { builtin } from "./builtin.ts";
 import { datagramsOver, type Reuse } from "./every-address.ts";
@@ -37,10 +38,21 @@ const withoutLookup: Pick<SocketOptions, "lookup"> = { lookup: (host, _options, 
  * Deno allocates that much for each packet, and throughput falls to a tenth.
  */
 export function createDatagrams(clock: Clock): Datagrams {
-  return datagramsOver(clock, (at, receive, reuse) => open(clock, at, receive, reuse));
+  return {
+    bind(at, receive, options) {
+      const batches = options?.answers === true ? new Batches(clock) : undefined;
+      return datagramsOver(clock, (...socket) => open(clock, ...socket, batches)).bind(at, receive, options);
+    },
+  };
 }
 
-function open(clock: Clock, at: Address, receive: (packet: Packet) => void, reuse: Reuse): Promise<NodeDatagramSocket> {
+function open(
+  clock: Clock,
+  at: Address,
+  receive: (packet: Packet) => void,
+  reuse: Reuse,
+  batches?: Batches,
+): Promise<NodeDatagramSocket> {
   return new Promise((resolve, reject) => {
     const lookup = sendsDirectly && net().isIP(at.host) !== 0 ? withoutLookup : {};
     const socket = dgram().createSocket({ type: at.host.includes(":") ? "udp6" : "udp4", ...reuse, ...lookup });
@@ -52,7 +64,7 @@ function open(clock: Clock, at: Address, receive: (packet: Packet) => void, reus
     socket.once("error", refuse);
     socket.bind({ address: at.host, port: at.port, exclusive: true }, () => {
       socket.off("error", refuse);
-      resolve(new NodeDatagramSocket(socket, clock, receive));
+      resolve(new NodeDatagramSocket(socket, clock, receive, batches));
     });
   });
 }
@@ -133,11 +145,16 @@ export function fromSocketHost(host: string): string {
 class NodeDatagramSocket implements DatagramSocket {
   readonly local: Address;
   readonly #socket: Socket;
+  readonly #receive: (packet: Packet) => void;
   #closed = false;
   #sendsInFlight = 0;
+  /** The packet whose answer waits for the rest of its batch. */
+  #asking: Question | undefined;
 
-  constructor(socket: Socket, clock: Clock, receive: (packet: Packet) => void) {
+  /** With `batches`, packets are questions, and their answers leave together. */
+  constructor(socket: Socket, clock: Clock, receive: (packet: Packet) => void, batches: Batches | undefined) {
     this.#socket = socket;
+    this.#receive = receive;
     const bound = socket.address();
     this.local = { host: bound.address, port: bound.port };
     // Some systems report here that the other side refused a packet (ICMP). Datagrams promise no
@@ -145,11 +162,26 @@ class NodeDatagramSocket implements DatagramSocket {
     socket.on("error", () => {});
     socket.on("message", (payload, from) => {
       if (this.#closed) return;
-      receive({ from: { host: fromSocketHost(from.address), port: from.port }, payload, receivedAt: clock.monotonic() });
+      const packet = { from: { host: fromSocketHost(from.address), port: from.port }, payload, receivedAt: clock.monotonic() };
+      if (batches === undefined) receive(packet);
+      else batches.add(new Question(this, packet));
     });
   }
 
+  /** Passes the packet on, and holds back the first packet that is sent meanwhile. */
+  work(question: Question): void {
+    if (this.#closed) return;
+    this.#asking = question;
+    this.#receive(question.packet);
+    this.#asking = undefined;
+  }
+
   send(to: Address, payload: Bytes): void {
+    if (this.#asking !== undefined) {
+      this.#asking.answer = { to, payload };
+      this.#asking = undefined;
+      return;
+    }
     // The platform would look up a name for each packet.
     if (this.#closed || net().isIP(to.host) === 0) return;
     const host = toSocketHost(this.local, to.host);
@@ -183,5 +215,25 @@ class NodeDatagramSocket implements DatagramSocket {
     } catch {
       this.#sendsInFlight--;
     }
+  }
+}
+
+/** A packet in a batch. */
+class Question implements BatchMember {
+  readonly #socket: NodeDatagramSocket;
+  readonly packet: Packet;
+  answer: { readonly to: Address; readonly payload: Bytes } | undefined;
+
+  constructor(socket: NodeDatagramSocket, packet: Packet) {
+    this.#socket = socket;
+    this.packet = packet;
+  }
+
+  work(): void {
+    this.#socket.work(this);
+  }
+
+  send(): void {
+    if (this.answer !== undefined) this.#socket.send(this.answer.to, this.answer.payload);
   }
 }

@@ -1,6 +1,6 @@
-import { type Clock, runSoon } from "../../../core/ports/clock.ts";
+import { type Clock, runSoon } from "../../core/ports/clock.ts";
 
-/** Most connections in a batch. The first answer waits until the last one is made. */
+/** Most members of a batch. The first answer waits until the last one is made. */
 const membersMax = 32;
 
 export interface BatchMember {
@@ -10,10 +10,10 @@ export interface BatchMember {
 }
 
 /**
- * Serves the connections that became ready in one turn of the event loop together: all read, all
- * work, all send. A system call pushes our code out of the processor's caches, so a request between
- * two of them takes longer than one that follows another request. The first connection of a turn is
- * served at once, because it may be the only one.
+ * Serves the connections or packets that became ready in one turn of the event loop together: all
+ * read, all work, all send. A system call pushes our code out of the processor's caches, so a
+ * request between two of them takes longer than one that follows another request. The first member
+ * of a turn is served at once, because it may be the only one.
  */
 export class Batches {
   readonly #clock: Clock;

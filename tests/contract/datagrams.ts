@@ -87,6 +87,33 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
       await Promise.all([receiver.close(), server.close()]);
     });
 
+    claim(subject, "a server answers each question of a burst to its asker, also twice or later", async () => {
+      const server = await datagrams.bind(
+        at,
+        ({ from, payload }) => {
+          const question = text(payload);
+          const answer = (way: string): void => server.send(from, utf8(`${question} ${way}`));
+          answer("first");
+          answer("second");
+          clock.after(0, () => answer("late"));
+        },
+        { answers: true },
+      );
+      const burst = Array.from({ length: 20 }, (_, question) => question);
+      const heardBy = async (asker: string): Promise<void> => {
+        const expected = burst.flatMap((question) => ["first", "second", "late"].map((way) => `${asker}${question} ${way}`));
+        const heard: string[] = [];
+        const all = deferred<void>();
+        const client = await datagrams.bind(at, ({ payload }) => heard.push(text(payload)) === expected.length && all.resolve());
+        for (const question of burst) client.send(server.local, utf8(`${asker}${question}`));
+        await all.promise;
+        await client.close();
+        assert.deepEqual(heard.sort(), expected.sort());
+      };
+      await Promise.all(["a", "b", "c"].map(heardBy));
+      await server.close();
+    });
+
     claim(subject, "sending never throws: to nobody, to nonsense, too much, or after the close", async () => {
       const socket = await datagrams.bind(at, () => {});
       const nobody = await datagrams.bind(at, () => {});

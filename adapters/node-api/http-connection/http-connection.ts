@@ -6,7 +6,7 @@ import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { SharedTurns } from "../../../core/time/turns.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import type { Batches, BatchMember } from "./batches.ts";
+import type { Batches, BatchMember } from "../../shared/batches.ts";
 import { type BodySource, RequestBody } from "./body.ts";
 import type { FetchAnswer, PiecesReader } from "./fetch.ts";
 import { type Refusal, readHead, refusal } from "./grammar.ts";
@@ -58,7 +58,7 @@ export interface Client {
  *
  *   head.ts          plain heads, fast      body.ts, chunks.ts   bodies that come in pieces
  *   head-reader.ts   repeated heads         fetch.ts             answers that may stream
- *   grammar.ts       all other heads        batches.ts           many connections at a time
+ *   grammar.ts       all other heads        response.ts          the bytes of answers
  */
 export class HttpConnection implements BodySource, BatchMember {
   readonly #owner: ConnectionOwner;

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { createClock } from "../../../../adapters/node-api/clock.ts";
-import { Batches } from "../../../../adapters/node-api/http-connection/batches.ts";
+import { Batches } from "../../../../adapters/shared/batches.ts";
 import { type ConnectionOwner, HttpConnection } from "../../../../adapters/node-api/http-connection/http-connection.ts";
 import { SharedTurns } from "../../../../core/time/turns.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
