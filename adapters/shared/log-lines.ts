@@ -31,12 +31,28 @@ const paddedLevels: Readonly<Record<LogLevel, string>> = {
 export function plainLine(record: LogRecord): string {
   const { fields = {} } = record;
   let written = "";
-  for (const key in fields) written += plainField(key, fields[key]);
+  let place = 0;
+  for (const key in fields) written += repeatedField(place++, key, fields[key]);
   return written === "" ? plainHead(record) : `${plainHead(record)}:${written}`;
 }
 
 /** A busy agent logs the same message many times in a millisecond. */
 let lastHead: (Omit<LogRecord, "fields"> & { readonly text: string }) | undefined;
+
+/** Most fields of such a message are the same as in the line before. */
+const lastFields = Array.from({ length: 8 }, () => ({ key: "", value: "", text: " =" }));
+const repeatedLengthMax = 256;
+
+function repeatedField(place: number, key: string, value: unknown): string {
+  const last = lastFields[place];
+  if (last === undefined || typeof value !== "string" || value.length > repeatedLengthMax) return plainField(key, value);
+  if (last.value !== value || last.key !== key) {
+    last.key = key;
+    last.value = value;
+    last.text = plainField(key, value);
+  }
+  return last.text;
+}
 
 /** The line without its fields. */
 function plainHead({ at, zone, level, module, message }: LogRecord): string {
