@@ -43,7 +43,7 @@ export async function buildLauncher(folder) {
   chmodSync(`${folder}/consul.cjs`, 0o755);
   writeFileSync(`${folder}/.launcher.sh`, shell);
   await build({ ...asScript, entryPoints: ["adapters/node/launcher/image-builder.ts"], outfile: `${folder}/image-builder.cjs` });
-  // scripts/prepare compiles this script. Bytecode fits one version of Bun, so no package has it.
+  // scripts/prepare compiles this script. The result fits one system, so no package has it.
   await build({ ...asShortCommands, entryPoints: ["adapters/bun/main.ts"], outfile: `${folder}/.bun/commands.cjs` });
 }
 
