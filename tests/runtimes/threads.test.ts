@@ -8,10 +8,14 @@ import { openThreads } from "../../adapters/node-api/threads.ts";
 import type { Address, ByteStream } from "../../core/ports/mod.ts";
 import type { Threads } from "../../core/ports/threads.ts";
 import { emptyBytes, text, utf8 } from "../../core/types/bytes.ts";
+import { datagramsContract } from "../contract/datagrams.ts";
+import { httpServerContract } from "../contract/http-server.ts";
+import { streamsContract } from "../contract/streams.ts";
 import { ample, deferred } from "../contract/subject.ts";
 import { threadsContract } from "../contract/threads.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { temporaryFolder } from "../support/program.ts";
 import { createRuntime, name } from "../support/this-runtime.ts";
 import { environmentWithThreads, skipWithoutThreads } from "../support/threads.ts";
 import type { Order } from "./threads.thread.ts";
@@ -64,6 +68,38 @@ async function answering(kind: Order["kind"], at: Address): Promise<string[]> {
   return [...new Set(await Promise.all(Array.from({ length: 40 }, () => ask(kind, at))))].sort();
 }
 
+/** Runs the contracts of the ports that listen, with the shared listeners that replicas have. */
+function sharedListenerContracts(): void {
+  const { httpServer, streams, datagrams } = runtime;
+  const held = new Set<string>();
+  /** A contract opens a port a second time to see it refused, as another program would be. */
+  async function shared<Opened extends { readonly local: object; close(deadline: number): Promise<void> }>(
+    kind: string,
+    at: object,
+    open: (isShared: boolean) => Promise<Opened>,
+  ): Promise<Opened> {
+    const opened = await open("port" in at && !held.has(`${kind} ${at.port}`));
+    const key = `${kind} ${(opened.local as Address).port}`;
+    const close = opened.close.bind(opened);
+    held.add(key);
+    return Object.assign(opened, { close: (deadline: number) => close(deadline).finally(() => held.delete(key)) });
+  }
+  const sharing: typeof runtime = {
+    ...runtime,
+    httpServer: { serve: (options) => shared("tcp", options.at, (isShared) => httpServer.serve({ ...options, isShared })) },
+    streams: { ...streams, listen: (at, accept) => shared("tcp", at, (isShared) => streams.listen(at, accept, { isShared })) },
+    datagrams: {
+      ...datagrams,
+      bind: (at, receive) => shared("udp", at, (isShared) => datagrams.bind(at, receive, { answers: true, isShared })),
+    },
+  };
+  const run = (body: () => Promise<void>) => body();
+  const subject = { name: `${name}, shared`, runtime: sharing, address: host, otherAddress: "127.0.0.9", port, run };
+  httpServerContract(subject, `${temporaryFolder()}/http.sock`);
+  streamsContract(subject);
+  if (name !== "deno") datagramsContract(subject);
+}
+
 if ("lack" in threads) {
   it("threads work in a Node that can share ports", { skip: skipWithoutThreads(name) }, () => {
     assert.equal(process.env["TEST_IS_REPEATED"], undefined, threads.lack);
@@ -73,6 +109,7 @@ if ("lack" in threads) {
   });
 } else {
   threadsContract({ name, runtime, address: host, port, run: (body) => body() }, threads);
+  sharedListenerContracts();
 
   it(`a view of bytes crosses threads for about the processor time of its buffer: ${name}`, async () => {
     const thread = threads.start(1);
