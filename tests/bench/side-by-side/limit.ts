@@ -2,12 +2,9 @@
  * Measures KV reads against the limit of the runtime: a bare socket of node:net that answers
  * whatever arrives with the agent's own bytes, and parses nothing.
  */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { readlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { RunningAgent, temporaryFolder } from "../../support/program.ts";
+import { RunningAgent } from "../../support/program.ts";
 import { alternating } from "./alternating.ts";
+import { hasRuntime, type Server, startBare } from "./bare.ts";
 import type { Figure } from "./figures.ts";
 import { load, type Requests } from "./load.ts";
 import { exchange, openConnection } from "./raw-client.ts";
@@ -18,40 +15,18 @@ const oneKey = "/v1/kv/bench/0";
 const keys = 1000;
 const warmUpSeconds = 2;
 
-/** The flags of the agent that bear on the bare server. */
-const flagsByRuntime: Readonly<Record<string, readonly string[]>> = {
-  node: ["--max-semi-space-size=4"],
-  bun: [],
-  deno: ["run", "--allow-all"],
-};
-
-const bareProgram = `
-  import { Buffer } from "node:buffer";
-  import { createServer } from "node:net";
-  const answer = Buffer.from(process.argv[2], "latin1");
-  const serve = (socket) => socket.on("error", () => {}).on("data", () => socket.write(answer));
-  const server = createServer({ noDelay: true }, serve);
-  server.listen(0, "127.0.0.1", () => console.log(String(server.address().port)));`;
-
-interface Server {
-  readonly pid: number;
-  readonly ports: { readonly http: number };
-}
-
 export async function* limit(terms: Terms): AsyncGenerator<Figure> {
-  const flags = flagsByRuntime[process.env["CONSUL_RUNTIME"] ?? ""];
-  // The real Consul has none of these runtimes.
-  if (flags === undefined) return;
+  if (!hasRuntime) return;
   const server = await startServer(terms);
   for (let key = 0; key < keys; key++) await put(server, `/v1/kv/bench/${key}`, "hello");
-  const bare = await startBare(server, flags);
+  const bare = await startRepeater(server);
   yield* compare("KV get", [server, bare], oneKey, terms);
   yield* compare("KV get of 1,000 keys", [server, bare], "get", terms);
 
   const dev = await RunningAgent.start({ command: terms.command });
   dev.discardOutput();
   await put(dev, oneKey, "hello");
-  yield* compare("KV get, -dev, which logs each", [dev, await startBare(dev, flags)], oneKey, terms);
+  yield* compare("KV get, -dev, which logs each", [dev, await startRepeater(dev)], oneKey, terms);
 }
 
 async function* compare(
@@ -68,13 +43,8 @@ async function* compare(
   yield { name: `${name}: our share per processor time`, unit: "%", value: (100 * bare.processor) / ours.processor };
 }
 
-async function startBare(agent: RunningAgent, flags: readonly string[]): Promise<Server> {
-  const answer = await exchange(await openConnection(agent.ports.http), "GET", oneKey);
-  const program = join(temporaryFolder(), "bare.mjs");
-  writeFileSync(program, bareProgram);
-  const runtime = readlinkSync(`/proc/${agent.pid}/exe`);
-  const child = spawn(runtime, [...flags, program, answer], { stdio: ["ignore", "pipe", "inherit"] });
-  process.once("exit", () => child.kill("SIGKILL"));
-  const [port] = await once(child.stdout, "data");
-  return { pid: child.pid as number, ports: { http: Number(String(port)) } };
+async function startRepeater(agent: RunningAgent): Promise<Server> {
+  const answer = JSON.stringify(await exchange(await openConnection(agent.ports.http), "GET", oneKey));
+  const program = `const answer = Buffer.from(${answer}, "latin1"), onData = (socket) => socket.write(answer);`;
+  return (await startBare(agent, program)) as Server;
 }

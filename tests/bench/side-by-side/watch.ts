@@ -4,6 +4,7 @@
  */
 import type { Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
+import { type Server, startBare } from "./bare.ts";
 import { type Figure, median } from "./figures.ts";
 import { memoryOf } from "./process.ts";
 import { exchange, openConnection } from "./raw-client.ts";
@@ -22,18 +23,35 @@ const key = "/v1/kv/watched";
 export async function* watch(terms: Terms): AsyncGenerator<Figure> {
   const agent = await startServer(terms);
   await put(agent, key, "before");
-  const writer = await openConnection(agent.ports.http);
+  yield* wake(agent, "");
+  const bare = await startBare(agent, bareWaker);
+  if (bare !== undefined) yield* wake(bare, "bare socket: ");
+}
+
+/** The least that one thread can do: it keeps the watchers in a list, and writes to each. */
+const bareWaker = `
+  const waiting = [];
+  const reply = (body) => Buffer.from(\`HTTP/1.1 200 OK\\r\\nX-Consul-Index: 1\\r\\nContent-Length: \${body.length}\\r\\n\\r\\n\${body}\`);
+  function onData(socket, request) {
+    if (request.includes("?index=")) return waiting.push(socket);
+    const answer = reply(String(request).split("\\r\\n").at(-1));
+    for (const each of [socket, ...waiting.splice(0)]) each.write(answer);
+  }`;
+
+async function* wake(server: Server, prefix: string): AsyncGenerator<Figure> {
+  const writer = await openConnection(server.ports.http);
   await indexOfKey(writer);
-  const before = memoryOf(agent.pid);
+  const before = memoryOf(server.pid);
   const sockets: Socket[] = [];
-  while (sockets.length < watchers) sockets.push(await openConnection(agent.ports.http));
+  while (sockets.length < watchers) sockets.push(await openConnection(server.ports.http));
 
   const change = await block(sockets, writer);
-  yield { name: "memory for each of 2,000 watchers", unit: "KiB", value: (memoryOf(agent.pid) - before) / watchers };
-  yield* figuresOf("2,000 watchers woken", [await change()]);
+  yield { name: `${prefix}memory for each of 2,000 watchers`, unit: "KiB", value: (memoryOf(server.pid) - before) / watchers };
+  yield* figuresOf(`${prefix}2,000 watchers woken`, [await change()]);
   const later: number[][] = [];
   while (later.length < laterChanges) later.push(await (await block(sockets, writer))());
-  yield* figuresOf("2,000 watchers woken again", later);
+  yield* figuresOf(`${prefix}2,000 watchers woken again`, later);
+  for (const socket of sockets) socket.destroy();
 }
 
 /**
