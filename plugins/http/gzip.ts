@@ -2,8 +2,9 @@
  * Compresses replies. Consul's Go client accepts gzip in every request, so this is the usual case,
  * also for a reply of a few bytes.
  */
+import { type ByteTransform, through } from "../../core/codec/byte-transform.ts";
 import type { Compression } from "../../core/ports/compression.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
+import { type Bytes, concat } from "../../core/types/bytes.ts";
 
 /** Compressing so much takes about a millisecond. */
 const inOneTurnBytesMax = 64 * 1024;
@@ -40,13 +41,14 @@ export function gzip(body: Bytes, compression: Compression | undefined): Bytes |
 }
 
 async function gzipAsStream(body: Bytes): Promise<Bytes> {
-  const stream = new CompressionStream("gzip");
-  const writer = stream.writable.getWriter();
-  // This must not be awaited: the write completes only while the other end is read. Errors appear
-  // there, too.
-  void writer.write(body as Uint8Array<ArrayBuffer>).catch(() => {});
-  void writer.close().catch(() => {});
-  return new Uint8Array(await new Response(stream.readable).arrayBuffer());
+  const pieces: Bytes[] = [];
+  // `Response` could collect the pieces, but Node would stand still for 20 ms to load it.
+  for await (const piece of through(new CompressionStream("gzip") as unknown as ByteTransform, whole(body))) pieces.push(piece);
+  return concat(pieces);
+}
+
+async function* whole(body: Bytes): AsyncGenerator<Bytes> {
+  yield body;
 }
 
 /**
