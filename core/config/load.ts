@@ -110,7 +110,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
     throw refuse("config: -config-format must be either 'hcl' or 'json'");
   }
   const warnings: string[] = [];
-  const files = await readSources(sources, host, warnings);
+  const { files, skipped } = await readSources(sources, host);
   const fragments = sources.fragments.map(
     (content, at): Source => ({
       name: sources.fragmentsName ?? `flags-${at}.hcl`,
@@ -126,6 +126,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
   };
 
   const given = mergeSettings([sources.lists, ...files.map(decode), underKnownNames(sources.scalars), ...fragments.map(decode)]);
+  warnings.unshift(...warningsAbout(skipped, given));
   const brought = (await sources.defaultsFor?.(given)) ?? (given.get("join_code") ? unredeemed : new Map());
   const merged = mergeSettings([defaultSettings, sources.devMode ? devSettings : new Map(), brought, given, fixedSettings]);
   warnEnterprise(given, warnings);
@@ -168,19 +169,26 @@ export async function loadServices(
   return services;
 }
 
-async function readSources(sources: ConfigSources, host: ConfigHost, warnings: string[]): Promise<readonly Source[]> {
-  const found: Source[] = [];
+async function readSources(sources: ConfigSources, host: ConfigHost) {
+  const files: Source[] = [];
+  const skipped: string[] = [];
   for (const path of sources.files) {
     for (const file of await filesOf(path, host)) {
       const format = sources.format === "" ? formatOf(file) : (sources.format as "hcl" | "json");
-      if (format === undefined) {
-        warnings.push(`skipping file ${file}, extension must be .hcl or .json, or config format must be set`);
-        continue;
-      }
-      found.push({ name: file, format, content: await read(file, host) });
+      if (format === undefined) skipped.push(file);
+      else files.push({ name: file, format, content: await read(file, host) });
     }
   }
-  return found;
+  return { files, skipped };
+}
+
+/** Leaves out the certificates and keys in use, or the warning would suggest that TLS is off. */
+function warningsAbout(skipped: readonly string[], given: Settings): readonly string[] {
+  const bare = (path: unknown): string => String(path).replace(/^\.\//, "");
+  const used = [...given].filter(([key]) => /\b(ca|cert|key)_file$/.test(key)).map(([, path]) => bare(path));
+  return skipped
+    .filter((file) => !used.includes(bare(file)))
+    .map((file) => `skipping file ${file}, extension must be .hcl or .json, or config format must be set`);
 }
 
 /**

@@ -181,6 +181,15 @@ describe("sources", () => {
     assert.deepEqual(config.warnings, ["skipping file d/c.txt, extension must be .hcl or .json, or config format must be set"]);
   });
 
+  it("bring no warning about the certificates and keys beside them that they name", async () => {
+    const host = configHost({
+      "d/tls.hcl": 'ca_file = "d/ca.pem" tls { defaults { cert_file = "./d/a.pem" key_file = "d/a-key.pem" } }',
+      ...Object.fromEntries(["ca", "a", "a-key", "unused"].map((name) => [`d/${name}.pem`, "not read"])),
+    });
+    const { warnings } = await loadConfig({ ...dev, files: ["d"] }, host);
+    assert.deepEqual(warnings.join().match(/(?<=skipping file )[^,]+/g), ["d/unused.pem"]);
+  });
+
   it("all have the format that is forced", async () => {
     const config = await loadConfig({ ...dev, files: ["c.txt"], format: "json" }, configHost({ "c.txt": '{"node_name":"c"}' }));
     assert.equal(config.nodeName, "c");
