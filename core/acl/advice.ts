@@ -1,7 +1,7 @@
 /** Explains the decisions about one token, and finds the rules that it lacks. */
 import { type Steps, visitAll } from "../types/steps.ts";
 import type { Permission, Rule } from "./access.ts";
-import type { Caller } from "./acl.ts";
+import { anonymous, type Caller } from "./acl.ts";
 import { mergeRules, subjectOf, withImpliedIntentions } from "./compile.ts";
 import { countsIn, rulesOf, type Source, sourcesOf } from "./grants.ts";
 import { type Explanation, questionOf, type Suggestion } from "./questions.ts";
@@ -75,6 +75,9 @@ export class Advice {
     const Notes = unreadable.length > 0 ? unreadable : yield* this.#obstacles(rules);
     if (rules.some(({ resource, level }) => resource === "acl" && level === "write")) {
       Notes.push('With acl = "write", the token can give itself every other right.');
+    }
+    if (rules.length > 0 && this.#subject.accessor === anonymous.accessor) {
+      Notes.push("Everybody has the rights of the anonymous token. Rather give the programs and agents tokens of their own.");
     }
     return { AccessorID: this.#subject.accessor, Rules: yield* this.#text(rules), Denied: open.map(questionOf), Notes };
   }

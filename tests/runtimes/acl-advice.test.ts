@@ -71,7 +71,9 @@ describe("a client with two servers", () => {
     await send(client, "", "GET /v1/kv/customers/ann");
     assert.equal((await send(client, "", "GET /v1/acl/suggest")).status, 403);
     assert.match((await send(client, managementSecret, `GET /v1/acl/suggest?accessor=${anonymous.accessor}`)).text, /customers/);
-    assert.match((await type(managementSecret, "suggest -accessor-id=anonymous")).stdout, /customers/);
+    const { stdout } = await type(managementSecret, "suggest -accessor-id=anonymous");
+    assert.match(stdout, /customers/);
+    assert.match(stdout, /Everybody has the rights of the anonymous token/);
   });
 
   it("suggests a policy that ends the denials of the client and of each server", async () => {
