@@ -40,7 +40,7 @@ const withoutLookup: Pick<SocketOptions, "lookup"> = { lookup: (host, _options, 
 export function createDatagrams(clock: Clock): Datagrams {
   return {
     bind(at, receive, options) {
-      const batches = options?.answers === true ? new Batches(clock) : undefined;
+      const batches = options?.inBatches === true ? new Batches(clock) : undefined;
       return datagramsOver(clock, (...socket) => open(clock, ...socket, batches)).bind(at, receive, options);
     },
   };

@@ -37,6 +37,11 @@ interface BindOptions {
    */
   readonly answers?: boolean;
   /**
+   * Trades order for speed: a packet may be passed on after the `Clock.soon` of its turn. Not for a
+   * protocol that takes silence for a failure.
+   */
+  readonly inBatches?: boolean;
+  /**
    * Other shared sockets may have the same address, and the system spreads senders over all of
    * them. Only where there are `Threads`. Rejects with `not-supported` if it would not spread them.
    */

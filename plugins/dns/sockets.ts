@@ -40,7 +40,7 @@ export function createSockets({ agent, runtime, logger }: DnsParts, answer: Answ
         if (reply instanceof Promise) void reply.then((later) => later !== undefined && socket?.send(from, later));
         else if (reply !== undefined) socket?.send(from, reply);
       };
-      socket = await datagrams.bind(at, receive, { answers: true, isShared });
+      socket = await datagrams.bind(at, receive, { answers: true, inBatches: true, isShared });
       return socket;
     },
     dns_tcp: (at, isShared) => streams.listen(at, (stream) => connections.accept(stream), { isShared }),

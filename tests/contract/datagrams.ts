@@ -97,7 +97,7 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
           answer("second");
           clock.after(0, () => answer("late"));
         },
-        { answers: true },
+        { answers: true, inBatches: true },
       );
       const burst = Array.from({ length: 20 }, (_, question) => question);
       const heardBy = async (asker: string): Promise<void> => {

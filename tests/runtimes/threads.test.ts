@@ -90,7 +90,7 @@ function sharedListenerContracts(): void {
     streams: { ...streams, listen: (at, accept) => shared("tcp", at, (isShared) => streams.listen(at, accept, { isShared })) },
     datagrams: {
       ...datagrams,
-      bind: (at, receive) => shared("udp", at, (isShared) => datagrams.bind(at, receive, { answers: true, isShared })),
+      bind: (at, receive, options) => shared("udp", at, (isShared) => datagrams.bind(at, receive, { ...options, isShared })),
     },
   };
   const run = (body: () => Promise<void>) => body();
