@@ -59,7 +59,7 @@ class Writer {
   }
 
   #object(value: object, depth: number): boolean {
-    if (Array.isArray(value)) {
+    if (Array.isArray(value) && value.constructor === Array) {
       this.#head(array, value.length);
       for (const item of value) if (!this.#value(item, depth)) return false;
       return true;
@@ -184,7 +184,8 @@ class Reader {
   #isDeclined = false;
 
   decode(bytes: Bytes): unknown {
-    if (bytes.length > smallBytesMax) return undefined;
+    // The views of Node's Buffer would be Buffers, too, and their `slice` makes no copy.
+    if (bytes.length > smallBytesMax || bytes.constructor !== Uint8Array) return undefined;
     this.#bytes = bytes;
     this.#at = 0;
     this.#isDeclined = false;

@@ -81,7 +81,9 @@ describe("the short cut for small values", () => {
     circle.push(circle);
     const wide = Object.fromEntries(Array.from({ length: 24 }, (_, at) => [`f${at}`, at]));
     const long = ["x".repeat(8192), new Uint8Array(8192), new Array(8192).fill(0)];
-    for (const value of [...long, circle, wide, new Date(0), new Map(), () => {}]) assert.equal(encodeSmall([value]), undefined);
+    for (const value of [...long, circle, wide, new Date(0), new Map(), new (class extends Array {})(), () => {}])
+      assert.equal(encodeSmall([value]), undefined);
+    assert.equal(decodeSmall(Buffer.from(encode([Uint8Array.of(1)]))), undefined);
     // Four billion items, a hundred arrays in each other, a tag, and a number as the name of a field.
     for (const hex of ["9affffffff", `${"81".repeat(100)}00`, "c100", "a10000"])
       assert.equal(decodeSmall(fromHex(hex) as Bytes), undefined);
