@@ -161,7 +161,9 @@ export class Catalog {
    * much. Undefined for every other command.
    */
   refusalOf(command: Command): CommandResult | undefined {
-    return refusalOf(this.#tables, command);
+    const refusal = refusalOf(this.#tables, command);
+    // A refusal may depend on rows, so the guard must first decide about them.
+    return refusal === undefined || premisesHold(command, this.rows) ? refusal : outdated;
   }
 
   /**

@@ -2,6 +2,7 @@
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
 import type { Command } from "../../../../core/catalog/commands.ts";
+import { checksPerEntryMax } from "../../../../core/types/work-limits.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts";
 import { createAgent } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -73,6 +74,15 @@ describe("a registration right behind another write to its node", () => {
       await Promise.all([write(ahead), assert.rejects(write(own, token), /Permission denied/)]);
     });
   }
+
+  it("is denied for a foreign service before its size is judged", async () => {
+    const token = await tokenWith(agent.fetch, 'node "own-5" { policy = "write" } service "web" { policy = "write" }');
+    const checks = Array.from({ length: checksPerEntryMax + 1 }, (_, at) => checkFields(`c${at}`));
+    const outcome = () => write(registration("own-5", { ...web, checks }), token).then(JSON.stringify, String);
+    assert.match(await outcome(), /Cannot register/);
+    await write(registration("own-5", db));
+    assert.match(await outcome(), /Permission denied/);
+  });
 
   it("does not bring the node back for a caller without rights", async () => {
     await write(registration("old"));
