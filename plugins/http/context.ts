@@ -87,8 +87,8 @@ export interface SharedOptions<Kind extends QueryKind> {
   /** Whether any server may answer if the wait for a leader was in vain. */
   readonly staleWithoutLeader?: boolean;
   /**
-   * The route has read more for its layout, or words errors itself. So direct.ts must not answer in
-   * its place.
+   * The route has read more for its layout, words errors itself, or reads otherwise than the target
+   * says. So direct.ts must not answer in its place.
    */
   readonly needsRoute?: boolean;
 }
@@ -122,7 +122,11 @@ export async function serveShared<Kind extends QueryKind>(
     return { status, headers: currentHeaders(shared), body, rendered: shared.rendered } as SharedReply;
   } catch (error) {
     if (mayFallBack && error instanceof AgentError && error.code === "no-leader")
-      return serveShared(context, request, { ...options, parameters: { ...parameters, consistency: "stale", maxStale: 0 } });
+      return serveShared(context, request, {
+        ...options,
+        parameters: { ...parameters, consistency: "stale", maxStale: 0 },
+        needsRoute: true,
+      });
     if (!options.errorsCarryIndex) throw error;
     logError(context, request, error);
     return errorReply(error, unknownMeta);
