@@ -111,5 +111,6 @@ describe("the command consul in a folder of somebody else", () => {
     const folder = temporaryFolder();
     plantIn(folder);
     await assertIgnored(folder, consulPath);
+    await assertIgnored(folder, "BUN_BE_BUN=1", consulPath);
   });
 });
