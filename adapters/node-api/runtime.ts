@@ -31,7 +31,7 @@ import { compression } from "./compression.ts";
 import { createCrypto } from "./crypto.ts";
 import { ask, createDatagrams, joinGroup } from "./datagrams.ts";
 import { createFileWatchOfDisk } from "./file-watch.ts";
-import { createHttpServer } from "./http-server.ts";
+import { createHttpServer, type HttpServerParts } from "./http-server.ts";
 import { createHost } from "./host.ts";
 import { createNames } from "./names.ts";
 import type { OutletParts } from "./outlet.ts";
@@ -89,6 +89,7 @@ export interface RuntimeParts {
   createDatagrams?(clock: Clock): Datagrams;
   /** Default: plain listeners of node:net and node:tls. */
   createListeners?(clock: Clock): OpenListener;
+  readonly useReadBuffer?: HttpServerParts["useReadBuffer"];
 }
 
 export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOptions): FullRuntime {
@@ -142,7 +143,7 @@ export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOption
     datagrams,
     streams,
     processes: createProcesses(clock, shortages),
-    httpServer: createHttpServer(clock, socketLog, admission, listeners),
+    httpServer: createHttpServer(clock, socketLog, admission, { open: listeners, useReadBuffer: parts.useReadBuffer }),
     httpClient: createHttpClient({
       clock,
       tls,

@@ -11,6 +11,7 @@ import { createStreams } from "../../adapters/node-api/streams.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/patience.ts";
 import { silent } from "../support/raft-driver.ts";
+import { httpServerParts } from "../support/this-runtime.ts";
 
 /** In /proc/net/tcp, for a connection that is only kept alive. */
 const keepAliveTimer = "02";
@@ -40,7 +41,7 @@ describe("a quiet connection", { skip: process.platform === "linux" ? false : "o
 
   it("of an HTTP client is kept alive, too", async () => {
     const limits = { headerBytesMax: 1024, connectionsPerClientMax: () => 10 };
-    const listener = await createHttpServer(clock, silent, admission).serve({
+    const listener = await createHttpServer(clock, silent, admission, httpServerParts).serve({
       at,
       fetch: () => new Response("") as never,
       limits,
