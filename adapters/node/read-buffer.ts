@@ -8,6 +8,13 @@
 import type { Socket } from "node:net";
 
 const readBytesMax = 65_536;
+/**
+ * Short chunks are cut from slabs of this size. A chunk that is kept keeps its slab, and the slabs
+ * of Node's own pool have 64 KiB in later versions.
+ */
+const slabBytes = 8192;
+let slab = Buffer.alloc(0);
+let slabUsed = 0;
 
 interface Internals {
   readonly _handle?: { useUserBuffer?(buffer: Buffer): void } | null;
@@ -19,7 +26,8 @@ let shared: { readonly buffer: Buffer; readonly bufferField: symbol; readonly ca
 
 /**
  * The socket still emits "data", with a copy, but keeps nothing for later: `read`, `unshift` and
- * layers such as TLS do not work afterwards. Returns false if the socket stays as it was.
+ * layers such as TLS do not work afterwards, and a paused socket does not notice its end. Returns
+ * false if the socket stays as it was.
  */
 export function useReadBuffer(socket: Socket): boolean {
   if (shared === undefined) shared = sharedFor(socket);
@@ -28,13 +36,23 @@ export function useReadBuffer(socket: Socket): boolean {
   const { buffer, bufferField, callbackField } = shared;
   internals[bufferField] = buffer;
   internals[callbackField] = (length: number): boolean => {
-    const chunk = Buffer.allocUnsafe(length);
+    const chunk = roomFor(length);
     buffer.copy(chunk, 0, 0, length);
     socket.emit("data", chunk);
     return !socket.isPaused(); // false stops the reading
   };
   internals._handle.useUserBuffer(buffer);
   return true;
+}
+
+function roomFor(length: number): Buffer {
+  if (length > slabBytes / 2) return Buffer.allocUnsafeSlow(length);
+  if (slabUsed + length > slab.length) {
+    slab = Buffer.allocUnsafeSlow(slabBytes);
+    slabUsed = 0;
+  }
+  slabUsed += length;
+  return slab.subarray(slabUsed - length, slabUsed);
 }
 
 function sharedFor(socket: Socket): NonNullable<typeof shared> | null {

@@ -14,6 +14,7 @@ if (name === "node")
         const chunks: Buffer[] = [];
         socket.on("data", (chunk: Buffer) => {
           assert.equal(socket.isPaused(), false);
+          assert.ok(chunk.buffer.byteLength <= Math.max(chunk.length, 8192), "a chunk keeps little else in memory");
           chunks.push(chunk);
           socket.pause();
           setImmediate(() => socket.resume());
