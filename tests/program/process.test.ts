@@ -111,6 +111,7 @@ describe("the command consul in a folder of somebody else", () => {
     const folder = temporaryFolder();
     plantIn(folder);
     await assertIgnored(folder, consulPath);
-    await assertIgnored(folder, "BUN_BE_BUN=1", consulPath);
+    // Bun's executable obeys this variable before our code runs: see docs/executables.md.
+    if (!process.env["CONSUL_AS_ONE_FILE"]) await assertIgnored(folder, "BUN_BE_BUN=1", consulPath);
   });
 });
