@@ -1,4 +1,5 @@
 /** A server of a few lines on the agent's runtime. It shows what the runtime alone costs. */
+import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readlinkSync, writeFileSync } from "node:fs";
@@ -21,9 +22,9 @@ const flags = flagsByRuntime[process.env["CONSUL_RUNTIME"] ?? ""];
 /** False while the real Consul is measured. */
 export const hasRuntime = flags !== undefined;
 
-/** `handler` is JavaScript that defines `onData(socket, chunk)`. Undefined without a runtime. */
-export async function startBare(agent: Server, handler: string): Promise<Server | undefined> {
-  if (flags === undefined) return undefined;
+/** `handler` is JavaScript that defines `onData(socket, chunk)`. Needs {@link hasRuntime}. */
+export async function startBare(agent: Server, handler: string): Promise<Server> {
+  assert(flags !== undefined, "the real Consul has no bare socket");
   const program = join(temporaryFolder(), "bare.mjs");
   writeFileSync(
     program,

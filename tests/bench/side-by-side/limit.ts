@@ -46,5 +46,5 @@ async function* compare(
 async function startRepeater(agent: RunningAgent): Promise<Server> {
   const answer = JSON.stringify(await exchange(await openConnection(agent.ports.http), "GET", oneKey));
   const program = `const answer = Buffer.from(${answer}, "latin1"), onData = (socket) => socket.write(answer);`;
-  return (await startBare(agent, program)) as Server;
+  return startBare(agent, program);
 }

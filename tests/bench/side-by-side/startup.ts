@@ -5,7 +5,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { findPeer } from "../../support/peer.ts";
 import { run } from "../../support/program.ts";
-import { startBare } from "./bare.ts";
+import { hasRuntime, startBare } from "./bare.ts";
 import { type Figure, median } from "./figures.ts";
 import { memoryOf, processorOf } from "./process.ts";
 import { startServer, type Terms } from "./terms.ts";
@@ -22,8 +22,10 @@ export async function* startup(terms: Terms): AsyncGenerator<Figure> {
 
   await pause(settled);
   yield { name: "memory, idle", unit: "MiB", value: memoryOf(agent.pid) / 1024 };
-  const bare = await startBare(agent, "const onData = () => {};");
-  if (bare !== undefined) yield { name: "bare socket: memory, idle", unit: "MiB", value: memoryOf(bare.pid) / 1024 };
+  if (hasRuntime) {
+    const bare = await startBare(agent, "const onData = () => {};");
+    yield { name: "bare socket: memory, idle", unit: "MiB", value: memoryOf(bare.pid) / 1024 };
+  }
   const [used, since] = [processorOf(agent.pid), performance.now()];
   await pause(idle);
   const share = (processorOf(agent.pid) - used) / (performance.now() - since);

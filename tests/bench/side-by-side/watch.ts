@@ -4,7 +4,7 @@
  */
 import type { Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
-import { type Server, startBare } from "./bare.ts";
+import { hasRuntime, type Server, startBare } from "./bare.ts";
 import { type Figure, median } from "./figures.ts";
 import { memoryOf } from "./process.ts";
 import { exchange, openConnection } from "./raw-client.ts";
@@ -24,8 +24,7 @@ export async function* watch(terms: Terms): AsyncGenerator<Figure> {
   const agent = await startServer(terms);
   await put(agent, key, "before");
   yield* wake(agent, "");
-  const bare = await startBare(agent, bareWaker);
-  if (bare !== undefined) yield* wake(bare, "bare socket: ");
+  if (hasRuntime) yield* wake(await startBare(agent, bareWaker), "bare socket: ");
 }
 
 /** The least that one thread can do: it keeps the watchers in a list, and writes to each. */
