@@ -74,7 +74,8 @@ export function ownVoteDurable(raft: RaftState): void {
 
 export function onPreVote(raft: RaftState, request: PreVote): void {
   const granted = request.term > raft.term && !hearsLeader(raft) && raft.log.isUpToDate(request.lastIndex, request.lastTerm);
-  // The answer changes nothing on this server, so it need not wait for the disk.
+  if (raft.role === "preCandidate" && request.term === raft.term + 1) meetRival(raft, request);
+  // The answer promises nothing, so it need not wait for the disk.
   raft.messages.push({
     kind: "preVoteReply",
     from: raft.id,
@@ -84,6 +85,21 @@ export function onPreVote(raft: RaftState, request: PreVote): void {
   });
 }
 
+/**
+ * Two servers ask for pre-votes in the same term, as busy ones do in spite of their turns.
+ *
+ * With equal logs, both would become candidates and split the vote, so the one with the higher ID
+ * gives up this round. If the rival's log is shorter, this server asks again after a turn, because
+ * the rival may have refused it before noticing the leader's loss. Nobody gives way to a longer
+ * log: its server may be unable to win, and would spoil every round by asking again.
+ */
+function meetRival(raft: RaftState, { from, lastIndex, lastTerm }: PreVote): void {
+  const { log, timing } = raft;
+  if (!log.isUpToDate(lastIndex, lastTerm))
+    raft.electionDeadline = Math.min(raft.electionDeadline, raft.now + timing.heartbeat / turnsPerTimeout);
+  else if (lastIndex === log.last && lastTerm === log.lastTerm && from < raft.id) raft.votes.delete(raft.id);
+}
+
 export function onPreVoteReply(raft: RaftState, reply: PreVoteReply): void {
   if (!reply.granted) {
     if (reply.term > raft.term) raft.becomeFollower(reply.term, undefined);
@@ -91,7 +107,7 @@ export function onPreVoteReply(raft: RaftState, reply: PreVoteReply): void {
   }
   if (raft.role !== "preCandidate" || reply.term !== raft.term + 1) return;
   raft.votes.add(reply.from);
-  if (hasMajority(raft)) campaign(raft, false);
+  if (raft.votes.has(raft.id) && hasMajority(raft)) campaign(raft, false);
 }
 
 /**
