@@ -9,11 +9,12 @@
 // every process has its own ports and addresses, and much of the time is spent waiting. tests/sim
 // fills those gaps: its time is virtual, so a busy machine cannot change its results. A test whose
 // program is missing says so and counts as skipped. With CI=true a skipped test counts as failed.
-import { spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { count, failed, number } from "./test-output.mjs";
+import { finished } from "./test-process.mjs";
 
 process.chdir(join(dirname(fileURLToPath(import.meta.url)), ".."));
 const runtimes = process.argv.length > 2 ? process.argv.slice(2) : ["node", "bun", "deno"];
@@ -28,6 +29,8 @@ const since = (started) => `${((Date.now() - started) / 1000).toFixed(1)} s`;
  * that hang, even on a slow machine. Tests in the background also wait for the processor.
  */
 const patience = { foreground: 900_000, background: 1_800_000 };
+/** A runner that has a time limit of its own gets this much longer to name the test that hangs. */
+const reportTime = 30_000;
 
 const runners = {
   node: (files, timeLimit, atOnce) => [
@@ -48,18 +51,6 @@ const runners = {
   deno: (files) => [".toolchain/deno/node_modules/.bin/deno", ["test", "--allow-all", "--no-check", "--reporter=tap", ...files]],
 };
 
-/** Resolves with the exit status and the whole output. */
-function finished(command, args, env) {
-  return new Promise((resolve) => {
-    const child = spawn(command, args, { env: { ...process.env, NO_COLOR: "1", ...env }, stdio: ["ignore", "pipe", "pipe"] });
-    const printed = { stdout: [], stderr: [] };
-    for (const name of ["stdout", "stderr"]) child[name].on("data", (chunk) => printed[name].push(chunk));
-    const all = () => ["stdout", "stderr"].map((name) => Buffer.concat(printed[name]).toString()).join("\n");
-    child.once("error", (error) => resolve({ status: null, output: `${all()}\n${error.message}` }));
-    child.once("close", (status) => resolve({ status, output: all() }));
-  });
-}
-
 /**
  * Runs test files on one runtime. On Node, up to `atOnce` of them run at the same time. With
  * `inBackground` they take only the processor time that other tests leave.
@@ -67,8 +58,9 @@ function finished(command, args, env) {
 async function run(title, runtime, files, { env = {}, atOnce = 1, inBackground = false } = {}) {
   if (files.length === 0) return;
   const started = Date.now();
-  const [command, args] = runners[runtime](files, inBackground ? patience.background : patience.foreground, atOnce);
-  const { status, output } = await (inBackground ? finished("nice", [command, ...args], env) : finished(command, args, env));
+  const timeLimit = inBackground ? patience.background : patience.foreground;
+  const words = runners[runtime](files, timeLimit, atOnce).flat();
+  const { status, output } = await finished(inBackground ? ["nice", ...words] : words, env, timeLimit + reportTime);
   const counted = count(runtime, output);
   if (status !== 0 && counted.failed === 0) counted.failed = 1;
   total.passed += counted.passed;
