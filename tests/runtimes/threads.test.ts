@@ -72,25 +72,36 @@ async function answering(kind: Order["kind"], at: Address): Promise<string[]> {
 function sharedListenerContracts(): void {
   const { httpServer, streams, datagrams } = runtime;
   const held = new Set<string>();
-  /** A contract opens a port a second time to see it refused, as another program would be. */
-  async function shared<Opened extends { readonly local: object; close(deadline: number): Promise<void> }>(
+  /**
+   * A contract opens a port a second time to see it refused, as another program would be. Port 0 is
+   * replaced, because Linux may then choose one that another shared socket has.
+   */
+  async function shared<At extends object, Opened extends { close(deadline: number): Promise<void> }>(
     kind: string,
-    at: object,
-    open: (isShared: boolean) => Promise<Opened>,
+    asked: At,
+    open: (at: At, isShared: boolean) => Promise<Opened>,
   ): Promise<Opened> {
-    const opened = await open("port" in at && !held.has(`${kind} ${at.port}`));
-    const key = `${kind} ${(opened.local as Address).port}`;
+    if (!("port" in asked)) return open(asked, false);
+    const at = { ...asked, port: asked.port || (await port()) };
+    const key = `${kind} ${at.port}`;
+    const opened = await open(at, !held.has(key));
     const close = opened.close.bind(opened);
     held.add(key);
     return Object.assign(opened, { close: (deadline: number) => close(deadline).finally(() => held.delete(key)) });
   }
   const sharing: typeof runtime = {
     ...runtime,
-    httpServer: { serve: (options) => shared("tcp", options.at, (isShared) => httpServer.serve({ ...options, isShared })) },
-    streams: { ...streams, listen: (at, accept) => shared("tcp", at, (isShared) => streams.listen(at, accept, { isShared })) },
+    httpServer: {
+      serve: (options) => shared("tcp", options.at, (at, isShared) => httpServer.serve({ ...options, at, isShared })),
+    },
+    streams: {
+      ...streams,
+      listen: (asked, accept) => shared("tcp", asked, (at, isShared) => streams.listen(at, accept, { isShared })),
+    },
     datagrams: {
       ...datagrams,
-      bind: (at, receive, options) => shared("udp", at, (isShared) => datagrams.bind(at, receive, { ...options, isShared })),
+      bind: (asked, receive, options) =>
+        shared("udp", asked, (at, isShared) => datagrams.bind(at, receive, { ...options, isShared })),
     },
   };
   const run = (body: () => Promise<void>) => body();
