@@ -68,6 +68,11 @@ export async function warmUp(requests: Omit<Requests, "seconds">): Promise<void>
 /** Fewer than fit into the buffer of a socket. */
 const outstandingMax = 200;
 /**
+ * dnsperf sleeps for 100 ms whenever it has replaced all the connections at which it waits. With 8
+ * connections, that leaves a quick server idle for most of the time.
+ */
+const socketsOfThread = { udp: 8, tcp: 32 };
+/**
  * The share of questions that may be lost. UDP can lose packets when the machine stalls for a
  * moment.
  */
@@ -91,7 +96,8 @@ export async function questions(port: number, question: string, seconds: number,
 function dnsperf(port: number, question: string, seconds: number, { transport = "udp", threads = 1 }: Asking): Promise<string> {
   const file = join(temporaryFolder(), "questions");
   writeFileSync(file, `${question}\n`);
-  const how = ["-s", "127.0.0.1", "-p", String(port), "-d", file, "-c", String(8 * threads), "-q", String(outstandingMax)];
+  const sockets = String(socketsOfThread[transport] * threads);
+  const how = ["-s", "127.0.0.1", "-p", String(port), "-d", file, "-c", sockets, "-q", String(outstandingMax)];
   // Consul closes a connection after 128 questions, and further ones would be lost.
   if (transport === "tcp") how.push("-O", "num-queries-per-conn=100");
   return output("dnsperf", [...how, "-T", String(threads), "-m", transport, "-l", String(seconds)]);
