@@ -188,7 +188,9 @@ export class CatalogReads {
     const isStillMissing = (): boolean => {
       try {
         const again = this.#readNow(query, settings);
-        return again !== undefined && !exists(make(again.answer));
+        if (again === undefined) return false;
+        // An empty list is the usual case, and needs no view.
+        return (Array.isArray(again.answer) && again.answer.length === 0) || !exists(make(again.answer));
       } catch {
         // The look-up that follows meets the same failure, and reports it.
         return false;
