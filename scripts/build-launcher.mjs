@@ -29,9 +29,26 @@ const asShortCommands = {
   legalComments: "none",
 };
 
+/** The first words of the commands that have a heap image of their own. Their files begin with them. */
+const frequent = ["members", "kv", "catalog", "info", "version"];
+
+/** Leaves out all other commands, and the storage that only they open. */
+const onlyFrequent = {
+  name: "only-frequent",
+  setup({ onResolve }) {
+    const isFrequent = (path) => frequent.some((word) => path.startsWith(`./commands/${word}`));
+    onResolve({ filter: /^\.\/commands\/|\/storage\.ts$/ }, ({ kind, path }) =>
+      kind === "dynamic-import" && !isFrequent(path) ? { external: true } : undefined,
+    );
+  },
+};
+
 export async function buildLauncher(folder) {
-  const hash = await buildCommands(folder);
-  const shell = readFileSync("adapters/node/launcher/launcher.sh", "utf8").replace("@BUILD@", hash.slice(-16));
+  const hash = await buildCommands(`${folder}/commands.cjs`, []);
+  await buildCommands(`${folder}/frequent-commands.cjs`, [onlyFrequent]);
+  const shell = readFileSync("adapters/node/launcher/launcher.sh", "utf8")
+    .replace("@BUILD@", hash.slice(-16))
+    .replace("@FREQUENT@", frequent.join(" | "));
   await build({
     ...asScript,
     entryPoints: ["adapters/node/launcher/launcher.ts"],
@@ -42,25 +59,24 @@ export async function buildLauncher(folder) {
   });
   chmodSync(`${folder}/consul.cjs`, 0o755);
   writeFileSync(`${folder}/.launcher.sh`, shell);
-  await build({ ...asScript, entryPoints: ["adapters/node/launcher/image-builder.ts"], outfile: `${folder}/image-builder.cjs` });
+  for (const name of ["image-builder", "stand-in"])
+    await build({ ...asScript, entryPoints: [`adapters/node/launcher/${name}.ts`], outfile: `${folder}/${name}.cjs` });
   // scripts/prepare compiles this script. The result fits one system, so no package has it.
   await build({ ...asShortCommands, entryPoints: ["adapters/bun/main.ts"], outfile: `${folder}/.bun/commands.cjs` });
 }
 
 /** Resolves with the hash of the script. */
-async function buildCommands(folder) {
+async function buildCommands(file, plugins) {
   const { outputFiles } = await build({
     ...asShortCommands,
     entryPoints: ["adapters/node/commands.ts"],
+    plugins,
     write: false,
   });
   // esbuild escapes all characters beyond ASCII, except those in regular expressions.
   const escaped = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
   const code = outputFiles[0].text.replace(/[\u0080-\uffff]/g, escaped);
   const hash = createHash("sha256").update(code).digest("hex");
-  writeFileSync(
-    `${folder}/commands.cjs`,
-    `(function (require, __filename) {const module = {};${code};return module.exports}) // ${hash}`,
-  );
+  writeFileSync(file, `(function (require, __filename) {const module = {};${code};return module.exports}) // ${hash}`);
   return hash;
 }

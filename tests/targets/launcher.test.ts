@@ -11,6 +11,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import { entries } from "../../plugins/cli/command-table.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { root, run, temporaryFolder } from "../support/program.ts";
@@ -18,7 +19,7 @@ import { root, run, temporaryFolder } from "../support/program.ts";
 /** An installation without the whole program, which a short command must not need. */
 function install() {
   const folder = temporaryFolder();
-  for (const file of ["consul.cjs", "commands.cjs", "image-builder.cjs"])
+  for (const file of ["consul.cjs", "commands.cjs", "frequent-commands.cjs", "image-builder.cjs", "stand-in.cjs"])
     copyFileSync(join(root, "dist", file), join(folder, file));
   return {
     folder,
@@ -71,6 +72,8 @@ describe("a short command on Node", () => {
   });
 });
 
+const heaps = ["commands", "frequent-commands"];
+
 /** An installation in which a command has been repeated. */
 async function installWithImage() {
   const installed = install();
@@ -84,7 +87,7 @@ if (process.platform === "linux")
     it("runs commands with their own arguments and environment, also through a link", async () => {
       await using agent = await createAgent();
       const { consul, folder, image } = await installWithImage();
-      assert.ok(!readFileSync(join(image, "heap")).includes("the-first-user's"));
+      for (const heap of heaps) assert.ok(!readFileSync(join(image, heap)).includes("the-first-user's"));
       rmSync(join(folder, "commands.cjs"));
       const env = { CONSUL_HTTP_ADDR: `${agent.url}` };
       const link = join(temporaryFolder(), "consul");
@@ -95,6 +98,17 @@ if (process.platform === "linux")
       const [one, other] = [await consul(["keygen"]), await consul(["keygen"])];
       assert.notEqual(one.stdout, other.stdout);
       assert.equal(one.stderr, "");
+    });
+
+    it("of the frequent commands has all that begin with their words, and leaves completions to the other", async () => {
+      const { consul, folder, image } = await installWithImage();
+      rmSync(join(folder, "commands.cjs"));
+      assert.match((await consul(["kv"], { COMP_LINE: "consul join -wa" })).stdout, /-wan/);
+      rmSync(join(image, "commands"));
+      for (const path of entries.keys())
+        if (/^(members|kv|catalog|info|version)/.test(path))
+          assert.equal((await consul([...path.split(" "), "-h"])).code, 0, path);
+      assert.notEqual((await consul(["join", "-h"])).code, 0);
     });
 
     const changes: Record<string, (image: string) => void> = {
@@ -110,7 +124,7 @@ if (process.platform === "linux")
       it(`is replaced after ${name}`, async () => {
         const { consul, folder, image } = await installWithImage();
         const images = () => readdirSync(folder).filter((name) => name.startsWith(".image"));
-        writeFileSync(join(image, "heap"), "Node refuses this");
+        for (const heap of heaps) writeFileSync(join(image, heap), "Node refuses this");
         change(image);
         for (const name of images()) utimesSync(join(folder, name), 0, 0);
         assert.equal((await consul(["version"])).code, 0);

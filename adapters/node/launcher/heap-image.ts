@@ -5,7 +5,8 @@
  *   .image-BUILD-BOOT/     exists from the first attempt on, so a failed one is not repeated
  *     node                 a link to the Node that built the image
  *     stamp                has the modification time of that Node
- *     heap                 gets its name after a command has run from it
+ *     commands             the image, which gets its name after a command has run from it
+ *     frequent-commands    the same for a few commands, because a smaller image starts sooner
  *
  * Node refuses to start from the image of another Node or processor. So launcher.sh compares all of
  * the above, and names the folder if it is missing or stale.
@@ -48,9 +49,11 @@ export function buildImage(folder: string, foundNode: string): void {
   symlinkSync(process.execPath, `${folder}/node`);
   step("touch", "-r", process.execPath, "stamp"); // Node's own call loses the nanoseconds
   const flags = [...v8Flags, "--snapshot-blob=draft"];
-  step(process.execPath, ...flags, "--build-snapshot", `${home}/image-builder.cjs`);
-  step(process.execPath, ...flags, "consul", "version");
-  chmodSync(`${folder}/draft`, 0o644);
-  renameSync(`${folder}/draft`, `${folder}/heap`);
+  for (const script of ["commands", "frequent-commands"]) {
+    step(process.execPath, `${home}/stand-in.cjs`, ...flags, "--build-snapshot", `${home}/image-builder.cjs`, script);
+    step(process.execPath, ...flags, "consul", "version");
+    chmodSync(`${folder}/draft`, 0o644);
+    renameSync(`${folder}/draft`, `${folder}/${script}`);
+  }
   chmodSync(folder, 0o755);
 }

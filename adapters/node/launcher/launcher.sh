@@ -27,18 +27,20 @@ _self=$_script
 [ ! -L "$_script" ] || _self=$(readlink -f "$_script" 2>/dev/null)
 _name=.image-@BUILD@-$_boot
 _image=${_self%consul.cjs}$_name
+# A completion of the shell may load any command.
+case ${COMP_LINE+completion }${1:-} in @FREQUENT@) _heap=$_image/frequent-commands ;; *) _heap=$_image/commands ;; esac
 # `$(command -v node)` would cost a process.
 _path=$PATH:
 until _node=${_path%%:*}/node; [ -x "$_node" ] || [ -z "$_path" ]; do _path=${_path#*:}; done
 
 if [ -z "$_self" ] || ! [ "$_node" -ef "$_image/node" ] || [ "$_node" -nt "$_image/stamp" ] || [ "$_node" -ot "$_image/stamp" ]; then
   export CONSUL_MISSING_IMAGE="$_name" CONSUL_FOUND_NODE="$_node"
-elif [ -r "$_image/heap" ]; then
+elif [ -r "$_heap" ]; then
   # Node copies the image twice. In huge pages, that takes 6 ms less. With one arena, further
   # threads clear no such page for themselves.
   export GLIBC_TUNABLES="${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216:glibc.malloc.arena_max=1}"
   # V8's flags must be those of heap-image.ts.
   exec node --no-rehash-snapshot --no-sparkplug --no-verify-snapshot-checksum --no-short-builtin-calls \
-    --v8-pool-size=1 --snapshot-blob="$_image/heap" "$_script" "$@"
+    --v8-pool-size=1 --snapshot-blob="$_heap" "$_script" "$@"
 fi
 exec node "$_script" "$@"
