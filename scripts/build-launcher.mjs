@@ -29,7 +29,7 @@ const asShortCommands = {
   legalComments: "none",
 };
 
-/** The first words of the commands that have a heap image of their own. Their files begin with them. */
+/** The first words of the commands with a heap image of their own, and of their files' names. */
 const frequent = ["members", "kv", "catalog", "info", "version"];
 
 /** Leaves out all other commands, and the storage that only they open. */

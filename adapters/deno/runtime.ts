@@ -9,6 +9,12 @@ import { aesGcm } from "../shared/aes-gcm.ts";
 import { lastingListeners } from "./lasting-listener.ts";
 
 /**
+ * A pipe takes 4,096 bytes whole or not at all (PIPE_BUF). Deno does not tell how many it has taken
+ * of more, so a part would be written again.
+ */
+const outlet = { write, writeBytesMax: 4096 };
+
+/**
  * The runtime on Deno. All ports are those of node-api, which pass their contracts here.
  * `Deno.serve` is not used. It answers `direct` routes more slowly than node-api's server (13.9
  * instead of 10.5 µs of processor time for a KV read), needs twice the memory for a waiting
@@ -16,7 +22,7 @@ import { lastingListeners } from "./lasting-listener.ts";
  */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
   return createNodeApiRuntime(
-    { name: "deno", aes192: aesGcm, createDatagrams: unsharedDatagrams, createListeners: lastingListeners, outlet: { write } },
+    { name: "deno", aes192: aesGcm, createDatagrams: unsharedDatagrams, createListeners: lastingListeners, outlet },
     options,
   );
 }

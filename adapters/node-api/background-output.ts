@@ -27,7 +27,8 @@ const waitingCharactersMax = 4 * 1024 * 1024;
  * write for each line would take as long as the request that it logs.
  */
 const atOncePerSecondMax = 200;
-const gatheringTime: Millis = 1;
+/** The lines of this time fit into a pipe, even if an agent logs as fast as it can answer. */
+const gatheringTime: Millis = 3;
 
 /** A reader that takes nothing is tried again after the first delay, then ever later. */
 const retryDelays: { readonly first: Millis; readonly last: Millis } = { first: 10, last: 200 };

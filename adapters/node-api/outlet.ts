@@ -16,6 +16,8 @@ export interface OutletParts {
    * processes that share it. Returns whether it could.
    */
   unblock?(descriptor: OutputDescriptor): boolean;
+  /** Most bytes of one write to a pipe or a terminal. Default: all. */
+  readonly writeBytesMax?: number;
   /** Whether the process can only exit when no thread is writing. Default: no. */
   readonly exitWaitsForThreads?: boolean;
 }
@@ -27,11 +29,11 @@ export interface OutletParts {
  *   socket, or pipe of another user      cannot be opened again: `unblock`, otherwise a thread
  *   file                                 a thread, because the system waits for a slow disk in any case
  */
-export function openOutlet(descriptor: OutputDescriptor, { write = writeInThread, unblock }: OutletParts): Outlet {
+export function openOutlet(descriptor: OutputDescriptor, { write = writeInThread, unblock, writeBytesMax }: OutletParts): Outlet {
   const inThread: Outlet = { write: (bytes) => write(descriptor, bytes) };
   if (isFile(descriptor)) return inThread;
   const own = reopen(descriptor);
-  if (own !== undefined) return { write: (bytes) => writeSome(own, bytes) };
+  if (own !== undefined) return { write: (bytes) => writeSome(own, bytes.subarray(0, writeBytesMax)) };
   return unblock?.(descriptor) === true ? { write: (bytes) => writeSome(descriptor, bytes) } : inThread;
 }
 
@@ -54,15 +56,9 @@ function reopen(descriptor: OutputDescriptor): number | undefined {
   }
 }
 
-/**
- * A pipe takes this many bytes whole or not at all (PIPE_BUF). Deno does not tell how many it has
- * taken of more, so a part would be written again.
- */
-const wholeBytesMax = 4096;
-
 function writeSome(descriptor: number, bytes: Bytes): number {
   try {
-    return fs().writeSync(descriptor, bytes.subarray(0, wholeBytesMax));
+    return fs().writeSync(descriptor, bytes);
   } catch (error) {
     if (errnoOf(error) === "EAGAIN") return 0;
     throw error;

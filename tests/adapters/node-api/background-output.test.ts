@@ -16,7 +16,7 @@ describe("a flood of output", () => {
       const lines = Array.from({ length: 1000 }, (_, line) => `${line}\n`);
       for (const line of lines) output.write(line);
       assert.deepEqual(writes, lines.slice(0, 200));
-      if (moment === "a moment later") await clock.advance(1);
+      if (moment === "a moment later") await clock.advance(3);
       else if (moment === "at the end") await output.written();
       else output.flushNow();
       assert.deepEqual(writes.slice(200), [lines.slice(200).join("")]);
