@@ -74,7 +74,7 @@ export function ownVoteDurable(raft: RaftState): void {
 
 export function onPreVote(raft: RaftState, request: PreVote): void {
   const granted = request.term > raft.term && !hearsLeader(raft) && raft.log.isUpToDate(request.lastIndex, request.lastTerm);
-  if (raft.role === "preCandidate" && request.term === raft.term + 1) meetRival(raft, request);
+  if (raft.role === "preCandidate" && raft.isFirstRound && request.term === raft.term + 1) meetRival(raft, request);
   // The answer promises nothing, so it need not wait for the disk.
   raft.messages.push({
     kind: "preVoteReply",
@@ -90,8 +90,10 @@ export function onPreVote(raft: RaftState, request: PreVote): void {
  *
  * With equal logs, both would become candidates and split the vote, so the one with the higher ID
  * gives up this round. If the rival's log is shorter, this server asks again after a turn, because
- * the rival may have refused it before noticing the leader's loss. Nobody gives way to a longer
- * log: its server may be unable to win, and would spoil every round by asking again.
+ * the rival may have refused it before noticing the leader's loss.
+ *
+ * Both hold for the first round only. Later rounds must begin at random times, or a server that is
+ * cut off from too many others could spoil each round of one that can win.
  */
 function meetRival(raft: RaftState, { from, lastIndex, lastTerm }: PreVote): void {
   const { log, timing } = raft;

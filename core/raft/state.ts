@@ -132,6 +132,8 @@ export class RaftState {
    * added once it is durable.
    */
   readonly votes = new Set<NodeId>();
+  /** Whether a pre-candidate asks for the first time since it was a follower. */
+  isFirstRound = false;
 
   /** Follower: up to here, the log equals that of this term's leader. */
   matched: LogIndex = 0;
@@ -243,6 +245,7 @@ export class RaftState {
   }
 
   becomePreCandidate(): void {
+    this.isFirstRound = this.role === "follower";
     this.#dropLeadership();
     this.#become("preCandidate", undefined);
     this.votes.clear();
