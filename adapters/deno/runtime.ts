@@ -8,11 +8,7 @@ import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../
 import { aesGcm } from "../shared/aes-gcm.ts";
 import { lastingListeners } from "./lasting-listener.ts";
 
-/**
- * A pipe takes 4,096 bytes whole or not at all (PIPE_BUF). Deno does not tell how many it has taken
- * of more, so a part would be written again.
- */
-const outlet = { write, writeBytesMax: 4096 };
+const outlet = { write, hidesPartialWrites: true };
 
 /**
  * The runtime on Deno. All ports are those of node-api, which pass their contracts here.

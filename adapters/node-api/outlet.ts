@@ -1,3 +1,4 @@
+import type { Stats } from "node:fs";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Outlet } from "./background-output.ts";
 import { builtin } from "./builtin.ts";
@@ -6,6 +7,9 @@ import { errnoOf } from "./go-errors.ts";
 const fs = builtin<typeof import("node:fs")>("node:fs");
 
 export type OutputDescriptor = 1 | 2;
+
+/** A pipe takes this many bytes whole or not at all (PIPE_BUF). A terminal may take any part. */
+const wholeBytesMax = 4096;
 
 /** The parts that differ between the runtimes. */
 export interface OutletParts {
@@ -16,8 +20,8 @@ export interface OutletParts {
    * processes that share it. Returns whether it could.
    */
   unblock?(descriptor: OutputDescriptor): boolean;
-  /** Most bytes of one write to a pipe or a terminal. Default: all. */
-  readonly writeBytesMax?: number;
+  /** Whether the runtime fails to tell how many bytes a write has taken if it took only some. */
+  readonly hidesPartialWrites?: boolean;
   /** Whether the process can only exit when no thread is writing. Default: no. */
   readonly exitWaitsForThreads?: boolean;
 }
@@ -28,20 +32,24 @@ export interface OutletParts {
  *   pipe, terminal                       opened a second time, without waiting: others who share it notice nothing
  *   socket, or pipe of another user      cannot be opened again: `unblock`, otherwise a thread
  *   file                                 a thread, because the system waits for a slow disk in any case
+ *   terminal, with `hidesPartialWrites`  a thread, because a part would be written twice
  */
-export function openOutlet(descriptor: OutputDescriptor, { write = writeInThread, unblock, writeBytesMax }: OutletParts): Outlet {
+export function openOutlet(descriptor: OutputDescriptor, parts: OutletParts): Outlet {
+  const { write = writeInThread, unblock, hidesPartialWrites = false } = parts;
   const inThread: Outlet = { write: (bytes) => write(descriptor, bytes) };
-  if (isFile(descriptor)) return inThread;
+  const stats = statsOf(descriptor);
+  if (stats?.isFile() === true || (hidesPartialWrites && stats?.isFIFO() !== true)) return inThread;
   const own = reopen(descriptor);
-  if (own !== undefined) return { write: (bytes) => writeSome(own, bytes.subarray(0, writeBytesMax)) };
+  if (own !== undefined)
+    return { write: (bytes) => writeSome(own, hidesPartialWrites ? bytes.subarray(0, wholeBytesMax) : bytes) };
   return unblock?.(descriptor) === true ? { write: (bytes) => writeSome(descriptor, bytes) } : inThread;
 }
 
-function isFile(descriptor: OutputDescriptor): boolean {
+function statsOf(descriptor: OutputDescriptor): Stats | undefined {
   try {
-    return fs().fstatSync(descriptor).isFile();
+    return fs().fstatSync(descriptor);
   } catch {
-    return false; // closed by whoever started this process
+    return undefined; // closed by whoever started this process
   }
 }
 

@@ -29,15 +29,7 @@ describe("the log of an agent", () => {
 
   for (const kind of ["pipe", "socket"] as const) {
     it(`does not stop it when nobody reads, and tells what is missing (${kind})`, async () => {
-      const [port, ...others] = (await freePorts(5)) as [number, ...number[]];
-      const names = ["dns", "server", "serf-lan", "serf-wan"];
-      const ports = [`-http-port=${port}`, ...others.map((each, at) => `-${names[at]}-port=${each}`)];
-      const { child, read } = unread(kind, ["agent", "-dev", "-log-level=trace", ...ports]);
-      const get = (path: string): Promise<{ readonly status: number }> => request(port, "GET", path).catch(() => ({ status: 0 }));
-      await insist(
-        () => get("/v1/kv/?keys&consistent"),
-        ({ status }) => status === 200,
-      );
+      const { child, read, get } = await unreadAgent(kind);
       // Each request is a line with its URL. Together they are more than may wait in memory.
       const long = "x".repeat(15_000);
       for (let number = 0; number < 400; number++) assert.equal((await get(`/v1/status/leader?${number}${long}`)).status, 200);
@@ -53,22 +45,43 @@ describe("the log of an agent", () => {
     });
 
     it(`does not keep it from ending when nobody reads (${kind})`, async () => {
-      const [port, ...others] = (await freePorts(5)) as [number, ...number[]];
-      const names = ["dns", "server", "serf-lan", "serf-wan"];
-      const ports = [`-http-port=${port}`, ...others.map((each, at) => `-${names[at]}-port=${each}`)];
-      const { child } = unread(kind, ["agent", "-dev", "-log-level=trace", ...ports]);
+      const { child, get } = await unreadAgent(kind);
       const ended = new Promise((resolve) => child.once("exit", (code, signal) => resolve({ code, signal })));
-      const get = (path: string): Promise<{ readonly status: number }> => request(port, "GET", path).catch(() => ({ status: 0 }));
-      await insist(
-        () => get("/v1/status/leader"),
-        ({ status }) => status === 200,
-      );
       for (let number = 0; number < 40; number++) await get(`/v1/status/leader?${"x".repeat(15_000)}`);
       child.kill("SIGTERM");
       assert.deepEqual(await ended, { code: 1, signal: null });
     });
   }
+
+  if (process.platform === "linux")
+    it("has each line once and whole on a terminal that has stood still", async () => {
+      const { child, read, get } = await unreadAgent("terminal");
+      const targets = Array.from({ length: 400 }, (_, number) => `/v1/status/leader?${number}${"x".repeat(1500)}`);
+      for (const target of targets) await get(target);
+      const log = read();
+      await log.said(/leader\?399x+ .*\r\n/);
+      child.stdin?.write("\x03");
+      const shown = (await log.end).split("\n").filter((line) => line.includes("xx"));
+      const urls = shown.map((line) => /^ +\S+ \[DEBUG\][^[]* url=(\S+) from=\S+ latency=\S+\r$/.exec(line)?.[1]);
+      assert.ok(urls.join() === targets.join(), `${new Set(urls).size} different URLs in ${urls.length} lines`);
+    });
 });
+
+type Output = "pipe" | "socket" | "terminal";
+
+/** Starts a dev agent with {@link unread}, and resolves when it has a leader. */
+async function unreadAgent(kind: Output) {
+  const [port, ...others] = (await freePorts(5)) as [number, ...number[]];
+  const names = ["dns", "server", "serf-lan", "serf-wan"];
+  const ports = [`-http-port=${port}`, ...others.map((each, at) => `-${names[at]}-port=${each}`)];
+  const started = unread(kind, ["agent", "-dev", "-log-level=trace", ...ports]);
+  const get = (path: string): Promise<{ readonly status: number }> => request(port, "GET", path).catch(() => ({ status: 0 }));
+  await insist(
+    () => get("/v1/kv/?keys&consistent"),
+    ({ status }) => status === 200,
+  );
+  return { ...started, get };
+}
 
 interface Log {
   /** All of the log, when the process has ended. */
@@ -77,7 +90,7 @@ interface Log {
 }
 
 /** Starts the command with an output that nobody reads until `read` is called. */
-function unread(kind: "pipe" | "socket", args: readonly string[]): { readonly child: ChildProcess; read(): Log } {
+function unread(kind: Output, args: readonly string[]): { readonly child: ChildProcess; read(): Log } {
   const collect = (reader: ChildProcess): Log => {
     let output = "";
     reader.stdout?.on("data", (chunk) => (output += chunk));
@@ -93,6 +106,11 @@ function unread(kind: "pipe" | "socket", args: readonly string[]): { readonly ch
   };
   if (kind === "socket") {
     const child = spawn(consulPath, args, { stdio: ["ignore", "pipe", "ignore"] });
+    return { child, read: () => collect(child) };
+  }
+  if (kind === "terminal") {
+    const env = { ...process.env, SHELL: "/bin/sh", CONSUL: consulPath };
+    const child = spawn("script", ["-qfec", `exec "$CONSUL" ${args.join(" ")}`, "/dev/null"], { env });
     return { child, read: () => collect(child) };
   }
   const path = join(temporaryFolder(), "pipe");
