@@ -28,7 +28,9 @@ _self=$_script
 _name=.image-@BUILD@-$_boot
 _image=${_self%consul.cjs}$_name
 # A completion of the shell may load any command.
-case ${COMP_LINE+completion }${1:-} in @FREQUENT@) _heap=$_image/frequent-commands ;; *) _heap=$_image/commands ;; esac
+_heap=
+case ${COMP_LINE+completion }${1:-} in @FREQUENT@) _heap=$_image/frequent-commands ;; esac
+[ -r "$_heap" ] || _heap=$_image/commands
 # `$(command -v node)` would cost a process.
 _path=$PATH:
 until _node=${_path%%:*}/node; [ -x "$_node" ] || [ -z "$_path" ]; do _path=${_path#*:}; done
