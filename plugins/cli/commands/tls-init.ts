@@ -115,16 +115,21 @@ Copy the files of each server's folder into ${home} on that server, and those of
 on every other machine. The agent's user must own them. Then start each agent:
 
     consul agent -config-dir ${home} -data-dir /var/lib/consul
-
-With the package for servers, use these commands instead:
-
-    chown -R consul ${home}
-    systemctl enable --now --no-block consul
-
+${home.startsWith("/") ? withPackage(home) : ""}
 Keep ${out}/${domain}-agent-ca-key.pem away from the agents. You need it to renew the
 certificates within ${flags.days} days.`,
   );
   return 0;
+}
+
+/** `home` must be absolute, or `chown` would give away whatever folder the reader is in. */
+function withPackage(home: string): string {
+  return `
+With the package for servers, use these commands instead:
+
+    chown -R consul ${home}
+    systemctl enable --now --no-block consul
+`;
 }
 
 function parseServers(args: readonly string[]): readonly Server[] {
