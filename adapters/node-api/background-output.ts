@@ -60,6 +60,8 @@ export class BackgroundOutput {
 
   /** Takes whole lines, with their line breaks. Returns at once. Never throws. */
   write(text: string): void {
+    // The outlet would take 0 bytes of it, which looks like a reader that is behind.
+    if (text === "") return;
     this.#waiting.add(text);
     if (this.#current !== undefined || this.#gathering !== undefined) return;
     if (this.#atOnce.take(this.#clock.monotonic(), atOncePerSecondMax, atOncePerSecondMax)) this.#drain();

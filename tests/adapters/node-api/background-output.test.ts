@@ -23,3 +23,16 @@ describe("a flood of output", () => {
     });
   }
 });
+
+describe("an empty text", () => {
+  it("does not hold up the texts after it", () => {
+    let written = "";
+    const write = (bytes: Bytes): number => {
+      written += text(bytes);
+      return bytes.length;
+    };
+    const output = new BackgroundOutput(new VirtualClock(), { write }, String);
+    for (const each of ["", "line\n"]) output.write(each);
+    assert.equal(written, "line\n");
+  });
+});
