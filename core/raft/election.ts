@@ -109,7 +109,7 @@ export function onPreVoteReply(raft: RaftState, reply: PreVoteReply): void {
   }
   if (raft.role !== "preCandidate" || reply.term !== raft.term + 1) return;
   raft.votes.add(reply.from);
-  if (raft.votes.has(raft.id) && hasMajority(raft)) campaign(raft, false);
+  if (hasWon(raft)) campaign(raft, false);
 }
 
 /**
@@ -168,10 +168,12 @@ function hearsLeader(raft: RaftState): boolean {
 function countVotes(raft: RaftState): void {
   // Other servers' votes may arrive before this server's own vote is durable. They must wait for
   // it.
-  if (raft.votes.has(raft.id) && hasMajority(raft)) beginLeadership(raft);
+  if (hasWon(raft)) beginLeadership(raft);
 }
 
-function hasMajority(raft: RaftState): boolean {
+/** True with the votes of a majority, if this server's own is among them. */
+function hasWon(raft: RaftState): boolean {
+  if (!raft.votes.has(raft.id)) return false;
   let granted = 0;
   for (const voter of raft.membership.voters) if (raft.votes.has(voter)) granted++;
   return granted >= majority(raft.membership.voters.length);
