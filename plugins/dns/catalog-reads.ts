@@ -72,15 +72,14 @@ export class CatalogReads {
     const make = (instances: Answers["checkedInstances"], share?: Share): ServiceView => {
       const known = share === undefined ? this.#ofList.get(instances) : undefined;
       if (known !== undefined) return known;
-      const healthy = instances.filter(({ checks }) => checks.every((check) => check.status !== "critical"));
-      const view = new ServiceView(healthy, share, this.#parts.clock);
+      const view = new ServiceView(instances.filter(isHealthy), share, this.#parts.clock);
       if (share === undefined && instances.length > 0) this.#ofList.set(instances, view);
       return view;
     };
     if (usesCache(target.datacenter, settings)) return this.#cachedView(query, target.datacenter, make, settings);
     if (!isOwn(target.datacenter, settings))
       return this.#readLater(query, target.datacenter, consistencyOf(settings), settings).then(make);
-    return this.#view(query, make, (view) => view.instances.length > 0, settings);
+    return this.#view(query, make, (instances) => instances.some(isHealthy), settings);
   }
 
   nodeView(name: string, datacenter: string, settings: Settings): Eventually<NodeView> {
@@ -88,7 +87,7 @@ export class CatalogReads {
     const make = (found: Answers["nodeServices"], share?: Share): NodeView => ({ node: found?.node, share });
     if (usesCache(datacenter, settings)) return this.#cachedView(query, datacenter, make, settings);
     if (!isOwn(datacenter, settings)) return this.#readLater(query, datacenter, consistencyOf(settings), settings).then(make);
-    return this.#view(query, make, (view) => view.node !== undefined, settings);
+    return this.#view(query, make, (found) => found !== undefined, settings);
   }
 
   addressView(address: string, settings: Settings): Eventually<AddressView> {
@@ -97,7 +96,7 @@ export class CatalogReads {
       prefix: node === undefined ? instance && `${instance.service.service}.service` : `${node.node}.node`,
       share,
     });
-    return this.#view(query, make, (view) => view.prefix !== undefined, settings);
+    return this.#view(query, make, ({ nodes, services }) => nodes.length > 0 || services.length > 0, settings);
   }
 
   /** Executes a prepared query. Undefined if there is no such query. */
@@ -169,7 +168,7 @@ export class CatalogReads {
   #view<Kind extends QueryKind, View extends SharedView>(
     query: QueryOf<Kind>,
     make: (answer: Answers[Kind], share?: Share) => View,
-    exists: (view: View) => boolean,
+    exists: (answer: Answers[Kind]) => boolean,
     settings: Settings,
   ): Eventually<View> {
     const consistency = consistencyOf(settings);
@@ -180,17 +179,14 @@ export class CatalogReads {
     // An agent that has to ask a server does not share the view: it could not tell how long the
     // view stays fresh. A server keeps long answers itself.
     if (now === undefined) return this.#readLater(query, "", consistency, settings).then((answer) => make(answer));
-    const view = make(now.answer);
-    if (exists(view)) {
+    if (exists(now.answer)) {
       this.#share(key, query, consistency, (answer) => make(answer, { key }));
-      return view;
+      return make(now.answer);
     }
     const isStillMissing = (): boolean => {
       try {
         const again = this.#readNow(query, settings);
-        if (again === undefined) return false;
-        // An empty list is the usual case, and needs no view.
-        return (Array.isArray(again.answer) && again.answer.length === 0) || !exists(make(again.answer));
+        return again !== undefined && !exists(again.answer);
       } catch {
         // The look-up that follows meets the same failure, and reports it.
         return false;
@@ -244,6 +240,10 @@ export class CatalogReads {
     if (lastContact > staleAfter) this.#staleQueries.add(1);
     return lastContact > settings.config.dns.maxStale;
   }
+}
+
+function isHealthy({ checks }: Answers["checkedInstances"][number]): boolean {
+  return checks.every((check) => check.status !== "critical");
 }
 
 function consistencyOf(settings: Settings): Consistency {
