@@ -1,22 +1,13 @@
-// Builds dist/, which has the program with one entry per runtime. With "tests", builds all test
-// files into .build/tests/ instead, ready for any runtime.
-// usage: build.mjs [tests [FILTER]]
+// Builds dist/, which has the program with one entry per runtime. scripts/prepare runs this script.
 import { isAscii } from "node:buffer";
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { existsSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { basename } from "node:path";
 import { build } from "esbuild";
 import { buildLauncher } from "./build-launcher.mjs";
-import { embedPage } from "./build-page.mjs";
+import { common } from "./build-options.mjs";
+import { root } from "./setup/process.mjs";
 
-const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 process.chdir(root);
-
-function filesBelow(folder) {
-  return readdirSync(folder, { withFileTypes: true, recursive: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath ?? entry.path, entry.name));
-}
 
 /** Spares Bun the time and memory to transpile a file again. Bun then reads the file as Latin-1. */
 function markAsBuilt(file) {
@@ -24,94 +15,58 @@ function markAsBuilt(file) {
   if (isAscii(code)) writeFileSync(file, `// @bun\n${code}`);
 }
 
-const common = {
-  bundle: true,
-  format: "esm",
-  platform: "node",
-  target: "es2023",
-  outExtension: { ".js": ".mjs" },
-  splitting: true,
-  plugins: [embedPage],
-  logLevel: "warning",
-  // A native library, which is installed and not bundled.
-  external: ["koffi"],
-  // Bundled CommonJS libraries call `require`, which does not exist in an ES module.
-  banner: {
-    js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url ?? process.execPath);',
-  },
-};
-
-if (process.argv[2] === "tests") {
-  const filter = process.argv[3] ?? "";
-  const tests = filesBelow("tests").filter((file) => file.endsWith(".test.ts") && file.includes(filter));
-  // Tests start these programs in threads.
-  const threads = filesBelow("tests").filter((file) => file.endsWith(".thread.ts"));
-  const outdir = process.env.UNIT_OUT ?? ".build/tests";
-  rmSync(outdir, { recursive: true, force: true });
-  await build({
-    ...common,
-    entryPoints: [...tests, ...threads],
-    outdir,
-    outbase: "tests",
-    sourcemap: true,
-    chunkNames: "chunks/[hash]",
-    packages: "external",
-    define: { "process.env.TEST_ROOT": JSON.stringify(root) },
-  });
-} else {
-  const entryPoints = {};
-  for (const runtime of ["node", "bun", "deno"]) {
-    for (const [name, file] of [
-      ["consul", "main"],
-      ["embed", "embed"],
-      ["replica", "replica"],
-    ]) {
-      const source = `adapters/${runtime}/${file}.ts`;
-      if (existsSync(source)) entryPoints[`${name}-${runtime}`] = source;
-    }
+const entryPoints = {};
+for (const runtime of ["node", "bun", "deno"]) {
+  for (const [name, file] of [
+    ["consul", "main"],
+    ["embed", "embed"],
+    ["replica", "replica"],
+  ]) {
+    const source = `adapters/${runtime}/${file}.ts`;
+    if (existsSync(source)) entryPoints[`${name}-${runtime}`] = source;
   }
-  // The other entries of the package are the same for all runtimes. All entries share chunks. So
-  // there is one class AgentError and one `httpRoutes`, whichever entry they are imported from.
-  const { exports } = JSON.parse(readFileSync("package.json", "utf8"));
-  for (const { types, default: built } of Object.values(exports)) entryPoints[basename(built, ".mjs")] ??= types;
-  // Builds into another folder first, and then moves it. A program that starts in the meantime
-  // finds either the complete old build or the complete new one.
-  const stampedBefore = Date.now() / 1000;
-  rmSync("dist.new", { recursive: true, force: true });
-  // The meeting point is one file without `node:` imports, because it also runs at the edge.
-  const { rendezvous, client, web, edge, ...sharing } = entryPoints;
-  // Browsers and workerd have chunks of their own, which import no `node:` module either.
-  await build({
-    ...common,
-    entryPoints: { web, edge, "web-plugin": sharing.plugin, "web-http": sharing.http },
-    outdir: "dist.new",
-    platform: "browser",
-    chunkNames: "chunks/web-[hash]",
-    banner: {},
-    minify: true,
-  });
-  const portable = { ...common, outdir: "dist.new", platform: "neutral", splitting: false, banner: {} };
-  await build({ ...portable, entryPoints: { rendezvous } });
-  await build({ ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true });
-  const { metafile } = await build({
-    ...common,
-    metafile: true,
-    // Where there are sockets, the client also has `connect` and `serve`.
-    entryPoints: { ...sharing, "client-mesh": client },
-    outdir: "dist.new",
-    chunkNames: "chunks/[name]-[hash]",
-    minifySyntax: true,
-    minifyWhitespace: true,
-    // Node prints the whole line that threw an uncaught error, above its message.
-    lineLimit: 200,
-  });
-  for (const file of Object.keys(metafile.outputs)) markAsBuilt(file);
-  await buildLauncher("dist.new");
-  // The entry for Bun whose processes are called "consul agent".
-  writeFileSync("dist.new/consul", '// @bun\nimport "./consul-bun.mjs";\n');
-  writeFileSync("dist.new/.built", "");
-  // A file that changed during the build must count as newer than the build.
-  utimesSync("dist.new/.built", stampedBefore, stampedBefore);
-  rmSync("dist", { recursive: true, force: true });
-  renameSync("dist.new", "dist");
 }
+// The other entries of the package are the same for all runtimes. All entries share chunks. So
+// there is one class AgentError and one `httpRoutes`, whichever entry they are imported from.
+const { exports } = JSON.parse(readFileSync("package.json", "utf8"));
+for (const { types, default: built } of Object.values(exports)) entryPoints[basename(built, ".mjs")] ??= types;
+// Builds into another folder first, and then moves it. A program that starts in the meantime
+// finds either the complete old build or the complete new one.
+const stampedBefore = Date.now() / 1000;
+rmSync("dist.new", { recursive: true, force: true });
+// The meeting point is one file without `node:` imports, because it also runs at the edge.
+const { rendezvous, client, web, edge, ...sharing } = entryPoints;
+// Browsers and workerd have chunks of their own, which import no `node:` module either.
+await build({
+  ...common,
+  entryPoints: { web, edge, "web-plugin": sharing.plugin, "web-http": sharing.http },
+  outdir: "dist.new",
+  platform: "browser",
+  chunkNames: "chunks/web-[hash]",
+  banner: {},
+  minify: true,
+});
+const portable = { ...common, outdir: "dist.new", platform: "neutral", splitting: false, banner: {} };
+await build({ ...portable, entryPoints: { rendezvous } });
+await build({ ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true });
+const { metafile } = await build({
+  ...common,
+  metafile: true,
+  // Where there are sockets, the client also has `connect` and `serve`.
+  entryPoints: { ...sharing, "client-mesh": client },
+  outdir: "dist.new",
+  chunkNames: "chunks/[name]-[hash]",
+  minifySyntax: true,
+  minifyWhitespace: true,
+  // Node prints the whole line that threw an uncaught error, above its message.
+  lineLimit: 200,
+});
+for (const file of Object.keys(metafile.outputs)) markAsBuilt(file);
+await buildLauncher("dist.new");
+// The entry for Bun whose processes are called "consul agent".
+writeFileSync("dist.new/consul", '// @bun\nimport "./consul-bun.mjs";\n');
+writeFileSync("dist.new/.built", "");
+// A file that changed during the build must count as newer than the build.
+utimesSync("dist.new/.built", stampedBefore, stampedBefore);
+rmSync("dist", { recursive: true, force: true });
+renameSync("dist.new", "dist");

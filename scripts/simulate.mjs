@@ -1,11 +1,13 @@
 // Bundles the simulator and runs one of its commands (see scripts/simulate and scripts/replay).
 // usage: simulate.mjs simulate|replay …
 import { mkdirSync, rmSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
-import { build } from "esbuild";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { installPackages } from "./setup/packages.mjs";
+import { root, runScript } from "./setup/process.mjs";
 
-const root = join(dirname(fileURLToPath(import.meta.url)), "..");
+await runScript("simulate", () => installPackages({ dev: false }));
+const { build } = await import("esbuild");
 const directory = join(root, ".build", `simulate-${process.pid}`);
 mkdirSync(directory, { recursive: true });
 const outfile = join(directory, "command.mjs");

@@ -1,13 +1,7 @@
-import { resolve } from "node:path";
-import { run } from "./run.mjs";
+import { run } from "../setup/process.mjs";
 
 /** Deno downloads its runtime "denort" from its makers, unless DENORT_BIN names that file. */
 export function buildWithDeno({ output }) {
   const flags = ["--allow-all", "--no-check", "--no-config", "--no-lock", "--no-npm", `--output=${output}`];
-  run(resolve(".toolchain/deno/node_modules/.bin/deno"), [
-    "compile",
-    ...flags,
-    "--include=dist/replica-deno.mjs",
-    "dist/consul-deno.mjs",
-  ]);
+  run(process.execPath, ["compile", ...flags, "--include=dist/replica-deno.mjs", "dist/consul-deno.mjs"]);
 }

@@ -1,24 +1,35 @@
-// The program behind scripts/executable. Each runtime has a builder in this folder, which gets a
-// target, a scratch folder and the path of the file to write.
+// The program behind scripts/executable. Each runtime has a builder in this folder, which runs on
+// that runtime and gets a target, a scratch folder and the path of the file to write.
+import { spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { withLock } from "../setup/lock.mjs";
+import { installPackages } from "../setup/packages.mjs";
+import { root, runScript, thisRuntime } from "../setup/process.mjs";
+import { prepareProgram } from "../setup/program.mjs";
 import { buildWithBun } from "./bun.mjs";
 import { buildWithDeno } from "./deno.mjs";
 import { buildWithNode } from "./node.mjs";
-import { run } from "./run.mjs";
 import { ownTarget, programName, targets } from "./targets.mjs";
+
+const usage = `usage: scripts/executable [bun|node|deno|all] [--target TARGET ...]
+
+Builds \`consul\` as a single executable, unless that is up to date, and prints its path:
+.build/executables/RUNTIME-TARGET/consul. The default runtime is the one that scripts/consul uses,
+or Bun for another machine. "all" means Bun and Node. See docs/executables.md.
+
+targets: ${targets.join(", ")}, all`;
 
 const builders = { bun: buildWithBun, node: buildWithNode, deno: buildWithDeno };
 
 /** Returns the pairs of runtime and target that the arguments ask for. */
-function wanted() {
-  const options = { target: { type: "string", multiple: true, default: [] } };
-  const { values, positionals } = parseArgs({ options, allowPositionals: true });
-  const choice = positionals[0] === undefined || targets.includes(positionals[0]) ? "bun" : positionals.shift();
-  if (choice !== "all" && !Object.hasOwn(builders, choice))
-    throw new Error(`"${choice}" is no runtime; choose ${Object.keys(builders).join(", ")} or all`);
+function wanted({ values, positionals }) {
+  const asked = positionals[0] === undefined || targets.includes(positionals[0]) ? undefined : positionals.shift();
+  if (asked !== undefined && asked !== "all" && !Object.hasOwn(builders, asked))
+    throw new Error(`"${asked}" is no runtime; choose ${Object.keys(builders).join(", ")} or all`);
   const named = [...values.target, ...positionals].flatMap((target) => (target === "all" ? targets : target));
+  const choice = asked ?? (named.every((target) => target === ownTarget) ? thisRuntime : "bun");
   for (const target of named) {
     if (!targets.includes(target)) throw new Error(`"${target}" is no target; choose ${targets.join(", ")} or all`);
     if (target !== ownTarget && choice !== "bun" && choice !== "all")
@@ -28,22 +39,20 @@ function wanted() {
   return choice === "all" ? [...pairs("bun"), ["node", ownTarget]] : pairs(choice);
 }
 
-function isCurrent(file, runtime) {
+function isCurrent(file) {
   const changed = (path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
   const scripts = readdirSync("scripts/executables").map((name) => join("scripts/executables", name));
-  const tool = runtime === "node" ? process.execPath : `.toolchain/${runtime}/.installed`;
-  return ["dist/.built", tool, ...scripts].every((source) => changed(source) < changed(file));
+  return ["dist/.built", process.execPath, ...scripts].every((source) => changed(source) < changed(file));
 }
 
-async function build(runtime, target) {
-  const file = resolve(".build/executables", `${runtime}-${target}`, programName("consul", target));
-  run("scripts/prepare", [runtime, runtime === "node" ? "dev" : "run"]);
-  if (isCurrent(file, runtime)) return file;
+async function build(target) {
+  const file = resolve(".build/executables", `${thisRuntime}-${target}`, programName("consul", target));
+  if (isCurrent(file)) return file;
   const scratch = `${dirname(file)}.new`;
   for (const folder of [scratch, dirname(file)]) mkdirSync(folder, { recursive: true });
   try {
     const output = join(scratch, basename(file));
-    await builders[runtime]({ target, scratch, output });
+    await builders[thisRuntime]({ target, scratch, output });
     renameSync(output, file);
     return file;
   } finally {
@@ -51,9 +60,25 @@ async function build(runtime, target) {
   }
 }
 
-try {
-  for (const [runtime, target] of wanted()) console.log(await build(runtime, target));
-} catch (error) {
-  console.error(`executable: ${error.message}`);
-  process.exitCode = 1;
+function buildOnOtherRuntime(runtime, target) {
+  const env = { ...process.env, CONSUL_RUNTIME: runtime };
+  const { status } = spawnSync("scripts/executable", [runtime, target], { env, stdio: "inherit" });
+  if (status !== 0) process.exit(1);
 }
+
+await runScript("executable", async () => {
+  process.chdir(root);
+  const options = { target: { type: "string", multiple: true, default: [] }, help: { type: "boolean", short: "h" } };
+  const args = parseArgs({ options, allowPositionals: true });
+  if (args.values.help) return console.log(usage);
+  for (const [runtime, target] of wanted(args)) {
+    if (runtime !== thisRuntime) {
+      buildOnOtherRuntime(runtime, target);
+      continue;
+    }
+    // Node needs postject, which is among the tools for development.
+    await installPackages({ dev: runtime === "node" });
+    await prepareProgram(runtime);
+    console.log(await withLock(`executable-${runtime}`, () => build(target)));
+  }
+});

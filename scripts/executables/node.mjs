@@ -1,6 +1,6 @@
-import { chmodSync, copyFileSync, writeFileSync } from "node:fs";
+import { chmodSync, copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { run } from "./run.mjs";
+import { run } from "../setup/process.mjs";
 
 /** Node looks for this text in its own file to learn whether it carries a program. */
 const sentinelFuse = "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2";
@@ -17,7 +17,9 @@ require = ((builtIn) => (name) => {
 
 /** Puts the program into a copy of the Node that runs this script. */
 export async function buildWithNode({ target, scratch, output }) {
-  // A new clone has esbuild only since scripts/prepare has run.
+  if (!readFileSync(process.execPath).includes(sentinelFuse))
+    throw new Error(`${process.execPath} is a shared-library build, which cannot hold a program; use a Node from nodejs.org`);
+  // A new clone has esbuild only after its packages have been installed.
   const { build } = await import("esbuild");
   const { asScript } = await import("../build-launcher.mjs");
 
@@ -47,7 +49,7 @@ export async function buildWithNode({ target, scratch, output }) {
   const isSigned = target.startsWith("darwin");
   if (isSigned) run("codesign", ["--remove-signature", output]);
   const resource = ["NODE_SEA_BLOB", join(scratch, settings.output), "--macho-segment-name", "NODE_SEA"];
-  run("node_modules/.bin/postject", [output, ...resource, "--sentinel-fuse", sentinelFuse]);
+  run(process.execPath, ["node_modules/postject/dist/cli.js", output, ...resource, "--sentinel-fuse", sentinelFuse]);
   if (isSigned) run("codesign", ["--sign", "-", output]);
 }
 

@@ -13,16 +13,14 @@ import { createAgent } from "../support/embedded.ts";
 import { startMesh } from "../support/mesh.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { assertIgnored, plantIn } from "../support/planted-folder.ts";
-import { type Finished, root, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { type Finished, root, run, RunningAgent, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
-const installed = (name: string): string => join(root, `.toolchain/${name}/node_modules/.bin/${name}`);
 type Words = readonly [string, ...string[]];
 const commands: Readonly<Record<string, { readonly run: Words; readonly test: Words }>> = {
-  // Node's test runner does nothing inside another test runner, which it detects by this variable.
-  node: { run: [process.execPath], test: ["env", "-u", "NODE_TEST_CONTEXT", process.execPath, "--test"] },
-  bun: { run: [installed("bun"), "--bun"], test: [installed("bun"), "test"] },
-  deno: { run: [installed("deno"), "run", "-A"], test: [installed("deno"), "test", "-A", "--no-check"] },
+  node: { run: [process.execPath], test: [process.execPath, "--test"] },
+  bun: { run: [runtimeProgram("bun"), "--bun"], test: [runtimeProgram("bun"), "test"] },
+  deno: { run: [runtimeProgram("deno"), "run", "-A"], test: [runtimeProgram("deno"), "test", "-A", "--no-check"] },
 };
 const { run: program, test } = commands[runtime] as { readonly run: Words; readonly test: Words };
 
@@ -65,7 +63,7 @@ describe("the npm package", () => {
     it(`ignores the current folder under ${starter.join(" ")}`, async () => {
       const folder = mkdtempSync(join(app, "planted-"));
       plantIn(folder);
-      await assertIgnored(folder, `PATH=${dirname(installed("bun"))}:${process.env["PATH"]}`, ...starter, "consul");
+      await assertIgnored(folder, `PATH=${dirname(runtimeProgram("bun"))}:${process.env["PATH"]}`, ...starter, "consul");
     });
 
   it("runs the README's agent inside a program", async () => {
@@ -240,7 +238,9 @@ createAgent().then(async (agent) => {
   if (runtime === "deno")
     it("serves the console from Deno's task", async () => {
       const command = join(temporaryFolder(), "consul");
-      writeFileSync(command, `#!/bin/sh\ncd "${root}" && exec "${installed("deno")}" task -q consul "$@"\n`, { mode: 0o755 });
+      writeFileSync(command, `#!/bin/sh\ncd "${root}" && exec "${runtimeProgram("deno")}" task -q consul "$@"\n`, {
+        mode: 0o755,
+      });
       const agent = await RunningAgent.start({ command });
       try {
         assert.match((await agent.request("GET", "/ui/")).body, /main\.js/);

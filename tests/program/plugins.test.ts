@@ -3,10 +3,10 @@ import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "
 import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { consulPath, root, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { consulPath, root, run, RunningAgent, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
-const binary = runtime === "node" ? process.execPath : join(root, `.toolchain/${runtime}/node_modules/.bin/${runtime}`);
+const binary = runtimeProgram(runtime);
 const guide = readFileSync(join(root, "docs/plugins.md"), "utf8");
 
 /** Returns a folder with these files, and a shell in it that knows `consul`. */

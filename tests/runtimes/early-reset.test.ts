@@ -8,13 +8,14 @@ import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
-import { httpServerParts } from "../support/this-runtime.ts";
+import { httpServerParts, name } from "../support/this-runtime.ts";
 
 /** Halts this process meanwhile, so that the server accepts the connection only after the reset. */
 function askAndReset(port: number): void {
   const request = JSON.stringify("PUT / HTTP/1.1\r\nHost: x\r\n\r\n");
-  const script = `const socket = net.connect(${port}, "127.0.0.1"); socket.write(${request}, () => socket.resetAndDestroy());`;
-  execFileSync("node", ["-e", script]);
+  const script = `import { connect } from "node:net"; const socket = connect(${port}, "127.0.0.1"); socket.write(${request}, () => socket.resetAndDestroy());`;
+  const flags = { node: ["--input-type=module", "--eval"], bun: ["--eval"], deno: ["eval"] }[name] as readonly string[];
+  execFileSync(process.execPath, [...flags, script]);
 }
 
 describe("an HTTP client that resets its connection at once", () => {

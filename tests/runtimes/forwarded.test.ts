@@ -15,6 +15,7 @@ import { httpServerContract } from "../contract/http-server.ts";
 import { streamsContract } from "../contract/streams.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { linkPair } from "../support/links.ts";
+import { otherLoopback } from "../support/system.ts";
 import { createRuntime, name } from "../support/this-runtime.ts";
 
 const runtime = createRuntime({ logSink: () => {} });
@@ -56,7 +57,7 @@ const subject = {
   name: `${name}, as replicas use it`,
   runtime: { ...runtime, httpServer, streams, datagrams },
   address: "127.0.0.1",
-  otherAddress: "127.0.0.9",
+  ...otherLoopback,
   port,
   run: (body: () => Promise<void>): Promise<void> => body(),
 };

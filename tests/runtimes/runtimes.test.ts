@@ -22,6 +22,7 @@ import { echo } from "../contract/thread-program.ts";
 import { threadsContract } from "../contract/threads.ts";
 import { tlsContract } from "../contract/tls.ts";
 import { freePorts } from "../support/free-ports.ts";
+import { otherLoopback } from "../support/system.ts";
 import { createRuntime, name } from "../support/this-runtime.ts";
 
 const lines: string[] = [];
@@ -34,7 +35,7 @@ const real = {
   address: "127.0.0.1",
   port: async (): Promise<number> => (await freePorts(1))[0] as number,
   run: (body: () => Promise<void>): Promise<void> => body(),
-  otherAddress: "127.0.0.9",
+  ...otherLoopback,
   hearsRefusals: name !== "deno",
 };
 

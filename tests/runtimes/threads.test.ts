@@ -15,7 +15,7 @@ import { ample, deferred } from "../contract/subject.ts";
 import { threadsContract } from "../contract/threads.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { temporaryFolder } from "../support/program.ts";
+import { temporaryFolder } from "../support/system.ts";
 import { createRuntime, name } from "../support/this-runtime.ts";
 import { environmentWithThreads, skipWithoutThreads } from "../support/threads.ts";
 import type { Order } from "./threads.thread.ts";

@@ -1,7 +1,7 @@
 /**
  * A seed has the same history on every engine. The hashes over all events of twenty seeds are
  * pinned in hashes.txt, and this file runs on Node, Bun and Deno. A change of core/raft,
- * core/catalog or adapters/sim may change the histories. `REWRITE=1 scripts/unit sim/determinism`
+ * core/catalog or adapters/sim may change the histories. `REWRITE=1 scripts/test sim/determinism`
  * then writes new hashes on one engine, and the others must agree.
  */
 import { readFileSync, writeFileSync } from "node:fs";
@@ -21,6 +21,6 @@ describe("the history of a seed", () => {
     }
     const found = `${lines.join("\n")}\n`;
     if (process.env["REWRITE"] !== undefined) writeFileSync(file, found);
-    assert.equal(found, readFileSync(file, "utf8"), "another history: on purpose? then REWRITE=1 scripts/unit sim/determinism");
+    assert.equal(found, readFileSync(file, "utf8"), "another history: on purpose? then REWRITE=1 scripts/test sim/determinism");
   });
 });

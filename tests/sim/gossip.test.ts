@@ -1,13 +1,4 @@
-/**
- * The gossip protocol in large pools. The invariants hold under all faults, a seed has the same
- * history on every engine, and the experiments give the results of docs/gossip-simulation.md.
- *
- * A change of core/swim, core/serf or adapters/sim/gossip may change the histories and their
- * hashes. `REWRITE=1 scripts/unit sim/gossip` then writes new hashes on one engine, and the others
- * must agree.
- */
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+/** The gossip protocol in large pools gives the results of docs/gossip-simulation.md. */
 import { gossipMain } from "../../adapters/sim/gossip/command.ts";
 import {
   failing,
@@ -23,30 +14,8 @@ import {
   withStallSensor,
   wronging,
 } from "../../adapters/sim/gossip/experiments.ts";
-import { runGossipSeed } from "../../adapters/sim/gossip/swarm.ts";
 import { render, tables } from "../../adapters/sim/gossip/tables.ts";
-import { assert, describe, it, trapAmbient } from "../support/harness.ts";
-
-const hashes = join(process.env["TEST_ROOT"] as string, "tests/sim/gossip-hashes.txt");
-const seeds = Number(process.env["GOSSIP_SEEDS"] ?? 12);
-
-describe("small pools under all faults", () => {
-  it("keep their invariants, and the history of a seed is the pinned one", () => {
-    const lines: string[] = [];
-    for (let seed = 1; seed <= seeds; seed++) {
-      const run = trapAmbient(() => runGossipSeed({ seed }));
-      assert.equal(
-        run.failure,
-        undefined,
-        `seed ${seed}: ${run.failure?.message}; scripts/simulate --gossip --seeds 1 --from ${seed}`,
-      );
-      lines.push(`${seed} ${run.hash} ${run.members} members ${run.steps} steps ${run.packets} packets`);
-    }
-    const found = `${lines.join("\n")}\n`;
-    if (process.env["REWRITE"] !== undefined) writeFileSync(hashes, found);
-    assert.equal(found, readFileSync(hashes, "utf8"), "another history: on purpose? then REWRITE=1 scripts/unit sim/gossip");
-  });
-});
+import { assert, describe, it } from "../support/harness.ts";
 
 describe("a pool of hundreds", () => {
   it("knows a newcomer within a second, and so does it the pool", () => {

@@ -466,7 +466,7 @@ export const agentMutations: readonly Mutation[] = [
 ];
 
 /** Returns the source with the error in it. Throws if the edit no longer fits. */
-function mutated({ name, file, edits }: Mutation): string {
+export function mutated({ name, file, edits }: Mutation): string {
   let source = readFileSync(join(root, file), "utf8");
   for (const [piece, replacement] of edits) {
     const parts = source.split(piece);

@@ -2,36 +2,15 @@
  * Simulated groups must be safe under faults, and answer again afterwards. `SIM_SEEDS` and
  * `SIM_FROM` choose other seeds.
  */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { asArguments } from "../../adapters/sim/group/reduce.ts";
 import { simulate, type SimulateOptions, type Simulation } from "../../adapters/sim/group/simulate.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { run } from "./run.ts";
 
 const from = Number(process.env["SIM_FROM"] ?? 10_000);
 const count = Number(process.env["SIM_SEEDS"] ?? 200);
 const slowCount = Math.ceil(count / 4);
 
-async function run(options: SimulateOptions): Promise<Simulation> {
-  const simulation = await simulate(options);
-  const { failure, seed } = simulation;
-  if (failure !== undefined)
-    throw new Error(`seed ${seed}: ${failure.message}\nscripts/replay ${asArguments(options)}\n${failure.stack}`);
-  return simulation;
-}
-
 describe("a simulated group", () => {
-  const pinned = readFileSync(join(process.env["TEST_ROOT"] as string, "tests/sim/seeds.txt"), "utf8")
-    .split("\n")
-    .filter((line) => line !== "" && !line.startsWith("#"));
-  for (const line of pinned) {
-    const [seed = "", ...story] = line.split(" ");
-    const isSlow = story[0] === "slow:";
-    it(`seed ${seed}: ${story.join(" ")}`, async () => {
-      await run({ seed: Number(seed), recovery: isSlow ? "slow" : "quick" });
-    });
-  }
-
   it(`is safe and lives again, for seeds ${from} to ${from + count - 1}`, async () => {
     let committed = 0;
     let undecided = 0;

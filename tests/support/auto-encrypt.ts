@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { testAuthority } from "./certificates.ts";
-import { temporaryFolder } from "./program.ts";
+import { temporaryFolder } from "./system.ts";
 
 export async function autoEncryptConfigs() {
   const authority = await testAuthority();

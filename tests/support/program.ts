@@ -4,18 +4,19 @@
  * the test.
  */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { copyFileSync, existsSync, mkdtempSync, rmSync } from "node:fs";
+import { copyFileSync } from "node:fs";
 import http from "node:http";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { join } from "node:path";
 import { after } from "node:test";
 import { freePorts } from "./free-ports.ts";
 import { insist } from "./patience.ts";
+import { type Finished, missingProgram, root, run, temporaryFolder } from "./system.ts";
 import { environmentWithThreads } from "./threads.ts";
 
 export { freePorts };
+export * from "./system.ts";
 
-export const root = process.env["TEST_ROOT"] as string;
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 
 /** The clone's command or, with CONSUL_AS_ONE_FILE=1, the runtime's single executable. */
@@ -30,33 +31,11 @@ function copiedAlone(executable: string): string {
   return copy;
 }
 
-// Build before anything is started. Otherwise the program itself would notice changed sources,
-// build in the middle of a test, and print that it does so.
-if (process.env["CONSUL_AS_BUILT"] === undefined) {
-  execFileSync(join(root, "scripts/prepare"), [runtime], { stdio: ["ignore", "ignore", "pipe"] });
-  process.env["CONSUL_AS_BUILT"] = "1";
-}
-
 /**
  * For tests that use `dig`. Where it is missing, they are skipped with a reason or, with CI=true,
  * fail.
  */
 export const needsDig: { readonly skip: string | false } = { skip: missingProgram("dig", "bind9-dnsutils") };
-
-/** The path of a program, as a shell finds it. */
-export function findProgram(name: string): string | undefined {
-  const folders = (process.env["PATH"] ?? "").split(delimiter);
-  return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
-}
-
-/** The reason to skip a test that needs this program, or false. */
-export function missingProgram(name: string, debianPackage: string): string | false {
-  if (findProgram(name) !== undefined) return false;
-  const reason = `${name} is missing (Debian: ${debianPackage})`;
-  if (process.env["CI"] === "true") throw new Error(reason);
-  console.log(`SKIPPED: ${reason}`);
-  return reason;
-}
 
 /** An agent that stands still answers when it continues, so `dig` must wait. */
 export const digPatience: readonly string[] = ["+time=60", "+tries=2"];
@@ -69,37 +48,10 @@ export interface Ports {
   readonly serfWan: number;
 }
 
-export interface Finished {
-  readonly code: number | null;
-  readonly signal: string | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
 export interface Response {
   readonly status: number;
   readonly headers: http.IncomingHttpHeaders;
   readonly body: string;
-}
-
-/** Runs a command to its end. */
-export function run(
-  command: string,
-  args: readonly string[],
-  options: { readonly stdin?: string; readonly env?: Record<string, string>; readonly cwd?: string } = {},
-): Promise<Finished> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(command, args, { cwd: options.cwd ?? tmpdir(), env: { ...process.env, ...options.env } });
-    let stdout = "";
-    let stderr = "";
-    child.stdout.on("data", (chunk) => (stdout += chunk));
-    child.stderr.on("data", (chunk) => (stderr += chunk));
-    child.on("error", reject);
-    child.on("close", (code, signal) => resolve({ code, signal, stdout, stderr }));
-    // The command may have ended without reading its input.
-    child.stdin.on("error", () => {});
-    child.stdin.end(options.stdin ?? "");
-  });
 }
 
 export interface StartOptions {
@@ -146,7 +98,7 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => 
  * after the last test, because it would otherwise continue until the runner gives up.
  */
 const lingerMax = 5000;
-if (process.env["NODE_TEST_CONTEXT"] !== undefined) after(() => void setTimeout(() => process.exit(), lingerMax).unref());
+if (process.env["TEST_TIER"] !== undefined) after(() => void setTimeout(() => process.exit(), lingerMax).unref());
 
 /** Consul's default ports. */
 const consulPorts: Ports = { http: 8500, dns: 8600, server: 8300, serfLan: 8301, serfWan: 8302 };
@@ -310,19 +262,4 @@ export function request(
     sent.on("error", reject);
     sent.end(body);
   });
-}
-
-/** Creates a folder that is removed when the process ends. */
-export function temporaryFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
-  process.setMaxListeners(process.getMaxListeners() + 1);
-  process.once("exit", () => {
-    try {
-      // An agent that was just killed may still be writing.
-      rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
-    } catch (error) {
-      console.log(`${folder} is left behind: ${error}`);
-    }
-  });
-  return folder;
 }

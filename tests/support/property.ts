@@ -1,6 +1,6 @@
 /**
  * Property tests, with the same inputs in every run, so that a failure in CI can be reproduced
- * anywhere. `PROPERTY_SEED=7 scripts/unit plugins/dns` uses other inputs, and
+ * anywhere. `PROPERTY_SEED=7 scripts/test plugins/dns` uses other inputs, and
  * `PROPERTY_SEED=random` new ones each time.
  */
 import fc from "fast-check";

@@ -1,7 +1,7 @@
 import { writeToSyslog } from "../../../adapters/node-api/syslog.ts";
 import { assert, it } from "../../support/harness.ts";
 import { NotifySocket } from "../../support/notify-socket.ts";
-import { temporaryFolder } from "../../support/program.ts";
+import { temporaryFolder } from "../../support/system.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 it("a line for the log daemon has the form of Go's log/syslog", async () => {

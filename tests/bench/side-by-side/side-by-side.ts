@@ -142,7 +142,8 @@ const subjects: Subject[] = chosen("runtimes", runtimes, given.runtimes).map((na
   command: join(root, "scripts/consul"),
   environment: { CONSUL_RUNTIME: name },
 }));
-for (const { name } of subjects) execFileSync(join(root, "scripts/prepare"), [name], { stdio: ["ignore", 2, 2] });
+for (const { name } of subjects)
+  execFileSync(join(root, "scripts/prepare"), { env: { ...process.env, CONSUL_RUNTIME: name }, stdio: ["ignore", 2, 2] });
 const peer = findPeer("consul");
 if ("missing" in peer) refuse(peer.missing);
 else subjects.push({ name: peerName, command: peer.path, environment: { CONSUL_RUNTIME: "" } });

@@ -13,7 +13,7 @@ import { autoEncryptConfigs } from "../../support/auto-encrypt.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { insist, patience } from "../../support/patience.ts";
-import { temporaryFolder } from "../../support/program.ts";
+import { temporaryFolder } from "../../support/system.ts";
 
 const library = await import("@peculiar/x509");
 const headers = { "X-Consul-Token": managementSecret };

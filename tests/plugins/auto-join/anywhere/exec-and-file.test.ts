@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { insist } from "../../../support/patience.ts";
-import { run, temporaryFolder } from "../../../support/program.ts";
+import { run, temporaryFolder } from "../../../support/system.ts";
 import { find, play, threeJoin, together } from "./scene.ts";
 
 const folder = temporaryFolder();

@@ -4,7 +4,7 @@ import { formatAddress, type TlsOptions } from "../../../../core/ports/mod.ts";
 import { text, utf8 } from "../../../../core/types/bytes.ts";
 import { tlsOptions } from "../../../contract/certificates.ts";
 import { assert, describe } from "../../../support/harness.ts";
-import { temporaryFolder } from "../../../support/program.ts";
+import { temporaryFolder } from "../../../support/system.ts";
 import { find, play, runtime, type Scene, threeJoin } from "./scene.ts";
 
 /** A server with one answer. `status` may have further lines of the head after it. */

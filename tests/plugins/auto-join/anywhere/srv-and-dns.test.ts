@@ -4,9 +4,10 @@ import dnsPacket, { type Answer, type Packet } from "dns-packet";
 import { formatAddress } from "../../../../core/ports/mod.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { openSource } from "../../../../plugins/auto-join/source.ts";
+import { freePorts } from "../../../support/free-ports.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { insist } from "../../../support/patience.ts";
-import { freePorts, missingProgram } from "../../../support/program.ts";
+import { missingProgram } from "../../../support/system.ts";
 import { find, play, runtime, type Scene, threeJoin } from "./scene.ts";
 
 const needsDnsmasq = { skip: missingProgram("dnsmasq", "dnsmasq-base") };

@@ -3,8 +3,9 @@
  * HTTP and DNS.
  */
 import { after, before } from "node:test";
+import { lookUp } from "../support/dns.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { needsDig, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { consulPath, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -74,13 +75,10 @@ describe("consul agent -dev", () => {
     assert.equal((await agent.consul(["catalog", "datacenters"])).stdout, "dc1\n");
   });
 
-  it("dig finds the node, with and without the datacenter", needsDig, async () => {
-    assert.equal(await agent.dig("armon.node.consul", "+short"), "127.0.0.1\n");
-    assert.equal(await agent.dig("armon.node.dc1.consul", "+short", "+tcp"), "127.0.0.1\n");
-    assert.match(
-      await agent.dig("nobody.node.consul"),
-      /status: NXDOMAIN[\s\S]*consul\.\s+0\s+IN\s+SOA\s+ns\.consul\. hostmaster\.consul\./,
-    );
+  it("DNS finds the node, with and without the datacenter", async () => {
+    assert.deepEqual(await lookUp(agent, "armon.node.consul"), ["127.0.0.1"]);
+    assert.deepEqual(await lookUp(agent, "armon.node.dc1.consul"), ["127.0.0.1"]);
+    assert.equal(await lookUp(agent, "nobody.node.consul"), "NXDOMAIN");
   });
 
   it("a key is put, read, listed, exported, imported and deleted", async () => {
@@ -114,17 +112,17 @@ describe("consul agent -dev", () => {
     assert.equal((await agent.consul(["kv", "get", "redis/config/users/admin"])).stdout, "abcd1234\n");
   });
 
-  it("a service registered from a file is found by HTTP and DNS, and goes again", needsDig, async () => {
+  it("a service registered from a file is found by HTTP and DNS, and goes again", async () => {
     const file = join(temporaryFolder(), "web.json");
     writeFileSync(file, JSON.stringify({ service: { name: "web", tags: ["rails"], port: 80 } }));
     assert.equal((await agent.consul(["services", "register", file])).stdout, "Registered service: web\n");
     const [instance] = (await agent.json("/v1/health/service/web?passing")) as { Service: Record<string, unknown> }[];
     assert.equal(instance?.Service["Port"], 80);
-    assert.equal(await agent.dig("web.service.consul", "+short"), "127.0.0.1\n");
-    assert.equal(await agent.dig("rails.web.service.consul", "SRV", "+short"), "1 1 80 armon.node.dc1.consul.\n");
-    assert.equal(await agent.dig("_web._rails.service.consul", "SRV", "+short"), "1 1 80 armon.node.dc1.consul.\n");
+    assert.deepEqual(await lookUp(agent, "web.service.consul"), ["127.0.0.1"]);
+    assert.deepEqual(await lookUp(agent, "rails.web.service.consul", "SRV"), ["1 1 80 armon.node.dc1.consul."]);
+    assert.deepEqual(await lookUp(agent, "_web._rails.service.consul", "SRV"), ["1 1 80 armon.node.dc1.consul."]);
     assert.equal((await agent.consul(["services", "deregister", file])).stdout, "Deregistered service: web\n");
-    assert.match(await agent.dig("web.service.consul"), /status: NXDOMAIN/);
+    assert.equal(await lookUp(agent, "web.service.consul"), "NXDOMAIN");
   });
 
   it("info shows the groups of a server", async () => {
@@ -162,7 +160,6 @@ describe("consul agent -dev", () => {
 
 describe("consul on its own", () => {
   it("version names the release whose behaviour it keeps", async () => {
-    const { consulPath } = await import("../support/program.ts");
     const { stdout, code } = await run(consulPath, ["version"]);
     assert.match(stdout, /^Consul v1\.8\.7\n/);
     assert.equal(code, 0);

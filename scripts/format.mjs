@@ -1,0 +1,11 @@
+// Formats all source files in place.
+import { biome } from "./gates/gates.mjs";
+import { installPackages } from "./setup/packages.mjs";
+import { root, run, runScript } from "./setup/process.mjs";
+import { scriptCommand } from "./setup/runtimes.mjs";
+
+await runScript("format", async () => {
+  await installPackages({ dev: true });
+  const [command, ...args] = scriptCommand(biome, "format", "--write");
+  process.stdout.write(run(command, args, { cwd: root }));
+});

@@ -1,0 +1,65 @@
+// The static checks, by the names that scripts/check takes. Each check returns its findings, or
+// undefined if it cannot judge here. Paths are relative to the root of the clone.
+import { spawnSync } from "node:child_process";
+import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
+import { plantedComment, unclearComments } from "./comments.mjs";
+import { longSubjects } from "./commits.mjs";
+import { read, sources } from "./sources.mjs";
+import { foreignText, importsByPath, plantedForeignText, plantedPath } from "./text.mjs";
+
+export const biome = "node_modules/@biomejs/biome/bin/biome";
+const tsc = "node_modules/typescript-native/bin/tsc";
+const depcruise = "node_modules/dependency-cruiser/bin/dependency-cruise.mjs";
+
+const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
+const everything = () => [...program(), ...sources(["tests", "scripts", ".ci"])];
+const prose = () => [
+  ...sources(["docs"], /\.md$/),
+  ...["README.md", "STYLE.md"].map(read),
+  ...everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file)),
+];
+
+export const gates = {
+  types: {
+    "core without a platform": () => run(scriptCommand(tsc, "-p", "core")),
+    everything: () => run(scriptCommand(tsc, "-p", ".")),
+  },
+  lint: {
+    "lint and format": () => run(scriptCommand(biome, "check", "--error-on-warnings", "--max-diagnostics=30")),
+  },
+  style: {
+    async "functions of at most 70 lines"() {
+      const { longFunctions, plantedLongFunction } = await import("./functions.mjs");
+      return search(program(), longFunctions, plantedLongFunction);
+    },
+    "comments name their subject": () => search(prose(), unclearComments, plantedComment),
+    "nothing outside the project is named": () => search(everything(), foreignText, plantedForeignText),
+    "examples import the package by name": () => search(sources(["tests/examples"]), importsByPath, plantedPath),
+    "short subjects of commits": longSubjects,
+  },
+  imports: {
+    "imports go down, and folders form no circle": async () =>
+      run([await runtimePath("node"), depcruise, "--config", "scripts/imports.cjs", "core", "adapters", "plugins"]),
+  },
+  unused: {
+    "no unused export, file or dependency": async () =>
+      run([await runtimePath("node"), "node_modules/knip/bin/knip.js", "--no-progress"]),
+  },
+  deno: {
+    async "Deno reads the sources"() {
+      const entries = Object.values(JSON.parse(read("deno.json").text).exports);
+      return run([await runtimePath("deno"), "check", "--quiet", "adapters/deno/main.ts", ...entries]);
+    },
+  },
+};
+
+function run([command, ...args]) {
+  const { status, error, stdout, stderr } = spawnSync(command, args, { encoding: "utf8" });
+  return status === 0 ? [] : [error?.message ?? `${stdout}${stderr}`];
+}
+
+/** Searches files one by one. A search that misses a planted violation is broken. */
+function search(files, findingsIn, planted) {
+  if (findingsIn({ file: "planted.ts", text: planted }).length === 0) return [`not found: ${planted}`];
+  return files.flatMap(findingsIn);
+}

@@ -1,0 +1,90 @@
+// Installs the packages of package-lock.json with the package manager of this runtime.
+//
+// A package manager removes from node_modules whatever it was not asked for. So it works in an
+// empty folder, and only the packages that are missing or have another version are moved from there.
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { withLock } from "./lock.mjs";
+import { findProgram, root, run, thisRuntime } from "./process.mjs";
+
+const modules = join(root, "node_modules");
+const readJson = (file) => JSON.parse(readFileSync(file, "utf8"));
+
+/** None runs install scripts: every native program that we use comes as a package of its own. */
+const installers = {
+  node: (dev) => ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", dev ? "--include=dev" : "--omit=dev"],
+  bun: (dev) => [process.execPath, "install", "--ignore-scripts", "--linker=hoisted", ...(dev ? [] : ["--production"])],
+  deno: () => [process.execPath, "install", "--node-modules-dir=manual", "--node-modules-linker=hoisted"],
+};
+
+/** Installs what the build needs and, with `dev`, what checks and tests need. */
+export async function installPackages({ dev }) {
+  if (isInstalled(dev)) return;
+  await withLock("packages", () => {
+    if (isInstalled(dev)) return;
+    if (thisRuntime === "node" && findProgram("npm") === undefined)
+      throw new Error("npm is needed to install the packages; it comes with Node.js");
+    console.error("consul: installing npm packages...");
+    const staging = join(root, ".toolchain/install");
+    rmSync(staging, { recursive: true, force: true });
+    mkdirSync(staging);
+    writeManifests(staging, dev);
+    // The cache is in the same folder, so that nothing is written outside of the clone.
+    const cache = join(staging, "cache");
+    const env = { ...process.env, npm_config_cache: cache, BUN_INSTALL_CACHE_DIR: cache, DENO_DIR: cache };
+    const [command, ...args] = installers[thisRuntime](dev);
+    run(command, args, { cwd: staging, env });
+    moveMissing(join(staging, "node_modules"));
+    rmSync(staging, { recursive: true, force: true });
+  });
+}
+
+/** True if every direct dependency has its pinned version, whichever program installed it. */
+function isInstalled(dev) {
+  const { dependencies, devDependencies } = readJson(join(root, "package.json"));
+  return Object.entries({ ...dependencies, ...(dev ? devDependencies : {}) }).every(([name, range]) => {
+    const version = versionOf(join(modules, name));
+    const pinned = range.replace(/^npm:.+@/, "");
+    // `npm install NAME` writes a range, which only a package manager can judge.
+    return version !== undefined && (version === pinned || !/^\d/.test(pinned));
+  });
+}
+
+function versionOf(folder) {
+  const manifest = join(folder, "package.json");
+  return existsSync(manifest) ? readJson(manifest).version : undefined;
+}
+
+/** Bun and Deno take their versions and checksums from npm's lock file, too. */
+function writeManifests(staging, dev) {
+  const [manifest, lock] = ["package.json", "package-lock.json"].map((file) => readJson(join(root, file)));
+  if (thisRuntime === "deno") {
+    // Deno 2.9 refuses a lock file with an alias, and installs all of a lock file despite --prod.
+    for (const [path, entry] of Object.entries(lock.packages))
+      if (path !== "" && (entry.name !== undefined || (entry.dev && !dev))) delete lock.packages[path];
+    const { devDependencies } = lock.packages[""];
+    for (const name of Object.keys(devDependencies)) if (!lock.packages[`node_modules/${name}`]) delete devDependencies[name];
+    if (!dev) manifest.devDependencies = {};
+  }
+  // The rest of the manifest makes Deno look for files that are not in this folder.
+  const { name, version, dependencies, devDependencies, optionalDependencies } = manifest;
+  const needs = { name, version, dependencies, devDependencies, optionalDependencies };
+  writeFileSync(join(staging, "package.json"), JSON.stringify(needs));
+  writeFileSync(join(staging, "package-lock.json"), JSON.stringify(lock));
+}
+
+function moveMissing(staged) {
+  const inside = (folder) => readdirSync(join(staged, folder)).map((name) => join(folder, name));
+  const packages = inside(".").flatMap((name) => (name.startsWith("@") ? inside(name) : name.startsWith(".") ? [] : name));
+  const { dependencies, devDependencies } = readJson(join(root, "package.json"));
+  // Direct dependencies go last, so that an interrupted installation is not taken for a whole one.
+  const isDirect = (name) => name in dependencies || name in devDependencies;
+  const missing = packages
+    .filter((name) => versionOf(join(modules, name)) !== versionOf(join(staged, name)))
+    .sort((left, right) => isDirect(left) - isDirect(right));
+  for (const name of [...inside(".bin"), ...missing]) {
+    rmSync(join(modules, name), { recursive: true, force: true });
+    mkdirSync(dirname(join(modules, name)), { recursive: true });
+    renameSync(join(staged, name), join(modules, name));
+  }
+}

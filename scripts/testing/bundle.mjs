@@ -1,0 +1,49 @@
+// Bundles test files into JavaScript that runs on every runtime.
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { root } from "../setup/process.mjs";
+
+/** The files below tests/ whose names end with `suffix`, such as "core/go/text" for ".test.ts". */
+export function filesEndingWith(suffix) {
+  const paths = readdirSync(join(root, "tests"), { recursive: true }).filter((path) => path.endsWith(suffix));
+  return paths.map((path) => path.slice(0, -suffix.length)).sort();
+}
+
+/**
+ * Bundles the tests with these names into `outdir`. Resolves with a map from each name to
+ * `{ file, imports }`: the path of its bundle, and the set of all files and packages that it
+ * imports, directly or not.
+ */
+export async function bundleTests(names, outdir) {
+  // A new clone has esbuild only after its packages have been installed.
+  const [{ build }, { common }] = await Promise.all([import("esbuild"), import("../build-options.mjs")]);
+  // Tests start these programs in threads, and find them in their own folder.
+  const folderOf = (name) => join(name, "..");
+  const threads = filesEndingWith(".thread.ts").filter((thread) => names.some((name) => folderOf(name) === folderOf(thread)));
+  const { metafile } = await build({
+    ...common,
+    entryPoints: [...names.map((name) => `tests/${name}.test.ts`), ...threads.map((name) => `tests/${name}.thread.ts`)],
+    outdir,
+    outbase: "tests",
+    sourcemap: true,
+    sourcesContent: false,
+    chunkNames: "chunks/[hash]",
+    packages: "external",
+    metafile: true,
+    logLevel: "silent",
+    define: { "process.env.TEST_ROOT": JSON.stringify(root) },
+  });
+  const importsOf = (source) => {
+    const found = new Set([source]);
+    for (const file of found) for (const { path } of metafile.inputs[file]?.imports ?? []) found.add(path);
+    return found;
+  };
+  return new Map(
+    names.map((name) => [name, { file: join(outdir, `${name}.test.mjs`), imports: importsOf(`tests/${name}.test.ts`) }]),
+  );
+}
+
+/** True if a test with these imports starts the command `consul` or imports the built package. */
+export function needsProgram(imports) {
+  return [...imports].some((path) => path === "tests/support/program.ts" || /^proconsul(?:\/|$)/.test(path));
+}

@@ -1,0 +1,57 @@
+// The command line and the environment of a job, and the verdict on its result.
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { root } from "../setup/process.mjs";
+import { runtimePath } from "../setup/runtimes.mjs";
+
+/**
+ * Each runtime's own test runner runs one file. `passed` and `skipped` find the counts in its
+ * summary. job.mjs has the only timeout.
+ */
+const runners = {
+  node: { args: ["--enable-source-maps", "--test-reporter=spec"], passed: /^ℹ pass (\d+)$/m, skipped: /^ℹ skipped (\d+)$/m },
+  bun: { args: ["test", "--timeout=0"], passed: /^ *(\d+) pass$/m, skipped: /^ *(\d+) skip$/m },
+  deno: { args: ["test", "--allow-all", "--no-check"], passed: /^ok \| (\d+) passed/m, skipped: /^ok \| .* (\d+) ignored/m },
+};
+
+/** Settings for the user's own cluster and proxy must not reach the agents of a test. */
+const personal = /^(?:CONSUL_(?:HTTP|CA|CLIENT|TLS|GRPC|NAMESPACE|PARTITION)|ATLAS_|FORCE_COLOR$|npm_config_user_agent$)/;
+
+/** Resolves with `{ command, env }` for runJob. `bundle` is the path of the bundled test. */
+export async function commandOf(job, bundle) {
+  const env = {
+    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !personal.test(name))),
+    NO_COLOR: "1",
+    // These two would write caches into the home folder.
+    BUN_RUNTIME_TRANSPILER_CACHE_PATH: "0",
+    DENO_DIR: join(root, ".toolchain/deno-cache"),
+    DENO_NO_UPDATE_CHECK: "1",
+    CONSUL_RUNTIME: job.runtime,
+    // The program is built. An edit during the run must not make a test build it again.
+    CONSUL_AS_BUILT: "1",
+    ...job.env,
+  };
+  if (job.gate !== undefined) return { command: [join(root, "scripts/check"), job.gate], env };
+  // Node parses this file at its start, which takes longer than many a test.
+  if (job.tier === "default") delete env.NODE_EXTRA_CA_CERTS;
+  const command = [await runtimePath(job.runner), ...runners[job.runner].args, bundle];
+  return { command: job.hasOwnNetwork ? [...inOwnNetwork(), ...command] : command, env };
+}
+
+/** Returns the words that run a command in a new network namespace, if this user may make one. */
+function inOwnNetwork() {
+  const words = ["unshare", "--net", "sh", "-c", 'ip link set lo up && TEST_OWN_NETWORK=1 exec "$@"', "sh"];
+  return spawnSync(words[0], [...words.slice(1), "true"]).status === 0 ? words : [];
+}
+
+/** Returns `{ verdict, reason }`. The verdict is "passed", "skipped" (in part) or "failed". */
+export function judge(job, { status, output }) {
+  if (status !== 0) return { verdict: "failed", reason: status === null ? "it was killed" : `exit code ${status}` };
+  if (job.gate !== undefined) return { verdict: "passed" };
+  const [passed, skipped] = ["passed", "skipped"].map((count) => runners[job.runner][count].exec(output)?.[1]);
+  // The exit code is 0, too, if the code under test ends the process.
+  if (passed === undefined) return { verdict: "failed", reason: "it ended before its runner printed a summary" };
+  if (Number(skipped) > 0 || /SKIPPED: /.test(output))
+    return process.env.CI === "true" ? { verdict: "failed", reason: "CI=true allows no skipped test" } : { verdict: "skipped" };
+  return { verdict: "passed" };
+}

@@ -1,0 +1,81 @@
+// Runs one job in a process group of its own, with a temporary folder of its own.
+import { spawn } from "node:child_process";
+import { chmodSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+/** Ends only jobs that hang. No test runner can end a test that blocks its thread. */
+const defaultTimeoutSeconds = 600;
+/** A job gets this long to clean up after SIGTERM. */
+const graceMillis = 5000;
+
+/** The functions that stop the running jobs. */
+const running = new Set();
+
+/** Returns the number of jobs that were running. */
+export function stopAllJobs() {
+  for (const stop of running) stop();
+  return running.size;
+}
+
+/**
+ * Runs `command`, and resolves with `{ status, output, seconds }`. The status is null if it could not
+ * start, or was killed. Processes that it leaves behind are killed. `onOutput` gets each piece of
+ * its standard output and standard error.
+ */
+export function runJob({ command: [program, ...args], env }, onOutput = () => {}) {
+  // The name is short, because the path of a Unix socket has at most 104 bytes on macOS.
+  const folder = mkdtempSync(join(tmpdir(), "pc-"));
+  // Some tests act as other users.
+  chmodSync(folder, 0o755);
+  const timeoutMillis = Number(env.TEST_TIMEOUT ?? defaultTimeoutSeconds) * 1000;
+  const started = performance.now();
+  const child = spawn(program, args, { env: { ...env, TMPDIR: folder }, stdio: ["ignore", "pipe", "pipe"], detached: true });
+  const pieces = [];
+  const take = (piece) => {
+    pieces.push(Buffer.from(piece));
+    onOutput(piece);
+  };
+  const signal = (name) => {
+    try {
+      process.kill(-child.pid, name);
+    } catch {
+      // The whole group has ended.
+    }
+  };
+  let grace;
+  const stop = () => {
+    signal("SIGTERM");
+    grace ??= setTimeout(() => signal("SIGKILL"), graceMillis);
+  };
+  let isLate = false;
+  const timeout = setTimeout(() => {
+    isLate = true;
+    take(`\nThe job was stopped after ${timeoutMillis / 1000} s. The test that hangs follows the last one above.\n`);
+    stop();
+  }, timeoutMillis);
+  running.add(stop);
+
+  return new Promise((resolve) => {
+    const finish = (status) => {
+      running.delete(stop);
+      for (const timer of [timeout, grace]) clearTimeout(timer);
+      for (const stream of [child.stdout, child.stderr]) stream?.destroy();
+      rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
+      const seconds = (performance.now() - started) / 1000;
+      resolve({ status: isLate ? null : status, output: Buffer.concat(pieces).toString(), seconds });
+    };
+    for (const stream of [child.stdout, child.stderr]) stream?.on("data", take);
+    child.once("error", (error) => {
+      take(error.message);
+      finish(null);
+    });
+    child.once("exit", (status) => {
+      signal("SIGKILL");
+      // A process that has left the group may hold the output open for ever.
+      clearTimeout(grace);
+      grace = setTimeout(() => finish(status), graceMillis);
+    });
+    child.once("close", finish);
+  });
+}

@@ -1,0 +1,11 @@
+// Installs the programs that the tiers --all and --long need beyond npm's packages.
+import { spawnSync } from "node:child_process";
+import { runtimeNames, runtimePath } from "../setup/runtimes.mjs";
+
+/** Each script says what it is about to install. If one fails, the tests that need it are skipped. */
+export async function installSystemPrograms() {
+  for (const name of runtimeNames) await runtimePath(name);
+  for (const script of ["scripts/programs", "scripts/peers", "scripts/go-client"])
+    if (spawnSync(script, { stdio: ["ignore", "ignore", "inherit"] }).status !== 0)
+      console.error(`test: ${script} failed; the tests that need its programs are skipped`);
+}

@@ -1,0 +1,106 @@
+// Decides which tests each tier runs, and on which runtimes. docs/testing.md explains the tiers.
+import { gates } from "../gates/gates.mjs";
+import { runtimeNames } from "../setup/runtimes.mjs";
+
+const tiers = ["default", "all", "long"];
+
+/**
+ * The first row that matches the name of a test file decides. `once` is the first tier that runs the
+ * file, on the calling runtime. `everywhere` is the first tier that runs it on all three. Slow
+ * folders come first, so that short files fill the cores at the end.
+ */
+const rows = [
+  { files: /^interop\//, once: "all" },
+  { files: /^targets\//, once: "all" },
+  { files: /^console\//, once: "all" },
+
+  // How a runtime handles sockets, files and signals matters to these.
+  { files: /^clusters\/crashes$/, once: "all", everywhere: "all" },
+  { files: /^clusters\/(?:pauses|disks)$/, once: "all", everywhere: "long" },
+  { files: /^clusters\//, once: "all" },
+  // It asserts a duration, which a busy machine can exceed.
+  { files: /^program\/turns$/, once: "long", everywhere: "long" },
+  {
+    files: /^program\/(?:server|process|log|plugins|shortage|hostile-tls|every-address|unix-socket|dig)$/,
+    once: "all",
+    everywhere: "all",
+  },
+  { files: /^program\//, once: "all", everywhere: "long" },
+  { files: /^tutorials\//, once: "default", everywhere: "all" },
+
+  // A simulated history is the same on every runtime, which the tests of determinism prove.
+  { files: /^sim\/(?:gossip-)?determinism$/, once: "default", everywhere: "all" },
+  { files: /^sim\/(?:seeds|mutants-fit)$/, once: "default" },
+  { files: /^sim\/.*mutations$/, once: "long" },
+  { files: /^sim\/(?:gossip|simulate)$/, once: "all", everywhere: "long" },
+  { files: /^sim\//, once: "all" },
+
+  // These need dnsmasq, and a Node that can share ports between threads.
+  { files: /^plugins\/auto-join\/anywhere\/srv-and-dns$/, once: "all", everywhere: "long" },
+  { files: /^runtimes\/threads$/, once: "all", everywhere: "all" },
+  { files: /^(?:runtimes|adapters)\//, once: "default", everywhere: "all" },
+  { files: /^(?:core|plugins|examples|bench)\//, once: "default", everywhere: "long" },
+];
+
+/** These tests run on Node, and start `consul` on the job's runtime. All others run on it. */
+const drivenByNode = /^(?:program|clusters|interop|console|targets)\//;
+
+/** These tests create network interfaces, which others must not see. */
+const ownNetwork = /^(?:clusters\/partition|program\/mdns)$/;
+
+/** These tests also run with single executables. They cover what such a file could lack. */
+const ofExecutables = /^program\/(?:server|plugins|console-page|process|threads)$/;
+
+const defaultGates = ["types", "lint", "style"];
+
+/**
+ * Returns the jobs of a run. A job has `title`, `runtime` and either `gate`, the name of a static
+ * check, or `test`, the name of a test file such as "core/go/text". Throws if a filter finds nothing.
+ */
+export function chooseJobs(tests, { tier, filters, runtime }) {
+  const unknown = tests.find((test) => !rows.some(({ files }) => files.test(test)));
+  if (unknown !== undefined) throw new Error(`tests/${unknown}.test.ts is in no tier; add a row to scripts/testing/tiers.mjs`);
+  const rowOf = (test) => rows.findIndex(({ files }) => files.test(test));
+  const reaches = (first) => first !== undefined && tiers.indexOf(first) <= tiers.indexOf(tier);
+  const matches = (test, filter) => `${test}.test.ts`.includes(filter);
+  const takesAnyTier = filters.length > 0 && tier === "default";
+
+  const jobs = tests
+    .filter((test) => filters.length === 0 || filters.some((filter) => matches(test, filter)))
+    .toSorted((left, right) => rowOf(left) - rowOf(right))
+    .flatMap((test) => {
+      const { once, everywhere } = rows[rowOf(test)];
+      if (takesAnyTier) return testJob(test, runtime, once);
+      if (!reaches(once)) return [];
+      const runtimes = reaches(everywhere) ? runtimeNames : [runtime];
+      return [...runtimes.map((name) => testJob(test, name, tier)), ...executableJobs(test, tier)];
+    });
+  const idle = filters.find((filter) => !jobs.some(({ test }) => matches(test, filter)));
+  if (idle !== undefined) throw new Error(`no test file ${takesAnyTier ? "" : "of this tier "}has "${idle}" in its path`);
+  if (filters.length > 0) return jobs;
+  const gateNames = tier === "default" ? defaultGates : Object.keys(gates);
+  return [...gateNames.map((gate) => ({ title: `check ${gate}`, gate, runtime })), ...jobs];
+}
+
+function testJob(test, runtime, tier) {
+  return {
+    title: `${test} (${runtime})`,
+    test,
+    tier,
+    runtime,
+    runner: drivenByNode.test(test) ? "node" : runtime,
+    hasOwnNetwork: ownNetwork.test(test),
+    env: { TEST_TIER: tier },
+  };
+}
+
+function executableJobs(test, tier) {
+  if (!ofExecutables.test(test)) return [];
+  // Deno downloads the runtime of its executables from its makers, unless this variable names it.
+  const runtimes = runtimeNames.filter((name) => name !== "deno" || process.env.DENORT_BIN);
+  const hasThreads = (name) => name !== "node" || Number.parseInt(process.versions.node, 10) >= 24;
+  return runtimes
+    .filter((name) => test !== "program/threads" || hasThreads(name))
+    .map((name) => testJob(test, name, tier))
+    .map((job) => ({ ...job, title: `${test} (executable of ${job.runtime})`, env: { ...job.env, CONSUL_AS_ONE_FILE: "1" } }));
+}

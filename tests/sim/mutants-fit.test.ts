@@ -1,0 +1,13 @@
+/** Only long runs search for planted errors. This test keeps their lists in step with the code. */
+import { assert, it } from "../support/harness.ts";
+import { foundingMutations } from "./founding-mutants.ts";
+import { gossipMutations } from "./gossip-mutants.ts";
+import { agentMutations, diskMutations, driverMutations, logMutations, mutated, mutations } from "./mutants.ts";
+import { replicaMutations } from "./replica-mutants.ts";
+
+const lists = [mutations, diskMutations, logMutations, driverMutations, agentMutations];
+
+it("the text that each planted error replaces is in its file exactly once", () => {
+  for (const mutation of [...lists, foundingMutations, gossipMutations, replicaMutations].flat())
+    assert.doesNotThrow(() => mutated(mutation));
+});

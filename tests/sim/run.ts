@@ -1,0 +1,11 @@
+import { asArguments } from "../../adapters/sim/group/reduce.ts";
+import { simulate, type SimulateOptions, type Simulation } from "../../adapters/sim/group/simulate.ts";
+
+/** Simulates a group. Rejects if that fails, with the command that replays it. */
+export async function run(options: SimulateOptions): Promise<Simulation> {
+  const simulation = await simulate(options);
+  const { failure, seed } = simulation;
+  if (failure !== undefined)
+    throw new Error(`seed ${seed}: ${failure.message}\nscripts/replay ${asArguments(options)}\n${failure.stack}`);
+  return simulation;
+}

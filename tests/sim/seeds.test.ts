@@ -1,0 +1,18 @@
+/** Each seed of seeds.txt once showed an error, and must not show it again. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, it } from "../support/harness.ts";
+import { run } from "./run.ts";
+
+describe("a simulated group", () => {
+  const pinned = readFileSync(join(process.env["TEST_ROOT"] as string, "tests/sim/seeds.txt"), "utf8")
+    .split("\n")
+    .filter((line) => line !== "" && !line.startsWith("#"));
+  for (const line of pinned) {
+    const [seed = "", ...story] = line.split(" ");
+    const isSlow = story[0] === "slow:";
+    it(`seed ${seed}: ${story.join(" ")}`, async () => {
+      await run({ seed: Number(seed), recovery: isSlow ? "slow" : "quick" });
+    });
+  }
+});

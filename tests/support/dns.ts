@@ -1,0 +1,25 @@
+/** A DNS client for tests that must run where `dig` is not installed. */
+import { connect } from "node:net";
+import dnsPacket, { type RecordType } from "dns-packet";
+import type { RunningAgent } from "./program.ts";
+
+/**
+ * Asks an agent over TCP, which loses no question. Resolves with the records of the answer as
+ * `dig +short` prints them, or with the name of the error, such as "NXDOMAIN".
+ */
+export async function lookUp(agent: RunningAgent, name: string, type: RecordType = "A"): Promise<readonly string[] | string> {
+  const socket = connect(agent.ports.dns, agent.address);
+  socket.write(dnsPacket.streamEncode({ type: "query", id: 1, questions: [{ name, type }] }));
+  let received = Buffer.alloc(0);
+  for await (const chunk of socket) {
+    received = Buffer.concat([received, chunk]);
+    if (received.length >= 2 && received.length >= 2 + received.readUInt16BE(0)) break;
+  }
+  const { rcode, answers = [] } = dnsPacket.streamDecode(received) as dnsPacket.Packet & { readonly rcode: string };
+  if (rcode !== "NOERROR") return rcode;
+  return answers.map((answer) => {
+    if (answer.type !== "SRV") return "data" in answer ? String(answer.data) : "";
+    const { priority, weight, port, target } = answer.data;
+    return `${priority} ${weight} ${port} ${target}.`;
+  });
+}

@@ -1,0 +1,77 @@
+/** Programs and folders of the machine. A test that imports only this needs no build of `consul`. */
+import { spawn } from "node:child_process";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+
+/** The root of the clone. */
+export const root = process.env["TEST_ROOT"] as string;
+
+/**
+ * A second address of this machine, where a test may use one. macOS has only 127.0.0.1, so the
+ * default tier does without.
+ */
+export const otherLoopback: { readonly otherAddress?: string } =
+  process.platform === "linux" && process.env["TEST_TIER"] !== "default" ? { otherAddress: "127.0.0.9" } : {};
+
+/** The path of a program, as a shell finds it. */
+export function findProgram(name: string): string | undefined {
+  const folders = (process.env["PATH"] ?? "").split(delimiter);
+  return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
+}
+
+/** The reason to skip a test that needs this program, or false. */
+export function missingProgram(name: string, debianPackage: string): string | false {
+  if (findProgram(name) !== undefined) return false;
+  const reason = `${name} is missing (Debian: ${debianPackage})`;
+  if (process.env["CI"] === "true") throw new Error(reason);
+  console.log(`SKIPPED: ${reason}`);
+  return reason;
+}
+
+/** The path of a runtime: the user's own, or the one that scripts/test has downloaded. */
+export function runtimeProgram(name: string): string {
+  return findProgram(name) ?? join(root, `.toolchain/${name}/node_modules/.bin/${name}`);
+}
+
+export interface Finished {
+  readonly code: number | null;
+  readonly signal: string | null;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** Runs a command to its end. */
+export function run(
+  command: string,
+  args: readonly string[],
+  options: { readonly stdin?: string; readonly env?: Record<string, string>; readonly cwd?: string } = {},
+): Promise<Finished> {
+  return new Promise((resolve, reject) => {
+    const child = spawn(command, args, { cwd: options.cwd ?? tmpdir(), env: { ...process.env, ...options.env } });
+    let stdout = "";
+    let stderr = "";
+    child.stdout.on("data", (chunk) => (stdout += chunk));
+    child.stderr.on("data", (chunk) => (stderr += chunk));
+    child.on("error", reject);
+    child.on("close", (code, signal) => resolve({ code, signal, stdout, stderr }));
+    // The command may have ended without reading its input.
+    child.stdin.on("error", () => {});
+    child.stdin.end(options.stdin ?? "");
+  });
+}
+
+/** Creates a folder that is removed when the process ends. */
+export function temporaryFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
+  process.setMaxListeners(process.getMaxListeners() + 1);
+  process.once("exit", () => {
+    try {
+      // An agent that was just killed may still be writing.
+      rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
+    } catch (error) {
+      console.log(`${folder} is left behind: ${error}`);
+    }
+  });
+  return folder;
+}
