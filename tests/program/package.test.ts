@@ -31,6 +31,8 @@ function examples(document: string): readonly string[] {
   return [...readFileSync(join(root, document), "utf8").matchAll(/```ts\n(.*?)```/gs)].map(([, code]) => code as string);
 }
 
+const embedding = examples("docs/embedding.md");
+
 describe("the npm package", () => {
   const app = mkdtempSync(join(tmpdir(), "package-"));
   const start = ([command, ...args]: Words, ...more: readonly string[]): Promise<Finished> =>
@@ -66,8 +68,16 @@ describe("the npm package", () => {
       await assertIgnored(folder, `PATH=${dirname(runtimeProgram("bun"))}:${process.env["PATH"]}`, ...starter, "consul");
     });
 
-  it("runs the README's agent inside a program", async () => {
-    const [embedded] = examples("README.md");
+  it("runs the README's agent, which prints what the comment says", async () => {
+    const [embedded = ""] = examples("README.md");
+    writeFileSync(join(app, "readme.mjs"), embedded);
+    const { code, stdout, stderr } = await start(["env", "NO_COLOR=1", ...program], "readme.mjs");
+    assert.equal(stdout, /console\.log.* \/\/ (.*\n)/.exec(embedded)?.[1], stderr);
+    assert.equal(code, 0, stderr);
+  });
+
+  it("runs the embedding guide's agent inside a program", async () => {
+    const [embedded] = embedding;
     writeFileSync(join(app, "embedded.mjs"), embedded as string);
     const { code, stdout, stderr } = await start(program, "embedded.mjs");
     assert.match(stdout, /^http:\/\/127\.0\.0\.1:\d+\n/);
@@ -75,8 +85,8 @@ describe("the npm package", () => {
     assert.equal(code, 0, stderr);
   });
 
-  it("runs the README's three agents, which find each other", async () => {
-    const [, agents] = examples("README.md");
+  it("runs the embedding guide's three agents, which find each other", async () => {
+    const [, agents] = embedding;
     const after = `
 console.log("members:", client.cluster.members("lan").map(({ name }) => name).sort().join(" "));
 for (const agent of [client, server, first]) await agent.stop();`;
@@ -86,10 +96,16 @@ for (const agent of [client, server, first]) await agent.stop();`;
     assert.equal(code, 0, stderr);
   });
 
-  it("runs the README's cluster, and the process then ends by itself", async () => {
-    writeFileSync(join(app, "cluster.mjs"), examples("README.md").find((code) => code.includes("createCluster")) as string);
+  it("runs the embedding guide's cluster, and the process then ends by itself", async () => {
+    writeFileSync(join(app, "cluster.mjs"), embedding.find((code) => code.includes("createCluster")) as string);
     const { code, stdout, stderr } = await start(program, "cluster.mjs");
     assert.equal(stdout, "still here\n", stderr);
+    assert.equal(code, 0, stderr);
+  });
+
+  it("runs the embedding guide's simulation", async () => {
+    writeFileSync(join(app, "simulated.mjs"), embedding.find((code) => code.includes("proconsul/sim")) as string);
+    const { code, stderr } = await start(program, "simulated.mjs");
     assert.equal(code, 0, stderr);
   });
 
@@ -117,8 +133,8 @@ for (const agent of [client, server, first]) await agent.stop();`;
     });
   };
 
-  it("compiles and runs the README's plugin, which adds an HTTP route", async () => {
-    const [, , plugin] = examples("README.md");
+  it("compiles and runs the embedding guide's plugin, which adds an HTTP route", async () => {
+    const [, , plugin] = embedding;
     writeFileSync(join(app, "plugin.ts"), plugin as string);
     compile("plugin.ts");
     const { code, stdout, stderr } = await start(program, "plugin.js");
@@ -153,7 +169,7 @@ await simulate({}).catch(() => {});
 
   for (const [place, guide] of Object.entries({
     "its guide": examples("docs/client.md").join("\n"),
-    "the README": examples("README.md").find((code) => code.includes("createClient")) as string,
+    "the embedding guide": embedding.find((code) => code.includes("createClient")) as string,
   }))
     it(`runs the client's listings in ${place}, which print what their comments say`, async () => {
       writeFileSync(join(app, "guide.ts"), guide);

@@ -1,4 +1,4 @@
-/** `consul tls init`, and the README's production cluster from its files alone. */
+/** `consul tls init`, and the TLS cluster of docs/getting-started.md from its files alone. */
 import { cpSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";

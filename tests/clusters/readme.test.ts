@@ -1,0 +1,95 @@
+/**
+ * The commands of the README, with loopback addresses for its machines. The tests of the npm
+ * package and of the edge run its other listings.
+ */
+import { readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { createAgent } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { ownGround } from "../support/own-ground.ts";
+import { insist } from "../support/patience.ts";
+import { missingProgram, needsDig, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
+
+const readme = readFileSync(join(root, "README.md"), "utf8");
+const { network } = await ownGround();
+
+/** The listing that contains `text`, with its continued lines joined. */
+function listing(text: string): string {
+  const found = [...readme.matchAll(/```\w+\n(.*?)```/gs)].find(([, code]) => code?.includes(text))?.[1];
+  assert.ok(found !== undefined, `no listing of the README contains ${text}`);
+  return found.replaceAll("\\\n", "");
+}
+
+/** The arguments after `consul agent`. */
+function agentArguments(command: string): string[] {
+  return [...command.matchAll(/"(.*?)"|\S+/g)].map(([word, quoted]) => quoted ?? word).slice(2);
+}
+
+/** Answers every request with `body` until the test ends. Resolves with the port. */
+async function serveJson(test: TestContext, body: unknown): Promise<number> {
+  const server = createServer((_, response) => response.setHeader("Connection", "close").end(JSON.stringify(body)));
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  test.after(() => void server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+describe("the README", () => {
+  it("registers a service, stores a key and takes a lock", {
+    skip: needsDig.skip || missingProgram("curl", "curl"),
+  }, async (test) => {
+    const port = await serveJson(test, "healthy");
+    const agent = await RunningAgent.start();
+    test.after(() => agent.stop());
+    const address = `127.0.0.1:${agent.ports.http}`;
+    const script = listing("consul kv put")
+      .replaceAll("3000", String(port))
+      .replace("localhost:8500", address)
+      .replace("-p 8600", `-p ${agent.ports.dns}`);
+    const { code, stdout, stderr } = await run("sh", ["-ec", script], { cwd: root, env: { CONSUL_HTTP_ADDR: address } });
+    assert.match(stdout, /\nhello\none machine at a time\n$/, stderr);
+    assert.equal(code, 0, stderr);
+    await insist(
+      () => agent.dig("+short", "web.service.consul", "SRV"),
+      (answer) => answer.includes(` ${port} `),
+    );
+  });
+
+  it("forms a cluster of three servers, which a fourth agent joins with a code", async (test) => {
+    const start = async (host: number, command: string): Promise<RunningAgent> => {
+      const address = `${network}.0.${host}`;
+      const own = command.replace("-bind 10.0.0.1", "").replaceAll("10.0.0.", `${network}.0.`);
+      // The agents share a host name, so each needs a node name.
+      const args = [...agentArguments(own), `-node=host-${host}`];
+      const cwd = temporaryFolder();
+      const agent = await RunningAgent.start({ address, args, cwd, env: { HOME: cwd }, ready: /Synced node info/ });
+      test.after(() => agent.stop());
+      return agent;
+    };
+    const command = listing("-bootstrap-expect");
+    const [first] = await Promise.all([start(1, command), start(2, command), start(3, command)]);
+    await first.insist(["kv", "put", "greeting", "hello"]);
+    const code = (await first.insist(["invite"])).stdout.trim();
+    // Beside other agents on one machine, it would choose another port.
+    const client = await start(4, `consul agent -join-code=${code} -http-port=8500`);
+    assert.equal((await client.insist(["kv", "get", "greeting"])).stdout, "hello\n");
+    assert.equal(((await client.json("/v1/status/peers")) as unknown[]).length, 3);
+  });
+
+  it("joins the agents that its plugin finds", async (test) => {
+    await using server = await createAgent({ config: { node_name: "listed" } });
+    const port = await serveJson(test, [{ address: server.joinAddress }]);
+    const cwd = temporaryFolder();
+    writeFileSync(join(cwd, "inventory.mjs"), listing("async discover"), { mode: 0o644 });
+    const command = listing("-plugin inventory.mjs").replace("$HOSTS_URL", `http://127.0.0.1:${port}/`);
+    const agent = await RunningAgent.start({
+      args: [...agentArguments(command), "-bind=127.0.0.1"],
+      cwd,
+      ready: /Synced node info/,
+    });
+    test.after(() => agent.stop());
+    assert.match((await agent.consul(["members"])).stdout, /^listed .* alive +server/m);
+  });
+});
