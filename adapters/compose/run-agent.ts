@@ -17,7 +17,7 @@
  * stuck in a write would prevent that.
  */
 import type { Agent } from "../../core/agent/agent.ts";
-import type { AgentConfig, ListenAddress } from "../../core/config/config.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
 import { sourcesFromFlags } from "../../core/config/flags.ts";
 import { type ConfigSources, loadConfig } from "../../core/config/load.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
@@ -31,6 +31,7 @@ import { LogFile } from "../shared/log-file.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import type { MetricsReader } from "../shared/metrics.ts";
 import { metricsText } from "../shared/metrics-text.ts";
+import { banner } from "./banner.ts";
 import { compose } from "./container.ts";
 import { withJoinCode } from "./join-code.ts";
 import { followBySyslog } from "./syslog.ts";
@@ -296,30 +297,4 @@ async function openLogFile(config: AgentConfig, { host, logger, clock }: RunAgen
     },
     flushed: () => file.flushed(),
   };
-}
-
-function banner(config: AgentConfig, nodeId: string): string {
-  const port = (addresses: readonly ListenAddress[], given: number): number => (addresses.length === 0 ? -1 : given);
-  const clients = config.clientAddrs.join(" ");
-  const lines = [
-    ["Version", `'${config.reportedVersion}'`],
-    ["Node ID", `'${nodeId}'`],
-    ["Node name", `'${config.nodeName}'`],
-    ["Datacenter", `'${config.datacenter}' (Segment: '${config.server ? "<all>" : ""}')`],
-    ["Server", `${config.server} (Bootstrap: ${config.bootstrap})`],
-    [
-      "Client Addr",
-      `[${clients}] (HTTP: ${port(config.httpAddrs, config.ports.http)}, HTTPS: ${port(config.httpsAddrs, config.ports.https)}, gRPC: ${config.ports.grpc}, DNS: ${port(config.dnsAddrs, config.ports.dns)})`,
-    ],
-    ["Cluster Addr", `${config.advertiseAddr} (LAN: ${config.ports.serfLan}, WAN: ${config.ports.serfWan})`],
-    [
-      "Encrypt",
-      `Gossip: ${config.encrypt !== ""}, TLS-Outgoing: ${config.tls.verifyOutgoing}, TLS-Incoming: ${config.tls.rpc.verifyIncoming}, ` +
-        `Auto-Encrypt-TLS: ${config.autoEncrypt.tls || config.autoEncrypt.allowTls}`,
-    ],
-  ];
-  if (config.atlasInfrastructure !== "")
-    lines.push(["Atlas", `(Infrastructure: '${config.atlasInfrastructure}' Join: ${config.atlasJoin})`]);
-  const rows = lines.map(([name, value]) => `${(name as string).padStart(18)}: ${value}`);
-  return `${rows.join("\n")}\n\n==> Log data will now stream in as it occurs:\n\n`;
 }

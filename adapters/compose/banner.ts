@@ -1,0 +1,49 @@
+/** The table that `consul agent` prints at its start. */
+import type { AgentConfig, ListenAddress } from "../../core/config/config.ts";
+import { isAny } from "../../core/config/network.ts";
+import { formatAddress } from "../../core/ports/net.ts";
+import { proconsulVersion } from "../../core/version.ts";
+
+/** Scripts read Consul's rows, so ours come after them, and none of ours has "Version" in it. */
+export function banner(config: AgentConfig, nodeId: string): string {
+  const port = (addresses: readonly ListenAddress[], given: number): number => (addresses.length === 0 ? -1 : given);
+  const clients = config.clientAddrs.join(" ");
+  const lines = [
+    ["Version", `'${config.reportedVersion}'`],
+    ["Node ID", `'${nodeId}'`],
+    ["Node name", `'${config.nodeName}'`],
+    ["Datacenter", `'${config.datacenter}' (Segment: '${config.server ? "<all>" : ""}')`],
+    ["Server", `${config.server} (Bootstrap: ${config.bootstrap})`],
+    [
+      "Client Addr",
+      `[${clients}] (HTTP: ${port(config.httpAddrs, config.ports.http)}, HTTPS: ${port(config.httpsAddrs, config.ports.https)}, gRPC: ${config.ports.grpc}, DNS: ${port(config.dnsAddrs, config.ports.dns)})`,
+    ],
+    ["Cluster Addr", `${config.advertiseAddr} (LAN: ${config.ports.serfLan}, WAN: ${config.ports.serfWan})`],
+    [
+      "Encrypt",
+      `Gossip: ${config.encrypt !== ""}, TLS-Outgoing: ${config.tls.verifyOutgoing}, TLS-Incoming: ${config.tls.rpc.verifyIncoming}, ` +
+        `Auto-Encrypt-TLS: ${config.autoEncrypt.tls || config.autoEncrypt.allowTls}`,
+    ],
+  ];
+  if (config.atlasInfrastructure !== "")
+    lines.push(["Atlas", `(Infrastructure: '${config.atlasInfrastructure}' Join: ${config.atlasJoin})`]);
+  lines.push(["Proconsul", `'${proconsulVersion}'`]);
+  const ui = uiLocation(config);
+  if (ui !== undefined) lines.push(["Web UI", ui]);
+  const rows = lines.map(([name, value]) => `${(name as string).padStart(18)}: ${value}`);
+  return `${rows.join("\n")}\n\n==> Log data will now stream in as it occurs:\n\n`;
+}
+
+/** Where a browser on this machine finds the web UI. Undefined if the agent does not serve it. */
+function uiLocation({ ui, uiDir, uiContentPath, httpAddrs, httpsAddrs }: AgentConfig): string | undefined {
+  if (!ui && uiDir === "") return undefined;
+  const listeners = [...httpAddrs.map((at) => ({ scheme: "http", at })), ...httpsAddrs.map((at) => ({ scheme: "https", at }))];
+  // A browser cannot open a Unix socket, so any port is preferred.
+  const chosen = listeners.find(({ at }) => "port" in at) ?? listeners[0];
+  if (chosen === undefined) return undefined;
+  const { scheme, at } = chosen;
+  if ("path" in at) return `${uiContentPath} at unix://${at.path}`;
+  // Browsers refuse 0.0.0.0 and [::].
+  const host = !isAny(at.host) ? at.host : at.host.includes(":") ? "::1" : "127.0.0.1";
+  return `${scheme}://${formatAddress({ host, port: at.port })}${uiContentPath}`;
+}
