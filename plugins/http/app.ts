@@ -46,6 +46,10 @@ export interface Incoming {
   withQuery(query: QueryValues): HttpRequest;
 }
 
+const uiIsOff =
+  "The web UI is off at this agent. Restart the agent with -ui, or with `ui = true` in its configuration. " +
+  "To get the web UI without a restart, run `consul console -http-addr=ADDRESS` with the address of this agent.";
+
 const noQuery = parseQueryString("") as QueryValues;
 
 export class HttpApp {
@@ -120,7 +124,7 @@ export class HttpApp {
         const { path, rawQuery } = parsed;
         if (path === "/") return { kind: "reply", reply: this.#root(method, request) };
         const route = this.match(path);
-        if (route === undefined) return { kind: "reply", reply: emptyReply(404) };
+        if (route === undefined) return { kind: "reply", reply: this.#notFound(path) };
         if (!lacksSlash(path, route)) return { kind: "route", route, path, rawQuery };
         const location = route.kind === "page" ? pageLocation(request, path, withSlash(parsed)) : withSlash(parsed);
         return { kind: "reply", reply: redirect(method, location) };
@@ -135,6 +139,11 @@ export class HttpApp {
   match(path: string): Route | undefined {
     const [[first]] = this.#hono.router.match(METHOD_NAME_ALL, path);
     return first === undefined ? undefined : this.#routes.get(first[0][1].path);
+  }
+
+  #notFound(path: string): HttpReply {
+    const { ui, uiDir, uiContentPath } = this.#context.agent.config;
+    return !ui && uiDir === "" && `${path}/`.startsWith(uiContentPath) ? textReply(404, uiIsOff) : emptyReply(404);
   }
 
   #root(method: string, request: Pick<HttpRequest, "header">): HttpReply {

@@ -160,8 +160,16 @@ export function unexpected(response: HttpClientResponse): ApiError {
   return new ApiError(`Unexpected response code: ${response.status} (${reason})${remedy}`, response.status);
 }
 
-/** A further line for a connection that the settings of TLS have failed, or "". */
+/** Failures to connect that mean a stopped agent or a wrong address. */
+const noAgent =
+  /^dial .*(?:connection refused|no such file or directory|no such host|no route to host|unreachable|time(?:d )?out)$/;
+
+export const noAgentAdvice =
+  "\nNo agent answers there. Start one (consul agent -dev), or give its address with -http-addr or CONSUL_HTTP_ADDR.";
+
+/** A further line for a connection that has failed, or "". */
 function remedyFor(reason: string, tls: ClientSettings["tls"]): string {
+  if (noAgent.test(reason)) return noAgentAdvice;
   if (tls === undefined) return "";
   if (reason.includes("signed by unknown authority")) return "\nName the cluster's CA with -ca-file or CONSUL_CACERT.";
   if (reason.includes("does not match certificate"))

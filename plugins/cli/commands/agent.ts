@@ -37,10 +37,14 @@ async function run({ context, occurrences, args }: Call<Flags>): Promise<number>
     return await context.runAgent({ flags: occurrences });
   } catch (error) {
     // Any other error is a failure of the program itself, and is reported as such.
-    if (error instanceof AgentError && error.code === "config-invalid") throw new CommandError(`==> ${error.message}`);
-    throw error;
+    if (!(error instanceof AgentError && error.code === "config-invalid")) throw error;
+    throw new CommandError(`==> ${error.message}${error.message === "data_dir cannot be empty" ? withoutDataDir : ""}`);
   }
 }
+
+const withoutDataDir = `
+    To try an agent that keeps everything in memory: consul agent -dev
+    To keep its data, name a directory with -data-dir or data_dir. For examples: consul agent -help`;
 
 /**
  * Durations and metadata are parsed later, together with the rest of the configuration. Errors can

@@ -15,7 +15,7 @@ import type { Millis } from "../../../core/types/ids.ts";
 import { WatchParameters } from "../../../core/watch/parameters.ts";
 import { type WatchQuery, watchQuery } from "../../../core/watch/query.ts";
 import { followState, type News } from "../../../core/watch/watch.ts";
-import { type Api, openApi } from "../api/api.ts";
+import { type Api, noAgentAdvice, openApi } from "../api/api.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
 import type { CliContext } from "../context.ts";
@@ -164,7 +164,8 @@ function changes(context: CliContext, api: Api, watch: WatchQuery, type: string,
     ask: (query) => api.poll(watch.path, query, cancel),
     onFailure: (error, retry) => {
       const at = localTime(context.clock.wall(), context.clock.zone ?? utc);
-      const words = `type=${type} error="${messageOf(error)}" retry=${formatDuration(retry)}`;
+      // The agent has answered before, so its address is right.
+      const words = `type=${type} error="${messageOf(error).replace(noAgentAdvice, "")}" retry=${formatDuration(retry)}`;
       complain(context, `${at} [ERROR] watch.watch: Watch errored: ${words}`);
     },
   });

@@ -4,6 +4,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { unreachable } from "../../../core/types/errors.ts";
+import { noAgentAdvice } from "../../../plugins/cli/api/api.ts";
 import { patience } from "../../support/patience.ts";
 import { type RunningAgent, run } from "../../support/program.ts";
 import type { Act, Step } from "./steps.ts";
@@ -128,7 +129,9 @@ export class Side {
         const env = { CONSUL_HTTP_ADDR: `127.0.0.1:${this.agent.ports.http}`, ...step.env };
         const words = act.words.map((word) => this.#fill(word));
         const { code, stdout, stderr } = await run(this.#consul, words, { stdin: step.stdin, env, cwd: this.#folder });
-        return writeCommand(step, code, stdout, stderr).replaceAll(this.#folder, "<folder>");
+        // Only Proconsul adds this line (docs/differences.md). The rest must be equal.
+        const errors = stderr.replace(noAgentAdvice, "");
+        return writeCommand(step, code, stdout, errors).replaceAll(this.#folder, "<folder>");
       }
       case "file":
         writeFileSync(join(this.#folder, act.name), this.#fill(act.content));
