@@ -1,4 +1,5 @@
 import { builtin } from "../node-api/builtin.ts";
+import { isGranted } from "../node-api/permissions.ts";
 
 const inspector = builtin<typeof import("node:inspector")>("node:inspector");
 
@@ -11,6 +12,8 @@ const openingMax = 2_000;
  */
 export function closeDebuggerAtSignal(): void {
   process.on("SIGUSR1", () => {
+    if (!isGranted({ name: "sys", kind: "inspector" }))
+      return console.error("consul: cannot close the debugger that Deno opens at SIGUSR1. Restart with --allow-sys=inspector");
     const until = performance.now() + openingMax;
     const timer = setInterval(() => {
       const isOpen = inspector().url() !== undefined;

@@ -3,13 +3,14 @@
  * containers that share a volume, where process ids mean nothing. It is a Unix socket in the shared
  * directory, at which the owner listens. The system closes it when the process ends.
  *
- * There is no beacon where a socket cannot be created: on file systems without sockets, and if the
- * path would be too long.
+ * There is no beacon where a socket cannot be created: on file systems without sockets, if the path
+ * would be too long, and on Deno without --allow-net.
  */
 import { randomBytes } from "node:crypto";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import type { FileSystem } from "./file-system.ts";
+import { isGranted } from "./permissions.ts";
 
 /** Longest path of a socket that works everywhere. Some runtimes silently truncate longer ones. */
 const pathBytesMax = 100;
@@ -26,7 +27,7 @@ export async function lightBeacon(directory: string, fileSystem: FileSystem): Pr
   const name = `proconsul.${randomBytes(8).toString("hex")}.alive`;
   const path = join(directory, name);
   const none: Beacon = { name: undefined, close: async () => {} };
-  if (process.platform === "win32" || Buffer.byteLength(path) > pathBytesMax) return none;
+  if (process.platform === "win32" || Buffer.byteLength(path) > pathBytesMax || !isGranted({ name: "net" })) return none;
   const server = createServer((socket) => socket.destroy());
   const listens = await new Promise<boolean>((resolve) => {
     server.on("error", () => resolve(false));
@@ -48,11 +49,14 @@ export function isBeaconName(name: string): boolean {
   return namePattern.test(name);
 }
 
-/**
- * Tells whether the owner of a beacon is alive. Never rejects. False if the name is not a beacon's.
- */
+/** True if the name is a beacon's, and this process may connect to it. */
+export function canSee(name: string): boolean {
+  return namePattern.test(name) && isGranted({ name: "net" });
+}
+
+/** Tells whether the owner of a beacon is alive. Never rejects. False unless {@link canSee}. */
 export function isLit(directory: string, name: string): Promise<boolean> {
-  if (!namePattern.test(name)) return Promise.resolve(false);
+  if (!canSee(name)) return Promise.resolve(false);
   return new Promise((resolve) => {
     const socket = connect(join(directory, name));
     socket.on("connect", () => {

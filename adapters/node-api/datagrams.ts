@@ -11,6 +11,7 @@ import { addressesOf, type NameGround } from "../shared/dial.ts";
 import { builtin } from "./builtin.ts";
 import { datagramsOver, type Reuse } from "./every-address.ts";
 import { bindErrorCode, errnoOf, goText, isShortage } from "./go-errors.ts";
+import { requireNetwork } from "./permissions.ts";
 
 const dgram = builtin<typeof import("node:dgram")>("node:dgram");
 const net = builtin<typeof import("node:net")>("node:net");
@@ -54,6 +55,7 @@ function open(
   batches?: Batches,
 ): Promise<NodeDatagramSocket> {
   return new Promise((resolve, reject) => {
+    requireNetwork(at);
     const lookup = sendsDirectly && net().isIP(at.host) !== 0 ? withoutLookup : {};
     const socket = dgram().createSocket({ type: at.host.includes(":") ? "udp6" : "udp4", ...reuse, ...lookup });
     const refuse = (error: Error): void => {
@@ -101,6 +103,7 @@ export async function ask(
     });
   const isAddress = net().isIP(to.host) !== 0;
   const [host = ""] = isAddress ? [to.host] : await addressesOf({ clock, resolve }, "udp", to, { timeout, cancel });
+  requireNetwork({ host, port: to.port });
   const socket = dgram().createSocket(net().isIPv6(host) ? "udp6" : "udp4");
   let over = false;
   let end = (): void => {};
@@ -186,10 +189,11 @@ class NodeDatagramSocket implements DatagramSocket {
     if (this.#closed || net().isIP(to.host) === 0) return;
     const host = toSocketHost(this.local, to.host);
     try {
+      requireNetwork(to);
       if (!sendsDirectly) this.#post({ host, port: to.port }, payload, sendAttemptsMax);
       else if (this.#socket.getSendQueueCount() < sendsInFlightMax) this.#socket.send(payload, to.port, host);
     } catch {
-      // The port is invalid, so the packet is lost.
+      // The port is invalid or the address is not permitted, so the packet is lost.
     }
   }
 

@@ -12,21 +12,22 @@
  * container another process may have the same id. So the file also has the time at which the
  * process started, where the system tells it (Linux). Ids from another PID namespace mean nothing
  * here. That is the case for another container, and for this one before it was restarted. Then the
- * beacon decides (beacon.ts).
+ * beacon decides (beacon.ts). It also decides where Deno's permissions hide other processes.
  *
  * If a directory is shared over a network, a living process on another machine cannot be
  * recognised.
  */
-import { readFileSync, readlinkSync } from "node:fs";
+import { readlinkSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Clock } from "../../core/ports/clock.ts";
 import { directoryInUse } from "../../core/ports/storage.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { utf8 } from "../../core/types/bytes.ts";
-import { clearBeacon, isLit, lightBeacon } from "./beacon.ts";
+import { canSee, clearBeacon, isLit, lightBeacon } from "./beacon.ts";
 import { closing, type FileSystem, openFile, storageFailed } from "./file-system.ts";
 import { errnoOf } from "./go-errors.ts";
+import { ifReadable, isGranted, optionalText } from "./permissions.ts";
 
 const attemptsMax = 10;
 /**
@@ -99,7 +100,7 @@ async function take(path: string, self: string, { clock, fileSystem, onTakenOver
       await wait(unfinishedWait);
       continue;
     }
-    if (await isAlive(holder.trim(), dirname(path))) {
+    if (await isAlive(holder.trim(), path)) {
       if (endingWaits++ === endingWaitsMax) throw inUse(path, pidOf(holder));
       await wait(endingWait);
       continue;
@@ -203,19 +204,27 @@ function pidOf(holder: string): string {
   return holder.trim().split(" ")[0] ?? holder;
 }
 
-async function isAlive(holder: string, directory: string): Promise<boolean> {
-  const [pid, start, itsNamespace, beacon] = holder.split(" ");
+async function isAlive(holder: string, path: string): Promise<boolean> {
+  const [pid, start, itsNamespace, beacon = ""] = holder.split(" ");
   const number = Number(pid);
   if (!Number.isSafeInteger(number) || number <= 0) return false; // its writer was interrupted and never held the lock
+  // The beacon comes first, because one of the two processes may not know its namespace.
+  if (await isLit(dirname(path), beacon)) return true;
   const ours = namespace();
-  if (itsNamespace !== undefined && itsNamespace !== "-" && ours !== undefined && itsNamespace !== ours)
-    return isLit(directory, beacon ?? "");
+  if (itsNamespace !== undefined && itsNamespace !== "-" && ours !== undefined && itsNamespace !== ours) return false;
   if (hasEnded(number)) return false;
   const now = startOf(number);
   // The lock has the id of this process, which does not hold it. So an earlier process had the same
   // id, unless the start times are the same too.
   if (number === process.pid) return now !== undefined && now === start;
   if (now !== undefined && start !== undefined && start !== "-") return now === start;
+  if (!isGranted({ name: "run" })) {
+    if (canSee(beacon)) return false;
+    throw new AgentError("storage-failed", {
+      cause: directoryInUse,
+      message: `Cannot tell whether process ${pid} still uses the data directory. Run again with the --allow-run flag, or remove ${path} if that process has ended`,
+    });
+  }
   try {
     process.kill(number, 0);
     return true;
@@ -239,13 +248,9 @@ function hasEnded(pid: number): boolean {
  * does not tell.
  */
 function statOf(pid: number): readonly string[] | undefined {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
-    // The second field is the program's name in parentheses, which may contain anything.
-    return stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  } catch {
-    return undefined;
-  }
+  const stat = optionalText(`/proc/${pid}/stat`);
+  // The second field is the program's name in parentheses, which may contain anything.
+  return stat?.slice(stat.lastIndexOf(")") + 2).split(" ");
 }
 
 /**
@@ -253,22 +258,14 @@ function statOf(pid: number): readonly string[] | undefined {
  * Undefined if the process is gone or the system does not tell.
  */
 function startOf(pid: number): string | undefined {
-  try {
-    const ticks = statOf(pid)?.[19];
-    const boot = readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim();
-    return ticks === undefined ? undefined : `${boot}:${ticks}`;
-  } catch {
-    return undefined;
-  }
+  const ticks = statOf(pid)?.[19];
+  const boot = optionalText("/proc/sys/kernel/random/boot_id")?.trim();
+  return ticks === undefined || boot === undefined ? undefined : `${boot}:${ticks}`;
 }
 
 /** The PID namespace of this process. Undefined if the system does not tell. */
 function namespace(): string | undefined {
-  try {
-    return readlinkSync("/proc/self/ns/pid");
-  } catch {
-    return undefined;
-  }
+  return ifReadable("/proc/self/ns/pid", (path) => readlinkSync(path));
 }
 
 function inUse(path: string, pid: string): AgentError {

@@ -18,6 +18,7 @@ import type { Address } from "../../core/ports/net.ts";
 import { formatIp } from "../../core/go/ip.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { isGranted } from "./permissions.ts";
 
 /** The other sockets that may have the port of a socket. The names are those of node:dgram. */
 export interface Reuse {
@@ -199,6 +200,7 @@ async function addressAskedBy(client: Address, port: number): Promise<string | u
   const hex = (value: number): string => value.toString(16).toUpperCase().padStart(4, "0");
   const row = new RegExp(`: ([0-9A-F]+):${hex(client.port)} ([0-9A-F]+):${hex(port)} `, "g");
   for (const table of ["/proc/net/udp", "/proc/net/udp6"]) {
+    if (!isGranted({ name: "read", path: table })) continue;
     const text = await readFile(table, "latin1").catch(() => "");
     for (const [, near = "", far = ""] of text.matchAll(row)) if (ipIn(near) === client.host) return ipIn(far);
   }

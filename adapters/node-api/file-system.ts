@@ -7,6 +7,7 @@ import { dirname } from "node:path";
 import { AgentError } from "../../core/types/errors.ts";
 import { errnoOf, goText } from "./go-errors.ts";
 import type { Shortages } from "./shortage.ts";
+import { isGranted } from "./permissions.ts";
 
 export type FileSystem = Pick<typeof fs, "link" | "mkdir" | "open" | "readdir" | "rename" | "unlink">;
 export type FileHandle = Awaited<ReturnType<FileSystem["open"]>>;
@@ -113,6 +114,9 @@ export async function makeDirectory(fileSystem: FileSystem, path: string, root =
   const top = created === undefined || created.length > root.length ? root : created;
   // A directory is durable when its parent has been synced.
   for (let at = path; ; at = dirname(at)) {
+    // Deno's permissions may end at the data directory. Its durability is then up to its creator.
+    const existed = created === undefined || at.length < created.length;
+    if (existed && !isGranted({ name: "read", path: dirname(at) })) return;
     await syncDirectory(fileSystem, dirname(at));
     if (at === top || at === dirname(at)) return;
   }

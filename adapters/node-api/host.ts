@@ -7,6 +7,7 @@ import { BackgroundOutput } from "./background-output.ts";
 import { builtin } from "./builtin.ts";
 import { errnoOf, goText } from "./go-errors.ts";
 import { interfaces } from "./interfaces.ts";
+import { grantedEnvironment, optionalText } from "./permissions.ts";
 import { writeToSyslog } from "./syslog.ts";
 import { tellServiceManager } from "./service-manager.ts";
 import { openOutlet, type OutletParts, type OutputDescriptor } from "./outlet.ts";
@@ -29,7 +30,7 @@ export function createHost(clock: Clock, shortages: Shortages, parts: OutletPart
   return {
     platform: process.platform,
     argv: process.argv.slice(2),
-    env: process.env,
+    env: grantedEnvironment(),
     pid: process.pid,
     hostname: () => os().hostname(),
     interfaces,
@@ -167,13 +168,8 @@ function createMemoryGauge(): Host["memory"] {
 
 /** Read from /proc, because no runtime offers getrlimit. */
 function fileDescriptorsMax(): number | undefined {
-  try {
-    const limits = fs().readFileSync("/proc/self/limits", "utf8");
-    const soft = /^Max open files\s+(\d+)/m.exec(limits)?.[1];
-    return soft === undefined ? undefined : Number(soft);
-  } catch {
-    return undefined;
-  }
+  const soft = /^Max open files\s+(\d+)/m.exec(optionalText("/proc/self/limits") ?? "")?.[1];
+  return soft === undefined ? undefined : Number(soft);
 }
 
 async function stat(path: string): Promise<Awaited<ReturnType<Host["stat"]>>> {

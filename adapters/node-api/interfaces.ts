@@ -1,7 +1,7 @@
 import type { NetworkAddress } from "../../core/ports/host.ts";
 import { builtin } from "./builtin.ts";
+import { optionalText } from "./permissions.ts";
 
-const fs = builtin<typeof import("node:fs")>("node:fs");
 const os = builtin<typeof import("node:os")>("node:os");
 
 /** The addresses of all interfaces that are up. The runtimes do not tell of others. */
@@ -34,20 +34,13 @@ const flagBits: readonly (readonly [NetworkAddress["flags"][number], number])[] 
 ];
 
 function flagsOf(name: string, internal: boolean): NetworkAddress["flags"] {
-  try {
-    const bits = Number(fs().readFileSync(`/sys/class/net/${name}/flags`, "utf8"));
-    return flagBits.filter(([, bit]) => (bits & bit) !== 0).map(([flag]) => flag);
-  } catch {
-    return internal ? ["up", "loopback"] : ["up"]; // not on Linux, or an alias such as "eth0:1"
-  }
+  const bits = optionalText(`/sys/class/net/${name}/flags`);
+  if (bits === undefined) return internal ? ["up", "loopback"] : ["up"]; // not on Linux, or an alias such as "eth0:1"
+  return flagBits.filter(([, bit]) => (Number(bits) & bit) !== 0).map(([flag]) => flag);
 }
 
 /** The interface of the default route. Undefined if there is none, and outside Linux. */
 function defaultInterface(): string | undefined {
-  try {
-    const routes = fs().readFileSync("/proc/net/route", "utf8").split("\n").slice(1);
-    return routes.map((line) => line.split("\t")).find(([, to, , , , , , mask]) => to === "00000000" && mask === "00000000")?.[0];
-  } catch {
-    return undefined;
-  }
+  const routes = (optionalText("/proc/net/route") ?? "").split("\n").slice(1);
+  return routes.map((line) => line.split("\t")).find(([, to, , , , , , mask]) => to === "00000000" && mask === "00000000")?.[0];
 }

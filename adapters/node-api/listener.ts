@@ -3,6 +3,7 @@ import type { SocketAccess } from "../../core/ports/http.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { connectionErrorCode, goText } from "./go-errors.ts";
+import { requireNetwork } from "./permissions.ts";
 
 /** An address, or the path of a Unix socket and who may use it. */
 export type Place =
@@ -28,6 +29,7 @@ export const openListener: OpenListener = async (at, make, accept) => {
 };
 
 export async function listen(server: Server, at: Place): Promise<void> {
+  if ("port" in at) requireNetwork(at);
   await bind(server, at);
   if (!("path" in at) || at.access === undefined) return;
   const { setSocketAccess } = await import("./socket-access.ts");

@@ -1,6 +1,7 @@
 import { parseZoneRule, readZoneFile } from "../../core/codec/time-zone.ts";
 import { type TimeZone, utc } from "../../core/types/time-zone.ts";
 import { builtin } from "./builtin.ts";
+import { grantedEnvironment, ifReadable } from "./permissions.ts";
 
 const fs = builtin<typeof import("node:fs")>("node:fs");
 
@@ -12,21 +13,13 @@ const zoneFolders = ["/usr/share/zoneinfo", "/usr/lib/zoneinfo", "/etc/zoneinfo"
  * knows most names.
  */
 export function localZone(): TimeZone {
-  const named = process.env["TZ"];
+  const named = grantedEnvironment()["TZ"];
   if (named === "") return utc;
   const name = (named ?? "/etc/localtime").replace(/^:/, "");
   const paths = name.startsWith("/") ? [name] : zoneFolders.map((folder) => `${folder}/${name}`);
   for (const path of paths) {
-    const zone = readZone(path);
+    const zone = ifReadable(path, () => readZoneFile(fs().readFileSync(path)));
     if (zone !== undefined) return zone;
   }
   return parseZoneRule(name) ?? { at: (moment) => ({ seconds: new Date(moment).getTimezoneOffset() * -60, name: "" }) };
-}
-
-function readZone(path: string): TimeZone | undefined {
-  try {
-    return readZoneFile(fs().readFileSync(path));
-  } catch {
-    return undefined;
-  }
 }

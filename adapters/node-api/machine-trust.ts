@@ -14,6 +14,7 @@ import { splitCertificates } from "../../core/codec/pem.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { builtin } from "./builtin.ts";
+import { isGranted } from "./permissions.ts";
 
 const tls = builtin<typeof import("node:tls")>("node:tls");
 
@@ -63,8 +64,8 @@ export class MachineTrust {
     const { SSL_CERT_FILE: file, SSL_CERT_DIR: directory, NODE_EXTRA_CA_CERTS: extra } = env;
     this.#clock = clock;
     this.#sources = {
-      bundles: file ? [file] : bundles,
-      directories: directory ? directory.split(":") : directories,
+      bundles: file ? [file] : bundles.filter(mayRead),
+      directories: directory ? directory.split(":") : directories.filter(mayRead),
       extra: extra ? [extra] : [],
     };
   }
@@ -87,6 +88,10 @@ export class MachineTrust {
     const given = await trusted(this.#sources);
     return { given, all: addsToItsOwn || given.length === 0 ? [...given, ...tls().rootCertificates] : given };
   }
+}
+
+function mayRead(path: string): boolean {
+  return isGranted({ name: "read", path });
 }
 
 async function stampOf(path: string): Promise<string> {

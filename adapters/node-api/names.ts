@@ -3,6 +3,7 @@ import { Names, type NamesGround } from "../../core/dns/names.ts";
 import type { Host } from "../../core/ports/host.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { builtin } from "./builtin.ts";
+import { isGranted } from "./permissions.ts";
 
 const dns = builtin<typeof import("node:dns/promises")>("node:dns/promises");
 
@@ -13,11 +14,19 @@ const dns = builtin<typeof import("node:dns/promises")>("node:dns/promises");
 const systemsWithOtherSources: readonly string[] = ["darwin", "win32"];
 /** The runtimes have four threads for names and files together. */
 const systemLookupsMax = 2;
+const resolverFile = "/etc/resolv.conf";
 
 export function createNames(ground: Omit<NamesGround, "readText" | "askSystem"> & { readonly host: Host }): Names {
-  const readText = (path: string): Promise<string | undefined> => readFile(path, "utf8").catch(() => undefined);
-  const asksSystem = systemsWithOtherSources.includes(ground.host.platform);
-  return new Names({ ...ground, readText, ...(asksSystem ? { askSystem: new SystemResolver().resolve } : {}) });
+  const readText = async (path: string): Promise<string | undefined> =>
+    isGranted({ name: "read", path }) ? readFile(path, "utf8").catch(() => undefined) : undefined;
+  // The system's resolver needs no permission to read its files.
+  const asksSystem = systemsWithOtherSources.includes(ground.host.platform) || !isGranted({ name: "read", path: resolverFile });
+  // These two only give the default search domain and the order of addresses.
+  const host = {
+    hostname: () => (isGranted({ name: "sys", kind: "hostname" }) ? ground.host.hostname() : ""),
+    interfaces: () => (isGranted({ name: "sys", kind: "networkInterfaces" }) ? ground.host.interfaces() : []),
+  };
+  return new Names({ ...ground, host, readText, ...(asksSystem ? { askSystem: new SystemResolver().resolve } : {}) });
 }
 
 /** Lets the system look up a few names at a time. The others wait in line. */

@@ -3,6 +3,7 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import type { Outlet } from "./background-output.ts";
 import { builtin } from "./builtin.ts";
 import { errnoOf } from "./go-errors.ts";
+import { isGranted } from "./permissions.ts";
 
 const fs = builtin<typeof import("node:fs")>("node:fs");
 
@@ -57,8 +58,9 @@ function reopen(descriptor: OutputDescriptor): number | undefined {
   const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = fs().constants;
   // Elsewhere, such a path gives the same open file, and the flag would hold for all who share it.
   if (process.platform !== "linux") return undefined;
+  const path = `/proc/self/fd/${descriptor}`;
   try {
-    return fs().openSync(`/proc/self/fd/${descriptor}`, O_WRONLY | O_NONBLOCK | O_NOCTTY);
+    return isGranted({ name: "write", path }) ? fs().openSync(path, O_WRONLY | O_NONBLOCK | O_NOCTTY) : undefined;
   } catch {
     return undefined;
   }

@@ -1,4 +1,5 @@
 import { builtin } from "./builtin.ts";
+import { isGranted } from "./permissions.ts";
 
 const fs = builtin<typeof import("node:fs")>("node:fs");
 const os = builtin<typeof import("node:os")>("node:os");
@@ -8,6 +9,7 @@ const os = builtin<typeof import("node:os")>("node:os");
  * debugger at SIGUSR1.
  */
 const ignoredSignals = ["SIGUSR1", "SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGPROF", "SIGIO", "SIGPWR"] as const;
+const shortName = "/proc/self/comm";
 
 /**
  * Makes this process look like a program in Go from outside: in lists of processes, where `pgrep`
@@ -19,7 +21,7 @@ export function becomeProgram(name: string, args: readonly string[]): void {
   process.title = [name, ...args].join(" ");
   try {
     // The title has also become the short name, cut off after 15 characters.
-    fs().writeFileSync("/proc/self/comm", name);
+    if (isGranted({ name: "write", path: shortName })) fs().writeFileSync(shortName, name);
   } catch {
     // Only Linux has this file.
   }

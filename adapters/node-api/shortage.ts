@@ -3,6 +3,7 @@ import type { Logger } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { builtin } from "./builtin.ts";
 import { goText, isShortage } from "./go-errors.ts";
+import { isGranted } from "./permissions.ts";
 
 const fs = builtin<typeof import("node:fs")>("node:fs");
 
@@ -16,7 +17,7 @@ const tellInterval: Millis = 60_000;
 /** Whether this process can open no further file at the moment. */
 export function lacksDescriptor(): boolean {
   try {
-    fs().closeSync(fs().openSync("/dev/null", "r"));
+    if (isGranted({ name: "read", path: "/dev/null" })) fs().closeSync(fs().openSync("/dev/null", "r"));
     return false;
   } catch (error) {
     return isShortage(error);

@@ -11,6 +11,7 @@ import type { Admission } from "./admission.ts";
 import { builtin } from "./builtin.ts";
 import { connectionErrorCode, errnoOf, goText } from "./go-errors.ts";
 import { type OpenListener, openListener, type Place } from "./listener.ts";
+import { requireNetwork } from "./permissions.ts";
 import { lacksDescriptor, type Shortages } from "./shortage.ts";
 import { SocketStream } from "./socket-stream.ts";
 
@@ -86,6 +87,7 @@ function connectTo(
     const cancelled = (): AgentError =>
       new AgentError("cancelled", { message: `${dialing}operation was canceled`, cause: options.cancel?.reason });
     if (options.cancel?.aborted === true) return reject(cancelled());
+    if ("port" in to) requireNetwork(to);
     const socket =
       "path" in to
         ? net().connect({ path: to.path })

@@ -12,6 +12,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import { builtin } from "./builtin.ts";
 import { countCores } from "./cores.ts";
 import { clearHoldings, createHoldingsTable, holdingsFor, type HoldingsTable } from "./holdings.ts";
+import { ifReadable } from "./permissions.ts";
 import type { FullRuntime, RuntimeOptions } from "./runtime.ts";
 
 const fs = builtin<typeof import("node:fs")>("node:fs");
@@ -130,13 +131,15 @@ function enveloped(message: unknown): ReadonlySet<unknown> {
 
 /** Deno reports the exit of a thread that still runs and still has its sockets. */
 async function taskGone(clock: Clock, task: number): Promise<void> {
-  for (let interval = 1; fs().existsSync(`/proc/self/task/${task}`); interval = Math.min(2 * interval, lookIntervalMax))
+  const exists = () => ifReadable(`/proc/self/task/${task}`, fs().existsSync) === true;
+  for (let interval = 1; exists(); interval = Math.min(2 * interval, lookIntervalMax))
     await new Promise<void>((resolve) => void clock.after(interval, resolve));
 }
 
 /** The number of this thread at the system, or 0 where /proc is hidden. */
 function ownTask(): number {
-  return fs().existsSync("/proc/thread-self") ? Number(fs().readlinkSync("/proc/thread-self").split("/").at(-1)) : 0;
+  const link = ifReadable("/proc/thread-self", (path) => fs().readlinkSync(path));
+  return Number(link?.split("/").at(-1) ?? 0);
 }
 
 /** Begins the program of a thread. Its runtime prints nothing; see `FullRuntime.divertLog`. */

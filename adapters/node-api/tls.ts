@@ -9,6 +9,7 @@ import { builtin } from "./builtin.ts";
 import { goText } from "./go-errors.ts";
 import { type Authorities, MachineTrust } from "./machine-trust.ts";
 import { inspection, peerOf, unverifiedPeer } from "./peer-certificate.ts";
+import { grantedEnvironment } from "./permissions.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { contextFor, openSslName } from "./tls-context.ts";
 import { duplexOver, endWithoutAlert } from "./tls-ground.ts";
@@ -33,7 +34,7 @@ export function handshakeTimeoutOf(options: TlsOptions): Millis {
 const handsSocketsOver = !("Deno" in globalThis);
 
 /** `Tls` over node:tls. Starts TLS on a connection that is already open. */
-export function createTls(clock: Clock, env = process.env): Tls {
+export function createTls(clock: Clock, env = grantedEnvironment()): Tls {
   const trust = new MachineTrust(clock, env);
   return {
     ...inspection,

@@ -71,7 +71,7 @@ export default {
 };
 `;
 
-const testText = (name: string, { ending, runner }: Language): string => `// Run with "${runner}", "bun test" or "deno test -A".
+const testText = (name: string, { ending, runner }: Language): string => `// Run with "${runner}", "bun test" or "deno test -RWE".
 import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
