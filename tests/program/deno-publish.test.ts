@@ -1,0 +1,24 @@
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { assert, it } from "../support/harness.ts";
+import { root, run } from "../support/program.ts";
+import { deno, describeOnDeno } from "./deno.ts";
+
+describeOnDeno("deno publish", () => {
+  // Deno itself fails if an export reaches a file that is left out.
+  it("lists the sources of the library, the README and the licence", async () => {
+    const args = ["publish", "--dry-run", "--allow-dirty", "--no-check"];
+    const { code, stderr } = await run(deno, args, { cwd: root, env: { NO_COLOR: "1" } });
+    assert.equal(code, 0, stderr);
+    const prefix = pathToFileURL(join(root, "/")).href;
+    const files = [...stderr.matchAll(/^ +(file:\S+) \(/gm)].map(([, url = ""]) => url.slice(prefix.length));
+    const others = files.filter((file) => !/^(core|adapters|plugins)\/.*\.ts$/.test(file));
+    assert.deepEqual(others.sort(), ["LICENSE", "README.md", "deno.json"]);
+    assert.ok(files.includes("adapters/deno/embed.ts"));
+    const unreachable = /^(adapters\/(bun|playground|node\/launcher)|plugins\/(cli|ui\/page))\//;
+    assert.deepEqual(
+      files.filter((file) => unreachable.test(file)),
+      [],
+    );
+  });
+});
