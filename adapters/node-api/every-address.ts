@@ -17,6 +17,7 @@ import type { Datagrams, DatagramSocket, Packet } from "../../core/ports/datagra
 import type { Address } from "../../core/ports/net.ts";
 import { formatIp } from "../../core/go/ip.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
+import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { isGranted } from "./permissions.ts";
 
@@ -37,6 +38,9 @@ const addressesMax = 256;
 const listInterval: Millis = 1_000;
 /** How many answers may wait until it is known where they were asked for. */
 const searchesMax = 64;
+/** How long to wait for a closed socket to give up its port. */
+const rebindPause: Millis = 5;
+const rebindAttemptsMax = 20;
 
 export function datagramsOver(clock: Clock, open: OpenSocket): Datagrams {
   return {
@@ -61,7 +65,15 @@ async function bindEverywhere(
   const probe = await open(at, () => {}, {});
   const { port } = probe.local;
   await probe.close();
-  return new EverySocket(clock, open, receive, { reuseAddr: true }).start({ host: at.host, port });
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await new EverySocket(clock, open, receive, { reuseAddr: true }).start({ host: at.host, port });
+    } catch (error) {
+      // Deno sometimes reports that the probe is closed while it still has the port.
+      if (!(error instanceof AgentError && error.code === "address-in-use") || attempt === rebindAttemptsMax) throw error;
+    }
+    await new Promise<void>((resolve) => void clock.after(rebindPause, resolve));
+  }
 }
 
 /** The sender of a packet, together with the socket at which the packet arrived. */

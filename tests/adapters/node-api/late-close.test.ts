@@ -1,0 +1,24 @@
+import { createClock } from "../../../adapters/node-api/clock.ts";
+import { datagramsOver } from "../../../adapters/node-api/every-address.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+/** Binds to all addresses. The sockets with these numbers find the port in use; 1 is the probe. */
+function bind(refused: readonly number[]) {
+  let opened = 0;
+  const datagrams = datagramsOver(createClock(), async (local) => {
+    if (refused.includes(++opened)) throw new AgentError("address-in-use", { message: "address already in use" });
+    return { local, send() {}, close: async () => {} };
+  });
+  return datagrams.bind({ host: "0.0.0.0", port: 8301 }, () => {}, { answers: true });
+}
+
+describe("a datagram socket at all addresses", () => {
+  it("waits for the port if its own probe is closed late", async () => {
+    assert.equal((await bind([2, 3])).local.port, 8301);
+  });
+
+  it("fails if another program has the port", async () => {
+    await assert.rejects(bind([1]), { code: "address-in-use" });
+  });
+});
