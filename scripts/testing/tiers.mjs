@@ -6,18 +6,18 @@ const tiers = ["default", "all", "long"];
 
 /**
  * The first row that matches the name of a test file decides. `once` is the first tier that runs the
- * file, on the calling runtime. `everywhere` is the first tier that runs it on all three. Slow
- * folders come first, so that short files fill the cores at the end.
+ * file, on the calling runtime or the one in `only`. `everywhere` is the first tier that runs it on
+ * all three. Slow folders come first, so that short files fill the cores at the end.
  */
 const rows = [
-  { files: /^interop\//, once: "all" },
-  { files: /^targets\//, once: "all" },
+  { files: /^(?:interop|targets)\//, once: "all" },
   { files: /^console\//, once: "all" },
 
   // How a runtime handles sockets, files and signals matters to these.
   { files: /^clusters\/crashes$/, once: "all", everywhere: "all" },
   { files: /^clusters\/(?:pauses|disks)$/, once: "all", everywhere: "long" },
   { files: /^clusters\//, once: "all" },
+  { files: /^program\/deno-/, once: "all", only: "deno" },
   // It asserts a duration, which a busy machine can exceed.
   { files: /^program\/turns$/, once: "long", everywhere: "long" },
   {
@@ -69,10 +69,10 @@ export function chooseJobs(tests, { tier, filters, runtime }) {
     .filter((test) => filters.length === 0 || filters.some((filter) => matches(test, filter)))
     .toSorted((left, right) => rowOf(left) - rowOf(right))
     .flatMap((test) => {
-      const { once, everywhere } = rows[rowOf(test)];
-      if (takesAnyTier) return testJob(test, runtime, once);
+      const { once, everywhere, only = runtime } = rows[rowOf(test)];
+      if (takesAnyTier) return testJob(test, only, once);
       if (!reaches(once)) return [];
-      const runtimes = reaches(everywhere) ? runtimeNames : [runtime];
+      const runtimes = reaches(everywhere) ? runtimeNames : [only];
       return [...runtimes.map((name) => testJob(test, name, tier)), ...executableJobs(test, tier)];
     });
   const idle = filters.find((filter) => !jobs.some(({ test }) => matches(test, filter)));

@@ -3,10 +3,11 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";
 import { pathToFileURL } from "node:url";
-import { assert, it } from "../support/harness.ts";
+import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/patience.ts";
-import { type Finished, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
-import { deno, describeOnDeno } from "./deno.ts";
+import { type Finished, RunningAgent, root, run, temporaryFolder, runtimeProgram } from "../support/program.ts";
+
+const deno = runtimeProgram("deno");
 
 const skipOutsideLinux = process.platform !== "linux" && "only Linux has this feature";
 const page = readFileSync(join(root, "docs/deno.md"), "utf8");
@@ -63,7 +64,7 @@ const writesKey = (options: object): string => `
   console.log((await (await agent.fetch("/v1/kv/a", { method: "PUT", body: "1" })).text()).trim());
   await agent.stop();`;
 
-describeOnDeno("with the permissions of docs/deno.md, the library", () => {
+describe("with the permissions of docs/deno.md, the library", () => {
   it("runs an agent without sockets, which needs none if it has a name", async () => {
     assertPrints(await runModule(flagsFor('`createAgent` with `listen: "none"`'), writesKey({ listen: "none" })), "true");
     assertPrints(await runModule([], writesKey({ listen: "none", config: { node_name: "a" } })), "true");
@@ -100,7 +101,7 @@ describeOnDeno("with the permissions of docs/deno.md, the library", () => {
   });
 });
 
-describeOnDeno("with the permissions of docs/deno.md, the command", () => {
+describe("with the permissions of docs/deno.md, the command", () => {
   it("runs a dev agent that serves its web UI, short commands and the client", async () => {
     const agent = await startAgent(flagsFor("`consul agent -dev`"), ["-dev"]);
     const address = `127.0.0.1:${agent.ports.http}`;

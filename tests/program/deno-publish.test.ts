@@ -1,10 +1,11 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { assert, it } from "../support/harness.ts";
-import { root, run } from "../support/program.ts";
-import { deno, describeOnDeno } from "./deno.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { root, run, runtimeProgram } from "../support/program.ts";
 
-describeOnDeno("deno publish", () => {
+const deno = runtimeProgram("deno");
+
+describe("deno publish", () => {
   // Deno itself fails if an export reaches a file that is left out.
   it("lists the sources of the library, the README and the licence", async () => {
     const args = ["publish", "--dry-run", "--allow-dirty", "--no-check"];

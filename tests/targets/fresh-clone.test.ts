@@ -1,0 +1,90 @@
+/** The README's commands in a fresh clone, on a machine that has one runtime and nothing else. */
+import { execFileSync } from "node:child_process";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { assert, describe, it } from "../support/harness.ts";
+import { findProgram, root, run, RunningAgent, runtimeProgram, temporaryFolder } from "../support/program.ts";
+
+/** Copies the files of the clone that git does not ignore. */
+function freshClone(): string {
+  const clone = temporaryFolder();
+  const files = execFileSync("git", ["ls-files", "-z", "-co", "--exclude-standard"], { cwd: root, encoding: "utf8" }).split("\0");
+  for (const file of files) if (file !== "" && existsSync(join(root, file))) cpSync(join(root, file), join(clone, file));
+  return clone;
+}
+
+/** The variables of a shell whose PATH has these programs alone. */
+function shellWith(...programs: readonly string[]): Record<string, string> {
+  const folder = temporaryFolder();
+  for (const name of programs) symlinkSync(realpathSync(findProgram(name) ?? runtimeProgram(name)), join(folder, name));
+  return { PATH: folder, CONSUL_RUNTIME: "", CONSUL_AS_BUILT: "" };
+}
+
+describe("a fresh clone", () => {
+  for (const [typed, programs] of [
+    // npm itself needs a shell.
+    ["npm start --", ["node", "npm", "sh"]],
+    ["bun start", ["bun"]],
+    ["deno task start", ["deno"]],
+  ] as const)
+    it(`starts an agent with its web UI by \`${typed}\`, and removes no package`, async () => {
+      const [cwd, env] = [freshClone(), shellWith(...programs)];
+      const unsaved = join(cwd, "node_modules/unsaved");
+      mkdirSync(unsaved, { recursive: true });
+      writeFileSync(join(unsaved, "package.json"), '{"name": "unsaved", "version": "1.0.0"}');
+      // RunningAgent types "agent" first, and then the flags for free ports.
+      const command = join(temporaryFolder(), "start");
+      writeFileSync(command, `#!/bin/sh\nshift\nexec ${typed} "$@"\n`, { mode: 0o755 });
+
+      const agent = await RunningAgent.start({ command, args: [], cwd, env });
+      const consul = (name: string) => run("scripts/consul", [name, `-http-addr=127.0.0.1:${agent.ports.http}`], { cwd, env });
+      assert.match((await agent.request("GET", "/ui/")).body, /<title>Proconsul/);
+      assert.match((await consul("members")).stdout, / alive +server /);
+      assert.deepEqual(readdirSync(unsaved), ["package.json"]);
+      assert.ok(existsSync(join(cwd, `dist/.built-${programs[0]}`)));
+      assert.ok(!existsSync(join(cwd, `.toolchain/${programs[0]}/node_modules`)), "it uses the user's runtime");
+      await consul("leave");
+      assert.equal((await agent.ended()).code, 0);
+    });
+
+  it("says what to install if there is no runtime", async () => {
+    const { code, stderr } = await run(join(root, "scripts/consul"), ["version"], { env: shellWith() });
+    assert.deepEqual([code, stderr], [1, "consul: no runtime is in PATH; install Node.js, Bun or Deno\n"]);
+  });
+});
+
+describe("scripts/test", () => {
+  const cwd = freshClone();
+  symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"));
+  const pidFile = join(cwd, "pid");
+  const bodies = {
+    passes: `writeFileSync(${JSON.stringify(pidFile)}, String(spawn("sleep", ["600"], { stdio: "ignore" }).on("spawn", function () { this.unref(); }).pid))`,
+    fails: 'throw new Error("planted")',
+    exits: "process.exit(0)",
+  };
+  const imports =
+    'import { spawn } from "node:child_process"; import { writeFileSync } from "node:fs"; import { it } from "node:test";';
+  const plant = (name: string, code: string): void => writeFileSync(join(cwd, `tests/core/${name}.test.ts`), imports + code);
+  for (const [name, body] of Object.entries(bodies)) plant(`planted-${name}`, `it("${name}", () => { ${body}; });`);
+  plant("planted-skips", 'it("runs", () => {}); it("skips", { skip: true }, () => {});');
+  plant("endless", 'it("blocks its thread", () => { for (;;); });');
+
+  for (const runtime of ["node", "bun", "deno"])
+    it(`on ${runtime}, passes only files whose tests all ran and passed, and builds no program for them`, async () => {
+      const env = { PATH: `${shellWith(runtime)["PATH"]}:${process.env["PATH"]}`, CONSUL_RUNTIME: runtime, CI: "" };
+      const { code, stdout } = await run("scripts/test", ["planted-"], { cwd, env });
+      const verdicts = [...stdout.matchAll(/ s {2}(\w+) +core\/planted-(\w+)/g)].map(([, verdict, name]) => [name, verdict]);
+      assert.deepEqual(Object.fromEntries(verdicts), { passes: "passed", fails: "failed", exits: "failed", skips: "skipped" });
+      assert.equal(code, 1);
+      assert.ok(!existsSync(join(cwd, "dist")));
+      const { stdout: state } = await run("ps", ["-o", "stat=", "-p", readFileSync(pidFile, "utf8")]);
+      assert.match(state, /^(?:Z.*\n)?$/, "a process that a test leaves behind is killed");
+      assert.equal((await run("scripts/test", ["planted-skips"], { cwd, env: { ...env, CI: "true" } })).code, 1);
+    });
+
+  it("stops a file that hangs", async () => {
+    const { code, stdout } = await run("scripts/test", ["core/endless"], { cwd, env: { TEST_TIMEOUT: "1" } });
+    assert.match(stdout, /The job was stopped after 1 s/);
+    assert.equal(code, 1);
+  });
+});
