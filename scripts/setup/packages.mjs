@@ -1,7 +1,7 @@
 // Installs the packages of package-lock.json with the package manager of this runtime.
 //
 // A package manager removes from node_modules whatever it was not asked for. So it works in an
-// empty folder, and only the packages that are missing or have another version are moved from there.
+// empty folder, and only packages that are missing or have another version are moved from there.
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { withLock } from "./lock.mjs";

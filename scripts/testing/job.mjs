@@ -19,9 +19,9 @@ export function stopAllJobs() {
 }
 
 /**
- * Runs `command`, and resolves with `{ status, output, seconds }`. The status is null if it could not
- * start, or was killed. Processes that it leaves behind are killed. `onOutput` gets each piece of
- * its standard output and standard error.
+ * Runs `command`, and resolves with `{ status, output, seconds }`. The status is null if it could
+ * not start, or was killed. Processes that it leaves behind are killed. `onOutput` gets each piece
+ * of its standard output and standard error.
  */
 export function runJob({ command: [program, ...args], env }, onOutput = () => {}) {
   // The name is short, because the path of a Unix socket has at most 104 bytes on macOS.

@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { runtimeNames, runtimePath } from "../setup/runtimes.mjs";
 
-/** Each script says what it is about to install. If one fails, the tests that need it are skipped. */
+/** Each script says what it is about to install. If one fails, its tests are skipped. */
 export async function installSystemPrograms() {
   for (const name of runtimeNames) await runtimePath(name);
   for (const script of ["scripts/programs", "scripts/peers", "scripts/go-client"])

@@ -5,9 +5,9 @@ import { runtimeNames } from "../setup/runtimes.mjs";
 const tiers = ["default", "all", "long"];
 
 /**
- * The first row that matches the name of a test file decides. `once` is the first tier that runs the
- * file, on the calling runtime or the one in `only`. `everywhere` is the first tier that runs it on
- * all three. Slow folders come first, so that short files fill the cores at the end.
+ * The first row that matches the name of a test file decides. `once` is the first tier that runs
+ * the file, on the calling runtime or the one in `only`. `everywhere` is the first tier that runs
+ * it on all three. Slow folders come first, so that short files fill the cores at the end.
  */
 const rows = [
   { files: /^(?:interop|targets)\//, once: "all" },
@@ -35,10 +35,23 @@ const rows = [
   { files: /^sim\/(?:gossip|simulate)$/, once: "all", everywhere: "long" },
   { files: /^sim\//, once: "all" },
 
-  // These need dnsmasq, and a Node that can share ports between threads.
+  // These are the contracts of the ports. The rest of the folder connects several whole agents.
+  {
+    files: /^runtimes\/(?:runtimes|tls|storage|http-limits|shortage|standstill|keep-alive|early-reset|embed)$/,
+    once: "default",
+    everywhere: "all",
+  },
+  { files: /^runtimes\//, once: "all", everywhere: "all" },
+  { files: /^adapters\//, once: "default", everywhere: "all" },
+
+  // These search hundreds of random histories, or build lists of many thousand rows.
+  {
+    files: /^core\/(?:raft\/cluster|serf\/simulation|.*\/properties|.*\/long-(?:lists|answers))$/,
+    once: "all",
+    everywhere: "long",
+  },
+  // It needs dnsmasq.
   { files: /^plugins\/auto-join\/anywhere\/srv-and-dns$/, once: "all", everywhere: "long" },
-  { files: /^runtimes\/threads$/, once: "all", everywhere: "all" },
-  { files: /^(?:runtimes|adapters)\//, once: "default", everywhere: "all" },
   { files: /^(?:core|plugins|examples|bench)\//, once: "default", everywhere: "long" },
 ];
 
@@ -55,7 +68,7 @@ const defaultGates = ["types", "lint", "style"];
 
 /**
  * Returns the jobs of a run. A job has `title`, `runtime` and either `gate`, the name of a static
- * check, or `test`, the name of a test file such as "core/go/text". Throws if a filter finds nothing.
+ * check, or `test`, the name of a file such as "core/go/text". Throws if a filter finds nothing.
  */
 export function chooseJobs(tests, { tier, filters, runtime }) {
   const unknown = tests.find((test) => !rows.some(({ files }) => files.test(test)));

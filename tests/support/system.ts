@@ -1,4 +1,4 @@
-/** Programs and folders of the machine. A test that imports only this needs no build of `consul`. */
+/** Programs and folders of the machine. Unlike program.ts, this needs no build of `consul`. */
 import { spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
