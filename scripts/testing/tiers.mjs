@@ -10,6 +10,11 @@ const tiers = ["default", "all", "long"];
  * it on all three. Slow folders come first, so that short files fill the cores at the end.
  */
 const rows = [
+  // These are the slowest files whose subject also has a quicker test in --all.
+  { files: /^interop\/(?:go-client|gossip-encryption|metrics|federation)$/, once: "long" },
+  { files: /^console\/(?:keys|night|traps|limits)$/, once: "long" },
+  { files: /^clusters\/(?:tutorials|threads|large-writes)$/, once: "long" },
+
   { files: /^(?:interop|targets)\//, once: "all" },
   { files: /^console\//, once: "all" },
 
@@ -31,7 +36,7 @@ const rows = [
   // A simulated history is the same on every runtime, which the tests of determinism prove.
   { files: /^sim\/(?:gossip-)?determinism$/, once: "default", everywhere: "all" },
   { files: /^sim\/(?:seeds|mutants-fit)$/, once: "default" },
-  { files: /^sim\/.*mutations$/, once: "long" },
+  { files: /^sim\/(?:.*mutations|log|effects|command)$/, once: "long" },
   { files: /^sim\/(?:gossip|simulate)$/, once: "all", everywhere: "long" },
   { files: /^sim\//, once: "all" },
 
@@ -41,6 +46,7 @@ const rows = [
     once: "default",
     everywhere: "all",
   },
+  { files: /^runtimes\/disk-faults$/, once: "all", everywhere: "long" },
   { files: /^runtimes\//, once: "all", everywhere: "all" },
   { files: /^adapters\//, once: "default", everywhere: "all" },
 
@@ -58,8 +64,8 @@ const rows = [
 /** These tests run on Node, and start `consul` on the job's runtime. All others run on it. */
 const drivenByNode = /^(?:program|clusters|interop|console|targets)\//;
 
-/** These tests create network interfaces, which others must not see. */
-const ownNetwork = /^(?:clusters\/partition|program\/mdns)$/;
+/** These tests create network interfaces, or need a fixed address. Others must not see either. */
+const ownNetwork = /^(?:clusters\/partition|program\/(?:mdns|data-format))$/;
 
 /** These tests also run with single executables. They cover what such a file could lack. */
 const ofExecutables = /^program\/(?:server|plugins|console-page|process|threads)$/;

@@ -39,7 +39,9 @@ describe("the log of an agent", () => {
       await log.said(/url=\/v1\/status\/leader\?after /);
       child.kill("SIGTERM");
       assert.match(await log.end, /Exit code: code=1/);
-      const missing = Number(/missing: lines=(\d+)/.exec(await log.end)?.[1]);
+      // A short line may still fit between two that are dropped, which divides the gap into two.
+      const gaps = [...(await log.end).matchAll(/missing: lines=(\d+)/g)];
+      const missing = gaps.reduce((sum, [, lines]) => sum + Number(lines), 0);
       const shown = (await log.end).match(/leader\?\d+x/g)?.length ?? 0;
       assert.ok(shown > 200 && missing + shown >= 400, `${shown} shown, ${missing} missing`);
     });

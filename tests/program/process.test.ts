@@ -6,6 +6,7 @@ import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { NotifySocket } from "../support/notify-socket.ts";
 import { insist } from "../support/patience.ts";
+import { ownGround } from "../support/own-ground.ts";
 import { assertIgnored, plantIn } from "../support/planted-folder.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
 
@@ -91,15 +92,16 @@ describe("an agent under a service manager", () => {
 
   it("is not ready before it has joined the others that its configuration names", async () => {
     const manager = new NotifySocket(`@${temporaryFolder()}`);
-    const first = await RunningAgent.start({ address: "127.0.71.1", args: ["-dev", "-node=first"] });
+    const { network } = await ownGround();
+    const first = await RunningAgent.start({ address: `${network}.0.1`, args: ["-dev", "-node=first"] });
     const second = await RunningAgent.start({
-      address: "127.0.71.2",
-      args: ["-dev", "-node=second", "-retry-join=127.0.71.3"],
+      address: `${network}.0.2`,
+      args: ["-dev", "-node=second", `-retry-join=${network}.0.3`],
       env: { NOTIFY_SOCKET: manager.path },
     });
     await second.said(/Join cluster failed, will retry/);
     assert.equal(manager.take(), undefined);
-    assert.equal((await first.consul(["join", "127.0.71.2"])).code, 0);
+    assert.equal((await first.consul(["join", `${network}.0.2`])).code, 0);
     assert.equal(await manager.next(), "READY=1");
     manager.close();
     await Promise.all([first.stop(), second.stop()]);
