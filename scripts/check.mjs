@@ -7,8 +7,9 @@ import { root, runScript } from "./setup/process.mjs";
 await runScript("check", async () => {
   process.chdir(root);
   const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(gates);
-  if (!names.every((name) => Object.hasOwn(gates, name)))
-    throw new Error(`usage: scripts/check [NAME...], with names from: ${Object.keys(gates).join(", ")}`);
+  const usage = `usage: scripts/check [NAME...], with names from: ${Object.keys(gates).join(", ")}`;
+  if (names.includes("--help") || names.includes("-h")) return console.log(usage);
+  if (!names.every((name) => Object.hasOwn(gates, name))) throw new Error(usage);
   await installPackages({ dev: true });
   for (const name of names)
     for (const [title, findingsOf] of Object.entries(gates[name])) {

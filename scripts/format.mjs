@@ -5,6 +5,7 @@ import { root, run, runScript } from "./setup/process.mjs";
 import { scriptCommand } from "./setup/runtimes.mjs";
 
 await runScript("format", async () => {
+  if (process.argv.length > 2) throw new Error("it takes no arguments, and formats all source files in place");
   await installPackages({ dev: true });
   const [command, ...args] = scriptCommand(biome, "format", "--write");
   process.stdout.write(run(command, args, { cwd: root }));

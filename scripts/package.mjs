@@ -52,7 +52,7 @@ try {
   const sources = Object.values(exports).map(({ types }) => types.replace(/^\.\//, ""));
   const files = sources.map((source) => `../../${source}`);
   writeFileSync(join(out, "types.json"), JSON.stringify({ extends: "../../tsconfig.json", compilerOptions, include: [], files }));
-  run(process.execPath, "node_modules/typescript-native/bin/tsc", "-p", join(out, "types.json"));
+  run(process.execPath, "node_modules/@typescript/native-preview/bin/tsgo", "-p", join(out, "types.json"));
   for (const source of sources) copyTypes(source.replace(/\.ts$/, ".d.ts"));
   cpSync("dist", join(out, "dist"), { recursive: true, filter: (file) => !file.includes("/.") });
   for (const file of ["README.md", "LICENSE"]) cpSync(file, join(out, file));

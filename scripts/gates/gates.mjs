@@ -8,7 +8,7 @@ import { read, sources } from "./sources.mjs";
 import { foreignText, importsByPath, plantedForeignText, plantedPath } from "./text.mjs";
 
 export const biome = "node_modules/@biomejs/biome/bin/biome";
-const tsc = "node_modules/typescript-native/bin/tsc";
+const tsc = "node_modules/@typescript/native-preview/bin/tsgo";
 const depcruise = "node_modules/dependency-cruiser/bin/dependency-cruise.mjs";
 
 const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
@@ -32,7 +32,7 @@ export const gates = {
       const { longFunctions, plantedLongFunction } = await import("./functions.mjs");
       return search(program(), longFunctions, plantedLongFunction);
     },
-    "comments name their subject": () => search(prose(), unclearComments, plantedComment),
+    "prose fits 100 columns and names its subject": () => search(prose(), unclearComments, plantedComment),
     "nothing outside the project is named": () => search(everything(), foreignText, plantedForeignText),
     "examples import the package by name": () => search(sources(["tests/examples"]), importsByPath, plantedPath),
     "short subjects of commits": longSubjects,

@@ -36,15 +36,22 @@ export async function installPackages({ dev }) {
     run(command, args, { cwd: staging, env });
     moveMissing(join(staging, "node_modules"));
     rmSync(staging, { recursive: true, force: true });
+    if (!isInstalled(dev)) throw new Error(`${thisRuntime} has not installed every package; try again with another runtime`);
   });
 }
 
-/** True if every direct dependency has its pinned version, whichever program installed it. */
+/** True if no package is missing, and each direct dependency has its pinned version. */
 function isInstalled(dev) {
+  const needed = Object.entries(readJson(join(root, "package-lock.json")).packages).filter(
+    ([path, entry]) =>
+      path.lastIndexOf("node_modules/") === 0 && !(entry.optional || entry.devOptional || entry.peer) && (dev || !entry.dev),
+  );
+  // The last one is missing in a node_modules that was copied from another kind of machine.
+  const paths = [...needed.map(([path]) => path), `node_modules/@esbuild/${process.platform}-${process.arch}`];
+  if (!paths.every((path) => existsSync(join(root, path)))) return false;
   const { dependencies, devDependencies } = readJson(join(root, "package.json"));
-  return Object.entries({ ...dependencies, ...(dev ? devDependencies : {}) }).every(([name, range]) => {
+  return Object.entries({ ...dependencies, ...(dev ? devDependencies : {}) }).every(([name, pinned]) => {
     const version = versionOf(join(modules, name));
-    const pinned = range.replace(/^npm:.+@/, "");
     // `npm install NAME` writes a range, which only a package manager can judge.
     return version !== undefined && (version === pinned || !/^\d/.test(pinned));
   });
@@ -58,13 +65,10 @@ function versionOf(folder) {
 /** Bun and Deno take their versions and checksums from npm's lock file, too. */
 function writeManifests(staging, dev) {
   const [manifest, lock] = ["package.json", "package-lock.json"].map((file) => readJson(join(root, file)));
-  if (thisRuntime === "deno") {
-    // Deno 2.9 refuses a lock file with an alias, and installs all of a lock file despite --prod.
-    for (const [path, entry] of Object.entries(lock.packages))
-      if (path !== "" && (entry.name !== undefined || (entry.dev && !dev))) delete lock.packages[path];
-    const { devDependencies } = lock.packages[""];
-    for (const name of Object.keys(devDependencies)) if (!lock.packages[`node_modules/${name}`]) delete devDependencies[name];
-    if (!dev) manifest.devDependencies = {};
+  if (thisRuntime === "deno" && !dev) {
+    // Deno 2.9 installs all of a lock file despite --prod.
+    for (const [path, entry] of Object.entries(lock.packages)) if (entry.dev) delete lock.packages[path];
+    manifest.devDependencies = lock.packages[""].devDependencies = {};
   }
   // The rest of the manifest makes Deno look for files that are not in this folder.
   const { name, version, dependencies, devDependencies, optionalDependencies } = manifest;

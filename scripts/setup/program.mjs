@@ -1,5 +1,15 @@
 // Builds dist/ if it is missing or older than its sources.
-import { existsSync, mkdirSync, readdirSync, realpathSync, renameSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { withLock } from "./lock.mjs";
 import { installPackages } from "./packages.mjs";
@@ -20,12 +30,14 @@ export async function prepareProgram(runtime) {
       run(command, args, { cwd: root });
     }
     const stamp = join(root, `dist/.built-${runtime}`);
-    if (runtime === "bun" && (linkBun(realpathSync(program)) || !existsSync(stamp))) {
+    const version = run(program, ["--version"]);
+    if (runtime === "bun") linkBun(realpathSync(program));
+    if (runtime === "bun" && !(existsSync(stamp) && readFileSync(stamp, "utf8") === version)) {
       // Bun's own modules load twice as quickly in an executable.
       const flags = ["--compile", "--bytecode", "--external=*", "--outfile=consul", ...noAutoload];
       run(program, ["build", "commands.cjs", ...flags], { cwd: join(root, "dist/.bun") });
     }
-    if (!existsSync(stamp)) writeFileSync(stamp, "");
+    writeFileSync(stamp, version);
   });
 }
 
@@ -37,18 +49,19 @@ function isStale() {
   const below = (folder) => readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, name));
   const sources = ["core", "adapters", "plugins"].flatMap((folder) => [folder, ...below(folder)]);
   const scripts = below("scripts").filter((path) => /^scripts.build[^/]*\.mjs$/.test(path));
-  return [...sources, ...scripts, "package.json", "package-lock.json"].some((path) => modified(path) > built);
+  // A file that is dated in the future would cause a build at every command.
+  const isNewer = (time) => time > built && time <= Date.now() + 1;
+  return [...sources, ...scripts, "package.json", "package-lock.json"].map(modified).some(isNewer);
 }
 
 /**
  * Bun shows its processes under the name by which it was started, so it is started through a link
- * named "consul". Returns true if the link is new.
+ * named "consul".
  */
 function linkBun(bun) {
   const link = join(root, ".toolchain/bun/consul");
-  if (existsSync(link) && realpathSync(link) === bun) return false;
+  if (existsSync(link) && realpathSync(link) === bun) return;
   mkdirSync(dirname(link), { recursive: true });
   symlinkSync(bun, `${link}.${process.pid}`);
   renameSync(`${link}.${process.pid}`, link);
-  return true;
 }

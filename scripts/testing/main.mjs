@@ -104,12 +104,17 @@ await runScript("test", async () => {
   const jobs = choose();
   if (options.list) return console.log(jobs.map(({ title }) => title).join("\n"));
 
-  process.on("exit", () => rmSync(outdir, { recursive: true, force: true }));
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
-    process.on(signal, () => {
-      isInterrupted = true;
-      if (stopAllJobs() === 0) process.exit(130);
-    });
+  process.on("exit", () => {
+    stopAllJobs();
+    rmSync(outdir, { recursive: true, force: true });
+  });
+  const interrupt = () => {
+    isInterrupted = true;
+    if (stopAllJobs() === 0) process.exit(130);
+  };
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, interrupt);
+  // The reader has gone, as after `scripts/test | head`.
+  process.stdout.on("error", interrupt);
   await installPackages({ dev: true });
   if (options.tier !== "default") await installSystemPrograms();
   // The search for the rarest planted errors needs this many seeds, and more time.
@@ -118,5 +123,6 @@ await runScript("test", async () => {
     process.env.TEST_TIMEOUT ??= "3600";
   }
   if (options.watch) return watchAndRun(choose, options);
-  process.exit((await runJobs(jobs, await build(jobs), options)) ? 0 : 1);
+  // process.exit() would cut off the report where a pipe is slow to take it.
+  process.exitCode = (await runJobs(jobs, await build(jobs), options)) ? 0 : 1;
 });

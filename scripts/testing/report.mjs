@@ -71,10 +71,10 @@ export class Report {
   #showProgress() {
     const line = `[${this.#results.length}/${this.#total}, ${this.#elapsed.toFixed(0)} s] ${[...this.#running].join(", ")}`;
     if (process.stdout.isTTY) process.stdout.write(`\r\x1b[K${line.slice(0, process.stdout.columns - 1 || undefined)}`);
-    else console.log(line);
+    else this.#print(line);
   }
 
   #print(text) {
-    console.log(process.stdout.isTTY ? `\r\x1b[K${text}` : text);
+    process.stdout.write(`${process.stdout.isTTY ? "\r\x1b[K" : ""}${text}\n`);
   }
 }

@@ -37,24 +37,30 @@ async function serveJson(test: TestContext, body: unknown): Promise<number> {
 }
 
 describe("the README", () => {
-  it("registers a service, stores a key and takes a lock", {
+  it("registers a service, fails its check, stores a key and takes a lock", {
     skip: needsDig.skip || missingProgram("curl", "curl"),
   }, async (test) => {
-    const port = await serveJson(test, "healthy");
     const agent = await RunningAgent.start();
     test.after(() => agent.stop());
     const address = `127.0.0.1:${agent.ports.http}`;
-    const script = listing("consul kv put")
-      .replaceAll("3000", String(port))
-      .replace("localhost:8500", address)
-      .replace("-p 8600", `-p ${agent.ports.dns}`);
-    const { code, stdout, stderr } = await run("sh", ["-ec", script], { cwd: root, env: { CONSUL_HTTP_ADDR: address } });
+    const [, register = "", fail = "", store = ""] = listing("consul kv put")
+      .replaceAll("localhost:8500", address)
+      .replaceAll("-p 8600", `-p ${agent.ports.dns}`)
+      .split("\n\n");
+    const env = { CONSUL_HTTP_ADDR: address };
+    const type = (step: string) => run("sh", ["-ec", `alias consul="$PWD/scripts/consul"\n${step}`], { cwd: root, env });
+    // A person types slowly enough for the agent to tell the catalog. The test repeats the step.
+    for (const [step, answer] of [
+      [register, /^1 1 3000 \S+\.node\.dc1\.consul\.\n$/],
+      [fail, /^$/],
+    ] as const)
+      await insist(
+        () => type(step),
+        ({ code, stdout }) => code === 0 && answer.test(stdout),
+      );
+    const { code, stdout, stderr } = await type(store);
     assert.match(stdout, /\nhello\none machine at a time\n$/, stderr);
     assert.equal(code, 0, stderr);
-    await insist(
-      () => agent.dig("+short", "web.service.consul", "SRV"),
-      (answer) => answer.includes(` ${port} `),
-    );
   });
 
   it("forms a cluster of three servers, which a fourth agent joins with a code", async (test) => {

@@ -127,7 +127,7 @@ for (const agent of [client, server, first]) await agent.stop();`;
   /** Compiles as a strict project does that checks its libraries, too. */
   const compile = (...args: readonly string[]): void => {
     const strict = ["--strict", "--target", "es2022", "--lib", "es2023,dom", "--module", "nodenext"];
-    execFileSync(process.execPath, [join(root, "node_modules/typescript-native/bin/tsc"), ...strict, ...args], {
+    execFileSync(process.execPath, [join(root, "node_modules/@typescript/native-preview/bin/tsgo"), ...strict, ...args], {
       cwd: app,
       stdio: ["ignore", "inherit", "inherit"],
     });

@@ -23,34 +23,36 @@ function timersOf(ports: readonly number[]): string[] {
   return [...readFileSync("/proc/net/tcp", "latin1").matchAll(row)].map(([, timer = ""]) => timer);
 }
 
-describe("a quiet connection", { skip: process.platform === "linux" ? false : "only Linux shows timers" }, () => {
-  const clock = createClock();
-  const admission = new Admission(() => undefined, { tell() {} });
-  const shortages = new Shortages(clock, silent);
-  const streams = createStreams({ clock, names: () => assert.fail("all addresses are literal"), admission, shortages });
-  const at = { host: "127.0.0.1", port: 0 };
-  const bothAlive = (timers: readonly string[]): boolean => timers.join() === [keepAliveTimer, keepAliveTimer].join();
+// Only Linux shows the timers of a socket.
+if (process.platform === "linux")
+  describe("a quiet connection", () => {
+    const clock = createClock();
+    const admission = new Admission(() => undefined, { tell() {} });
+    const shortages = new Shortages(clock, silent);
+    const streams = createStreams({ clock, names: () => assert.fail("all addresses are literal"), admission, shortages });
+    const at = { host: "127.0.0.1", port: 0 };
+    const bothAlive = (timers: readonly string[]): boolean => timers.join() === [keepAliveTimer, keepAliveTimer].join();
 
-  it("between agents is kept alive from both ends", async () => {
-    const listener = await streams.listen(at, () => {});
-    const near = await streams.connect(listener.local, { timeout: 60_000 });
-    await insist(async () => timersOf([near.local.port, listener.local.port]), bothAlive);
-    near.abort(new Error("over"));
-    await listener.close();
-  });
-
-  it("of an HTTP client is kept alive, too", async () => {
-    const limits = { headerBytesMax: 1024, connectionsPerClientMax: () => 10 };
-    const listener = await createHttpServer(clock, silent, admission, httpServerParts).serve({
-      at,
-      fetch: () => new Response("") as never,
-      limits,
+    it("between agents is kept alive from both ends", async () => {
+      const listener = await streams.listen(at, () => {});
+      const near = await streams.connect(listener.local, { timeout: 60_000 });
+      await insist(async () => timersOf([near.local.port, listener.local.port]), bothAlive);
+      near.abort(new Error("over"));
+      await listener.close();
     });
-    assert.ok("port" in listener.local);
-    const { port } = listener.local;
-    const near = await streams.connect(listener.local, { timeout: 60_000 });
-    await insist(async () => timersOf([near.local.port, port]), bothAlive);
-    near.abort(new Error("over"));
-    await listener.close(0);
+
+    it("of an HTTP client is kept alive, too", async () => {
+      const limits = { headerBytesMax: 1024, connectionsPerClientMax: () => 10 };
+      const listener = await createHttpServer(clock, silent, admission, httpServerParts).serve({
+        at,
+        fetch: () => new Response("") as never,
+        limits,
+      });
+      assert.ok("port" in listener.local);
+      const { port } = listener.local;
+      const near = await streams.connect(listener.local, { timeout: 60_000 });
+      await insist(async () => timersOf([near.local.port, port]), bothAlive);
+      near.abort(new Error("over"));
+      await listener.close(0);
+    });
   });
-});

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
+import { plantIn } from "../support/planted-folder.ts";
 import { findProgram, root, run, RunningAgent, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
 /** Copies the files of the clone that git does not ignore. */
@@ -72,7 +73,10 @@ describe("scripts/test", () => {
   for (const runtime of ["node", "bun", "deno"])
     it(`on ${runtime}, passes only files whose tests all ran and passed, and builds no program for them`, async () => {
       const env = { PATH: `${shellWith(runtime)["PATH"]}:${process.env["PATH"]}`, CONSUL_RUNTIME: runtime, CI: "" };
-      const { code, stdout } = await run("scripts/test", ["planted-"], { cwd, env });
+      const stranger = temporaryFolder();
+      plantIn(stranger);
+      const { code, stdout } = await run(join(cwd, "scripts/test"), ["planted-"], { cwd: stranger, env });
+      assert.ok(!existsSync(join(stranger, "ran")), "no code of the current folder runs");
       const verdicts = [...stdout.matchAll(/ s {2}(\w+) +core\/planted-(\w+)/g)].map(([, verdict, name]) => [name, verdict]);
       assert.deepEqual(Object.fromEntries(verdicts), { passes: "passed", fails: "failed", exits: "failed", skips: "skipped" });
       assert.equal(code, 1);
