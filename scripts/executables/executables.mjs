@@ -71,13 +71,14 @@ await runScript("executable", async () => {
   const options = { target: { type: "string", multiple: true, default: [] }, help: { type: "boolean", short: "h" } };
   const args = parseArgs({ options, allowPositionals: true });
   if (args.values.help) return console.log(usage);
-  for (const [runtime, target] of wanted(args)) {
+  const pairs = wanted(args);
+  // Node needs postject, which is among the tools for development.
+  await installPackages({ dev: pairs.some(([runtime]) => runtime === "node") });
+  for (const [runtime, target] of pairs) {
     if (runtime !== thisRuntime) {
       buildOnOtherRuntime(runtime, target);
       continue;
     }
-    // Node needs postject, which is among the tools for development.
-    await installPackages({ dev: runtime === "node" });
     await prepareProgram(runtime);
     console.log(await withLock(`executable-${runtime}`, () => build(target)));
   }

@@ -2,10 +2,13 @@
 //
 // A package manager removes from node_modules whatever it was not asked for. So it works in an
 // empty folder, and only packages that are missing or have another version are moved from there.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { withLock } from "./lock.mjs";
 import { findProgram, root, run, thisRuntime } from "./process.mjs";
+import { scriptCommand } from "./runtimes.mjs";
 
 const modules = join(root, "node_modules");
 const readJson = (file) => JSON.parse(readFileSync(file, "utf8"));
@@ -17,7 +20,11 @@ const installers = {
   deno: () => [process.execPath, "install", "--node-modules-dir=manual", "--node-modules-linker=hoisted"],
 };
 
-/** Installs what the build needs and, with `dev`, what checks and tests need. */
+/**
+ * Installs what the build needs and, with `dev`, what checks and tests need. On Bun and Deno, an
+ * installation starts the calling script anew, because they find no package that came after their
+ * start. So call this before anything that must happen only once.
+ */
 export async function installPackages({ dev }) {
   if (isInstalled(dev)) return;
   await withLock("packages", () => {
@@ -38,6 +45,12 @@ export async function installPackages({ dev }) {
     rmSync(staging, { recursive: true, force: true });
     if (!isInstalled(dev)) throw new Error(`${thisRuntime} has not installed every package; try again with another runtime`);
   });
+  if (thisRuntime === "node") return;
+  const [command, ...args] = scriptCommand(...process.argv.slice(1));
+  const child = spawn(command, args, { stdio: "inherit" });
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => child.kill(signal));
+  const [status] = await once(child, "exit");
+  process.exit(status ?? 1);
 }
 
 /** True if no package is missing, and each direct dependency has its pinned version. */

@@ -104,6 +104,7 @@ await runScript("test", async () => {
   const jobs = choose();
   if (options.list) return console.log(jobs.map(({ title }) => title).join("\n"));
 
+  await installPackages({ dev: true });
   process.on("exit", () => {
     stopAllJobs();
     rmSync(outdir, { recursive: true, force: true });
@@ -115,7 +116,6 @@ await runScript("test", async () => {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, interrupt);
   // The reader has gone, as after `scripts/test | head`.
   process.stdout.on("error", interrupt);
-  await installPackages({ dev: true });
   if (options.tier !== "default") await installSystemPrograms();
   // The search for the rarest planted errors needs this many seeds, and more time.
   if (options.tier === "long") {

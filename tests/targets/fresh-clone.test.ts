@@ -48,6 +48,19 @@ describe("a fresh clone", () => {
       assert.equal((await agent.ended()).code, 0);
     });
 
+  for (const [runtime, typed] of [
+    ["bun", "run"],
+    ["deno", "task"],
+  ] as const)
+    it(`installs its tools and runs a test by \`${runtime} ${typed} test\``, async () => {
+      const { code, stdout, stderr } = await run(runtime, [typed, "test", "core/catalog/acl"], {
+        cwd: freshClone(),
+        env: shellWith(runtime),
+      });
+      assert.match(stdout, new RegExp(`passed +core/catalog/acl \\(${runtime}\\)`), stderr);
+      assert.equal(code, 0);
+    });
+
   it("says what to install if there is no runtime", async () => {
     const { code, stderr } = await run(join(root, "scripts/consul"), ["version"], { env: shellWith() });
     assert.deepEqual([code, stderr], [1, "consul: no runtime is in PATH; install Node.js, Bun or Deno\n"]);
