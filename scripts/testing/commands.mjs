@@ -21,6 +21,8 @@ const personal = /^(?:CONSUL_(?:HTTP|CA|CLIENT|TLS|GRPC|NAMESPACE|PARTITION)|ATL
 export async function commandOf(job, bundle) {
   const env = {
     ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !personal.test(name))),
+    // Tests of script checks run the system's own tools, such as sh and cat.
+    PATH: `${process.env.PATH}:/usr/bin:/bin`,
     NO_COLOR: "1",
     // These two would write caches into the home folder.
     BUN_RUNTIME_TRANSPILER_CACHE_PATH: "0",

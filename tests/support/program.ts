@@ -35,7 +35,12 @@ function copiedAlone(executable: string): string {
  * For tests that use `dig`. Where it is missing, they are skipped with a reason or, with CI=true,
  * fail.
  */
-export const needsDig: { readonly skip: string | false } = { skip: missingProgram("dig", "bind9-dnsutils") };
+export const needsDig: { readonly skip: string | false } = {
+  // A getter, so that a file without such tests neither reports nor needs `dig`.
+  get skip() {
+    return missingProgram("dig", "bind9-dnsutils");
+  },
+};
 
 /** An agent that stands still answers when it continues, so `dig` must wait. */
 export const digPatience: readonly string[] = ["+time=60", "+tries=2"];
