@@ -59,15 +59,17 @@ export function processesContract(subject: Subject<"processes">): void {
       }
     });
 
-    claim(
-      subject,
-      "what it left behind in a session of its own, and still prints, is not waited for any longer either",
-      async () => {
-        // The loop ends when the output is closed.
-        const result = await shell('setsid sh -c "while echo more; do sleep 0.2; done" & echo begun', { timeout: 500 });
-        assert.equal(result.kind, "timeout");
-      },
-    );
+    // macOS has no program `setsid`.
+    if (process.platform !== "darwin")
+      claim(
+        subject,
+        "what it left behind in a session of its own, and still prints, is not waited for any longer either",
+        async () => {
+          // The loop ends when the output is closed.
+          const result = await shell('setsid sh -c "while echo more; do sleep 0.2; done" & echo begun', { timeout: 500 });
+          assert.equal(result.kind, "timeout");
+        },
+      );
 
     claim(subject, "a cancelled command dies too", async () => {
       const controller = new AbortController();
