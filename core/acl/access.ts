@@ -28,6 +28,8 @@ export interface Permission {
   readonly action: Action;
   /** Case matters. Absent for "acl", "keyring" and "operator". */
   readonly name?: string;
+  /** The caller did not give the name. A denial shows it only to a caller who may read it. */
+  readonly isStored?: true;
 }
 
 export interface Rule {

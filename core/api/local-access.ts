@@ -30,7 +30,7 @@ export function permitFor(
 export function servicePermission({ local }: Holder, action: Action, id: string): Permission {
   const entry = local.services.get(id);
   if (entry === undefined) throw unknownId("service", id);
-  return { resource: "service", action, name: entry.service.service };
+  return onService(action, { name: entry.service.service, givenId: id });
 }
 
 export function nodePermission({ config }: Holder, action: Action): Permission {
@@ -41,7 +41,11 @@ export function nodePermission({ config }: Holder, action: Action): Permission {
 export function checkPermission(holder: Holder, action: Action, id: string): Permission {
   const check = holder.local.checks.get(id)?.check;
   if (check === undefined) throw unknownId("check", id);
-  return check.serviceId === "" ? nodePermission(holder, action) : { resource: "service", action, name: check.serviceName };
+  return check.serviceId === "" ? nodePermission(holder, action) : onService(action, { name: check.serviceName, givenId: id });
+}
+
+function onService(action: Action, { name, givenId }: { readonly name: string; readonly givenId: string }): Permission {
+  return { resource: "service", action, name, ...(name !== givenId && { isStored: true }) };
 }
 
 /** Includes the service and the checks that the definition would replace by naming their IDs. */

@@ -22,7 +22,9 @@ export function roleAcl(resolver: Resolver, denials: Pick<Denials, "note">): Acl
     resolveNow: (secret) => resolver.resolveNow(secretOrAnonymous(secret)),
     watch: (caller, onChange) => resolver.watch(caller, onChange),
     demand({ access, accessor }, permission) {
-      if (access.allows(permission.resource, permission.action, permission.name)) return;
+      const { resource, action, name, isStored } = permission;
+      if (access.allows(resource, action, name)) return;
+      if (isStored && !access.allows(resource, "read", name)) throw denial(accessor, { resource, action });
       denials.note(accessor, permission);
       throw denial(accessor, permission);
     },

@@ -17,10 +17,7 @@ import { foldedKey } from "../../catalog/table.ts";
 import { type EntryKind, servicesNamedBy } from "../../connect/config-entries.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
 
-export interface Need extends Permission {
-  /** The name comes from the catalog. A denial shows it only to a caller who may read it. */
-  readonly isStored?: true;
-}
+export type Need = Permission;
 
 type Guarded = Pick<Catalog, "evaluate">;
 

@@ -3,7 +3,6 @@
  * premises of that decision.
  */
 import type { Caller } from "../../acl/acl.ts";
-import { denial } from "../../acl/denial.ts";
 import type { AclApi } from "../../api/acl.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
@@ -107,12 +106,7 @@ export class GuardedWrites {
   }
 
   #demand(caller: Caller, needs: readonly Need[]): void {
-    const { access, accessor } = caller;
-    for (const { resource, action, name = "", isStored } of needs) {
-      if (access.allows(resource, action, name)) continue;
-      if (isStored && !access.allows(resource, "read", name)) throw denial(accessor, { resource, action });
-      this.#options.acl.demand(caller, { resource, action, name });
-    }
+    for (const need of needs) this.#options.acl.demand(caller, need);
   }
 }
 
