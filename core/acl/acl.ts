@@ -5,7 +5,7 @@
  *                    └────── Grants, in the catalog ──────┘              └ shared by equal rights
  *
  * The agent that holds a thing guards it: a server its catalog, and each agent its own services,
- * checks and controls. An agent that passes a request on passes the secret with it.
+ * checks and controls. An agent passes a secret on to servers only.
  *
  * Invariants
  * - Nothing is allowed that could not be checked, unless `down_policy` is "allow".

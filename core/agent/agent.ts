@@ -194,7 +194,8 @@ export class Agent implements AgentApi {
       this.#central = new CentralConfig({ ...given, state: this.#localState, cache: this.cache, persisted });
     this.#registrations = this.#createRegistrations(persisted);
     this.local = this.#registrations;
-    this.repair = new Repairs({ ...given, local: this.local, config: () => this.#config, role: this.#role });
+    const identity = { nodeId: dependencies.nodeId, crypto: runtime.crypto };
+    this.repair = new Repairs({ ...given, ...identity, local: this.local, config: () => this.#config, role: this.#role });
     this.#antiEntropy = new AntiEntropy({
       ...given,
       state: this.#localState,
@@ -452,6 +453,7 @@ export class Agent implements AgentApi {
       onUserEvent: (payload, time) => events.receive(payload, time),
       onCall: (request, callerAddress) => this.repair.onCall(request, callerAddress),
       onRepair: (repair, token) => this.repair.onForwarded(repair, token),
+      onRedemption: (redemption) => this.repair.redeem(redemption),
       onLeaderChanged: (leader) => this.hooks.notify("leaderChanged", { leader }),
       onCatalogDoubtful: () => this.#antiEntropy.syncFull(),
       onEnd: (code) => onEnd?.(code),

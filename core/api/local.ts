@@ -4,12 +4,18 @@ import type { CheckDefinition, ServiceDefinition } from "../definitions/definiti
 import { goQuote } from "../go/text.ts";
 import { AgentError } from "../types/errors.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
+import type { AgentTokensApi } from "./acl.ts";
 
 /** Decides with which token a service or a check is sent to the catalog. */
 export interface Registrant {
   /** A secret. "" stands for the agent's default token, or in a file for its registration token. */
   readonly token: string;
   readonly isFromFile: boolean;
+}
+
+/** The secret with which a service or a check is sent to the catalog. */
+export function tokenOf({ token, isFromFile }: Registrant, tokens: Pick<AgentTokensApi, "get">): string {
+  return token || tokens.get(isFromFile ? "registration" : "default");
 }
 
 /** A service that was registered with this agent, and what only the agent knows of it. */
@@ -78,7 +84,10 @@ export interface LocalApi {
   deregisterCheck(id: string, permit?: Permit): Promise<void>;
   /** Rejects with `rejected` and the text `CheckID "x" does not have associated TTL`. */
   updateTtl(checkId: string, status: "passing" | "warning" | "critical", output: string): Promise<void>;
-  /** Returns false if there is no such service. `token` sends the maintenance to the catalog. */
+  /**
+   * Returns false if there is no such service. `token` sends the maintenance to the catalog. The
+   * default is the token of the service, and for the node the agent's.
+   */
   setServiceMaintenance(id: string, enable: boolean, reason: string, token?: string, permit?: Permit): Promise<boolean>;
   setNodeMaintenance(enable: boolean, reason: string, token?: string): Promise<void>;
   /** Throws `not-found`. */

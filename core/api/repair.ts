@@ -1,4 +1,5 @@
 /** Repairs at the agent that owns a service or a check, asked for at any other agent. */
+import type { NodeId } from "../types/ids.ts";
 import type { CheckRuns } from "./local.ts";
 import type { WriteOptions } from "./store.ts";
 
@@ -32,6 +33,26 @@ export interface Repaired {
   readonly runs?: CheckRuns;
 }
 
+/** Stands in for the caller's token on the way from a server to the owner. */
+export interface Proof {
+  /** The server that has checked the token. */
+  readonly issuer: NodeId;
+  readonly secret: string;
+}
+
+/** The owner's question to the issuer of a proof: may its caller have this repair carried out? */
+export interface Redemption {
+  readonly proof: Proof;
+  readonly repair: Repair;
+  /**
+   * The name of the service that the repair concerns, or "" for the node. Undefined if the owner has
+   * nothing with that ID, and asks only whether the proof is valid.
+   */
+  readonly service: string | undefined;
+  /** Set by a server that passes the question on, so that it cannot go round in a circle. */
+  readonly isForwarded?: boolean;
+}
+
 export interface RepairApi {
   /**
    * Resolves when the owner has made the change; the catalog follows a moment later. Rejects with
@@ -39,6 +60,10 @@ export interface RepairApi {
    * original Consul, with `rejected` if it is not alive, and with `timeout` if it does not answer.
    */
   carryOut(repair: Repair, options?: WriteOptions): Promise<Repaired>;
+}
+
+export function actionOf({ kind }: Pick<Repair, "kind">): "read" | "write" {
+  return kind === "check/runs" ? "read" : "write";
 }
 
 /** The request that does the same at the owner's HTTP API. The same restrictions apply to both. */

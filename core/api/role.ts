@@ -14,7 +14,7 @@ import type { InvitesApi } from "./invites.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { SnapshotApi } from "./archive.ts";
 import type { QueriesApi } from "./prepared-queries.ts";
-import type { Repair, Repaired } from "./repair.ts";
+import type { Redemption, Repair, Repaired } from "./repair.ts";
 import type { StoreApi, WriteOptions } from "./store.ts";
 import type { CallOutcome } from "../serf/calls.ts";
 import type { Logger, Runtime, Storage } from "../ports/mod.ts";
@@ -44,10 +44,10 @@ export interface Role {
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void>;
   /** Asks one member of the LAN pool, whose `onCall` answers. */
   callMember(member: string, request: Bytes): Promise<CallOutcome>;
-  /** True if such calls are encrypted. */
-  encryptsGossip(): boolean;
-  /** Passes a repair on to a server of another datacenter, whose `onRepair` takes it. */
+  /** Passes a repair on to a server, whose `onRepair` takes it. Servers ask only other datacenters. */
   forwardRepair(repair: Repair, where: WriteOptions & { readonly datacenter: string }): Promise<Repaired>;
+  /** Asks another server about a proof, whose `onRedemption` answers. */
+  redeemProof(redemption: Redemption): Promise<boolean>;
   start(): Promise<void>;
   /**
    * Resolves when the catalog accepts writes. If this server leads, it has also brought the catalog
@@ -98,6 +98,7 @@ export interface RoleOptions {
   readonly onUserEvent: (payload: Bytes, time: number) => void;
   readonly onCall: (request: Bytes, callerAddress: string) => Promise<Bytes>;
   readonly onRepair: (repair: Repair, token: string) => Promise<Repaired>;
+  readonly onRedemption: (redemption: Redemption) => Promise<boolean>;
   /** Called when the leader changes. The leader is "ip:port", or undefined if there is none. */
   readonly onLeaderChanged: (leader: string | undefined) => void;
   /**

@@ -9,6 +9,11 @@ export function serviceMaintenanceId(serviceId: string): string {
   return serviceMaintenancePrefix + serviceId;
 }
 
+/** `serviceId` is "" for the node. */
+export function maintenanceIdOf(serviceId: string): string {
+  return serviceId === "" ? nodeMaintenanceId : serviceMaintenanceId(serviceId);
+}
+
 /**
  * The ID of the service for which a check's ID is reserved, "" for the node, or undefined for an
  * ordinary ID. A stranger's check under such an ID would keep the owner from using it. Ignores

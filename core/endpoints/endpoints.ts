@@ -52,7 +52,7 @@ import { operatorHandlers } from "./operator.ts";
 import { executionHandlers, type QueryExecutor } from "./prepared-execution.ts";
 import { preparedQueryHandlers } from "./prepared-query.ts";
 import { readHandlers } from "./read-method.ts";
-import { repairHandler } from "./repair.ts";
+import { redemptionHandler, repairHandler } from "./repair.ts";
 import { type SessionServer, sessionHandlers } from "./session.ts";
 import { type StatusServer, statusHandlers } from "./status.ts";
 import { txnHandlers } from "./txn.ts";
@@ -73,6 +73,7 @@ export interface RpcEndpointsOptions extends SessionServer, StatusServer, Intern
   readonly queries?: QueryExecutor;
   /** Absent if repairs are not served. */
   readonly onRepair?: RoleOptions["onRepair"];
+  readonly onRedemption?: RoleOptions["onRedemption"];
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -108,6 +109,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...(keyring === undefined ? [] : keyringHandlers(keyring)),
     ...(options.invites === undefined ? [] : inviteHandlers(options.invites)),
     ...(options.onRepair === undefined ? [] : [repairHandler(options.onRepair)]),
+    ...(options.onRedemption === undefined ? [] : [redemptionHandler(options.onRedemption)]),
   ];
   const handlers = new Map<string, RpcHandler>([
     ...leftOutHandlers,

@@ -54,6 +54,7 @@ const table: Readonly<Record<string, Needs>> = {
   "Operator.Usage": "store",
   PreparedQuery: "store",
   "Repair.CarryOut": "inside",
+  "Repair.Redeem": "open", // its argument is the proof
   Session: "store",
   Status: "open",
   Txn: "store",

@@ -1,16 +1,17 @@
 /**
- * Repair.CarryOut, which Consul does not have. It takes a repair to a server of the owner's
- * datacenter. The same request and reply then travel between that server and the owner.
+ * Methods that Consul does not have. Repair.CarryOut takes a repair to a server of the owner's
+ * datacenter. The same request and reply then travel between that server and the owner, with a
+ * proof in place of the token. With Repair.Redeem, the owner asks what the proof allows.
  */
 import type { CheckRuns } from "../api/local.ts";
-import { type Repair, type Repaired, repairKinds } from "../api/repair.ts";
+import { type Proof, type Redemption, type Repair, type Repaired, repairKinds } from "../api/repair.ts";
 import { Fields } from "../codec/fields.ts";
 import { Float, Malformed, type Value } from "../codec/msgpack.ts";
 import { AgentError, type ErrorCode, messageOf } from "../types/errors.ts";
 import { type Call, type NamedHandler, writeCall } from "./method.ts";
 import type { Struct } from "./wire-values.ts";
 
-const method = "Repair.CarryOut";
+const methods = { carryOut: "Repair.CarryOut", redeem: "Repair.Redeem" };
 /** Errors are part of the reply, because those of Consul's protocol lose their code on the way. */
 const keptCodes: readonly ErrorCode[] = [
   "bad-request",
@@ -22,13 +23,42 @@ const keptCodes: readonly ErrorCode[] = [
 ];
 
 export function repairHandler(carryOut: (repair: Repair, token: string) => Promise<Repaired>): NamedHandler {
-  return [method, (args) => replyTo(() => carryOut(decodeRepair(args), args.text("Token")))];
+  return [methods.carryOut, (args) => replyTo(() => carryOut(decodeRepair(args), args.text("Token")))];
 }
 
 export function repairCall(repair: Repair): Call<Repaired> {
   const { kind, node, id, enable = false, reason = "", via = [], sparesCatalog = false } = repair;
   const args = { Kind: kind, Node: node, ID: id, Enable: enable, Reason: reason, Via: via, SparesCatalog: sparesCatalog };
-  return writeCall(method, args, decodeReply);
+  return writeCall(methods.carryOut, args, decodeReply);
+}
+
+export function redemptionHandler(redeem: (redemption: Redemption) => Promise<boolean>): NamedHandler {
+  return [
+    methods.redeem,
+    async (args) => ({
+      Allowed: await redeem({
+        proof: decodeProof(args),
+        repair: decodeRepair(args),
+        service: args.flag("Found") ? args.text("Service") : undefined,
+        isForwarded: args.flag("Forwarded"),
+      }),
+    }),
+  ];
+}
+
+export function redemptionCall({ proof, repair, service, isForwarded = false }: Redemption): Call<boolean> {
+  const args = { ...encodeForOwner(repair, proof), Found: service !== undefined, Service: service ?? "", Forwarded: isForwarded };
+  return writeCall(methods.redeem, args, (reply) => new Fields(reply).flag("Allowed"));
+}
+
+/** The request that the owner gets. It has no field for a token. */
+export function encodeForOwner(repair: Repair, { issuer, secret }: Proof): Struct {
+  return { ...repairCall(repair).args, Issuer: issuer, Proof: secret };
+}
+
+/** The secret is "" if the request has no proof. Throws `Malformed`. */
+export function decodeProof(fields: Fields): Proof {
+  return { issuer: fields.text("Issuer"), secret: fields.text("Proof") };
 }
 
 /** Throws `Malformed`. */
@@ -61,7 +91,7 @@ export function errorReply(error: unknown): Struct {
 }
 
 /** Throws the error that the reply holds, or `Malformed`. */
-function decodeReply(reply: Value): Repaired {
+export function decodeReply(reply: Value): Repaired {
   const fields = new Fields(reply);
   const code = fields.text("Code");
   if (code !== "") throw new AgentError(keptCodes.find((kept) => kept === code) ?? "rejected", { message: fields.text("Error") });

@@ -12,12 +12,13 @@ import type { AutopilotApi } from "../../api/autopilot.ts";
 import type { CaApi } from "../../api/ca.ts";
 import type { InvitesApi } from "../../api/invites.ts";
 import type { QueriesApi } from "../../api/prepared-queries.ts";
-import type { Repair, Repaired } from "../../api/repair.ts";
+import type { Redemption, Repair, Repaired } from "../../api/repair.ts";
 import type { Role, RoleOptions } from "../../api/role.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import { RemoteArchives } from "../../archive/remote.ts";
 import { remoteCa } from "../../endpoints/connect-ca.ts";
 import { executeCall } from "../../endpoints/prepared-execution.ts";
+import { redemptionCall } from "../../endpoints/repair.ts";
 import type { Logger } from "../../ports/mod.ts";
 import type { CallOutcome } from "../../serf/calls.ts";
 import type { Bytes } from "../../types/bytes.ts";
@@ -103,12 +104,12 @@ export class Client implements Role {
     return this.#members.call(member, request);
   }
 
-  encryptsGossip(): boolean {
-    return this.#members.gossipKey() !== "" && this.#options.config.encryptVerifyOutgoing;
-  }
-
   async forwardRepair(repair: Repair, where: WriteOptions): Promise<Repaired> {
     return this.#servers.store.repair(repair, where);
+  }
+
+  redeemProof(redemption: Redemption): Promise<boolean> {
+    return this.#servers.store.call(redemptionCall(redemption));
   }
 
   async start(): Promise<void> {

@@ -17,17 +17,18 @@
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
 import type { StoreApi } from "../../api/store.ts";
+import { maintenanceIdOf } from "../../catalog/check-ids.ts";
 import type { Command } from "../../catalog/commands.ts";
 import type { CheckRecord, NodeRecord, ServiceFields, ServiceRecord } from "../../catalog/records.ts";
 import type { StringMap } from "../../types/json.ts";
-import type { LocalCheck, LocalService, Registrant } from "../../api/local.ts";
+import { type LocalCheck, type LocalService, tokenOf } from "../../api/local.ts";
 import { runNext } from "../../ports/clock.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
 import { between } from "../../ports/random.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
-import { type LocalState, tokenOf } from "./local.ts";
+import type { LocalState } from "./local.ts";
 
 const fullSyncInterval: Millis = 60_000;
 const retryInterval: Millis = 15_000;
@@ -284,8 +285,12 @@ export class AntiEntropy {
     this.#report(denial, { done: `Deregistered ${kind}`, denied }, { [kind]: id });
   }
 
-  #tokenOf(registrant: Registrant | undefined): string {
+  #tokenOf(entry: LocalService | LocalCheck | undefined): string {
     const { tokens } = this.#options;
+    // Maintenance that came through another agent has no token, and uses that of its subject.
+    const check = entry?.token === "" && "check" in entry ? entry.check : undefined;
+    const isMaintenance = check !== undefined && check.checkId === maintenanceIdOf(check.serviceId);
+    const registrant = isMaintenance ? this.#state.services.get(check.serviceId) : entry;
     return registrant === undefined ? tokens.get("agent") : tokenOf(registrant, tokens);
   }
 

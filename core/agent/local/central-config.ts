@@ -8,7 +8,7 @@
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { CacheApi } from "../../api/cache.ts";
-import type { Registrant } from "../../api/local.ts";
+import { type Registrant, tokenOf } from "../../api/local.ts";
 import type { QueryOf } from "../../catalog/queries.ts";
 import type { ServiceFields } from "../../catalog/records.ts";
 import { type ServiceConfig, upstreamServices, withServiceConfig } from "../../connect/service-config.ts";
@@ -19,7 +19,7 @@ import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { JsonObject } from "../../types/json.ts";
 import { sameData } from "../../types/same.ts";
-import { type LocalState, type ServiceDefaults, tokenOf } from "./local.ts";
+import type { LocalState, ServiceDefaults } from "./local.ts";
 import type { KeptDefaults, Persisted } from "./persisted.ts";
 
 /** A registration waits this long for its defaults. Later ones are merged when they arrive. */

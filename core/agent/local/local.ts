@@ -6,9 +6,8 @@
  * The ID of a removed service or check is kept until the catalog has confirmed the deletion. This
  * file only holds data. It never waits and has no timers.
  */
-import type { AgentTokensApi } from "../../api/acl.ts";
 import type { CheckFields, ServiceFields } from "../../catalog/records.ts";
-import type { LocalCheck, LocalService, Registrant } from "../../api/local.ts";
+import type { LocalCheck, LocalService } from "../../api/local.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { EpochMillis } from "../../types/ids.ts";
 
@@ -18,11 +17,6 @@ export interface ServiceDefaults {
   merged(service: ServiceFields): ServiceFields;
   /** Called when a service is set or removed. */
   touch(id: string): void;
-}
-
-/** The secret with which a service or a check is sent to the catalog. */
-export function tokenOf({ token, isFromFile }: Registrant, tokens: Pick<AgentTokensApi, "get">): string {
-  return token || tokens.get(isFromFile ? "registration" : "default");
 }
 
 export class LocalState {

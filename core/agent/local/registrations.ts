@@ -265,13 +265,12 @@ export class Registrations implements LocalApi {
   }
 
   async #setServiceMaintenance(id: string, enable: boolean, reason: string, token: string): Promise<boolean> {
-    const entry = this.#state.services.get(id);
-    if (entry === undefined) return false;
+    if (!this.#state.services.has(id)) return false;
     const notes = reason === "" ? serviceMaintenanceReason : reason;
     await this.#setMaintenance(
       enable,
       { ...maintenanceCheck, checkId: serviceMaintenanceId(id), name: "Service Maintenance Mode", notes, serviceId: id },
-      token || entry.token,
+      token,
     );
     return true;
   }

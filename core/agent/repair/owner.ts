@@ -1,34 +1,56 @@
 /** The end of a repair's way: the agent that owns the service or the check. */
-import type { AclApi } from "../../api/acl.ts";
-import type { LocalApi } from "../../api/local.ts";
-import { checkPermission, nodePermission, permitFor, servicePermission } from "../../api/local-access.ts";
-import { ownRequest, type Repair, type Repaired } from "../../api/repair.ts";
+import type { Permission } from "../../acl/access.ts";
+import type { AclApi, AgentTokensApi } from "../../api/acl.ts";
+import { type LocalApi, tokenOf } from "../../api/local.ts";
+import { checkPermission, nodePermission, servicePermission } from "../../api/local-access.ts";
+import { actionOf, ownRequest, type Repair, type Repaired } from "../../api/repair.ts";
 import { foldedKey } from "../../catalog/table.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { isBlocked, mayWrite } from "../../config/http-access.ts";
 import { goQuote } from "../../go/text.ts";
 import type { Logger } from "../../ports/mod.ts";
-import { AgentError, unreachable } from "../../types/errors.ts";
+import { AgentError, failedWith, unreachable } from "../../types/errors.ts";
+import { sameData } from "../../types/same.ts";
 import { keepFront } from "../checks/output.ts";
 
 export interface Owner {
   /** The role knows no default token, so other agents cannot act with that of this one. */
   readonly role: { readonly acl: AclApi };
+  readonly tokens: AgentTokensApi;
   readonly local: LocalApi;
   readonly config: () => AgentConfig;
   readonly logger: Logger;
 }
 
+/** Redeems a request's proof. The argument is the `service` of a `Redemption`. */
+type IsAllowed = (service: string | undefined) => Promise<boolean>;
+
 /** Other agents get this many bytes of a run's output, so that the answer fits into a call. */
 const outputBytesMax = 16 * 1024;
 
-/** Carries out a repair that another agent has passed on, unless the configuration forbids it. */
-export async function repairForOthers(owner: Owner, repair: Repair, token: string): Promise<Repaired> {
+/** Carries out a repair whose caller has asked this agent itself, as its HTTP API would. */
+export async function repairHere(owner: Owner, repair: Repair, token: string): Promise<Repaired> {
+  const { acl } = owner.role;
+  const caller = await acl.resolve(token);
+  return carryOut(owner, repair, token, () => acl.demand(caller, permissionFor(owner, repair)));
+}
+
+/**
+ * Carries out a repair that another agent has passed on, unless the configuration forbids it.
+ * `isAllowed` is undefined if the request has no proof.
+ */
+export async function repairForOthers(owner: Owner, repair: Repair, isAllowed: IsAllowed | undefined): Promise<Repaired> {
   const { method, path } = ownRequest(repair);
   const refusal = refusalOf(owner.config(), repair);
-  if (refusal !== undefined)
-    throw new AgentError("permission-denied", { message: `The agent ${goQuote(owner.config().nodeName)} refuses: ${refusal}.` });
-  const { at, runs } = await repairHere(owner, repair, token);
+  if (refusal !== undefined) throw refused(owner, refusal);
+  if (isAllowed === undefined && owner.config().acl.isEnabled)
+    throw refused(owner, "no server has authorised the request. Send it to an agent of the same release that has ACLs enabled");
+  const needed = isAllowed === undefined ? permissionFor(owner, repair) : await confirmedPermission(owner, repair, isAllowed);
+  if (repair.enable === true) await requireOwnToken(owner, repair, needed);
+  const { at, runs } = await carryOut(owner, repair, "", () => {
+    if (!sameData(permissionFor(owner, repair), needed))
+      throw refused(owner, `${goQuote(repair.id)} was replaced meanwhile. Try again`);
+  });
   if (method !== "GET")
     owner.logger.log("info", "Carried out a request of another agent", { url: path, via: repair.via?.join(",") });
   if (runs === undefined) return { at };
@@ -46,31 +68,67 @@ function refusalOf(config: AgentConfig, repair: Repair): string | undefined {
   return stranger === undefined ? undefined : `its allow_write_http_from does not include ${stranger}`;
 }
 
-/** Demands of the token what the same request demands at the HTTP API of this agent. */
-export async function repairHere({ role: { acl }, local, config }: Owner, repair: Repair, token: string): Promise<Repaired> {
+function refused({ config }: Owner, reason: string): AgentError {
+  return new AgentError("permission-denied", { message: `The agent ${goQuote(config().nodeName)} refuses: ${reason}.` });
+}
+
+/** The permission that the same request needs at the HTTP API of this agent. Throws `not-found`. */
+function permissionFor({ local, config }: Owner, repair: Repair): Permission {
+  const { kind, id } = repair;
+  const holder = { local, config: config() };
+  if (kind === "maintenance") return nodePermission(holder, "write");
+  if (kind.startsWith("check/")) return checkPermission(holder, actionOf(repair), id);
+  if (!local.services.has(id) && id === "consul" && config().server) throw serversOwn();
+  return servicePermission(holder, "write", id);
+}
+
+/** Like `permissionFor`. Without a valid proof, the sender does not learn whether the ID exists. */
+async function confirmedPermission(owner: Owner, repair: Repair, isAllowed: IsAllowed): Promise<Permission> {
+  const unconfirmed = refused(owner, "the servers do not confirm the request");
+  let needed: Permission;
+  try {
+    needed = permissionFor(owner, repair);
+  } catch (error) {
+    throw (await isAllowed(undefined)) ? error : unconfirmed;
+  }
+  if (await isAllowed(needed.resource === "service" ? needed.name : "")) return needed;
+  throw unconfirmed;
+}
+
+/** Maintenance that this agent cannot tell the catalog would succeed, and turn no traffic away. */
+async function requireOwnToken(owner: Owner, { kind, id }: Repair, needed: Permission): Promise<void> {
+  const { role, local, tokens } = owner;
+  const service = kind === "maintenance" ? undefined : local.services.get(id);
+  try {
+    const { access } = await role.acl.resolve(service === undefined ? tokens.get("agent") : tokenOf(service, tokens));
+    if (access.decide(needed).isAllowed) return;
+  } catch (error) {
+    if (!failedWith(error, "permission-denied")) throw error;
+  }
+  const remedy =
+    service === undefined ? "Run `consul acl set-agent-token agent` there" : "Register the service with such a token";
+  const reason = `it has no token with ${needed.resource}:write to put the maintenance into the catalog`;
+  throw refused(owner, `${reason}. ${remedy}, or use that agent's own HTTP API`);
+}
+
+/** `permit` throws to forbid the repair. `token` is stored with a maintenance. */
+async function carryOut({ local }: Owner, repair: Repair, token: string, permit: () => void): Promise<Repaired> {
   const { kind, id, enable = false, reason = "" } = repair;
-  const caller = await acl.resolve(token);
-  const holder = { acl, local, config: config() };
+  permit();
   switch (kind) {
     case "check/runs":
-      acl.demand(caller, checkPermission(holder, "read", id));
       return { at: "agent", runs: local.checkRuns(id) };
     case "check/run":
-      acl.demand(caller, checkPermission(holder, "write", id));
       return { at: "agent", runs: await local.runCheck(id) };
     case "maintenance":
-      acl.demand(caller, nodePermission(holder, "write"));
       await local.setNodeMaintenance(enable, reason, token);
       return { at: "agent" };
     case "service/maintenance":
-    case "service/deregister": {
-      if (!local.services.has(id) && id === "consul" && config().server) throw serversOwn();
-      const permit = permitFor(holder, caller, () => [servicePermission(holder, "write", id)]);
-      await (kind === "service/deregister"
-        ? local.deregisterService(id, permit)
-        : local.setServiceMaintenance(id, enable, reason, token, permit));
+      await local.setServiceMaintenance(id, enable, reason, token, permit);
       return { at: "agent" };
-    }
+    case "service/deregister":
+      await local.deregisterService(id, permit);
+      return { at: "agent" };
     default:
       return unreachable(kind);
   }

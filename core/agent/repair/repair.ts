@@ -2,31 +2,38 @@
  * Takes a repair to the agent that owns the service or the check. A change of the catalog alone
  * would not last, because anti-entropy puts back what the owner has.
  *
- *   any agent ──RPC, for another datacenter──► a server there ──a call in the LAN pool──► owner.ts
- *       └──────────── within the datacenter: no server and no leader is needed ───────────┘
+ *   any agent ──RPC, with the token──► a server of the owner's datacenter
+ *       │                                 │ a call in the LAN pool, with a proof    ▲ RPC: is it allowed?
+ *       │                                 ▼                                         │
+ *       └── without ACLs, within the datacenter: a call in the LAN pool ──────► the owner
  *
- * A service that no live agent has is removed from the catalog instead.
+ * No leader is needed. A service that no live agent has is removed from the catalog instead.
  *
- *   owner.ts   whether this agent obeys, and what it then does
+ * Invariant: a token reaches only servers, and only the agent that its holder asked may store it.
+ *
+ *   proofs.ts  how a server authorises a repair      owner.ts   whether the owner obeys, and what it does
  */
-import type { AgentTokensApi } from "../../api/acl.ts";
 import type { Member } from "../../api/cluster.ts";
-import type { Repair, RepairApi, Repaired } from "../../api/repair.ts";
+import type { Proof, Redemption, Repair, RepairApi, Repaired } from "../../api/repair.ts";
 import type { Role } from "../../api/role.ts";
 import type { WriteOptions } from "../../api/store.ts";
 import { foldedKey } from "../../catalog/table.ts";
 import { Fields } from "../../codec/fields.ts";
 import { decode, encode } from "../../codec/msgpack.ts";
-import { decodeRepair, errorReply, repairCall, replyTo } from "../../endpoints/repair.ts";
+import { decodeProof, decodeRepair, decodeReply, encodeForOwner, errorReply, replyTo } from "../../endpoints/repair.ts";
 import { goQuote } from "../../go/text.ts";
+import type { Crypto } from "../../ports/mod.ts";
 import { type CallOutcome, callBytesMax } from "../../serf/calls.ts";
 import type { Bytes } from "../../types/bytes.ts";
-import { AgentError, type ErrorCode } from "../../types/errors.ts";
+import { AgentError, type ErrorCode, failedWith } from "../../types/errors.ts";
+import type { NodeId } from "../../types/ids.ts";
 import { type Owner, repairForOthers, repairHere } from "./owner.ts";
+import { Proofs } from "./proofs.ts";
 
 export interface RepairsOptions extends Owner {
-  readonly role: Pick<Role, "acl" | "store" | "cluster" | "callMember" | "encryptsGossip" | "forwardRepair">;
-  readonly tokens: AgentTokensApi;
+  readonly role: Pick<Role, "acl" | "store" | "cluster" | "callMember" | "forwardRepair" | "redeemProof">;
+  readonly nodeId: NodeId;
+  readonly crypto: Crypto;
 }
 
 /** Each text goes on after "The agent NAME". */
@@ -37,78 +44,94 @@ const failures: Readonly<Record<Exclude<CallOutcome["kind"], "answered">, readon
   lost: ["timeout", "has stopped answering, and may have carried out the request. Look at its state, or try again."],
 };
 
+const noProof: Proof = { issuer: "", secret: "" };
+
 export class Repairs implements RepairApi {
   readonly #options: RepairsOptions;
+  readonly #proofs: Proofs;
 
   constructor(options: RepairsOptions) {
     this.#options = options;
+    this.#proofs = new Proofs({ ...options, acl: options.role.acl });
   }
 
   async carryOut(repair: Repair, where: WriteOptions = {}): Promise<Repaired> {
     const { role, config, tokens } = this.#options;
     const options = { ...where, token: tokens.toSend(where.token) };
     const datacenter = options.datacenter || config().datacenter;
-    if (datacenter === config().datacenter) return this.#inDatacenter(repair, options, repairHere);
+    if (datacenter === config().datacenter) {
+      if (foldedKey(repair.node) === foldedKey(config().nodeName))
+        return this.#orInCatalog(repair, options, repairHere(this.#options, repair, options.token));
+      if (config().server || !config().acl.isEnabled) return this.#toOwner(repair, options);
+    }
     try {
       return await role.forwardRepair(through(repair, config().advertiseAddr), { ...options, datacenter });
     } catch (error) {
       if (!(error instanceof AgentError && error.code === "not-supported" && error.message.includes("rpc: can't find")))
         throw error;
-      const message = `The way to ${datacenter} leads through an original Consul server, which passes no repair on. Ask an agent there.`;
+      const message = `The way to ${goQuote(repair.node)} leads through an original Consul server, which passes no repair on. Use the HTTP API of that node's own agent.`;
       throw new AgentError("not-supported", { message, cause: error });
     }
   }
 
   /** Takes a repair that has arrived at this server's RPC port. */
   onForwarded(repair: Repair, token: string): Promise<Repaired> {
-    return this.#inDatacenter(repair, { token }, repairForOthers);
+    return this.#toOwner(repair, { token });
   }
 
   /** Answers another member of the LAN pool. Never rejects. */
   async onCall(request: Bytes, callerAddress: string): Promise<Bytes> {
-    const carryOut = (args: Fields) =>
-      repairForOthers(this.#options, through(decodeRepair(args), callerAddress), args.text("Token"));
+    const carryOut = (args: Fields) => this.#forOthers(through(decodeRepair(args), callerAddress), decodeProof(args));
     const answer = encode(await replyTo(() => carryOut(new Fields(decode(request)))));
     return answer.length <= callBytesMax ? answer : encode(errorReply(tooLarge("answer")));
   }
 
-  async #inDatacenter(repair: Repair, options: WriteOptions, atSelf: typeof repairHere): Promise<Repaired> {
-    const { role, config } = this.#options;
-    const { token = "" } = options;
-    // The catalog ignores the case of names, and gossip does not.
-    const named = role.cluster.members("lan").filter(({ name }) => foldedKey(name) === foldedKey(repair.node));
-    const owner = named.find(({ status }) => status === "alive");
-    const mayUseCatalog = repair.kind === "service/deregister" && repair.sparesCatalog !== true;
-    if (owner === undefined) {
-      if (mayUseCatalog) return this.#removeFromCatalog(repair, options);
-      const { access } = await role.acl.resolve(token);
-      throw noAgent(
-        repair.node,
-        named.find(({ name }) => access.allows("node", "read", name)),
-      );
-    }
-    try {
-      return await (owner.name === config().nodeName
-        ? atSelf(this.#options, repair, token)
-        : this.#call({ ...repair, node: owner.name }, token));
-    } catch (error) {
-      if (mayUseCatalog && error instanceof AgentError && error.code === "not-found")
-        return this.#removeFromCatalog(repair, options);
-      throw error;
-    }
+  /** Answers for a proof of this server, and passes the question about any other one on. */
+  async redeem(redemption: Redemption): Promise<boolean> {
+    const { role, nodeId } = this.#options;
+    const endsHere = redemption.proof.issuer === nodeId || redemption.isForwarded === true;
+    return endsHere ? this.#proofs.redeem(redemption) : role.redeemProof(redemption);
   }
 
-  async #call(repair: Repair, token: string): Promise<Repaired> {
+  #forOthers(repair: Repair, proof: Proof): Promise<Repaired> {
+    const isAllowed = proof.secret === "" ? undefined : (service: string | undefined) => this.redeem({ proof, repair, service });
+    return repairForOthers(this.#options, repair, isAllowed);
+  }
+
+  async #toOwner(given: Repair, options: WriteOptions): Promise<Repaired> {
     const { role, config } = this.#options;
-    const isEncrypted = role.encryptsGossip();
-    if (token !== "" && !isEncrypted && config().acl.isEnabled) throw inTheClear(repair.node);
-    const { args, result } = repairCall(repair);
-    const request = encode({ ...args, Token: isEncrypted ? token : "" });
+    // The catalog ignores the case of names, and gossip does not.
+    const named = role.cluster.members("lan").filter(({ name }) => foldedKey(name) === foldedKey(given.node));
+    const member = named.find(({ status }) => status === "alive") ?? named[0];
+    const repair = { ...given, node: member?.name ?? given.node };
+    const send = async (proof: Proof): Promise<Repaired> => {
+      if (member?.status !== "alive") {
+        if (mayUseCatalog(repair)) return this.#removeFromCatalog(repair, options);
+        throw noAgent(repair.node, member);
+      }
+      const isSelf = member.name === config().nodeName;
+      return this.#orInCatalog(repair, options, isSelf ? this.#forOthers(repair, proof) : this.#call(repair, proof));
+    };
+    return config().acl.isEnabled ? this.#proofs.authorize(repair, options.token ?? "", send) : send(noProof);
+  }
+
+  async #call(repair: Repair, proof: Proof): Promise<Repaired> {
+    const request = encode(encodeForOwner(repair, proof));
     if (request.length > callBytesMax) throw tooLarge("request");
-    const outcome = await role.callMember(repair.node, request);
-    if (outcome.kind === "answered") return result(decode(outcome.answer));
+    const outcome = await this.#options.role.callMember(repair.node, request);
+    if (outcome.kind === "answered") return decodeReply(decode(outcome.answer));
     const [code, text] = failures[outcome.kind];
     throw new AgentError(code, { message: `The agent ${goQuote(repair.node)} ${text}` });
+  }
+
+  /** Turns to the catalog if the owner does not have the service. */
+  async #orInCatalog(repair: Repair, options: WriteOptions, atOwner: Promise<Repaired>): Promise<Repaired> {
+    try {
+      return await atOwner;
+    } catch (error) {
+      if (mayUseCatalog(repair) && failedWith(error, "not-found")) return this.#removeFromCatalog(repair, options);
+      throw error;
+    }
   }
 
   async #removeFromCatalog({ node, id }: Repair, options: WriteOptions): Promise<Repaired> {
@@ -122,6 +145,10 @@ export class Repairs implements RepairApi {
   }
 }
 
+function mayUseCatalog({ kind, sparesCatalog }: Repair): boolean {
+  return kind === "service/deregister" && sparesCatalog !== true;
+}
+
 function through(repair: Repair, address: string): Repair {
   return { ...repair, via: [...(repair.via ?? []), address] };
 }
@@ -130,11 +157,6 @@ function noAgent(node: string, member: Member | undefined): AgentError {
   if (member === undefined)
     return new AgentError("not-found", { message: `No agent is named ${goQuote(node)}. \`consul members\` lists all agents.` });
   const message = `The agent ${goQuote(node)} cannot be asked: its status is "${member.status}". Start it again, or remove the node.`;
-  return new AgentError("rejected", { message });
-}
-
-function inTheClear(node: string): AgentError {
-  const message = `The agent ${goQuote(node)} was not asked, because gossip would carry the token unencrypted. Set \`encrypt\`, or use that agent's own HTTP API.`;
   return new AgentError("rejected", { message });
 }
 

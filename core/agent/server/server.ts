@@ -14,7 +14,7 @@ import { type AclApi, withoutAcls } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { Member } from "../../api/cluster.ts";
 import { tokenForElsewhere } from "../../api/elsewhere.ts";
-import type { Repair, Repaired } from "../../api/repair.ts";
+import type { Redemption, Repair, Repaired } from "../../api/repair.ts";
 import type { Role, RoleOptions } from "../../api/role.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import { Archives, ArchiveFiles } from "../../archive/archive.ts";
@@ -22,12 +22,13 @@ import { RoutedArchives } from "../../archive/remote.ts";
 import { Catalog } from "../../catalog/catalog.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { rpcEndpoints } from "../../endpoints/endpoints.ts";
+import { redemptionCall } from "../../endpoints/repair.ts";
 import { Peers } from "../../peers/peers.ts";
 import { type Address, formatAddress, type Logger, uuid } from "../../ports/mod.ts";
 import type { CallOutcome } from "../../serf/calls.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
-import type { NodeId } from "../../types/ids.ts";
+import type { Millis, NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { AclAdmin } from "../acl/acl.ts";
 import { Authority } from "../ca/authority.ts";
@@ -66,6 +67,8 @@ import { StateMachine } from "./state-machine.ts";
 import { serverStats } from "./stats.ts";
 import { contactOf, ServerStore } from "./store.ts";
 import { StoreMetrics } from "./store-metrics.ts";
+
+const redemptionTimeout: Millis = 5000;
 
 /** The parts of a server from which its replicas are fed. */
 export interface ServerState {
@@ -162,13 +165,13 @@ export class Server implements Role {
     return this.#parts.members.call(member, request);
   }
 
-  encryptsGossip(): boolean {
-    return this.#parts.members.gossipKey() !== "" && this.#options.config.encryptVerifyOutgoing;
-  }
-
   async forwardRepair(repair: Repair, where: WriteOptions & { readonly datacenter: string }): Promise<Repaired> {
     const token = await tokenForElsewhere(this.acl, where.token);
     return this.#parts.datacenters.store(where.datacenter).repair(repair, { ...where, token });
+  }
+
+  redeemProof(redemption: Redemption): Promise<boolean> {
+    return this.#parts.calls.at(redemption.proof.issuer, redemptionCall({ ...redemption, isForwarded: true }), redemptionTimeout);
   }
 
   /** Resolves when the catalog accepts writes, and the leader's first duties are done. */

@@ -1,0 +1,104 @@
+/**
+ * A server's authorisation of repairs. The caller's token stays here, and the owner gets a proof.
+ *
+ * A proof is a random secret in the memory of the server that issued it. It holds for one repair,
+ * can be redeemed once, and ends with the call that carries it. So it is of no further use to the
+ * owner, or to anybody who overhears it. The number of calls bounds the number of proofs.
+ */
+import type { Access, Permission } from "../../acl/access.ts";
+import type { Caller } from "../../acl/acl.ts";
+import { denial } from "../../acl/denial.ts";
+import type { AclApi } from "../../api/acl.ts";
+import { actionOf, type Proof, type Redemption, type Repair } from "../../api/repair.ts";
+import { type Crypto, uuid } from "../../ports/mod.ts";
+import { AgentError, failedWith } from "../../types/errors.ts";
+import type { NodeId } from "../../types/ids.ts";
+import { sameData } from "../../types/same.ts";
+
+export interface ProofsOptions {
+  readonly nodeId: NodeId;
+  readonly crypto: Crypto;
+  readonly acl: Pick<AclApi, "resolve" | "demand">;
+}
+
+interface Pending {
+  readonly repair: Repair;
+  readonly caller: Caller;
+  /** The permission that the owner has asked for. Undefined if it has named none. */
+  needed?: Permission;
+}
+
+export class Proofs {
+  readonly #options: ProofsOptions;
+  readonly #pending = new Map<string, Pending>();
+
+  constructor(options: ProofsOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Runs `send` with a proof for `repair`. Its errors reach the caller only if they show no node,
+   * service or check that the token may not read.
+   */
+  async authorize<Result>(repair: Repair, token: string, send: (proof: Proof) => Promise<Result>): Promise<Result> {
+    const { nodeId, crypto, acl } = this.#options;
+    const caller = await acl.resolve(token);
+    // Strangers must not use up the calls, or tell by the time of the answer that a node exists.
+    if (!mayConcern(caller.access, repair)) throw deniedOrMissing(caller, repair);
+    const secret = uuid(crypto);
+    const pending: Pending = { repair, caller };
+    this.#pending.set(secret, pending);
+    try {
+      return await send({ issuer: nodeId, secret });
+    } catch (error) {
+      throw this.#errorToShow(error, pending);
+    } finally {
+      this.#pending.delete(secret);
+    }
+  }
+
+  /** True if the proof was issued for this repair, is unused, and its token has the permission. */
+  redeem({ proof, repair, service }: Redemption): boolean {
+    const pending = this.#pending.get(proof.secret);
+    if (pending === undefined || !sameData(effectOf(repair), effectOf(pending.repair))) return false;
+    this.#pending.delete(proof.secret);
+    if (service === undefined) return true;
+    const action = actionOf(repair);
+    pending.needed =
+      service === "" ? { resource: "node", action, name: repair.node } : { resource: "service", action, name: service };
+    return pending.caller.access.decide(pending.needed).isAllowed;
+  }
+
+  #errorToShow(error: unknown, { repair, caller, needed }: Pending): unknown {
+    const { access } = caller;
+    const seesNode = access.allows("node", "read", repair.node);
+    if (needed === undefined) {
+      // If only missing things were answered with 404, a denial would show that a hidden one exists.
+      const seesAll = access.allowsAll("node", "read") && (repair.kind === "maintenance" || access.allowsAll("service", "read"));
+      return (failedWith(error, "not-found") ? seesAll : seesNode) ? error : deniedOrMissing(caller, repair);
+    }
+    if (access.decide(needed).isAllowed) return error;
+    if (seesNode && access.allows(needed.resource, "read", needed.name)) this.#options.acl.demand(caller, needed);
+    return deniedOrMissing(caller, repair);
+  }
+}
+
+/** False if the token can have no right to anything on the node. */
+function mayConcern(access: Access, { node }: Repair): boolean {
+  return (
+    access.allows("node", "read", node) || access.allows("service", "read", "") || access.hasRuleBelow("service", "read", "")
+  );
+}
+
+function effectOf({ kind, node, id, enable = false, reason = "" }: Repair): readonly unknown[] {
+  return [kind, node, id, enable, reason];
+}
+
+function deniedOrMissing({ accessor }: Caller, repair: Repair): AgentError {
+  const action = actionOf(repair);
+  const { message } = denial(accessor, { resource: repair.kind === "maintenance" ? "node" : "service", action });
+  const rest = repair.kind.startsWith("check/")
+    ? ` or 'node:${action}', or there is no such node or check`
+    : `, or there is no such ${repair.kind === "maintenance" ? "node" : "node or service"}`;
+  return new AgentError("permission-denied", { message: message + rest });
+}

@@ -1,0 +1,37 @@
+/** The proof that a server gives to the owner of a service in place of the caller's token. */
+import { Proofs } from "../../../../core/agent/repair/proofs.ts";
+import { withoutAcls } from "../../../../core/api/acl.ts";
+import type { Proof, Repair } from "../../../../core/api/repair.ts";
+import { realPorts } from "../../../interop/ports.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+
+const { crypto } = realPorts("proofs");
+const repair: Repair = { kind: "service/maintenance", node: "shop-1", id: "web", enable: true, reason: "disk" };
+const proofs = new Proofs({ nodeId: "server", crypto, acl: withoutAcls });
+const redeem = (proof: Proof, change: Partial<Repair> = {}) =>
+  proofs.redeem({ proof, repair: { ...repair, ...change }, service: "web" });
+
+describe("a proof", () => {
+  it("can be redeemed once", async () => {
+    assert.deepEqual(await proofs.authorize(repair, "token", async (proof) => [redeem(proof), redeem(proof)]), [true, false]);
+  });
+
+  it("holds for no other request", async () => {
+    const changes = [
+      { kind: "service/deregister" },
+      { node: "bank-1" },
+      { id: "db" },
+      { enable: false },
+      { reason: "" },
+    ] as const;
+    await proofs.authorize(repair, "token", async (proof) => {
+      for (const change of changes) assert.equal(redeem(proof, change), false);
+      assert.equal(redeem({ ...proof, secret: "guessed" }), false);
+      assert.equal(redeem(proof), true);
+    });
+  });
+
+  it("ends with its request", async () => {
+    assert.equal(redeem(await proofs.authorize(repair, "token", async (proof) => proof)), false);
+  });
+});

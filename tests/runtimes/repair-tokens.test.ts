@@ -1,0 +1,123 @@
+/** Repairs with ACLs: the caller's token reaches servers, and never the owner of the service. */
+import { after, before } from "node:test";
+import type { AgentHandle } from "../../adapters/compose/embed.ts";
+import type { Repairs } from "../../core/agent/repair/repair.ts";
+import { decode, encode } from "../../core/codec/msgpack.ts";
+import { decodeReply, encodeForOwner } from "../../core/endpoints/repair.ts";
+import { type Address, formatAddress } from "../../core/ports/net.ts";
+import { type Bytes, text } from "../../core/types/bytes.ts";
+import type { JsonObject } from "../../core/types/json.ts";
+import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
+import { createAgent } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist } from "../support/patience.ts";
+
+const agents: AgentHandle[] = [];
+/** The requests that have reached the gossip port of the owner. */
+const heard: Bytes[] = [];
+let server: AgentHandle;
+let owner: AgentHandle;
+/** Two servers, of which one has to pass the owner's question on, a client, and a far server. */
+let entrances: readonly AgentHandle[];
+
+async function start(node_name: string, config: JsonObject): Promise<AgentHandle> {
+  const agent = await createAgent({ config: { ...aclConfig, node_name, ...config } });
+  agents.unshift(agent);
+  return agent;
+}
+
+function client(name: string, agent: string): Promise<AgentHandle> {
+  return start(name, { server: false, retry_join: [server.joinAddress ?? ""], acl: { ...aclConfig.acl, tokens: { agent } } });
+}
+
+async function ask(token: string, line: string, at = server): Promise<string> {
+  const [method = "", path] = line.split(" ");
+  const answer = await at.fetch(`/v1/agent/${path}`, { method, headers: { "X-Consul-Token": token } });
+  return `${answer.status} ${await answer.text()}`;
+}
+
+const atOwner = async (request: Bytes) => decodeReply(decode(await (owner.api.repair as Repairs).onCall(request, "127.0.0.1")));
+const maintenanceInCatalog = (count: number) =>
+  insist(
+    async () => (await server.fetch(`/v1/health/node/shop-1?token=${managementSecret}`)).text(),
+    (checks) => checks.split("Maintenance Mode").length - 1 === count,
+  );
+
+describe("a repair with ACLs", () => {
+  before(async () => {
+    server = await start("first", {});
+    owner = await client("shop-1", await tokenWith(server.fetch, 'node "shop-1" { policy = "write" }'));
+    const token = await tokenWith(server.fetch, 'service "shop" { policy = "write" }');
+    await owner.local.registerService({ id: "x", name: "shop", token, checks: [{ ttl: 3_600_000 }] });
+    const repairs = owner.api.repair as Repairs;
+    const onCall = repairs.onCall.bind(repairs);
+    repairs.onCall = (request, from) => {
+      heard.push(request);
+      return onCall(request, from);
+    };
+    const second = await start("second", { bootstrap: false, retry_join: [server.joinAddress ?? ""] });
+    const far = await start("far", { datacenter: "dc2" });
+    await far.cluster.join([formatAddress(server.api.addresses("serf_wan")[0] as Address)], "wan");
+    entrances = [server, second, await client("desk", ""), far];
+    for (const at of entrances)
+      await insist(
+        () => ask(managementSecret, "GET on/shop-1/check/runs/service:x?dc=dc1", at),
+        (answer) => answer.startsWith("200"),
+      );
+  });
+  after(() => Promise.all(agents.map((agent) => agent.stop())));
+
+  it("reaches the catalog from any agent, and the owner neither hears nor keeps the token", async () => {
+    for (const at of entrances)
+      for (const enable of [true, false]) {
+        for (const path of ["maintenance", "service/maintenance/x"])
+          assert.match(await ask(managementSecret, `PUT on/shop-1/${path}?dc=dc1&enable=${enable}`, at), /^200/);
+        await maintenanceInCatalog(enable ? 2 : 0);
+        assert.ok(!JSON.stringify([...owner.api.local.checks]).includes(managementSecret));
+      }
+    assert.ok(heard.length > 0 && heard.every((request) => !text(request).includes(managementSecret)));
+  });
+
+  it("is refused if it is replayed, or has a false proof or none, whether its ID exists or not", async () => {
+    assert.match(await ask(managementSecret, "GET on/shop-1/check/runs/service:x"), /^200/);
+    await assert.rejects(atOwner(heard.at(-1) as Bytes), /servers do not confirm/);
+    for (const id of ["service:x", "missing"]) {
+      const withProof = (secret: string) =>
+        atOwner(encode(encodeForOwner({ kind: "check/runs", node: "shop-1", id }, { issuer: server.nodeId, secret })));
+      await assert.rejects(withProof("guessed"), /servers do not confirm/);
+      await assert.rejects(withProof(""), /no server has authorised/);
+    }
+  });
+
+  it("needs the right to the service's name, and no right to the node", async () => {
+    const deregister = async (rules: string) => ask(await tokenWith(server.fetch, rules), "PUT on/shop-1/service/deregister/y");
+    await owner.local.registerService({ id: "y", name: "bank" });
+    assert.match(await deregister('service "y" { policy = "write" } node "shop-1" { policy = "write" }'), /^403/);
+    const reader = 'service "bank" { policy = "read" } node "shop-1" { policy = "read" }';
+    assert.match(await deregister(reader), /^403 .*'service:write' on "bank"/);
+    assert.ok(owner.api.local.services.has("y"));
+    assert.match(await deregister('service "bank" { policy = "write" }'), /^200/);
+    assert.ok(!owner.api.local.services.has("y"));
+  });
+
+  it("gives the same answer for a hidden node or check as for a missing one", async () => {
+    const narrow = ['node_prefix "" { policy = "read" }', 'service "other" { policy = "write" }'];
+    const paths = ["shop-1/check/runs/service:x", "shop-1/check/runs/missing", "missing/check/runs/service:x"];
+    for (const token of ["", ...(await Promise.all(narrow.map((rules) => tokenWith(server.fetch, rules))))]) {
+      const answers = new Set(await Promise.all(paths.map((path) => ask(token, `GET on/${path}`))));
+      assert.equal(answers.size, 1, [...answers].join("\n"));
+      assert.match([...answers].join(), /^403 .*or there is no such node or check$/);
+    }
+    for (const path of paths.slice(1)) assert.match(await ask(managementSecret, `GET on/${path}`), /^404/);
+  });
+
+  it("is denied at the owner's own API without the name of a hidden service", async () => {
+    for (const line of ["GET check/runs/service:x", "GET on/shop-1/check/runs/service:x", "GET service/x"])
+      assert.match(await ask("", line, owner), /^403 .*lacks permission 'service:read'$/);
+  });
+
+  it("begins no maintenance that the owner could not put into the catalog", async () => {
+    assert.match(await ask(managementSecret, "PUT on/desk/maintenance?enable=true"), /^403 .*set-agent-token agent/);
+    assert.match(await ask(managementSecret, "PUT on/desk/maintenance?enable=false"), /^200/);
+  });
+});
