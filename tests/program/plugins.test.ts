@@ -75,9 +75,18 @@ describe("plugins of one's own", () => {
     assert.match((await sh("consul plugin new join file")).stderr, /file is built in/);
   });
 
+  it("are not run by `validate` unless it is asked to", async () => {
+    const { sh } = folderWith({ ...filesOf(guide), "seeds.mjs": 'console.log("has run")' });
+    const { stdout, stderr } = await sh("consul validate agent.hcl");
+    assert.equal(stdout, "Configuration is valid!\n");
+    assert.match(stderr, /plugins were not checked. -load-plugins/);
+    assert.equal((await sh("consul validate -load-plugins agent.hcl")).stdout, "has run\n");
+  });
+
   it("fail `validate` if they are broken, and the start if others may write to them", async () => {
     const { cwd, sh } = folderWith({ ...filesOf(guide), "seeds.mjs": "export default 7" });
-    assert.match((await sh("consul validate agent.hcl")).stderr, /validation failed: plugin .*seeds.mjs: A plugin is either/);
+    const validated = await sh("consul validate -load-plugins agent.hcl");
+    assert.match(validated.stderr, /validation failed: plugin .*seeds.mjs: A plugin is either/);
     chmodSync(join(cwd, "seeds.mjs"), 0o666);
     const { code, stderr } = await sh("consul agent -config-file agent.hcl");
     assert.match(stderr, /plugin ".\/seeds.mjs" in agent.hcl: refused, because others may write/);

@@ -38,6 +38,16 @@ function folderWith(files: Readonly<Record<string, string>>) {
   };
 }
 
+/** Expects a refusal while any one of the paths is writable for all, and success afterwards. */
+async function refusesEachWritable(paths: readonly string[], load: () => Promise<readonly unknown[]>): Promise<void> {
+  for (const path of paths) {
+    chmodSync(path, 0o757);
+    await assert.rejects(load(), (error: Error) => error.message.endsWith(`chmod go-w ${path}`));
+    chmodSync(path, 0o755);
+  }
+  assert.equal((await load()).length, 1);
+}
+
 describe("a plugin in the configuration", () => {
   it("gets the same section from HCL and JSON, and is loaded once", async () => {
     await using folder = folderWith({ "a.mjs": `export default ${echo}` });
@@ -92,18 +102,48 @@ describe("a plugin in the configuration", () => {
     await using folder = folderWith({ "up/in/a.mjs": `export default ${echo}`, "links/other": "" });
     symlinkSync(folder.at("up/in/a.mjs"), folder.at("links/a.mjs"));
     const load = () => folder.load('plugins = ["./links/a.mjs"]');
-    for (const path of ["up/in/a.mjs", "up", "links"].map(folder.at)) {
-      chmodSync(path, 0o757);
-      await assert.rejects(load(), (error: Error) => error.message.endsWith(`chmod go-w ${path}`));
-      chmodSync(path, 0o755);
-    }
+    await refusesEachWritable(["up/in/a.mjs", "up", "links"].map(folder.at), load);
     chmodSync(folder.at("up"), 0o1777);
     assert.deepEqual(await load(), [{}]);
     if (process.geteuid?.() !== 0) return; // only root can give a file away
     chmodSync(folder.at("up/in"), 0o775);
     await assert.rejects(load(), /others may write/);
+    chmodSync(folder.at("up/in"), 0o755);
     chownSync(folder.at("up/in/a.mjs"), 4321, 0);
     await assert.rejects(load(), /belongs to another user \(4321\)/);
+  });
+
+  it("is refused if others may write to the file that names it, or to its folder", async () => {
+    await using folder = folderWith({ "a.mjs": `export default ${echo}`, "conf/web.hcl": 'plugins = ["../a.mjs"]' });
+    const load = async () => {
+      const { plugins } = await loadConfig({ ...emptySources, devMode: true, files: [folder.at("conf")] }, real.host);
+      return loadForCommand(plugins, { runtime: real, others: [] });
+    };
+    await refusesEachWritable(["conf/web.hcl", "conf"].map(folder.at), load);
+  });
+
+  it("is refused if others may replace a link in the middle of a chain", async () => {
+    await using folder = folderWith({ "a.mjs": `export default ${echo}`, "middle/other": "" });
+    symlinkSync("../a.mjs", folder.at("middle/b.mjs"));
+    symlinkSync(folder.at("middle/b.mjs"), folder.at("c.mjs"));
+    await refusesEachWritable([folder.at("middle")], () => folder.load('plugins = ["./c.mjs"]'));
+  });
+
+  it("is refused if others may redirect the name of its package", async () => {
+    await using folder = folderWith({
+      "a.mjs": `export default ${echo}`,
+      "node_modules/echo/package.json": '{ "main": "../../a.mjs" }',
+    });
+    const places = ["node_modules", "node_modules/echo", "node_modules/echo/package.json"].map(folder.at);
+    // Deno finds no package by the path of its folder.
+    for (const module of "Deno" in globalThis ? ["echo"] : ["echo", "./node_modules/echo"])
+      await refusesEachWritable(places, () => folder.load(`plugins = ["${module}"]`));
+  });
+
+  it("is refused if it is a file of /proc, whose text any user can choose", async () => {
+    if (process.platform !== "linux") return;
+    await using folder = folderWith({});
+    await assert.rejects(folder.load(`plugins = ["/proc/${process.pid}/cmdline"]`), /cmdline is empty or no ordinary file/);
   });
 });
 

@@ -2,7 +2,7 @@
  * Loads the plugins that the configuration and `-plugin` name. docs/plugins.md has the user's side.
  *
  *   modules.ts    finds a module and imports it; compiler.ts does so for TypeScript and packages
- *   trust.ts      refuses a file that another user could have written
+ *   trust.ts      refuses a file that another user could have written or chosen
  *   forms.ts      turns the default export into a plugin
  *   guard.ts      keeps the failures of its setup, start, listeners and stop from the agent
  *   strays.ts     does the same for errors that nobody catches
@@ -72,12 +72,18 @@ export async function loadForCommand(entries: readonly PluginEntry[], options: L
 async function findAll(entries: readonly PluginEntry[]): Promise<readonly Found[]> {
   const found = new Map<string, Found>();
   for (const entry of entries) {
-    const file = await findModule(entry)
-      .then(trustedPath)
-      .catch((error: unknown) => refuse(`"${entry.module}"${entry.namedIn ? ` in ${entry.namedIn}` : ""}`, error));
+    const file = await findTrusted(entry).catch((error: unknown) =>
+      refuse(`"${entry.module}"${entry.namedIn ? ` in ${entry.namedIn}` : ""}`, error),
+    );
     found.set(file, { file, section: { ...found.get(file)?.section, ...entry.section } });
   }
   return [...found.values()];
+}
+
+/** A writer of the configuration could name any of root's scripts, so that file is checked too. */
+async function findTrusted(entry: PluginEntry): Promise<string> {
+  if (entry.namedIn !== undefined) await trustedPath(entry.namedIn);
+  return trustedPath(await findModule(entry));
 }
 
 async function importAll(

@@ -1,9 +1,10 @@
 /** Finds and imports modules. The compiler is large, so a plain module is loaded without it. */
-import { readFile, stat } from "node:fs/promises";
-import { dirname, isAbsolute, resolve } from "node:path";
+import { lstat, readFile, stat } from "node:fs/promises";
+import { dirname, isAbsolute, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { PluginEntry } from "../../../core/config/plugins.ts";
 import { filesOf } from "./strays.ts";
+import { trustedPath } from "./trust.ts";
 
 /** Gives an absolute path. A name without "./" is a file or, failing that, a package. */
 export async function findModule({ module, namedIn }: PluginEntry): Promise<string> {
@@ -15,8 +16,24 @@ export async function findModule({ module, namedIn }: PluginEntry): Promise<stri
   if (found?.isFile()) return path;
   const isPath = module.startsWith(".") || isAbsolute(module);
   const main = isPath && !found?.isDirectory() ? undefined : (await import("./compiler.ts")).findPackage(module, folder);
-  if (main !== undefined) return main;
+  if (main !== undefined) {
+    await requireTrustedLookup(isPath ? [path, join(path, "package.json")] : placesOfPackage(module, folder));
+    return main;
+  }
   throw new Error(`there is no file ${path}${isPath ? "" : `, and no such package is installed in ${folder} or above it`}`);
+}
+
+/** The entries that decide which file the name of a package stands for. */
+function placesOfPackage(module: string, folder: string): readonly string[] {
+  const name = /^(?:@[^/]*\/)?[^/]*/.exec(module)?.[0] ?? module;
+  const installed = join(folder, "node_modules", name);
+  const here = [join(folder, "package.json"), join(folder, "node_modules"), installed, join(installed, "package.json")];
+  return dirname(folder) === folder ? here : [...here, ...placesOfPackage(module, dirname(folder))];
+}
+
+/** Another user's link or package.json, as in /tmp/node_modules, could name a script of root's. */
+async function requireTrustedLookup(places: readonly string[]): Promise<void> {
+  for (const place of places) if (await lstat(place).catch(() => undefined)) await trustedPath(place);
 }
 
 const importsMoreThanBuiltIns = /\b(?:from|import)[\s(]*["'](?!node:)/;

@@ -1,35 +1,51 @@
 /**
  * A plugin runs with all rights of the agent, so only the agent's user and root may be able to
- * change it. That includes each folder above it, because its writers can replace what it holds.
+ * change it, or the file that names it. That includes each folder and link on the way there,
+ * because their writers can replace the file.
  */
 import type { Stats } from "node:fs";
-import { lstat, readFile, realpath } from "node:fs/promises";
+import { lstat, readFile, readlink, realpath } from "node:fs/promises";
 import { userInfo } from "node:os";
-import { dirname } from "node:path";
+import { isAbsolute, join } from "node:path";
 
 const groupWrites = 0o020;
 const everybodyWrites = 0o002;
 /** In such a folder, as in /tmp, only the owner of an entry can replace it. */
 const sticky = 0o1000;
+/** As in Linux. */
+const linksMax = 40;
 
-/** Resolves with the absolute path `file` without links. Rejects if another user can change it. */
-export async function trustedPath(file: string): Promise<string> {
-  const real = await realpath(file);
+/** Resolves with the absolute `path` without links. Rejects if another user can change it. */
+export async function trustedPath(path: string): Promise<string> {
   // Windows has access lists, about which the modes say nothing.
-  if (process.platform === "win32") return real;
-  for (const path of new Set([...withFolders(real), ...withFolders(file)])) {
-    const stats = await lstat(path);
-    if (stats.uid !== 0 && stats.uid !== process.geteuid?.())
-      throw new Error(
-        `refused, because ${path} belongs to another user (${stats.uid}). Run as that user, or: chown root ${path}`,
-      );
-    if (await othersMayWrite(stats)) throw new Error(`refused, because others may write to ${path}. Run: chmod go-w ${path}`);
+  if (process.platform === "win32") return realpath(path);
+  // Links are followed one by one, because one in the middle of a chain may be another user's.
+  const names = (isAbsolute(path) ? path : `${process.cwd()}/${path}`).split("/");
+  let real = "/";
+  let links = 0;
+  for (let name = names.shift(); name !== undefined; name = names.shift()) {
+    const next = join(real, name);
+    const stats = await lstat(next);
+    await requireTrusted(next, stats);
+    if (!stats.isSymbolicLink()) {
+      real = next;
+      continue;
+    }
+    if (++links > linksMax) throw new Error(`refused, because ${path} leads through more than ${linksMax} links`);
+    const target = await readlink(next);
+    if (isAbsolute(target)) real = "/";
+    names.unshift(...target.split("/"));
   }
   return real;
 }
 
-function withFolders(path: string): readonly string[] {
-  return dirname(path) === path ? [path] : [path, ...withFolders(dirname(path))];
+async function requireTrusted(path: string, stats: Stats): Promise<void> {
+  if (stats.uid !== 0 && stats.uid !== process.geteuid?.())
+    throw new Error(`refused, because ${path} belongs to another user (${stats.uid}). Run as that user, or: chown root ${path}`);
+  if (await othersMayWrite(stats)) throw new Error(`refused, because others may write to ${path}. Run: chmod go-w ${path}`);
+  // Files such as /proc/PID/cmdline belong to root and hold a text of anybody's. They have no size.
+  if (!stats.isDirectory() && !stats.isSymbolicLink() && !(stats.isFile() && stats.size > 0))
+    throw new Error(`refused, because ${path} is empty or no ordinary file`);
 }
 
 async function othersMayWrite(stats: Stats): Promise<boolean> {

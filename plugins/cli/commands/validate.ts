@@ -9,6 +9,7 @@ const flags = {
     placeholder: "hcl|json",
     help: "Read every file in this format, whatever its name ends in.",
   },
+  "load-plugins": { kind: "bool", initial: false, help: "Import the plugins, which runs their code, and check their blocks." },
   quiet: { kind: "bool", initial: false, help: "Say nothing when the configuration is valid." },
 } as const;
 
@@ -19,7 +20,7 @@ Checks configuration files together, as one agent would read them: their syntax,
 its type, and that the values fit one another. What only shows when an agent starts, such as a port that is taken, is not
 checked. Files that only hold services or checks need the others beside them.
 
-Plugins are imported, which runs their code, so that they can check their own blocks. They are not started.`,
+Plugins and their blocks are checked only with -load-plugins, because that runs their code as you. They are not started.`,
   examples: [
     { purpose: "Check a directory before a reload", line: "consul validate /etc/consul.d" },
     { purpose: "The same in a script", line: "consul validate -quiet /etc/consul.d && consul reload" },
@@ -38,10 +39,12 @@ async function run(call: Call<typeof flags>): Promise<number> {
     "Config validation failed",
     loadConfig({ ...emptySources, files: args, format, validateOnly: true }, context.host),
   );
-  if (plugins.length > 0 && context.checkPlugins !== undefined)
+  if (flags["load-plugins"] && plugins.length > 0 && context.checkPlugins !== undefined)
     await orFail("Config validation failed", context.checkPlugins(plugins));
   if (flags.quiet) return 0;
   for (const warning of warnings) complain(context, warning);
+  if (!flags["load-plugins"] && plugins.length > 0)
+    complain(context, "The plugins were not checked. -load-plugins does that, and runs their code.");
   say(context, "Configuration is valid!");
   return 0;
 }
