@@ -74,7 +74,7 @@ function withRemedy(reason: string): string {
   if (!reason.endsWith(": permission denied")) return reason;
   return reason.endsWith("bind: permission denied")
     ? `${reason}. A port below 1024 needs the capability CAP_NET_BIND_SERVICE, and a Unix socket a folder of the agent's user`
-    : `${reason}. Give the configuration, the keys, the data and the log to the agent's user: chown -R USER FOLDER`;
+    : `${reason}. The agent must read its configuration and keys (chown -R root:GROUP FOLDER; chmod -R g+rX FOLDER), and own its data and log (chown -R USER FOLDER)`;
 }
 
 async function run(options: RunAgentOptions): Promise<number> {

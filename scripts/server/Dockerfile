@@ -1,7 +1,7 @@
 # In the unpacked tarball: docker build -t proconsul .
 FROM debian:12-slim
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates tini && rm -rf /var/lib/apt/lists/*
-RUN useradd --system consul && install -d -o consul -g consul /var/lib/consul /etc/consul.d
+RUN useradd --system consul && install -d -o consul -g consul /var/lib/consul && install -d -o root -g consul /etc/consul.d
 COPY bin/consul /usr/local/bin/consul
 USER consul
 VOLUME /var/lib/consul

@@ -88,7 +88,7 @@ describe("the packages for servers", { skip }, () => {
   it("say how to mend a configuration that only root can read", async () => {
     await system.type("chmod 600 /etc/consul.d/server.hcl; systemctl start --no-block consul");
     await system.insist("journalctl | grep 'server.hcl: permission denied.*chown -R'");
-    await system.type("systemctl stop consul; chown -R consul /etc/consul.d");
+    await system.type("systemctl stop consul; chown -R root:consul /etc/consul.d; chmod -R u=rwX,g=rX,o= /etc/consul.d");
   });
 
   it("start a server as its own user, with a log file", async () => {

@@ -112,7 +112,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
     context,
     `
 Copy the files of each server's folder into ${home} on that server, and those of ${out}/client
-on every other machine. The agent's user must own them. Then start each agent:
+on every other machine. The agent's user must be able to read them. Then start each agent:
 
     consul agent -config-dir ${home} -data-dir /var/lib/consul
 ${home.startsWith("/") ? withPackage(home) : ""}
@@ -127,7 +127,7 @@ function withPackage(home: string): string {
   return `
 With the package for servers, use these commands instead:
 
-    chown -R consul ${home}
+    chown -R root:consul ${home} && chmod -R u=rwX,g=rX,o= ${home}
     systemctl enable --now --no-block consul
 `;
 }
