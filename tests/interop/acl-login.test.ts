@@ -5,6 +5,7 @@ import { aclConfig, managementSecret } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { testIssuer, variable } from "../support/jwt.ts";
+import { selectorCases, selectorClaims, selectorMappings } from "../support/selectors.ts";
 import { findPeer } from "../support/peer.ts";
 import { RunningAgent } from "../support/program.ts";
 
@@ -40,6 +41,11 @@ const cases: readonly Case[] = [
   ...[["ops"], "ops", ["devops"], null].map((groups) => ({ claims: { groups }, rule: { Selector: "ops in list.groups" } })),
   ...["value.name != web", "value.zz == a", "serviceaccount.name == a", "list.groups == a"].map((Selector) => ({
     rule: { Selector },
+  })),
+  ...selectorCases.map(([Selector]) => ({
+    config: selectorMappings,
+    claims: selectorClaims,
+    rule: { Selector, BindName: "web" },
   })),
   ...["", "Web", "${", variable("value.zz"), `a-${variable("list.groups")}`].map((BindName) => ({ rule: { BindName } })),
   ...["", "zz", "node", "role"].map((BindType) => ({ rule: { BindType } })),

@@ -1,16 +1,20 @@
-/** Binding rules: a selector chooses bearers by their facts, and a name says what they get. */
+/**
+ * Binding rules: a selector chooses bearers by their facts, and a name says what they get. A rule
+ * is compiled against the same fields when it is written and when it is used.
+ */
 import { namePatterns } from "../../acl/names.ts";
 import { isIdentityName, templateFault } from "../../acl/templates.ts";
 import type { AclFields, Link, RuleSources } from "../../catalog/acl-records.ts";
-import { compileFilter, serverPrefix } from "../../catalog/filter.ts";
-import type { Field, FieldTable } from "../../catalog/filter-fields.ts";
+import { compileFilter, type Predicate, serverPrefix } from "../../catalog/filter.ts";
 import { goQuote } from "../../go/text.ts";
 import { filterBudget } from "../../types/budget.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import { filtered, type Steps } from "../../types/steps.ts";
-import { type Facts, refuse } from "./validator.ts";
+import { type Facts, refuse, type Validator } from "./validator.ts";
 
 export type BindingRule = Omit<AclFields<"bindingRules">, "id" | "description">;
+export type StoredRule = BindingRule & { readonly id: string };
+type Schema = Pick<Validator, "fields" | "variables">;
 export type Bindings = RuleSources & { readonly roles: readonly Link[] };
 
 /** A rule after its variables were replaced. */
@@ -28,11 +32,11 @@ const validTargets = new Map<string, (target: Target) => boolean>([
   ["templated-policy", ({ name, variable }) => templateFault({ template: name, name: variable }) === undefined],
 ]);
 
-/** Throws `rejected`, in Consul's words. `blank` has the facts that the rule's method yields. */
-export function checkRule(rule: BindingRule, blank: Facts): void {
+/** Throws `rejected`, in Consul's words. */
+export function checkRule(rule: BindingRule, method: Schema): void {
   const invalid = (problem: string): never => refuse(`Invalid Binding Rule: ${problem}`);
   try {
-    compileFilter(rule.selector, "value" in blank ? anyClaims : fieldsOf(blank), filterBudget(false));
+    compileSelector(rule, method);
   } catch (error) {
     refuse(`invalid Binding Rule: Selector is invalid: ${messageOf(error).replace(serverPrefix, "")}`);
   }
@@ -41,7 +45,7 @@ export function checkRule(rule: BindingRule, blank: Facts): void {
   const isValid = validTargets.get(rule.bindType) ?? invalid(`unknown BindType ${goQuote(rule.bindType)}`);
   const isTemplated = rule.bindType === "templated-policy";
   if (!isTemplated && rule.bindVariable !== "") invalid("BindVars is only allowed with the BindType templated-policy");
-  const samples = new Map([...variablesOf(blank).keys()].map((variable) => [variable, "sample"]));
+  const samples = new Map(method.variables.map((variable) => [variable, "sample"]));
   const target = targetOf(rule, samples, (problem) => invalid(`invalid BindName: ${problem}`));
   if (isValid(target)) return;
   invalid(
@@ -51,12 +55,14 @@ export function checkRule(rule: BindingRule, blank: Facts): void {
   );
 }
 
-/** Adds up the rules that match. Throws `rejected` if one of them yields an invalid name. */
-export function* bindAll(rules: readonly BindingRule[], facts: Facts, datacenter: string): Steps<Bindings> {
-  const fields = fieldsOf(facts);
-  const variables = variablesOf(facts);
+/**
+ * Adds up the rules that match. Throws `rejected` if a selector cannot be evaluated, or if a rule
+ * yields an invalid name.
+ */
+export function* bindAll(rules: readonly StoredRule[], method: Schema, facts: Facts, datacenter: string): Steps<Bindings> {
+  const variables = variablesOf(method, facts);
   const targets = new Map<string, Target>();
-  for (const rule of yield* filtered(rules, ({ selector }) => selects(selector, fields))) {
+  for (const rule of yield* filtered(rules, (each) => selects(each, method, facts))) {
     const subject = `${goQuote(rule.bindType)} bind name for bind target`;
     const target = targetOf(rule, variables, (problem) => refuse(`cannot compute ${subject}: ${problem}`));
     if (validTargets.get(target.type)?.(target) !== true)
@@ -73,37 +79,27 @@ export function* bindAll(rules: readonly BindingRule[], facts: Facts, datacenter
   };
 }
 
-/** A selector with a fact that the method does not yield selects nobody, even if it negates. */
-function selects(selector: string, fields: FieldTable<undefined>): boolean {
+function compileSelector({ selector }: BindingRule, { fields }: Schema): Predicate<Facts> | undefined {
+  return compileFilter(selector, fields, filterBudget(false));
+}
+
+/** Any error denies the login, because the rule may be the one that binds a policy that denies. */
+function selects(rule: StoredRule, method: Schema, facts: Facts): boolean {
   try {
-    return compileFilter(selector, fields, filterBudget(false))?.(undefined) ?? true;
+    return compileSelector(rule, method)?.(facts) ?? true;
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
-    if (error.message.startsWith(serverPrefix)) return false;
-    // Long claims spend the budget, and the rule may be the one that binds a policy that denies.
-    return refuse("cannot evaluate the selector of a binding rule: it takes too long for these claims");
+    // The bearer is told no part of the selector, which takes `acl:read`.
+    const reason = error.message.startsWith(serverPrefix)
+      ? "it is not valid for this auth method. An operator must update or delete the rule"
+      : "it takes too long for these claims";
+    return refuse(`cannot evaluate the selector of the binding rule ${rule.id}: ${reason}`);
   }
 }
 
-function fieldOf(fact: string | readonly string[]): Field<undefined> {
-  return typeof fact === "string" ? { kind: "text", get: () => fact } : { kind: "texts", get: () => fact };
-}
-
-function fieldsOf(facts: Facts): FieldTable<undefined> {
-  const table = <Value>(from: Readonly<Record<string, Value>>, field: (value: Value) => Field<undefined>) =>
-    Object.fromEntries(Object.entries(from).map(([name, value]) => [name, field(value)]));
-  return table(facts, (group) => ({ kind: "record", get: () => group, fields: table(group, fieldOf) }));
-}
-
-/** Consul accepts a rule about a claim that its method does not map yet. */
-const anyClaims: FieldTable<undefined> = {
-  value: { kind: "map", get: () => undefined, element: fieldOf("") },
-  list: { kind: "map", get: () => undefined, element: fieldOf([]) },
-};
-
-/** Values are in lower case, as the names of identities must be. */
-function variablesOf(facts: Facts): ReadonlyMap<string, string> {
-  const variables = new Map<string, string>();
+/** Values are in lower case, as the names of identities must be. A missing fact is "". */
+function variablesOf(method: Schema, facts: Facts): ReadonlyMap<string, string> {
+  const variables = new Map(method.variables.map((variable) => [variable, ""]));
   for (const [group, named] of Object.entries(facts)) {
     for (const [name, fact] of Object.entries(named)) {
       // Unicode's own mapping would turn the Kelvin sign into "k", and so one name into another.

@@ -1,4 +1,5 @@
 /** Checks the claims of a JWT whose signature is good, and turns them into facts. */
+import type { FieldTable } from "../../catalog/filter-fields.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
 import { isObject, type Json, type JsonObject, type StringMap } from "../../types/json.ts";
 import { type Facts, refuse } from "./validator.ts";
@@ -43,14 +44,26 @@ function timeOf(claims: JsonObject, claim: string): EpochMillis {
   return typeof seconds === "number" ? seconds * 1000 : refuse(`error validating claims: ${claim} is not a number`);
 }
 
-/** Both mappings lead from a claim to the name of a fact. A missing claim gives an empty fact. */
+/** Both groups are maps, as in Consul, so a selector can ask whether a claim is there. */
+export const claimFields: FieldTable<Facts> = {
+  value: { kind: "map", get: (facts) => facts["value"], element: { kind: "text", get: (fact: string) => fact } },
+  list: { kind: "map", get: (facts) => facts["list"], element: { kind: "texts", get: (fact: readonly string[]) => fact } },
+};
+
+/**
+ * Both mappings lead from a claim to the name of a fact. As in Consul, a claim that is missing or
+ * null gives no fact, and lists lose their empty elements.
+ */
 export function factsOf(claims: JsonObject, mappings: { readonly value: StringMap; readonly list: StringMap }): Facts {
-  const mapped = <Fact>(mapping: StringMap, read: (claim: string) => Fact) =>
-    Object.fromEntries(Object.entries(mapping).map(([claim, name]) => [name, read(claim)]));
-  return {
-    value: mapped(mappings.value, (claim) => scalarText(claim, valueAt(claims, claim))),
-    list: mapped(mappings.list, (claim) => listOf(valueAt(claims, claim)).map((each) => scalarText(claim, each))),
-  };
+  const mapped = <Fact>(mapping: StringMap, read: (claim: string, value: Json) => Fact) =>
+    Object.fromEntries(
+      Object.entries(mapping).flatMap(([claim, name]) => {
+        const value = valueAt(claims, claim);
+        return value === null ? [] : [[name, read(claim, value)] as const];
+      }),
+    );
+  const texts = (claim: string, value: Json) => listOf(value).flatMap((each) => scalarText(claim, each) || []);
+  return { value: mapped(mappings.value, scalarText), list: mapped(mappings.list, texts) };
 }
 
 /** `path` is a key or, if it begins with "/", a JSON pointer (RFC 6901). Null if nothing is there. */

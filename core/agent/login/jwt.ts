@@ -2,7 +2,7 @@
 import { goQuote } from "../../go/text.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { JsonObject, StringMap } from "../../types/json.ts";
-import { checkClaims, type Expectations, factsOf } from "./claims.ts";
+import { checkClaims, claimFields, type Expectations, factsOf } from "./claims.ts";
 import { objectIn } from "./fetch.ts";
 import { KeySet, keysMax } from "./key-set.ts";
 import { Settings } from "./settings.ts";
@@ -39,7 +39,8 @@ export function jwtValidator(ports: LoginPorts, config: JsonObject): Validator {
   const expected = expectationsOf(settings);
   const mappings = { value: mappingOf(settings, "ClaimMappings"), list: mappingOf(settings, "ListClaimMappings") };
   return {
-    blank: factsOf({}, mappings),
+    fields: claimFields,
+    variables: Object.values(mappings.value).map((name) => `value.${name}`),
     async check() {
       await checkPems(pems);
       if (source === undefined) return;

@@ -1,14 +1,25 @@
 /** Auth methods of the type "kubernetes": the API server vouches for a service account. */
-import type { JsonObject } from "../../types/json.ts";
+import type { Field, FieldTable } from "../../catalog/filter-fields.ts";
+import type { JsonObject, StringMap } from "../../types/json.ts";
 import { valueAt } from "./claims.ts";
 import { fetchJson } from "./fetch.ts";
 import { Settings } from "./settings.ts";
 import { hasCertificate } from "./signatures.ts";
-import { type LoginPorts, prefixed, refuse, type Validator } from "./validator.ts";
+import { type Facts, type LoginPorts, prefixed, refuse, type Validator } from "./validator.ts";
 
 /** Both names become part of a path, so they may hold only what Kubernetes allows in them. */
 const accountPattern = /^system:serviceaccount:([a-z0-9][a-z0-9-]*):([a-z0-9][a-z0-9.-]*)$/;
 const jwtPattern = /^[\w-]+\.[\w-]+\.[\w-]*$/;
+
+const accountFacts = ["namespace", "name", "uid"];
+const accountField = (name: string): Field<StringMap> => ({ kind: "text", get: (account) => account[name] ?? "" });
+const fields: FieldTable<Facts> = {
+  serviceaccount: {
+    kind: "record",
+    get: (facts) => facts["serviceaccount"],
+    fields: Object.fromEntries(accountFacts.map((name) => [name, accountField(name)])),
+  },
+};
 
 /** Throws `rejected` if the Config is wrong. */
 export function kubernetesValidator(ports: LoginPorts, config: JsonObject): Validator {
@@ -20,7 +31,8 @@ export function kubernetesValidator(ports: LoginPorts, config: JsonObject): Vali
   const ask = (path: string, body?: JsonObject) =>
     fetchJson(ports, { url: origin + path, ca, bearer: reviewer, ...(body && { body }) });
   return {
-    blank: { serviceaccount: { namespace: "", name: "", uid: "" } },
+    fields,
+    variables: accountFacts.map((name) => `serviceaccount.${name}`),
     async check() {
       if (!(await hasCertificate(ca)))
         refuse("error parsing kubernetes ca cert: data does not contain any valid RSA or ECDSA certificates");

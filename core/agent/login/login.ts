@@ -15,7 +15,7 @@ import type { AclFields } from "../../catalog/acl-records.ts";
 import { inTurns } from "../../time/turns.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { JsonObject } from "../../types/json.ts";
-import { type Bindings, type BindingRule, bindAll, checkRule } from "./binding.ts";
+import { type Bindings, type BindingRule, bindAll, checkRule, type StoredRule } from "./binding.ts";
 import { jwtValidator } from "./jwt.ts";
 import { kubernetesValidator } from "./kubernetes.ts";
 import { type LoginPorts, prefixed, refuse, type Validator } from "./validator.ts";
@@ -42,11 +42,11 @@ export class Logins {
   }
 
   checkRule(rule: BindingRule, method: Method): void {
-    checkRule(rule, this.#open(method).validator.blank);
+    checkRule(rule, this.#open(method).validator);
   }
 
   /** Verifies the bearer, and adds up all rules that match it. Links have only their name. */
-  async bind(method: Method, rules: readonly BindingRule[], bearer: string, datacenter: string): Promise<Bindings> {
+  async bind(method: Method, rules: readonly StoredRule[], bearer: string, datacenter: string): Promise<Bindings> {
     if (bearer.length > bearerCharactersMax) refuse(`The bearer token is longer than ${bearerCharactersMax} characters`);
     const opened = this.#open(method);
     if (opened.pending >= pendingPerMethodMax) {
@@ -56,7 +56,7 @@ export class Logins {
     try {
       const own = rules.filter(({ authMethod }) => authMethod.toLowerCase() === method.id.toLowerCase());
       const facts = await opened.validator.verify(bearer).catch(hideCredentials);
-      return await inTurns(this.#ports.clock, bindAll(own, facts, datacenter));
+      return await inTurns(this.#ports.clock, bindAll(own, opened.validator, facts, datacenter));
     } finally {
       opened.pending--;
     }

@@ -1,4 +1,5 @@
 /** The part of a login that depends on the type of the auth method. */
+import type { FieldTable } from "../../catalog/filter-fields.ts";
 import type { Runtime } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
 
@@ -8,8 +9,10 @@ export type LoginPorts = Pick<Runtime, "clock" | "httpClient">;
 export type Facts = Readonly<Record<string, Readonly<Record<string, string | readonly string[]>>>>;
 
 export interface Validator {
-  /** All facts that `verify` yields, with empty values. */
-  readonly blank: Facts;
+  /** The fields that selectors may use. */
+  readonly fields: FieldTable<Facts>;
+  /** The names that a bind name may use, such as "value.team". */
+  readonly variables: readonly string[];
   /** Rejects if the keys or certificates of the Config cannot be used. */
   check(): Promise<void>;
   verify(bearer: string): Promise<Facts>;

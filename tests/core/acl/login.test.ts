@@ -1,6 +1,6 @@
 /** tests/interop/acl-login.test.ts compares claims, settings and errors with the real Consul. */
 import { SignJWT, UnsecuredJWT } from "jose";
-import type { BindingRule } from "../../../core/agent/login/binding.ts";
+import type { StoredRule } from "../../../core/agent/login/binding.ts";
 import { Logins } from "../../../core/agent/login/login.ts";
 import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
@@ -8,12 +8,14 @@ import type { JsonObject } from "../../../core/types/json.ts";
 import { testAuthority } from "../../support/certificates.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { testIssuer, variable } from "../../support/jwt.ts";
+import { selectorCases, selectorClaims, selectorMappings } from "../../support/selectors.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 const [issuer, stranger, { ca }] = await Promise.all([testIssuer(), testIssuer(), testAuthority()]);
 const now = new VirtualClock().wall() / 1000;
 const valid = { iat: now, exp: now + 3600 };
-const ruleOf = (more: Partial<BindingRule> = {}): BindingRule => ({
+const ruleOf = (more: Partial<StoredRule> = {}): StoredRule => ({
+  id: "r1",
   authMethod: "m",
   selector: "",
   bindType: "service",
@@ -80,14 +82,36 @@ describe("a login with a JWT", () => {
     const { services } = methodOf("jwt", config);
     const rules = [
       ruleOf({ selector: "value.name == ann", bindName: "ann" }),
-      ruleOf({ selector: 'value.name matches "^b"', bindName: variable("value.name") }),
+      ruleOf({ selector: 'name in value and value.name matches "^b"', bindName: variable("value.name") }),
       ruleOf({ selector: "ops in list.groups", bindName: "ops" }),
-      ruleOf({ selector: "value.unmapped != x", bindName: "unmapped" }),
+      ruleOf({ selector: "value.unmapped == x", bindName: "unmapped" }),
       ruleOf({ authMethod: "other", bindName: "foreign" }),
     ];
     const bearers = [{ sub: "ann" }, { sub: "bob", groups: ["ops"] }, { sub: "eve", groups: "devops" }, {}];
     const bound = await Promise.all(bearers.map((claims) => services(issuer.sign({ ...valid, ...claims }), rules)));
     assert.deepEqual(bound, [["ann"], ["bob", "ops"], [], []]);
+  });
+
+  for (const [selector, isSelected] of selectorCases) {
+    it(`${isSelected ? "applies" : "does not apply"} the rule ${selector}`, async () => {
+      const { services } = methodOf("jwt", { ...config, ...selectorMappings });
+      const bound = await services(issuer.sign({ ...valid, ...selectorClaims }), [ruleOf({ selector })]);
+      assert.deepEqual(bound, isSelected ? ["web"] : []);
+    });
+  }
+
+  it("is denied if a stored selector is not valid, and names the rule but not the selector", async () => {
+    for (const selector of ["serviceaccount.name == private", "private =="]) {
+      const rules = [ruleOf(), ruleOf({ id: "r2", selector, bindType: "role", bindName: "denials" })];
+      await assert.rejects(methodOf("jwt", config).bind(issuer.sign(valid), rules), {
+        message: /^(?!.*private).*rule r2: it is not valid/,
+      });
+    }
+  });
+
+  it("fills in nothing for the variable of a missing claim", async () => {
+    const rules = [ruleOf({ bindName: `web${variable("value.name")}` })];
+    assert.deepEqual(await methodOf("jwt", config).services(issuer.sign(valid), rules), ["web"]);
   });
 
   it("binds every type of target once", async () => {
