@@ -9,11 +9,10 @@
  * ```
  */
 import type { AgentConfig } from "../../core/config/config.ts";
-import { checkDefinition, serviceDefinition } from "../../core/definitions/defaults.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../core/definitions/definitions.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
+import type { ChangesOptions } from "../../core/api/changes.ts";
 import type { ClusterApi } from "../../core/api/cluster.ts";
 import type { StoreApi, WriteOptions } from "../../core/api/store.ts";
 import { isDeletion } from "../../core/catalog/kv-history.ts";
@@ -29,7 +28,8 @@ import type { RootLogger } from "../shared/logger.ts";
 import { compose } from "./container.ts";
 import { chooseThreads } from "./thread-count.ts";
 import { withJoinCode } from "./join-code.ts";
-import { refuseUnknownOptions } from "./known-options.ts";
+import { type GivenCheck, type GivenService, parseCheck, parseService } from "./given-definitions.ts";
+import { exactJson, refuseUnknownOptions } from "./known-options.ts";
 import { asPlugin } from "./loading/forms.ts";
 import { type NodeHandle, nodeHandle } from "./repair.ts";
 import { twoGroupsWarning } from "./two-groups.ts";
@@ -41,12 +41,6 @@ import { twoGroupsWarning } from "./two-groups.ts";
 const othersMax: Millis = 10_000;
 /** The pause between two tries to reach the catalog. */
 const othersPause: Millis = 50;
-
-/** `sidecar: {}` registers a sidecar with all defaults. */
-interface GivenService extends Partial<Omit<ServiceDefinition, "checks" | "sidecar" | "isSidecar">> {
-  readonly checks?: readonly Partial<CheckDefinition>[];
-  readonly sidecar?: GivenService | undefined;
-}
 
 export interface CreateAgentOptions {
   /** Same keys as in a configuration file: `{ node_name: "a", datacenter: "dc2" }`. */
@@ -87,13 +81,14 @@ export interface AgentHandle {
   readonly store: StoreApi;
   readonly cluster: ClusterApi;
   /**
-   * This agent's own services and checks. Fields that are left out have their default. With a
-   * `dataDir` they are kept, as if they were registered over HTTP.
+   * This agent's own services and checks. Definitions have the keys of a configuration file, also
+   * in camelCase; a wrong one rejects with `bad-request`. With a `dataDir` they are kept, as if
+   * they were registered over HTTP.
    */
   readonly local: {
     registerService(definition: GivenService & { readonly name: string }): Promise<void>;
     deregisterService(id: string): Promise<void>;
-    registerCheck(definition: Partial<CheckDefinition> & { readonly name: string }): Promise<void>;
+    registerCheck(definition: GivenCheck & { readonly name: string }): Promise<void>;
     deregisterCheck(id: string): Promise<void>;
     updateTtl(checkId: string, status: "passing" | "warning" | "critical", output?: string): Promise<void>;
   };
@@ -142,7 +137,7 @@ export interface EmbeddedParts {
  */
 export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateAgentOptions = {}): Promise<AgentHandle> {
   refuseUnknownOptions("createAgent", options, ["config", "listen", "dataDir", "joinCode", "plugins", "log"]);
-  const listen = options.listen ?? "random";
+  const listen = listenOf(options);
   const runtime = parts.createRuntime({
     logSink: options.log ?? (() => {}),
     logLevel: options.log === undefined ? "error" : "info",
@@ -186,20 +181,18 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
     joinAddress: gossip !== undefined && "host" in gossip ? formatAddress(gossip) : undefined,
     store: agent.store,
     cluster: agent.cluster,
-    changes: (selection) => agent.changes(selection),
+    changes: (selection) => changesOf(agent, selection),
     history: (key, where) => historyOf(agent.store, key, where),
     api: agent,
     local: {
-      registerService: (definition) => agent.local.registerService(completed(definition), "remote"),
+      registerService: async (definition) => agent.local.registerService(parseService(definition), "remote"),
       deregisterService: (id) => agent.local.deregisterService(id),
-      registerCheck: (definition) => agent.local.registerCheck(checkDefinition(definition), "remote"),
+      registerCheck: async (definition) => agent.local.registerCheck(parseCheck(definition), "remote"),
       deregisterCheck: (id) => agent.local.deregisterCheck(id),
       updateTtl: (checkId, status, output = "") => agent.local.updateTtl(checkId, status, output),
     },
     on: (node, where) => nodeHandle(agent.repair, node, where),
-    since: async ({ node = "", service = "", ...where } = {}) =>
-      (await agent.store.read<"checksSince">({ kind: "checksSince", node, service }, { ...where, consistency: "default" }))
-        .answer,
+    since: (of) => sinceOf(agent.store, of),
     fetch: (input, init) =>
       http.fetch(typeof input === "string" ? new Request(new URL(input, base ?? "http://agent"), init) : input),
     ready: () => readyWithOthers(agent, runtime.clock),
@@ -231,7 +224,20 @@ async function pluginsOf(
   return parts.loadPlugins(config.plugins, { ...runtime, logger }, others);
 }
 
-async function historyOf(store: StoreApi, key: string, where?: Where): ReturnType<AgentHandle["history"]> {
+function changesOf(agent: AgentApi, options: ChangesOptions = {}): ReturnType<AgentApi["changes"]> {
+  const selecting = ["kinds", "prefix", "service", "node", "last", "withoutValues", "withoutState"] as const;
+  refuseUnknownOptions("changes", options, [...selecting, "after", "signal", "consistency", "datacenter", "token"]);
+  return agent.changes(options);
+}
+
+async function sinceOf(store: StoreApi, of: Parameters<AgentHandle["since"]>[0] = {}): ReturnType<AgentHandle["since"]> {
+  refuseUnknownOptions("since", of, ["node", "service", "datacenter", "token"]);
+  const { node = "", service = "", ...where } = of;
+  return (await store.read<"checksSince">({ kind: "checksSince", node, service }, { ...where, consistency: "default" })).answer;
+}
+
+async function historyOf(store: StoreApi, key: string, where: Where = {}): ReturnType<AgentHandle["history"]> {
+  refuseUnknownOptions("history", where, ["datacenter", "token"]);
   const { answer } = await store.read<"kvHistory">({ kind: "kvHistory", key }, { ...where, consistency: "default" });
   return answer.map((version) => ({ ...version, isDeletion: isDeletion(version) }));
 }
@@ -242,6 +248,12 @@ async function historyOf(store: StoreApi, key: string, where?: Where): ReturnTyp
  */
 type Others = "none" | "joined" | "expected";
 type Listen = NonNullable<CreateAgentOptions["listen"]>;
+
+function listenOf({ listen = "random" }: CreateAgentOptions): Listen {
+  if (["random", "none", "configured"].includes(listen)) return listen;
+  const message = `createAgent takes "random", "none" or "configured" for listen. It got ${JSON.stringify(listen)}`;
+  throw new AgentError("config-invalid", { message });
+}
 
 /** A server that depends on no others begins a cluster of its own. */
 async function configure(
@@ -259,13 +271,19 @@ async function configure(
         .map(asPlugin)
         .flatMap(({ name, config }) => (config === undefined ? [] : [config.key ?? name])),
       fragmentsName: "the config of createAgent",
-      fragments: [defaults(options, listen), settings, options.config ?? {}].map((fragment) => JSON.stringify(fragment)),
+      fragments: [defaults(options, listen), settings, options.config ?? {}].map((fragment) =>
+        exactJson(fragment, configRefusal),
+      ),
     },
     { runtime, fallback: options.joinCode, tell: (sentence) => runtime.logger.child("agent").log("info", sentence) },
   );
   const config = await loadConfig(sources, runtime.host);
   const others = listen === "none" ? "none" : othersOf(config);
   return { config: others === "none" && config.server ? { ...config, bootstrap: true } : config, others };
+}
+
+function configRefusal(problem: string): AgentError {
+  return new AgentError("config-invalid", { message: `Cannot use the config of createAgent: ${problem}` });
 }
 
 function othersOf(config: AgentConfig): Others {
@@ -301,8 +319,4 @@ function defaults(options: CreateAgentOptions, listen: Listen): Record<string, u
   const ports = listen === "configured" ? {} : { ports: { http: 0, dns: 0, server: 0, serf_lan: 0, serf_wan: 0 } };
   const alone = options.joinCode || options.config?.["join_code"] ? {} : { server: true, bind_addr: "127.0.0.1" };
   return { ...alone, ...data, ...ports, client_addr: "127.0.0.1" };
-}
-
-function completed({ checks = [], sidecar, ...fields }: GivenService): ServiceDefinition {
-  return serviceDefinition({ ...fields, checks: checks.map(checkDefinition), sidecar: sidecar && completed(sidecar) });
 }

@@ -1,4 +1,4 @@
-/** Checks the names of options, for callers whom no compiler checks. */
+/** Checks the names and values of options, for callers whom no compiler checks. */
 import { AgentError } from "../../core/types/errors.ts";
 
 /** Throws `config-invalid` if the function `taker` was given an option that is not `known`. */
@@ -9,6 +9,18 @@ export function refuseUnknownOptions<Options extends object>(
 ): void {
   const unknown = Object.keys(options).find((name) => !known.some((other) => other === name));
   if (unknown === undefined) return;
-  const message = `${taker} has no option "${unknown}". It takes ${known.join(", ")}. Keys of a configuration file go into config`;
+  const advice = known.some((name) => name === "config") ? ". Keys of a configuration file go into config" : "";
+  const message = `${taker} has no option "${unknown}". It takes ${known.join(", ")}${advice}`;
   throw new AgentError("config-invalid", { message });
 }
+
+/** Like `JSON.stringify`, but throws for a value that this would drop or empty, such as a Map. */
+export function exactJson(given: object, refusal: (problem: string) => Error): string {
+  return JSON.stringify(given, (key, value: unknown) => {
+    const type = Object.prototype.toString.call(value).slice("[object ".length, -1);
+    if (type === "Number" ? Number.isFinite(value) : jsonTypes.includes(type)) return value;
+    throw refusal(`"${key}" is ${type === "Number" ? value : `of the type ${type}`}. Give a value that JSON can hold`);
+  });
+}
+
+const jsonTypes = ["Undefined", "Null", "Boolean", "String", "Array", "Object"];

@@ -3,6 +3,7 @@ import type { CheckRuns } from "../../core/api/local.ts";
 import type { Repair, RepairApi, Repaired } from "../../core/api/repair.ts";
 import type { WriteOptions } from "../../core/api/store.ts";
 import { AgentError } from "../../core/types/errors.ts";
+import { refuseUnknownOptions } from "./known-options.ts";
 
 /** An agent anywhere in the cluster. Each method rejects as {@link RepairApi.carryOut} does. */
 export interface NodeHandle {
@@ -16,7 +17,8 @@ export interface NodeHandle {
   deregisterService(serviceId: string): Promise<Repaired["at"]>;
 }
 
-export function nodeHandle(repair: RepairApi, node: string, where?: WriteOptions): NodeHandle {
+export function nodeHandle(repair: RepairApi, node: string, where: WriteOptions = {}): NodeHandle {
+  refuseUnknownOptions("on", where, ["datacenter", "token"]);
   const runsOf = async (kind: Repair["kind"], id: string): Promise<CheckRuns> => {
     const { runs } = await repair.carryOut({ kind, node, id }, where);
     if (runs === undefined) throw new AgentError("rejected", { message: `The answer of ${node} says nothing about the check` });
@@ -25,7 +27,10 @@ export function nodeHandle(repair: RepairApi, node: string, where?: WriteOptions
   return {
     checkRuns: (id) => runsOf("check/runs", id),
     runCheck: (id) => runsOf("check/run", id),
-    async setMaintenance(enable, { serviceId, reason = "" } = {}) {
+    async setMaintenance(enable, options = {}) {
+      // A misspelt `serviceId` would take the whole node out of service.
+      refuseUnknownOptions("setMaintenance", options, ["serviceId", "reason"]);
+      const { serviceId, reason = "" } = options;
       const kind = serviceId === undefined ? "maintenance" : "service/maintenance";
       await repair.carryOut({ kind, node, id: serviceId ?? "", enable, reason }, where);
     },

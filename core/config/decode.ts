@@ -39,8 +39,11 @@ export interface Decoded {
 }
 
 export interface DecodeOptions {
-  /** Needed for error texts: Consul calls the same number "int" in HCL and "float64" in JSON. */
-  readonly format: "hcl" | "json";
+  /**
+   * Consul's errors call the same number "int" in HCL and "float64" in JSON. "code" is an object
+   * from a program: its keys may also be in camelCase, and its durations numbers of milliseconds.
+   */
+  readonly format: "hcl" | "json" | "code";
   /** Top-level keys that belong to plugins. Their values are stored undecoded. */
   readonly sections?: readonly string[];
 }
@@ -65,6 +68,11 @@ const configSection: Section = grow(configKeys);
 
 export function decodeConfig(raw: HclObject, options: DecodeOptions): Decoded {
   return decodeWith(configSection, raw, options);
+}
+
+/** Decodes one service or one check that a program has given. */
+export function decodeDefinition(kind: "service" | "check", raw: HclObject): Decoded {
+  return decodeWith(kind === "service" ? serviceSection : checkSection, raw, { format: "code" });
 }
 
 function decodeWith(section: Section, raw: HclObject, options: DecodeOptions): Decoded {
@@ -143,10 +151,10 @@ class Decoder {
   section(section: Section, raw: HclObject, path: string, prefix: string, into: Settings): void {
     const given = this.#translate(section, raw);
     const folded = new Map<string, string>();
-    for (const key of given.keys()) folded.set(key.toLowerCase(), key);
+    for (const key of given.keys()) folded.set(this.#fold(key.toLowerCase()), key);
     const used = new Set<string>();
     for (const [name, node] of section.children) {
-      const key = given.has(name) ? name : folded.get(name);
+      const key = given.has(name) ? name : folded.get(this.#fold(name));
       if (key === undefined) continue;
       used.add(key);
       this.#node(node, given.get(key) as HclValue, join(path, name), prefix + name, into);
@@ -156,6 +164,10 @@ class Decoder {
       if (path === "" && this.#options.sections?.includes(key)) into.set(key, { value });
       else this.unknown.push(join(path, key));
     }
+  }
+
+  #fold(key: string): string {
+    return this.#options.format === "code" ? key.replaceAll("_", "") : key;
   }
 
   /**
@@ -226,6 +238,7 @@ class Decoder {
   }
 
   #leaf(type: Leaf, raw: HclValue, path: string): Setting | undefined {
+    if (type === "duration" && typeof raw === "number" && this.#options.format === "code") return `${raw}ms`;
     switch (type) {
       case "string":
       case "duration":

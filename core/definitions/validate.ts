@@ -45,6 +45,8 @@ export function checkTypeProblem(check: CheckDefinition): string | undefined {
   const { args, http, tcp, grpc, udp, h2ping, osService } = check;
   const byInterval = args.length > 0 || [http, tcp, grpc, udp, h2ping, osService].some((target) => target !== "");
   const alias = check.aliasNode !== "" || check.aliasService !== "";
+  if (![check.interval, check.ttl, check.timeout, check.deregisterCriticalServiceAfter].every(Number.isFinite))
+    return "Durations must be numbers of milliseconds";
   if (check.interval > 0 && check.ttl > 0) return "Interval and TTL cannot both be specified";
   if (byInterval && check.interval <= 0)
     return [udp, h2ping, osService].every((target) => target === "")

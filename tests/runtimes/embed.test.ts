@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { checkDefinition } from "../../core/definitions/defaults.ts";
 import type { Plugin } from "../../core/plugin/plugin.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { httpRoutes } from "../../plugins/http/extension.ts";
@@ -95,6 +96,34 @@ describe("createAgent", () => {
     await agent.stop();
   });
 
+  it("refuses a check that could never run, from a program or a plugin, and registers nothing", async () => {
+    const agent = await createAgent({ listen: "none" });
+    const http = "http://127.0.0.1:1/";
+    await assert.rejects(agent.local.registerService({ name: "web", check: { http } }), /Interval must be > 0/);
+    await assert.rejects(agent.local.registerService({ name: "web", check: {} }), /TTL must be > 0/);
+    await assert.rejects(agent.local.registerCheck({ name: "a", ttl: "1s", status: "ok" }), /Bad check status/);
+    const unparsed = checkDefinition({ name: "a", http, interval: "1s" as never });
+    await assert.rejects(agent.api.local.registerCheck(unparsed, "remote"), /numbers of milliseconds/);
+    assert.deepEqual([...agent.api.local.services.keys(), ...agent.api.local.checks.keys()], []);
+    await agent.stop();
+  });
+
+  it("refuses options and values that would have no effect, or another one", async () => {
+    await assert.rejects(createAgent({ listen: false as never }), /"none" or "configured" for listen/);
+    await assert.rejects(createAgent({ config: { ports: { http: Number.NaN } } }), /"http" is NaN/);
+    const agent = await createAgent({ listen: "none" });
+    await agent.local.registerCheck({ name: "a", ttl: "1h" });
+    await assert.rejects(agent.local.updateTtl("a", "fail" as never), /Invalid check status: 'fail'/);
+    const misspelt: object = { serviceID: "web" };
+    const unknown = /has no option "serviceID"/;
+    await assert.rejects(agent.on(agent.config.nodeName).setMaintenance(true, misspelt), unknown);
+    await assert.rejects(agent.since(misspelt), unknown);
+    await assert.rejects(agent.history("key", misspelt), unknown);
+    assert.throws(() => agent.on("node", misspelt), unknown);
+    assert.throws(() => agent.changes(misspelt), unknown);
+    await agent.stop();
+  });
+
   it("several agents in one process share nothing", async () => {
     const [one, two] = await Promise.all([createAgent({ listen: "none" }), createAgent({ listen: "none" })]);
     await one.fetch("/v1/kv/only", { method: "PUT", body: "here" });
@@ -107,7 +136,7 @@ describe("createAgent", () => {
     const folder = mkdtempSync(join(tmpdir(), "proconsul-embed-"));
     const first = await createAgent({ listen: "none", dataDir: folder });
     await first.fetch("/v1/kv/kept", { method: "PUT", body: "yes" });
-    await first.local.registerService({ name: "web", port: 80, checks: [{ ttl: 60_000 }], sidecar: {} });
+    await first.local.registerService({ name: "web", port: 80, checks: [{ ttl: 60_000 }], connect: { sidecar_service: {} } });
     await first.stop();
     const second = await createAgent({ listen: "none", dataDir: folder });
     assert.equal(await (await second.fetch("/v1/kv/kept?raw")).text(), "yes");

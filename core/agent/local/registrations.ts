@@ -16,7 +16,7 @@ import { requireWritable } from "../../config/snapshot-copy.ts";
 import { checkDefinition } from "../../definitions/defaults.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
 import { sidecarName, sidecarOf } from "../../definitions/sidecar.ts";
-import { checkTypeProblem } from "../../definitions/validate.ts";
+import { checkTypeProblem, validateCheckDefinition, validateServiceDefinition } from "../../definitions/validate.ts";
 import type { Hooks } from "../../plugin/hooks.ts";
 import type { Clock, Random, Timer } from "../../ports/mod.ts";
 import { between } from "../../ports/random.ts";
@@ -92,6 +92,7 @@ export class Registrations implements LocalApi {
     from: "remote" | "file",
     options: { readonly replaceExistingChecks?: boolean; readonly permit?: Permit } = {},
   ): Promise<void> {
+    refuseIf(validateServiceDefinition(given));
     await this.#change(() => this.#registerService(given, from, options), options.permit);
     if (given.kind !== "" || given.sidecar !== undefined) await this.#options.central?.settled();
   }
@@ -100,7 +101,8 @@ export class Registrations implements LocalApi {
     return this.#change(() => this.#deregisterService(id), permit);
   }
 
-  registerCheck(given: CheckDefinition, from: "remote" | "file", permit?: Permit): Promise<void> {
+  async registerCheck(given: CheckDefinition, from: "remote" | "file", permit?: Permit): Promise<void> {
+    refuseIf(validateCheckDefinition(given));
     return this.#change(() => this.#registerCheck(given, from), permit);
   }
 
@@ -236,6 +238,8 @@ export class Registrations implements LocalApi {
   }
 
   async updateTtl(checkId: string, status: "passing" | "warning" | "critical", output: string): Promise<void> {
+    if (!["passing", "warning", "critical"].includes(status))
+      refuseIf(`Invalid check status: '${status}'. Give passing, warning or critical`);
     if (this.#runner?.updateTtl(checkId, status, output) === true) return;
     throw new AgentError("rejected", { message: `CheckID ${JSON.stringify(checkId)} does not have associated TTL` });
   }
@@ -542,6 +546,11 @@ interface KeptCheck {
 interface Obsolete {
   readonly services: string[];
   readonly checks: string[];
+}
+
+/** The HTTP API has validated its input already, but plugins and embedding programs have not. */
+function refuseIf(problem: string | undefined): void {
+  if (problem !== undefined) throw new AgentError("bad-request", { message: problem });
 }
 
 function idOf(definition: { readonly id: string; readonly name: string }): string {

@@ -89,7 +89,7 @@ describe("registrations", () => {
     for (const saveService of [save, forget]) {
       const persisted: Partial<Persisted> = { saveService, saveCheck: save, forgetService: forget, forgetCheck: forget };
       const { state, registrations } = registrationsOver(clock, persisted, () => ({}));
-      const check = { ...noCheck, id: "alone", ttl: 10_000 };
+      const check = { ...noCheck, id: "alone", name: "alone", ttl: 10_000 };
       isFull = true;
       await assert.rejects(run(clock, [registrations.registerService(web, "remote")]), /no space left/);
       await assert.rejects(run(clock, [registrations.registerCheck(check, "remote")]), /no space left/);

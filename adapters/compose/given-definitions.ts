@@ -1,0 +1,66 @@
+/**
+ * Services and checks as a program gives them. The decoder of configuration files reads them,
+ * because no compiler checks a caller in JavaScript.
+ */
+import { decodeDefinition, type Settings } from "../../core/config/decode.ts";
+import { checkFromFile, serviceFromFile } from "../../core/config/definitions.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../core/definitions/definitions.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { isObject, type Json } from "../../core/types/json.ts";
+import { exactJson } from "./known-options.ts";
+
+/** "tlsSkipVerify" becomes "tls_skip_verify". */
+type SnakeCase<Key> = Key extends `${infer First}${infer Rest}`
+  ? `${First extends Lowercase<First> ? First : `_${Lowercase<First>}`}${SnakeCase<Rest>}`
+  : Key;
+type InBothCases<Fields> = { readonly [Key in keyof Fields as Key | SnakeCase<Key>]?: Fields[Key] | undefined };
+
+type Duration = "ttl" | "interval" | "timeout" | "deregisterCriticalServiceAfter";
+
+/** A check as in a configuration file. A duration is a text such as "10s", or milliseconds. */
+export type GivenCheck = InBothCases<Omit<CheckDefinition, Duration> & Record<Duration, string | Millis>>;
+
+/** A service as in a configuration file. */
+export interface GivenService
+  extends InBothCases<Omit<ServiceDefinition, "checks" | "ports" | "connectNative" | "sidecar" | "isSidecar">> {
+  readonly check?: GivenCheck | undefined;
+  readonly checks?: readonly GivenCheck[] | undefined;
+  readonly ports?: readonly { readonly name: string; readonly port: number; readonly default?: boolean }[];
+  /** `{ sidecar_service: {} }` registers a sidecar with all defaults. */
+  readonly connect?: InBothCases<{ native: boolean; sidecarService: GivenService }>;
+}
+
+/** Throws `bad-request`. */
+export function parseService(given: GivenService): ServiceDefinition {
+  return parse("service", given, (settings, problems) => {
+    const service = serviceFromFile(settings, problems);
+    const kind = settings.get("kind") ?? "";
+    if (kind !== service.kind) problems.push(`unknown kind "${kind}". Leave it out for a service that is no proxy or gateway`);
+    return service;
+  });
+}
+
+/** Throws `bad-request`. */
+export function parseCheck(given: GivenCheck): CheckDefinition {
+  return parse("check", given, checkFromFile);
+}
+
+function parse<Definition>(
+  kind: "service" | "check",
+  given: object,
+  build: (settings: Settings, problems: string[]) => Definition,
+): Definition {
+  const refusal = (problem: string) => new AgentError("bad-request", { message: `Cannot register the ${kind}: ${problem}` });
+  if (!isObject(given as Json)) throw refusal("its definition must be an object");
+  const decoded = decodeDefinition(kind, JSON.parse(exactJson(given, refusal)));
+  const problems = [
+    ...decoded.problems,
+    ...decoded.unknown.map((key) => `unknown key "${key}". The keys are those of a ${kind} in a configuration file`),
+    // A file gets a warning for these, but an embedded agent may have no log.
+    ...decoded.ignored.map((key) => `"${key}" has no effect in this agent. Leave it out`),
+  ];
+  const definition = build(decoded.settings, problems);
+  if (problems.length > 0) throw refusal(problems.join("; "));
+  return definition;
+}

@@ -1,0 +1,56 @@
+import { type GivenService, parseCheck, parseService } from "../../../adapters/compose/given-definitions.ts";
+import { checkDefinition } from "../../../core/definitions/defaults.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+const http = "http://127.0.0.1/health";
+
+describe("a definition that a program gives", () => {
+  it("means the same in the spellings of files, of JavaScript and of HTTP bodies", () => {
+    const forms: readonly object[] = [
+      { name: "web", check: { http, interval: "1.5s", failures_before_critical: 2 } },
+      { name: "web", checks: [{ http: new URL(http), interval: 1500, failuresBeforeCritical: 2, notes: undefined }] },
+      { Name: "web", Check: { HTTP: http, Interval: "1500ms", FailuresBeforeCritical: 2 } },
+    ];
+    for (const form of forms)
+      assert.deepEqual(parseService(form).checks, [checkDefinition({ http, interval: 1500, failuresBeforeCritical: 2 })]);
+  });
+
+  it("keeps the keys of maps as they are", () => {
+    const meta = { a_b: "1", aB: "2" };
+    assert.deepEqual(parseService({ name: "web", meta }).meta, meta);
+  });
+
+  it("is copied, so that a later change has no effect", () => {
+    const tags = ["v1"];
+    const service = parseService({ name: "web", tags });
+    tags.push("v2");
+    assert.deepEqual(service.tags, ["v1"]);
+  });
+
+  const refused: readonly (readonly [string, unknown, RegExp])[] = [
+    ["no object", "web", /must be an object/],
+    ["a misspelt key", { prot: 80 }, /unknown key "prot"/],
+    ["a misspelt key further down", { connect: { sidecar_service: { check: { intervall: 1 } } } }, /check\.intervall"/],
+    ["two spellings of a key", { enable_tag_override: true, enableTagOverride: false }, /"enableTagOverride"/],
+    ["a key without effect", { socket_path: "/run/web" }, /"socket_path" has no effect/],
+    ["an unknown kind", { kind: "proxy" }, /unknown kind "proxy"/],
+    ["a wrong type", { port: "80" }, /'port' expected type 'int'/],
+    ["a duration without a unit", { check: { ttl: "10" } }, /ttl: invalid duration/],
+    ["a number that is none", { port: Number.NaN }, /"port" is NaN/],
+    ["a function", { check: () => true }, /"check" is of the type Function/],
+    ["a Map", { meta: new Map([["a", "b"]]) }, /"meta" is of the type Map/],
+  ];
+  for (const [flaw, given, message] of refused) {
+    it(`is refused for ${flaw}`, () => {
+      assert.throws(() => parseService(given as GivenService), { code: "bad-request", message });
+    });
+  }
+
+  it("of a check is read in the same way", () => {
+    assert.deepEqual(
+      parseCheck({ name: "a", service_id: "web", ttl: "1m" }),
+      checkDefinition({ name: "a", serviceId: "web", ttl: 60_000 }),
+    );
+    assert.throws(() => parseCheck({ service: "web" } as object), /register the check: unknown key "service"/);
+  });
+});
