@@ -148,11 +148,13 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
 }
 
 /**
- * Reads the services of one file, for `services register FILE`. Rejects as {@link loadConfig} does.
+ * Reads the services of one file, for `services register FILE`. Adds a warning for each part that
+ * has no effect. Rejects as {@link loadConfig} does.
  */
 export async function loadServices(
   path: string,
   host: Pick<Host, "readFile" | "interfaces">,
+  warnings: string[] = [],
 ): Promise<readonly ServiceDefinition[]> {
   let content: Bytes;
   try {
@@ -160,7 +162,9 @@ export async function loadServices(
   } catch (error) {
     throw refuse(messageOf(error), error);
   }
-  const { settings } = decodeSource({ name: path, content, format: path.endsWith(".json") ? "json" : "hcl" }, [], []);
+  const { settings } = decodeSource({ name: path, content, format: path.endsWith(".json") ? "json" : "hcl" }, [], warnings);
+  if (((settings.get("checks") ?? []) as readonly Settings[]).length > 0)
+    warnings.push("a check outside of a service is not registered; move it into its service");
   const problems: string[] = [];
   const services = ((settings.get("services") ?? []) as readonly Settings[]).map((service) =>
     fillService(serviceFromFile(service, problems), (key, text) => expandWithin(key, text, host, problems)),

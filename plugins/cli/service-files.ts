@@ -14,11 +14,18 @@ export async function readServiceFiles(context: CliContext, paths: readonly stri
   try {
     for (const path of paths)
       for (const file of await filesOf(context, path))
-        if (/\.(json|hcl)$/.test(file)) services.push(...(await loadServices(file, context.host)));
+        if (/\.(json|hcl)$/.test(file)) services.push(...(await servicesOf(context, file)));
         else complain(context, `skipping file ${file}, extension must be .hcl or .json, or config format must be set`);
   } catch (error) {
     throw new CommandError(`Error: ${messageOf(error)}`);
   }
+  return services;
+}
+
+async function servicesOf(context: CliContext, file: string): Promise<readonly ServiceDefinition[]> {
+  const warnings: string[] = [];
+  const services = await loadServices(file, context.host, warnings);
+  for (const warning of warnings) complain(context, `${file}: ${warning}`);
   return services;
 }
 

@@ -420,6 +420,16 @@ describe("services of one file", () => {
     );
   });
 
+  it("come with a warning for each part of the file that has no effect", async () => {
+    const host = configHost({ "s.hcl": 'service { name="a" socket_path="/run/a" } check { name="c" ttl="1s" }' });
+    const warnings: string[] = [];
+    await loadServices("s.hcl", host, warnings);
+    assert.deepEqual(warnings, [
+      "service.socket_path: has no effect in this agent",
+      "a check outside of a service is not registered; move it into its service",
+    ]);
+  });
+
   it("are refused with all that is wrong", async () => {
     const host = configHost({ "s.json": '{"service":{"name":"a","weights":{"passing":0},"check":{"id":"c","ttl":"x"}}}' });
     await assert.rejects(loadServices("s.json", host), {
