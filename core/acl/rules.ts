@@ -6,7 +6,8 @@
  *   operator = "read"
  *
  * As in Consul, the case of words does not matter, and unknown words are ignored. So a policy that
- * was written for a later version, with `mesh` or `peering`, is still accepted.
+ * was written for a later version, with `mesh` or `peering`, is still accepted. But a new
+ * policy is refused if an unknown word holds a `deny`.
  */
 import { parseJson } from "../go/json.ts";
 import { goQuote } from "../go/text.ts";
@@ -48,7 +49,29 @@ export type Syntax = "current" | "legacy";
 
 /** Returns the rules unmerged. Throws `rejected`, in Consul's words. */
 export function* parseRules(text: string, syntax: Syntax = "current"): Steps<readonly Rule[]> {
-  const { plain, blocks } = yield* decodeRules(text, syntax);
+  return yield* rulesOf(yield* decodeRules(text, syntax));
+}
+
+/**
+ * Checks the rules of a policy that is being written. Throws `rejected`. Stored policies are not
+ * held to this, because their tokens would lose all rights.
+ */
+export function* checkNewRules(text: string): Steps<void> {
+  const decoded = yield* decodeRules(text, "current");
+  yield* rulesOf(decoded);
+  yield* visitAll(decoded.bodies, (body) => {
+    const word = body.unreadDenial();
+    if (word !== undefined)
+      refuse(
+        `Invalid Policy: the word ${goQuote(word)} is unknown there, so its "deny" would have no effect. Correct or remove it`,
+      );
+  });
+}
+
+/** Resources of later versions. Nothing here asks for them, so a `deny` loses nothing. */
+const laterWords: ReadonlySet<string> = new Set(["mesh", "peering", "identity", "identity_prefix"]);
+
+function* rulesOf({ plain, blocks }: { plain: ReadonlyMap<Resource, string>; blocks: readonly Block[] }): Steps<readonly Rule[]> {
   const rules: Rule[] = [];
   for (const [resource, written] of plain) {
     if (written === "") continue;
@@ -93,17 +116,19 @@ export function* decodeRules(text: string, syntax: Syntax) {
     const plain = new Map<Resource, string>();
     for (const resource of plainResources) if (!isLegacy || resource !== "acl") plain.set(resource, yield* root.text(resource));
     const blocks: Block[] = [];
+    const bodies = [root];
     for (const resource of Object.keys(goTypes) as BlockResource[]) {
       for (const word of isLegacy ? [resource] : [resource, `${resource}_prefix`]) {
         for (const { name, position, body } of yield* root.blocks(word)) {
           const policy = yield* body.text("Policy");
           const intentions = resource === "service" ? yield* body.text("Intentions") : "";
           blocks.push({ resource, word, isPrefix: isLegacy || word !== resource, name, position, policy, intentions });
+          bodies.push(body);
           yield;
         }
       }
     }
-    return { plain, blocks };
+    return { plain, blocks, bodies };
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
     return refuse(`Failed to parse ACL rules: ${error.message}`);
@@ -116,7 +141,7 @@ type Unquote = (token: HclToken) => string;
 
 /** The items between two braces. */
 class Body {
-  /** By their first key in lower case, and without that key. */
+  /** By their first key in lower case, and without that key. Reading removes them. */
   readonly #items = new Map<string, HclItem[]>();
   readonly #path: string;
   readonly #unquote: Unquote;
@@ -140,7 +165,7 @@ class Body {
   /** The last value of the field; "" if it has none. */
   *text(field: string): Steps<string> {
     let text = "";
-    for (const { keys, value } of this.#items.get(field.toLowerCase()) ?? []) {
+    for (const { keys, value } of this.#take(field.toLowerCase())) {
       if (value.kind !== "literal" || value.token.kind === "BOOL" || value.token.kind === "FLOAT") {
         refuse(describe(keys[0] ?? startOf(value), `${this.#path}.${field}: unknown type for string ${goNodeTypes[value.kind]}`));
       }
@@ -152,7 +177,7 @@ class Body {
 
   /** Reads both `word "name" { … }` and `word { "name" { … } }`. */
   *blocks(word: string): Steps<{ readonly name: string; readonly position: HclPosition; readonly body: Body }[]> {
-    const named = (this.#items.get(word) ?? []).flatMap((item) => {
+    const named = this.#take(word).flatMap((item) => {
       const { keys, value } = item;
       if (keys.length > 0) return [item];
       if (value.kind === "object") return value.items;
@@ -169,6 +194,18 @@ class Body {
     return blocks;
   }
 
+  /** A word that nobody has read, and that holds a "deny". */
+  unreadDenial(): string | undefined {
+    for (const [word, items] of this.#items) if (!laterWords.has(word) && items.some(({ value }) => denies(value))) return word;
+    return undefined;
+  }
+
+  #take(word: string): readonly HclItem[] {
+    const items = this.#items.get(word) ?? [];
+    this.#items.delete(word);
+    return items;
+  }
+
   #textOf(token: HclToken): string {
     return token.kind === "STRING" || token.kind === "HEREDOC" ? this.#unquote(token) : token.text;
   }
@@ -181,6 +218,12 @@ class Body {
 function fieldsOf(block: HclItem): readonly HclItem[] {
   if (block.value.kind !== "object") return [block];
   return block.keys.length === 2 ? [] : block.value.items;
+}
+
+/** The parser bounds the depth. */
+function denies(node: HclNode): boolean {
+  if (node.kind === "literal") return node.token.text.toLowerCase() === '"deny"';
+  return node.kind === "list" ? node.nodes.some(denies) : node.items.some(({ value }) => denies(value));
 }
 
 function startOf(node: HclNode): HclPosition {

@@ -1,6 +1,6 @@
 /** Turns drafts into the records that are stored. Throws `rejected` with Consul's texts. */
 import { namePatterns } from "../../acl/names.ts";
-import { parseRules } from "../../acl/rules.ts";
+import { checkNewRules } from "../../acl/rules.ts";
 import type { AclDraft } from "../../acl/structs.ts";
 import type { AclFields, AclRow } from "../../catalog/acl-records.ts";
 import { idFault } from "../../catalog/uuid.ts";
@@ -53,7 +53,7 @@ async function checkedPolicy(ground: Ground, given: AclFields<"policies">): Prom
     if (given.rules !== before?.rules)
       throw refused(`Changing the Rules for the builtin ${builtIn.name} policy is not permitted`);
   }
-  await inTurns(ground.clock, parseRules(given.rules));
+  await inTurns(ground.clock, checkNewRules(given.rules));
   return hashed(ground.crypto, { ...given, id: before?.id ?? uuid(ground.crypto) });
 }
 

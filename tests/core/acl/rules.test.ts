@@ -1,6 +1,6 @@
 /** tests/interop/acl-rules.test.ts compares errors and decisions with those of the real Consul. */
 import { rulesText } from "../../../core/acl/rule-text.ts";
-import { parseRules } from "../../../core/acl/rules.ts";
+import { checkNewRules, parseRules } from "../../../core/acl/rules.ts";
 import { templateFault, templates } from "../../../core/acl/templates.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { finish } from "../../../core/types/steps.ts";
@@ -163,5 +163,24 @@ describe("identities and templated policies", () => {
     assert.match(templateFault({ template: "constructor", name: "web" }) ?? "", /no such/);
     assert.match(templateFault({ template: "builtin/node", name: "" }) ?? "", /name is required/);
     assert.match(templateFault({ template: "builtin/node", name: 'a" {' }) ?? "", /invalid name/);
+  });
+});
+
+describe("the rules of a new policy", () => {
+  const unknown = {
+    key_prefx: 'key_prefix "" { policy = "read" } key_prefx "secret/" { policy = "deny" }',
+    intention: 'service "web" { policy = "write" intention = "DENY" }',
+    keys: '{"keys": {"secret": {"policy": "deny"}}}',
+    namespace: 'namespace "default" { key "secret" { policy = "deny" } }',
+  };
+  for (const [word, text] of Object.entries(unknown)) {
+    it(`are refused for a deny under the unknown word ${word}, but stay valid once stored`, () => {
+      assert.throws(() => finish(checkNewRules(text)), { message: new RegExp(`the word "${word}" is unknown`) });
+      finish(parseRules(text));
+    });
+  }
+
+  it("may have unknown words that deny nothing, and the resources of later versions", () => {
+    finish(checkNewRules('key "a" { policy = "deny" } later "deny" { policy = "read" } mesh = "deny" peering = "deny"'));
   });
 });
