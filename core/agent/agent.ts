@@ -213,7 +213,7 @@ export class Agent implements AgentApi {
       onExhausted: () => dependencies.onEnd?.(1),
       onJoined: () => dependencies.onJoined?.(),
     });
-    this.#metrics = new AgentMetrics({ ...given, host, look: () => this.#tellMetrics() });
+    this.#metrics = new AgentMetrics({ ...given, host, version: this.version, look: () => this.#tellMetrics() });
     this.#plugins = new PluginHost({ ...dependencies, logger, agent: this, hooks: this.hooks, sections: config.sections });
   }
 

@@ -1,7 +1,8 @@
-/** The agent's memory and the state of its role, measured once a second (Consul 1.8). */
+/** The agent's release, its memory and the state of its role, measured once a second (Consul 1.8). */
 import type { AgentConfig } from "../config/config.ts";
 import type { Clock, Host, Metrics, MetricsSettings, MetricTap, Timer } from "../ports/mod.ts";
 import type { Millis } from "../types/ids.ts";
+import { proconsulVersion } from "../version.ts";
 
 const interval: Millis = 1000;
 
@@ -9,6 +10,8 @@ export interface AgentMetricsOptions {
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly host: Host | undefined;
+  /** The release of Consul that the agent reports. */
+  readonly version: string;
   /** Called each time, to measure everything else. */
   readonly look: () => void;
 }
@@ -17,12 +20,15 @@ export class AgentMetrics {
   readonly #options: AgentMetricsOptions;
   readonly #allocated: { set(value: number): void };
   readonly #system: { set(value: number): void };
+  readonly #version: { set(value: number): void };
   #timer: Timer | undefined;
 
   constructor(options: AgentMetricsOptions) {
     this.#options = options;
     this.#allocated = options.metrics.gauge("runtime.alloc_bytes");
     this.#system = options.metrics.gauge("runtime.sys_bytes");
+    // Later versions of Consul have this gauge, with the first two labels.
+    this.#version = options.metrics.gauge("version", { version: options.version, pre_release: "", proconsul: proconsulVersion });
   }
 
   start(): void {
@@ -41,6 +47,7 @@ export class AgentMetrics {
       this.#allocated.set(heapUsedBytes);
       this.#system.set(residentBytes);
     }
+    this.#version.set(1);
     look();
   }
 }

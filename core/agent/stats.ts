@@ -1,5 +1,6 @@
 /** The groups of `consul info` and of Stats in /v1/agent/self. Every value is a text. */
 import type { StringMap } from "../types/json.ts";
+import { proconsulVersion } from "../version.ts";
 import type { LocalState } from "./local/local.ts";
 import { serverStats } from "./server/stats.ts";
 
@@ -22,7 +23,7 @@ export function agentStats({ version, localState, role, runtime }: StatsOptions)
       checks: String(checks.length),
       services: String(localState.services.size),
     },
-    build: { prerelease: "", revision: "", version },
+    build: { prerelease: "", proconsul: proconsulVersion, revision: "", version },
     ...role,
     runtime,
   };

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { after, before } from "node:test";
 import type { Page } from "playwright-core";
+import { proconsulVersion } from "../../core/version.ts";
 import { findPeer } from "../interop/peers.ts";
 import { startConsole } from "../support/console-command.ts";
 import { until } from "../support/group.ts";
@@ -57,6 +58,12 @@ describe("the pages Cluster and Events", needsChromium, () => {
     }
   });
   after(() => site?.stop());
+
+  it("show the release that each server runs", () =>
+    visit(site.url("cluster"), {}, async (page) => {
+      const rows = page.locator(".servers tr").filter({ hasText: `Proconsul ${proconsulVersion}` });
+      await rows.nth(2).waitFor();
+    }));
 
   it("tell changes as they come, and hold them back during a pause and under the pointer", () =>
     visit(site.url("events?about=ledger"), {}, async (page) => {

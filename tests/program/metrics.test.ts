@@ -28,6 +28,7 @@ const expected: readonly string[] = [
   "Gauges consul.state.kv_entries datacenter",
   "Gauges consul.members.servers datacenter",
   "Gauges consul.session_ttl.active",
+  "Gauges consul.version pre_release,proconsul,version",
   "Counters consul.catalog.service.not-found service",
   "Counters consul.catalog.service.query service",
   "Counters consul.client.api.catalog_service_nodes node",

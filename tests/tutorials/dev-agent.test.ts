@@ -3,6 +3,7 @@
  * HTTP and DNS.
  */
 import { after, before } from "node:test";
+import { proconsulVersion } from "../../core/version.ts";
 import { lookUp } from "../support/dns.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { consulPath, run, RunningAgent, temporaryFolder } from "../support/program.ts";
@@ -42,11 +43,11 @@ describe("consul agent -dev", () => {
     assert.equal(code, 0);
   });
 
-  it("members -detailed shows the tags a Consul server has", async () => {
+  it("members -detailed shows the tags a Consul server has, and our release", async () => {
     const { stdout } = await agent.consul(["members", "-detailed"]);
     assert.match(
       stdout,
-      /acls=0,build=1\.8\.7:,dc=dc1,ft_fs=1,id=[0-9a-f-]{36},port=\d+,raft_vsn=3,role=consul,segment=<all>,vsn=2,vsn_max=3,vsn_min=2,wan_join_port=\d+/,
+      /acls=0,build=1\.8\.7:,dc=dc1,ft_fs=1,id=[0-9a-f-]{36},port=\d+,proconsul=[\d.]+,raft_vsn=3,role=consul,segment=<all>,vsn=2,vsn_max=3,vsn_min=2,wan_join_port=\d+/,
     );
   });
 
@@ -131,6 +132,7 @@ describe("consul agent -dev", () => {
     for (const line of [
       "agent:",
       "build:",
+      `\tproconsul = ${proconsulVersion}`,
       "\tversion = 1.8.7",
       "consul:",
       "\tleader = true",

@@ -1,8 +1,12 @@
-/** What this agent tells the members of its pools about itself. */
+/**
+ * What this agent tells the members of its pools about itself. Consul chooses features by `build`,
+ * so our own release has a tag of its own.
+ */
 import type { Member } from "../../api/cluster.ts";
 import type { Coordinate } from "../../catalog/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { StringMap } from "../../types/json.ts";
+import { proconsulVersion } from "../../version.ts";
 
 /** The coordinate of an agent that has no pool to measure in. */
 export const origin: Coordinate = { vec: [0, 0, 0, 0, 0, 0, 0, 0], error: 1.5, adjustment: 0, height: 1e-5 };
@@ -24,6 +28,7 @@ export function serverTags(config: AgentConfig, nodeId: string, pool: "lan" | "w
     vsn_max: "3",
     raft_vsn: "3",
     build: `${config.reportedVersion}:`,
+    proconsul: proconsulVersion,
     port: String(ports.server),
     acls: config.acl.isEnabled ? "1" : "0",
     ft_fs: "1",
@@ -45,6 +50,7 @@ export function clientTags(config: AgentConfig, nodeId: string): StringMap {
     vsn_min: "2",
     vsn_max: "3",
     build: `${config.reportedVersion}:`,
+    proconsul: proconsulVersion,
     acls: config.acl.isEnabled ? "1" : "0",
   };
 }

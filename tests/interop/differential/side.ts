@@ -27,6 +27,9 @@ const openMax = 2000;
  */
 export const secondSync = /(?:(?:failed to sync remote state|Node info in sync)[\s\S]*){2}/;
 
+/** Only Proconsul has this tag and this row of its statistics (docs/differences.md). */
+const ownRelease = /(?:\n *)?"proconsul": ?"[^"]*",|proconsul=[^,]*,|\tproconsul(?: = .*)?\n/g;
+
 export class Side {
   readonly agent: RunningAgent;
   readonly #consul: string;
@@ -71,7 +74,7 @@ export class Side {
 
   async answer(step: Step): Promise<string> {
     const began = performance.now();
-    const text = await this.#act(step, step.act);
+    const text = (await this.#act(step, step.act)).replace(ownRelease, "");
     if (changesAgent(step.act)) await this.#settle();
     const took = performance.now() - began;
     if (took > slowMin) console.log(`${step.at}: ${this.#consul} took ${Math.round(took)} ms`);

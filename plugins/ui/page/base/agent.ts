@@ -8,7 +8,7 @@ import { pause } from "./time.ts";
 
 interface Self {
   readonly Config: { readonly Datacenter: string; readonly NodeName: string; readonly Version: string; readonly Server: boolean };
-  readonly Stats?: { readonly serf_lan?: { readonly encrypted?: string } };
+  readonly Stats?: { readonly build?: { readonly proconsul?: string }; readonly serf_lan?: { readonly encrypted?: string } };
   readonly DebugConfig?: {
     readonly DNSDomain?: string;
     readonly DNSPort?: number;
@@ -16,6 +16,17 @@ interface Self {
     readonly ACLsEnabled?: boolean;
   };
 }
+
+const product = "Proconsul ";
+
+/** "Proconsul 0.1.0" for our agents, and Consul's bare version for others. */
+export const versionText = (proconsul: string | undefined, consul: string | undefined) =>
+  proconsul ? product + proconsul : consul;
+
+/** The versions of two products have no order. */
+export const isSameProduct = (one: string, other: string): boolean => one.startsWith(product) === other.startsWith(product);
+
+export const ownVersion = (): string => versionText(self.value?.Stats?.build?.proconsul, self.value?.Config.Version) ?? "";
 
 /** /v1/agent/self. Undefined until it has answered, and if the token may not read it. */
 export const self = signal<Self | undefined>(undefined);

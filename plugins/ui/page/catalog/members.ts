@@ -2,7 +2,7 @@
 import { useMemo } from "preact/hooks";
 import { distance } from "../../../../core/catalog/coordinates.ts";
 import { parseDuration } from "../../../../core/go/duration.ts";
-import { contact, self } from "../base/agent.ts";
+import { contact, self, versionText } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { atHome } from "../base/router.ts";
 import { hour } from "../base/time.ts";
@@ -27,7 +27,7 @@ export function roleOf(node: Node, leader?: Node): "leader" | "server" | "client
 interface Member {
   readonly Name: string;
   readonly Status: number;
-  readonly Tags: { readonly role?: string; readonly dc?: string; readonly build?: string };
+  readonly Tags: { readonly role?: string; readonly dc?: string; readonly build?: string; readonly proconsul?: string };
 }
 
 export const memberStatus = { alive: 1, failed: 4 };
@@ -41,10 +41,19 @@ export function useMembers(pool: "lan" | "wan" = "lan"): readonly Member[] | und
   );
 }
 
-export function useVersions(): (node: Node | undefined) => string | undefined {
+/** Returns a function that gives the version of a node's agent, if gossip knows it. */
+export function useMemberVersions(): (name: string) => string | undefined {
   const members = useMembers();
-  const versions = useMemo(() => new Map(members?.map(({ Name, Tags }) => [Name, Tags.build?.split(":")[0]])), [members]);
-  return (node) => node && (versions.get(node.name) ?? node.record.Meta?.["consul-version"]);
+  const versions = useMemo(
+    () => new Map(members?.map(({ Name, Tags }) => [Name, versionText(Tags.proconsul, Tags.build?.split(":")[0])])),
+    [members],
+  );
+  return (name) => versions.get(name);
+}
+
+export function useVersions(): (node: Node | undefined) => string | undefined {
+  const versionOf = useMemberVersions();
+  return (node) => node && (versionOf(node.name) ?? node.record.Meta?.["consul-version"]);
 }
 
 /** Reads one of Go's durations. Anything else is 0. */

@@ -3,7 +3,7 @@ import { type Command, useCommands } from "../base/commands.ts";
 import { href } from "../base/router.ts";
 import { figure, visible } from "../base/words.ts";
 import { Card } from "../catalog/detail.tsx";
-import { millisOf } from "../catalog/members.ts";
+import { millisOf, useMemberVersions } from "../catalog/members.ts";
 import { CommandButton, Copy, copyText, Icon, Mark, Menu, notify, Table, Time } from "../parts/parts.ts";
 import type { Group, Server } from "./group.ts";
 import { t } from "./words.ts";
@@ -12,6 +12,7 @@ export function Servers({ group }: { group: Group }) {
   const heirs = group.servers.filter(({ Leader, Voter, health }) => group.leader && !Leader && Voter && health === "ok");
   const toAny = heirs.length > 0 ? handOver() : undefined;
   useCommands(toAny ? [toAny] : []);
+  const versionOf = useMemberVersions();
   const commands = (server: Server): Command[] => [
     ...(heirs.includes(server) ? [handOver(server)] : []),
     { label: t.copyAddress, icon: "copy", key: "c", run: () => copyText(server.Address) },
@@ -41,6 +42,7 @@ export function Servers({ group }: { group: Group }) {
         )}
       </td>
       <Progress server={server} leaderIndex={group.servers[0]?.report?.LastIndex ?? 0} />
+      <td class="fit no-phone faint">{visible(versionOf(server.Node) ?? server.report?.Version ?? "—")}</td>
       <td class="fit num no-phone">
         {server.Leader ? (
           <CommandButton class="tiny" command={toAny} icon={undefined}>
@@ -63,7 +65,7 @@ function Progress({ server: { report, Leader }, leaderIndex }: { server: Server;
   // Autopilot reports zeros for a server that it has not reached.
   if (!report?.LastIndex)
     return (
-      <td class="fit no-phone faint" colSpan={6}>
+      <td class="fit no-phone faint" colSpan={5}>
         —
       </td>
     );
@@ -79,7 +81,6 @@ function Progress({ server: { report, Leader }, leaderIndex }: { server: Server;
       <td class="fit num no-phone">{Leader || silence < 0 ? "—" : `${figure(Math.round(silence))} ms`}</td>
       <td class="fit num no-phone">{report.LastTerm}</td>
       <td class="fit no-phone dim">{report.Healthy && stableSince > 0 ? <Time at={stableSince} /> : "—"}</td>
-      <td class="fit no-phone faint">{visible(report.Version)}</td>
     </>
   );
 }

@@ -1,5 +1,5 @@
 /** The list of nodes. node.tsx is the page of one, and round-trips.tsx its chart. */
-import { self } from "../base/agent.ts";
+import { isSameProduct, self } from "../base/agent.ts";
 import { atHome, href, navigate, route } from "../base/router.ts";
 import { figure, visible } from "../base/words.ts";
 import { Absent, WithCatalog } from "../catalog/detail.tsx";
@@ -118,7 +118,7 @@ function RoundTrip({ millis }: { millis: number }) {
 }
 
 function Version({ own, leaders }: { own: string | undefined; leaders: string | undefined }) {
-  if (!own || !leaders || own === leaders) return visible(own ?? "–");
+  if (!own || !leaders || own === leaders || !isSameProduct(own, leaders)) return visible(own ?? "–");
   return (
     <>
       <b class="medium">{visible(own)}</b> {compareNames(own, leaders) < 0 ? t.older : t.newer}

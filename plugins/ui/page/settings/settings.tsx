@@ -7,7 +7,7 @@
  */
 import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { self } from "../base/agent.ts";
+import { ownVersion, self } from "../base/agent.ts";
 import { settings } from "../base/settings.ts";
 import { visible } from "../base/words.ts";
 import { Choice } from "../parts/parts.ts";
@@ -51,7 +51,7 @@ export function Page() {
         <Switch {...t.singleKeys} state={settings.singleKeys} />
         <Setting title={t.about}>
           <p class="dim">
-            {t.privacy} {agent && t.agent({ name: visible(agent.NodeName), version: agent.Version })}
+            {t.privacy} {agent && t.agent({ name: visible(agent.NodeName), version: ownVersion() })}
           </p>
         </Setting>
       </div>

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { contact, self, tryNow } from "../base/agent.ts";
+import { contact, ownVersion, self, tryNow } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { atHome, datacenter, href } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
@@ -22,7 +22,7 @@ export function LiveMark() {
           {t.other.name}
         </button>
       </div>
-      {config && <div class="faint cut">{`${t.agent} ${visible(config.NodeName)} · ${config.Version}`}</div>}
+      {config && <div class="faint cut">{`${t.agent} ${visible(config.NodeName)} · ${ownVersion()}`}</div>}
     </div>
   );
 }
