@@ -86,7 +86,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(acl|api|plugin|catalog|config|connect|mesh|definitions|watch|invites|go|hcl|codec|dns|ports|types|time|threads|archive/(format|tar)\\.ts|version\\.ts)",
+          "^core/(acl|api|plugin|catalog|config|connect|mesh|definitions|watch|invites|go|hcl|codec|dns|ports|types|time|threads|archive/(format|tar|verify)\\.ts|version\\.ts)",
       },
     ),
     rule(

@@ -16,16 +16,15 @@ import type { LogIndex, Term } from "../types/ids.ts";
 import type { Catalog } from "../catalog/catalog.ts";
 import type { Command, CommandResult } from "../catalog/commands.ts";
 import { restoreBytesMax, restoreChunkBytesMax } from "../catalog/restoring.ts";
-import { type CatalogSnapshot, snapshotFormat } from "../catalog/snapshot.ts";
+import type { CatalogSnapshot } from "../catalog/snapshot.ts";
 import { inPieces } from "../codec/byte-transform.ts";
-import type { ByteSource } from "../codec/value-stream.ts";
 import type { Compression } from "../ports/compression.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../ports/mod.ts";
-import { type Bytes, concat, text } from "../types/bytes.ts";
+import { type Bytes, concat } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
-import { type ConsulStateSurvey, looksLikeConsulState, surveyConsulState, translateConsulState } from "./consul-state.ts";
-import { type ArchiveMeta, decompressed, readArchive, writeArchive } from "./format.ts";
-import { Pipe } from "./pipe.ts";
+import { type ConsulStateSurvey, translateConsulState } from "./consul-state.ts";
+import { decompressed, writeArchive } from "./format.ts";
+import { allOf, kindOfState, readState, type StateKind, verify } from "./verify.ts";
 
 /**
  * How many archives may be created at the same time. Each holds two snapshots of the catalog, and
@@ -35,9 +34,6 @@ const savesMax = 2;
 
 /** How many bytes are hashed before other work gets a turn. This takes about a millisecond. */
 const hashBytesBetween = 256 * 1024;
-
-/** The name of the format is within this many bytes from the start of a catalog snapshot. */
-const formatWithinBytes = 64;
 
 /**
  * Consul's text, followed by the reason. Without this error an empty file would look like a backup.
@@ -126,7 +122,8 @@ export class Archives {
     const id = uuid(crypto);
     this.#restoring = id;
     try {
-      const { index, state } = await verify(crypto, archive());
+      const { meta, state } = await verify(crypto, archive(), kindOfState);
+      const { index } = meta;
       if (state.kind === "consul") this.#tellLeftBehind(state.survey, partial);
       logger.log("info", "restoring a snapshot", { index, of: state.kind === "ours" ? "Proconsul" : "Consul" });
       await this.#replay(id, archive(), state);
@@ -234,85 +231,6 @@ export class Archives {
   #pause(): Promise<void> {
     return new Promise((resolve) => void this.#options.clock.after(0, resolve));
   }
-}
-
-/** The format of the state in an archive. */
-type StateKind = { readonly kind: "ours" } | { readonly kind: "consul"; readonly survey: ConsulStateSurvey };
-
-/** Reads an archive to its end and determines the format of its state. */
-async function verify(
-  crypto: Crypto,
-  archive: AsyncIterable<Bytes>,
-): Promise<{ readonly index: number; readonly state: StateKind }> {
-  const { meta, result } = await readState(crypto, archive, async (source) => {
-    // An error of the whole archive takes precedence over an error in its state. So the rest of the
-    // archive is read before the latter is thrown.
-    try {
-      return await inspect(source);
-    } catch (error) {
-      while ((await source.read()) !== undefined);
-      return { kind: "fault", error } as const;
-    }
-  });
-  if (result.kind === "fault") throw result.error;
-  return { index: meta.index, state: result };
-}
-
-async function inspect(source: ByteSource): Promise<StateKind> {
-  const parts: Bytes[] = [];
-  let length = 0;
-  for (let piece = await source.read(); piece !== undefined; piece = await source.read()) {
-    parts.push(piece);
-    length += piece.length;
-    if (length >= formatWithinBytes) break;
-  }
-  const start = concat(parts);
-  if (looksLikeConsulState(start)) return { kind: "consul", survey: await surveyConsulState(followed(start, source)) };
-  if (!text(start.subarray(0, formatWithinBytes)).includes(snapshotFormat))
-    throw new AgentError("rejected", {
-      message: "Cannot restore the snapshot: its state is neither Proconsul's nor Consul's. Use a file of `consul snapshot save`",
-    });
-  while ((await source.read()) !== undefined);
-  return { kind: "ours" };
-}
-
-/** Returns `start`, then everything that `source` returns. */
-function followed(start: Bytes, source: ByteSource): ByteSource {
-  let first: Bytes | undefined = start;
-  return {
-    read() {
-      const next = first;
-      first = undefined;
-      return next === undefined ? source.read() : Promise.resolve(next);
-    },
-  };
-}
-
-/**
- * Reads an archive while `consume` reads the state inside it. Rejects with the first error of the
- * two.
- */
-async function readState<Result>(
-  crypto: Crypto,
-  archive: AsyncIterable<Bytes>,
-  consume: (state: ByteSource) => Promise<Result>,
-): Promise<{ readonly meta: ArchiveMeta; readonly result: Result }> {
-  const pipe = new Pipe();
-  const consumed = consume(pipe);
-  consumed.catch((error: unknown) => pipe.abandon(error));
-  try {
-    const meta = await readArchive(crypto, archive, { stateBytesMax: restoreBytesMax, onState: (piece) => pipe.write(piece) });
-    pipe.end();
-    return { meta, result: await consumed };
-  } catch (error) {
-    pipe.fail(error);
-    await consumed.catch(() => undefined); // `error` came first, so a later one is ignored
-    throw error;
-  }
-}
-
-async function* allOf(source: ByteSource): AsyncGenerator<Bytes> {
-  for (let piece = await source.read(); piece !== undefined; piece = await source.read()) yield piece;
 }
 
 async function* pieces(snapshot: CatalogSnapshot): AsyncGenerator<Bytes> {

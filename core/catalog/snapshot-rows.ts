@@ -11,8 +11,10 @@ import { isStored } from "../connect/entry-decode.ts";
 import { isStoredEntry } from "../connect/entry-rules.ts";
 import { configurationFault } from "../connect/ca-settings.ts";
 import { decodePermissions } from "../connect/intention-permissions.ts";
+import { goQuote } from "../go/text.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { sameData } from "../types/same.ts";
+import { isUint64 } from "../types/uint64.ts";
 import { conflictOf } from "./acl.ts";
 import type { AclRow } from "./acl-records.ts";
 import type { CaRecord } from "./ca-records.ts";
@@ -34,7 +36,6 @@ const number: Test = (value) => typeof value === "number";
 const flag: Test = (value) => typeof value === "boolean";
 const whole: Test = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
 const bytes: Test = (value) => value instanceof Uint8Array;
-const wide: Test = (value) => whole(value) || (typeof value === "bigint" && value >= 0n && value < 1n << 64n);
 /** The last millisecond of the year 9999, where RFC 3339 ends. */
 const timeMax = 253_402_300_799_999;
 const time: Test = (value) => typeof value === "number" && value >= 0 && value <= timeMax;
@@ -121,8 +122,8 @@ const coordinate: Shape = {
 const autopilot: Shape = {
   cleanupDeadServers: flag,
   lastContactThreshold: number,
-  maxTrailingLogs: wide,
-  minQuorum: wide,
+  maxTrailingLogs: isUint64,
+  minQuorum: isUint64,
   serverStabilizationTime: number,
   redundancyZoneTag: text,
   disableUpgradeMigration: flag,
@@ -172,7 +173,7 @@ const caRoot = shaped({
   ...indexed,
   name: text,
   intermediates: texts,
-  serial: (value) => typeof value === "string" && /^(0|[1-9]\d{0,19})$/.test(value) && wide(BigInt(value)),
+  serial: (value) => typeof value === "string" && /^(0|[1-9]\d{0,19})$/.test(value) && isUint64(BigInt(value)),
   notBefore: date,
   notAfter: date,
   keyKind: shaped({ type: text, bits: whole }),
@@ -224,15 +225,24 @@ const objects: Readonly<Record<string, Shape>> = {
 };
 
 const author: Test = (value) => value === true || text(value);
-const key: readonly Test[] = [text, bytes, wide, whole, optional(text), whole, whole, optional(time), optional(author)];
+const key: Shape = {
+  key: text,
+  value: bytes,
+  flags: isUint64,
+  lockIndex: whole,
+  session: optional(text),
+  ...indexed,
+  time: optional(time),
+  author: optional(author),
+};
 
-/** For each table whose rows are lists, the type of each item. */
-const lists: Readonly<Record<string, readonly Test[]>> = {
-  indexes: [text, whole],
-  lockDelays: [text, number],
-  tombstones: [text, whole],
-  kv: key,
-  history: key,
+/** For each table whose rows are lists, the type of each item, in their order. */
+const lists: Readonly<Record<string, readonly (readonly [name: string, test: Test])[]>> = {
+  indexes: Object.entries({ topic: text, index: whole }),
+  lockDelays: Object.entries({ key: text, end: number }),
+  tombstones: Object.entries({ key: text, index: whole }),
+  kv: Object.entries(key),
+  history: Object.entries(key),
 };
 
 /** For these tables, the items that are indexes of the log. */
@@ -243,7 +253,21 @@ const indexItems: Readonly<Record<string, readonly number[]>> = { indexes: [1], 
  * not listed here are not checked.
  */
 export function faultOf(table: string, row: unknown, lastIndex: LogIndex, tables: Tables): string | undefined {
-  return shapeFault(table, row, lastIndex) ?? referenceFault(table, row, tables);
+  const fault = shapeFault(table, row, lastIndex) ?? referenceFault(table, row, tables);
+  return fault && `${subjectOf(table, row)} ${fault}`;
+}
+
+/** The fields that identify a row. None is a secret: the `id` of a token is its accessor. */
+const namingFields = ["node", "id", "checkId", "Kind", "Name"];
+const nameLengthMax = 256;
+
+/** `row` may have any form. */
+function subjectOf(table: string, row: unknown): string {
+  const record = Object(Object(row).entry ?? row) as Readonly<Record<string, unknown>>;
+  const parts = Array.isArray(row) ? [row[0]] : namingFields.map((field) => record[field]);
+  const names = parts.filter((part): part is string => typeof part === "string" && part !== "");
+  if (names.length === 0) return `a row of ${table}`;
+  return `the row ${names.map((name) => goQuote(name.slice(0, nameLengthMax))).join(" ")} of ${table}`;
 }
 
 /** Rows that refer to a node, a service or a session must come after it. */
@@ -253,53 +277,58 @@ function referenceFault(table: string, row: unknown, tables: Tables): string | u
     case "checks":
     case "sessions": {
       const { node, serviceId = "" } = row as Pick<CheckRecord, "node"> & Partial<CheckRecord>;
-      if (tables.nodes.get(foldedKey(node)) === undefined) return `a row of ${table} names a node that is not there`;
+      if (tables.nodes.get(foldedKey(node)) === undefined) return "names a node that is not there";
       return serviceId === "" || tables.services.get(foldedKey(node, serviceId)) !== undefined
         ? undefined
-        : `a row of ${table} names a service that is not there`;
+        : "names a service that is not there";
     }
     case "ca": {
       const ca = completeCa(row as CaRecord);
-      return wholeCa(ca) ? configurationFault(ca.configuration) : "the row of ca is malformed";
+      return wholeCa(ca) ? refused(configurationFault(ca.configuration)) : "is malformed";
     }
     case "kv": {
       const session = (row as readonly (string | undefined)[])[4];
       return session === undefined || tables.sessions.get(idKey(session)) !== undefined
         ? undefined
-        : "a row of kv names a session that is not there";
+        : "names a session that is not there";
     }
     case "preparedQueries":
-      return conflictOfQuery(tables, row as PreparedQuery);
+      return refused(conflictOfQuery(tables, row as PreparedQuery));
     case "intentions":
-      return findIntention(tables, (row as IntentionRecord).id) && "two intentions have the same ID";
+      return findIntention(tables, (row as IntentionRecord).id) && "has the ID of another";
     case "policies":
     case "roles":
     case "authMethods":
     case "bindingRules":
     case "tokens":
-      return conflictOf(tables.acl, { table, record: row } as AclRow);
+      return refused(conflictOf(tables.acl, { table, record: row } as AclRow));
     default:
       return undefined;
   }
 }
 
+function refused(reason: string | undefined): string | undefined {
+  return reason && `is refused: ${reason}`;
+}
+
 function shapeFault(table: string, row: unknown, lastIndex: LogIndex): string | undefined {
   const shape = objects[table];
   if (shape !== undefined) {
-    if (!object(row)) return `a row of ${table} is no record`;
+    if (!object(row)) return "is no record";
     const record = row as Readonly<Record<string, unknown>>;
     const broken = Object.keys(shape).find((name) => !(shape[name] as Test)(record[name]));
-    if (broken !== undefined) return `a row of ${table} has a wrong ${broken}`;
+    if (broken !== undefined) return `has a wrong field ${broken}`;
     return "modifyIndex" in shape && !inOrder(record["createIndex"], record["modifyIndex"], lastIndex)
-      ? `a row of ${table} has an index out of order`
+      ? "has an index out of order"
       : undefined;
   }
   const items = lists[table];
   if (items === undefined) return undefined;
-  if (!Array.isArray(row) || row.length > items.length || !items.every((test, at) => test(row[at])))
-    return `a row of ${table} is malformed`;
+  if (!Array.isArray(row) || row.length > items.length) return "is malformed";
+  const broken = items.find(([, test], at) => !test(row[at]));
+  if (broken !== undefined) return `has a wrong field ${broken[0]}`;
   const late = (indexItems[table] ?? []).some((at) => (row[at] as number) > lastIndex);
-  return late || (table === "kv" && row[5] > row[6]) ? `a row of ${table} has an index out of order` : undefined;
+  return late || (table === "kv" && row[5] > row[6]) ? "has an index out of order" : undefined;
 }
 
 function inOrder(create: unknown, modify: unknown, last: LogIndex): boolean {

@@ -225,6 +225,7 @@ export interface ReadSnapshot extends Omit<SnapshotExtras, "restoring"> {
 export class SnapshotReader {
   readonly #tables: Tables;
   readonly #trusted: boolean;
+  readonly #keepsKeys: boolean;
   readonly #authors = new AuthorRuns();
   #parts: Bytes[] = [];
   #size = 0;
@@ -243,11 +244,12 @@ export class SnapshotReader {
 
   /**
    * A server has written a `trusted` snapshot for itself. The rows of any other snapshot are
-   * checked.
+   * checked. `check-only` does the same, but saves memory: it keeps no keys, as no row names one.
    */
-  constructor(emptyTables: Tables, source: "trusted" | "untrusted") {
+  constructor(emptyTables: Tables, source: "trusted" | "untrusted" | "check-only") {
     this.#tables = emptyTables;
     this.#trusted = source === "trusted";
+    this.#keepsKeys = source !== "check-only";
   }
 
   push(chunk: Bytes): void {
@@ -327,7 +329,8 @@ export class SnapshotReader {
         if (fault !== undefined) throw corrupt(fault);
       }
     }
-    this.#putRows(table, value);
+    if (this.#keepsKeys || (table !== "kv" && table !== "history")) this.#putRows(table, value);
+    else for (const row of value as KvRow[]) kvRecord(row, this.#authors);
   }
 
   #putRows(table: string, value: unknown[]): void {

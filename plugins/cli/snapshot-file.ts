@@ -1,6 +1,7 @@
 /** Reads and verifies the files of `consul snapshot`. */
 import { type ByteTransform, inPieces, through } from "../../core/codec/byte-transform.ts";
-import { type ArchiveMeta, archiveBytesMax, decompressed, readArchive } from "../../core/archive/format.ts";
+import { checkArchive } from "../../core/archive/verify.ts";
+import { type ArchiveMeta, archiveBytesMax, decompressed } from "../../core/archive/format.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { CommandError, orFail } from "./command.ts";
 import type { CliContext } from "./context.ts";
@@ -25,11 +26,11 @@ export async function readSnapshotFile(context: CliContext, file: string): Promi
 }
 
 /**
- * Verifies a whole snapshot file. Rejects with Consul's text if it is damaged. Accepts files of the
- * original Consul as well.
+ * Verifies a whole snapshot file, and its rows as a restore would. Rejects with Consul's text if it
+ * is damaged. Accepts files of the original Consul as well.
  */
 export function verifySnapshot(context: CliContext, file: Bytes): Promise<ArchiveMeta> {
-  return readArchive(
+  return checkArchive(
     context.crypto,
     decompressed(file, (content) => through(new DecompressionStream("gzip") as unknown as ByteTransform, inPieces(content))),
   );

@@ -8,6 +8,8 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { readArchive, writeArchive } from "../../../core/archive/format.ts";
 import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
+import type { CliContext } from "../../../plugins/cli/context.ts";
+import { verifySnapshot } from "../../../plugins/cli/snapshot-file.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { type AgentUnderTest, createAgentUnderTest, settle } from "./agent-under-test.ts";
 import { ask, askDirectly, headerOf } from "./support.ts";
@@ -99,6 +101,24 @@ describe("GET /v1/snapshot", () => {
   it("may be asked again and again: nothing of an earlier one is left", async () => {
     const agent = await createAgentUnderTest();
     for (let at = 0; at < 20; at++) assert.equal((await ask(agent, { target })).status, 200);
+  });
+});
+
+describe("the check of `snapshot save` and `snapshot inspect`", () => {
+  const verify = (file: Bytes) => verifySnapshot({ crypto: createCrypto() } as CliContext, file);
+
+  it("refuses what the restore refuses, and both name the row", async () => {
+    const agent = await createAgentUnderTest();
+    await verify(await save(agent));
+    agent.apply({ kind: "kv", op: { op: "set", key: "mine", value: utf8("x"), flags: -1 }, now: 0 });
+    const archive = await save(agent);
+    const reason = /the row "mine" of kv has a wrong field flags/;
+    await assert.rejects(verify(archive), reason);
+    assert.match(await (await ask(agent, { method: "PUT", target, body: archive })).text(), reason);
+  });
+
+  it("accepts an archive of Consul with records that Proconsul does not keep", async () => {
+    assert.equal((await verify(consulsWithArea)).version, 1);
   });
 });
 
