@@ -3,6 +3,7 @@
  * unknown fields are ignored.
  */
 import type { Bytes } from "../types/bytes.ts";
+import { isUint64 } from "../types/uint64.ts";
 import { Malformed, shortText, type Value, type ValueMap } from "./msgpack.ts";
 
 const nothing: ValueMap = new Map();
@@ -68,13 +69,20 @@ export class Fields {
     return value;
   }
 
-  /** Any 64-bit whole number; 0 when missing. */
-  wide(name: string): number | bigint {
-    const value = this.value(name);
-    if (value === null) return 0;
-    if (typeof value === "bigint") return value;
-    if (typeof value !== "number" || !Number.isInteger(value)) throw new Malformed(`${name} is not a whole number`);
+  /** Go's uint64; 0 when missing. */
+  uint64(name: string): number | bigint {
+    const value = this.value(name) ?? 0;
+    if (!isUint64(value)) throw new Malformed(`${name} is not a whole number from 0 to 2^64-1`);
     return value;
+  }
+
+  /** Go's int64, rounded to the nearest number; 0 when missing. */
+  int64(name: string): number {
+    const value = this.value(name) ?? 0;
+    const rounded = typeof value === "bigint" ? Number(value) : value;
+    if (typeof rounded !== "number" || !Number.isInteger(rounded) || Math.abs(rounded) > 2 ** 63)
+      throw new Malformed(`${name} is not a whole number of 64 bits`);
+    return rounded;
   }
 
   /** 0 when missing. Integers are floats too. */

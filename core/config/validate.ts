@@ -148,6 +148,9 @@ function checkDns(config: AgentConfig): void {
 
 function checkBootstrap(config: AgentConfig, warnings: string[]): void {
   const expect = config.bootstrapExpect;
+  // The first leader stores this value, and a snapshot with a negative one could not be restored.
+  const lag = config.autopilot.maxTrailingLogs;
+  refuseUnless(lag >= 0, `autopilot.max_trailing_logs cannot be ${lag}. Must be greater than or equal to zero`);
   refuseUnless(!config.bootstrap || config.server, "'bootstrap = true' requires 'server = true'");
   refuseUnless(expect >= 0, `bootstrap_expect cannot be ${expect}. Must be greater than or equal to zero`);
   refuseUnless(expect <= 0 || config.server, "'bootstrap_expect > 0' requires 'server = true'");

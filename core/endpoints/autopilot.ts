@@ -77,8 +77,8 @@ export function decodeAutopilot(fields: Fields): AutopilotRecord {
   return {
     cleanupDeadServers: fields.flag("CleanupDeadServers"),
     lastContactThreshold: millisField(fields, "LastContactThreshold"),
-    maxTrailingLogs: fields.wide("MaxTrailingLogs"),
-    minQuorum: fields.wide("MinQuorum"),
+    maxTrailingLogs: fields.uint64("MaxTrailingLogs"),
+    minQuorum: fields.uint64("MinQuorum"),
     serverStabilizationTime: millisField(fields, "ServerStabilizationTime"),
     redundancyZoneTag: fields.text("RedundancyZoneTag"),
     disableUpgradeMigration: fields.flag("DisableUpgradeMigration"),

@@ -135,7 +135,7 @@ export function decodeRoot(fields: Fields): CaRootRecord {
   return {
     id: fields.text("ID"),
     name: fields.text("Name"),
-    serial: String(fields.wide("SerialNumber")),
+    serial: String(fields.uint64("SerialNumber")),
     keyId: fields.text("SigningKeyID"),
     clusterId: fields.text("ExternalTrustDomain"),
     notBefore: timeField(fields, "NotBefore") ?? 0,

@@ -319,7 +319,7 @@ export function decodeKv(fields: Fields): KvRecord {
   return {
     key: exactText(fields, "Key"),
     value: fields.bytes("Value") ?? emptyBytes,
-    flags: fields.wide("Flags"),
+    flags: fields.uint64("Flags"),
     lockIndex: indexField(fields, "LockIndex"),
     session: fields.text("Session") || undefined,
     ...decodeIndexed(fields),

@@ -11,12 +11,13 @@ export type Struct = { readonly [field: string]: Encodable };
 /** Converts a duration to nanoseconds, which Go stores as int64. */
 export function nanoseconds(millis: Millis): number | bigint {
   const whole = Math.round(millis * 1e6);
-  return Number.isSafeInteger(whole) ? whole : BigInt(Math.round(millis)) * 1_000_000n;
+  // Rounding must not carry the longest duration beyond 64 bits.
+  return Number.isSafeInteger(whole) ? whole : BigInt(Math.trunc(millis)) * 1_000_000n;
 }
 
 /** Reads a duration in nanoseconds. The result may have a fraction. */
 export function millisField(fields: Fields, name: string): Millis {
-  return Number(fields.wide(name)) / 1e6;
+  return fields.int64(name) / 1e6;
 }
 
 /** Reads an index or a counter. Both stay below 2^53 in practice. */

@@ -78,7 +78,7 @@ export async function readRequest(reader: ValueReader, charge?: ValueLimits["cha
   const header = await reader.value(requestHeaderBytesMax);
   if (header === undefined) return undefined;
   const fields = new Fields(header);
-  const request = { sequence: fields.wide("Seq"), method: fields.text("ServiceMethod") };
+  const request = { sequence: fields.uint64("Seq"), method: fields.text("ServiceMethod") };
   try {
     const args = await reader.value(requestBytesMax, { valuesMax: requestValuesMax, ...(charge && { charge }) });
     if (args === undefined) throw new Malformed("connection ended after a request's header");
@@ -100,7 +100,7 @@ export async function readResponse<Body = never>(
   const header = await reader.value(headerBytesMax);
   if (header === undefined) return undefined;
   const fields = new Fields(header);
-  const [sequence, error] = [fields.wide("Seq"), fields.text("Error")];
+  const [sequence, error] = [fields.uint64("Seq"), fields.text("Error")];
   return { sequence, error, body: await (error === "" ? readBody : readWhole)(reader) };
 }
 

@@ -9,9 +9,10 @@
  * Raft also saves and replaces the whole state through this object.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
-import { type Command, commandDepthMax, type CommandResult } from "../../catalog/commands.ts";
+import { type Command, commandDepthMax, type CommandResult, type KvOp, type TxnOp } from "../../catalog/commands.ts";
 import { decodeInPlace, encode } from "../../codec/cbor.ts";
 import { decodeSmall, encodeSmall } from "../../codec/cbor-small.ts";
+import { goQuote } from "../../go/text.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import type { LogEntry } from "../../ports/storage.ts";
 import { entryCommand } from "../../raft/messages.ts";
@@ -19,15 +20,25 @@ import { Assembler } from "../../raft/pieces.ts";
 import type { SnapshotContent } from "../../raft/snapshot-transfer.ts";
 import { Turns } from "../../time/turns.ts";
 import type { Bytes } from "../../types/bytes.ts";
+import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { isUint64 } from "../../types/uint64.ts";
 import type { StoreMetrics } from "./store-metrics.ts";
 
 /** How much of a snapshot is written or read in one turn. It takes some milliseconds. */
 export const bytesBetween = 256 * 1024;
 
-/** Encodes a command for the log. */
+/** Encodes a command for the log. Throws `bad-request`. */
 export function encodeCommand(command: Command): Bytes {
+  if (command.kind === "kv") checkFlags(command.op);
+  else if (command.kind === "txn") for (const op of command.ops) if (op.on === "kv") checkFlags(op);
   return encodeSmall(command) ?? encode(command, commandDepthMax);
+}
+
+/** Plugins and embedding programs write commands themselves, and the type allows -1 and 0.5. */
+function checkFlags(op: KvOp | Extract<TxnOp, { on: "kv" }>): void {
+  if ("flags" in op && !isUint64(op.flags))
+    throw new AgentError("bad-request", { message: `The flags of ${goQuote(op.key)} must be a whole number from 0 to 2^64-1` });
 }
 
 /**

@@ -3,6 +3,9 @@ import { fc } from "../../support/property.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/commands.ts";
 import type { Query, Topic } from "../../../core/catalog/queries.ts";
+import { SnapshotReader } from "../../../core/catalog/snapshot.ts";
+import { Tables } from "../../../core/catalog/tables.ts";
+import { Watches } from "../../../core/catalog/watch.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { type Bytes, compareAsUtf8, concat, equalBytes } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -85,6 +88,16 @@ describe("the catalog, whatever was applied", () => {
         assert.equal(early.hash(), whole.hash());
         assert.equal(early.lastIndex, whole.lastIndex);
         assert.deepEqual(answers(early), answers(whole));
+      }),
+    );
+  });
+
+  it("gives a snapshot that passes the checks of an operator's restore", () => {
+    fc.assert(
+      fc.property(history, (commands) => {
+        const reader = new SnapshotReader(new Tables(new Watches()), "untrusted");
+        for (const frame of applied(commands).snapshot("operator")) reader.push(frame);
+        reader.finish();
       }),
     );
   });
