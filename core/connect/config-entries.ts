@@ -7,6 +7,8 @@
  * entry-schema.ts has the fields as data, and service-config.ts the effect of defaults on a proxy.
  * discovery-chain.ts and gateways.ts have the routes and links that follow from entries.
  */
+import { goQuote } from "../go/text.ts";
+import { AgentError } from "../types/errors.ts";
 import type { JsonObject, StringMap } from "../types/json.ts";
 
 type Optional<Fields> = Readonly<Partial<Fields>>;
@@ -53,9 +55,11 @@ export type ConfigEntry<Kind extends EntryKind = EntryKind> = {
   [Each in Kind]: { readonly Kind: Each; readonly Name: string; readonly Meta?: StringMap } & Optional<Bodies[Each]>;
 }[Kind];
 
-/** There is only one entry of proxy-defaults, whatever name its writer gives. */
+/** The only entry of proxy-defaults is "global". Throws `rejected` for another name. */
 export function storedName(kind: EntryKind, name: string): string {
-  return kind === "proxy-defaults" ? "global" : name;
+  if (kind !== "proxy-defaults") return name;
+  if (name === "" || name === "global") return "global";
+  throw new AgentError("rejected", { message: `invalid name (${goQuote(name)}), only "global" is supported` });
 }
 
 /** The other services to which a router, a splitter or a resolver leads, each once. */
