@@ -1,6 +1,6 @@
 /** Keys and values. */
 import { ConsulError } from "./errors.ts";
-import { type CallOptions, escaped, type ReadOptions, type Transport } from "./transport.ts";
+import { type CallOptions, pathTo, type ReadOptions, type Transport } from "./transport.ts";
 import { backOff } from "./waiting.ts";
 import { type Watch, watch } from "./watch.ts";
 
@@ -52,8 +52,8 @@ export interface Row {
   readonly Session?: string;
 }
 
-export const keyPath = (key: string): string => `/v1/kv/${escaped(key)}`;
-const prefixPath = (prefix: string): string => `/v1/kv/${prefix && escaped(prefix)}?recurse`;
+export const keyPath = (key: string): string => pathTo("/v1/kv/", key);
+const prefixPath = (prefix: string): string => `${prefix ? keyPath(prefix) : "/v1/kv/"}?recurse`;
 const all = (rows: readonly Row[] = []): Entry[] => rows.map(entryOf);
 const first = (rows?: readonly Row[]): Entry | undefined => all(rows)[0];
 

@@ -1,6 +1,6 @@
 /** An instance of a service that stays registered for as long as its process lives. */
 import { ConsulError } from "./errors.ts";
-import { escaped, type Transport } from "./transport.ts";
+import { pathTo, type Transport } from "./transport.ts";
 import { pause } from "./waiting.ts";
 
 const ttlDefault = 15_000;
@@ -47,12 +47,12 @@ export async function register(transport: Transport, options: RegistrationOption
     id = [name, address, port].filter(Boolean).join("-"),
   } = options;
   if (!(ttl > 0)) throw new ConsulError("invalid", "The ttl of a service must be above 0 ms");
-  const idInPath = escaped(id);
+  const removal = pathTo("service/deregister/", id);
   const reporting = new AbortController();
   const { signal } = reporting;
   const put = (agent: string, path: string, body?: object) =>
     transport.sendTo(agent, `/v1/agent/${path}`, { method: "PUT", body });
-  const remove = (agent: string) => put(agent, `service/deregister/${idInPath}`);
+  const remove = (agent: string) => put(agent, removal);
   let home = "";
   let leaving: Promise<void> | undefined;
   let inFlight: Promise<unknown> | undefined;
@@ -74,7 +74,7 @@ export async function register(transport: Transport, options: RegistrationOption
       const health = await healthOf(check);
       if (signal.aborted) return;
       // Versions of Consul differ in their answer for an unknown check, so any failure counts.
-      inFlight = put(home, `check/update/service:${idInPath}`, health)
+      inFlight = put(home, pathTo("check/update/service:", id), health)
         .catch(() => announce(health))
         .catch(transport.report);
       await inFlight;

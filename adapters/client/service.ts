@@ -1,6 +1,6 @@
 /** Finding the healthy instances of a service. */
 import { ConsulError } from "./errors.ts";
-import { escaped, type ReadOptions, type Transport } from "./transport.ts";
+import { pathTo, type ReadOptions, type Transport } from "./transport.ts";
 import { type Watch, watch } from "./watch.ts";
 
 export interface ServiceOptions {
@@ -47,7 +47,7 @@ interface Row {
 }
 
 export function createService(transport: Transport, name: string, { tags, filter, near }: ServiceOptions = {}): Service {
-  const path = `/v1/health/service/${escaped(name)}`;
+  const path = pathTo("/v1/health/service/", name);
   const query = { passing: true, tag: tags, filter, near };
   const healthy: Service["healthy"] = async (options) => instancesOf(await transport.send(path, { ...options, query }));
   return {

@@ -78,6 +78,12 @@ export function createTransport(options: ClientOptions): Transport {
   const sendTo: Transport["sendTo"] = async (address, path, request) => {
     // Without the slash, the path could continue the name of the host.
     if (path[0] !== "/") throw new ConsulError("invalid", `The path "${path}" must begin with "/"`);
+    // The class URL resolves dots and backslashes. A proxy that removes a prefix resolves even
+    // escaped slashes. Either would lead to another name.
+    const isProxied = /\/\/.+\//.test(address);
+    const pathname = isProxied ? path.replace(/%2f/gi, "/") : path;
+    if (/^[^?]*([\\#\t\n\r]|\/\/|\/(\.|%2e){1,2}([/?]|$))/i.test(pathname))
+      throw new ConsulError("invalid", `The path "${path}" would lead to another name at ${address}`);
     return exchange(options.fetch ?? fetch, new URL(address + path), token, { timeout, ...request });
   };
   const failOver: Transport["failOver"] = async (attempt) => {
@@ -145,7 +151,7 @@ async function exchange<Body>(
   const { ok, status, headers } = response;
   const failure = (code: ConsulError["code"], what: string | number) =>
     new ConsulError(code, `${subject} answered ${what}: ${text.slice(0, quoteMax)}`, { status });
-  const isMissingKey = status === 404 && !text && method === "GET" && subject.includes("/v1/kv/");
+  const isMissingKey = status === 404 && !text && method === "GET" && subject.includes("/v1/kv");
   if (!ok && !isMissingKey) throw failure(status >= 500 || status === 429 ? "unavailable" : "refused", status);
   try {
     return { body: text ? JSON.parse(text) : undefined, index: headers.get("X-Consul-Index") };
@@ -180,9 +186,11 @@ export async function persist<Result>(
   }
 }
 
-/** Escapes a name for a path. Refuses those that would lead elsewhere, such as "../acl/tokens". */
-export function escaped(name: string): string {
-  if (!name || /(^|\/)(\/|\.\.?(\/|$))/.test(name))
-    throw new ConsulError("invalid", `No part of the name "${name}" may be empty, "." or ".."`);
-  return name.split("/").map(encodeURIComponent).join("/");
+/**
+ * Appends a name to the path of a route. Slashes before an empty segment, "." or ".." are escaped,
+ * so that "../acl/tokens" stays a name.
+ */
+export function pathTo(route: string, name: string): string {
+  if (!name) throw new ConsulError("invalid", "A name must not be empty");
+  return `${route}${name.split("/").map(encodeURIComponent).join("/")}`.replace(/\/(?=\/|\.\.?(\/|$))/g, "%2F");
 }

@@ -26,6 +26,7 @@ import type { DiscoveryProvider } from "../../plugins/auto-join/extension.ts";
 import { captureHttp } from "../shared/capture-http.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import { compose } from "./container.ts";
+import { requestFor } from "../shared/request-for.ts";
 import { chooseThreads } from "./thread-count.ts";
 import { withJoinCode } from "./join-code.ts";
 import { type GivenCheck, type GivenService, parseCheck, parseService } from "./given-definitions.ts";
@@ -193,8 +194,7 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
     },
     on: (node, where) => nodeHandle(agent.repair, node, where),
     since: (of) => sinceOf(agent.store, of),
-    fetch: (input, init) =>
-      http.fetch(typeof input === "string" ? new Request(new URL(input, base ?? "http://agent"), init) : input),
+    fetch: async (input, init) => http.fetch(typeof input === "string" ? requestFor(input, base, init) : input),
     ready: () => readyWithOthers(agent, runtime.clock),
     stop,
     [Symbol.asyncDispose]: stop,

@@ -9,6 +9,7 @@
  * before it are durable, so nothing that a client has seen is lost. settings.ts reads the Worker's
  * variables, and platform.ts has the types of the platform.
  */
+import { isChangedByUrlParser } from "../../core/go/url.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { createRendezvous, durableObjectStorage, type Rendezvous } from "../../plugins/auto-join/rendezvous/extension.ts";
@@ -35,6 +36,16 @@ export interface ConsulOptions {
 }
 
 const rendezvousPath = "/rendezvous";
+
+/**
+ * Passes a Worker's request on to the object. Only the Worker sees the path as it was sent: the
+ * object's `fetch` would turn "/v1/kv/x/../a" into a request about the key "a".
+ */
+export async function forward(request: Request, object: { fetch(request: Request): Promise<Response> }): Promise<Response> {
+  if (!isChangedByUrlParser(request.url)) return object.fetch(request);
+  const remedy = "If the name really is like that, write a backslash as %5C, and the slash before dots as %2F.";
+  return new Response(`Nothing was done: the path would lead to another name. ${remedy}`, { status: 400 });
+}
 
 /** The Durable Object. Each one is a Consul of its own, and needs SQLite storage. */
 export class Consul {

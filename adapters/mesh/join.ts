@@ -5,7 +5,7 @@ import { abortWith, CancelSource } from "../../core/time/cancel-source.ts";
 import { inTime } from "../../core/time/in-time.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { ConsulError } from "../client/errors.ts";
-import { createTransport, escaped, type Transport } from "../client/transport.ts";
+import { createTransport, pathTo, type Transport } from "../client/transport.ts";
 import { watch } from "../client/watch.ts";
 import { createRuntime as onDeno } from "../deno/runtime.ts";
 import type { FullRuntime } from "../node-api/runtime.ts";
@@ -45,7 +45,7 @@ export function failure(attempt: string, cause: unknown): ConsulError {
 }
 
 function linkOver(transport: Transport): AgentLink {
-  const encoded = (path: string): string => `/${escaped(path.slice(1))}`;
+  const encoded = (path: string): string => pathTo("", path);
   return {
     report: transport.report,
     ask: async ({ path, ...rest }) => transport.send(encoded(path), { ...rest, repeatable: true }),

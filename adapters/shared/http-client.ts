@@ -82,10 +82,7 @@ function redirected(request: HttpClientRequest, response: HttpClientResponse): H
   const staysHere = to.authority === from.authority;
   const kept = Object.fromEntries(Object.entries(headers ?? {}).filter(([name]) => staysHere || !secret(name)));
   const base = { ...rest, url, headers: kept };
-  const reads = request.method === "GET" || request.method === "HEAD";
-  if (request.redirectsKeepMethod === true && !reads && status === 303) return undefined;
-  if (status === 307 || status === 308 || request.redirectsKeepMethod === true)
-    return body === undefined ? base : { ...base, body };
+  if (status === 307 || status === 308) return body === undefined ? base : { ...base, body };
   return { ...base, method: request.method === "HEAD" ? "HEAD" : "GET" };
 }
 

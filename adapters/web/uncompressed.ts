@@ -1,3 +1,5 @@
+import { requestFor } from "../shared/request-for.ts";
+
 interface Fetching {
   fetch(input: string | Request, init?: RequestInit): Promise<Response>;
 }
@@ -8,8 +10,8 @@ interface Fetching {
  */
 export function uncompressed<Agent extends Fetching>(agent: Agent): Agent {
   const { fetch } = agent;
-  agent.fetch = (input, init) => {
-    const request = new Request(typeof input === "string" ? new URL(input, "http://agent") : input, init);
+  agent.fetch = async (input, init) => {
+    const request = typeof input === "string" ? requestFor(input, undefined, init) : new Request(input, init);
     request.headers.delete("accept-encoding");
     return fetch(request);
   };

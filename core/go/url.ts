@@ -15,6 +15,27 @@ export function escapePath(path: string): string {
   return percentEncode(path, /^[A-Za-z0-9\-_.~$&+,/:;=@]$/);
 }
 
+/** Matches each slash that is followed by an empty segment, by "." or by "..". */
+const slashOfUncleanPath = /\/(?=\/|\.\.?(?:\/|$))/g;
+
+/** True if a server would resolve the path to another: it has "//", or a segment "." or "..". */
+export function isUncleanPath(path: string): boolean {
+  return path.search(slashOfUncleanPath) >= 0;
+}
+
+/**
+ * Like {@link escapePath}, and also escapes the slashes that make a path unclean: "/v1/kv/a//b" is
+ * "/v1/kv/a%2F/b". An agent decodes the result to exactly `path`.
+ */
+export function escapeExactPath(path: string): string {
+  return escapePath(path).replace(slashOfUncleanPath, "%2F");
+}
+
+/** True if the class URL would change the segments of the target's path, which is escaped. */
+export function isChangedByUrlParser(target: string): boolean {
+  return /^[^?]*(?:[\\#]|\/(?:\.|%2e){1,2}(?:[/?]|$))/i.test(target);
+}
+
 /** The host part of a URL; for Unix sockets Consul puts the path there, slashes escaped. */
 export function escapeHost(host: string): string {
   return percentEncode(host, /^[A-Za-z0-9\-_.~!$&'()*+,;=:[\]<>"]$/);

@@ -131,11 +131,6 @@ export interface HttpClientRequest {
    * itself is the answer.
    */
   readonly redirectsMax?: number;
-  /**
-   * Follow redirects with the same method and body. Otherwise 301, 302 and 303 are followed with
-   * GET, as browsers do, and a write would become a read.
-   */
-  readonly redirectsKeepMethod?: boolean;
   /** Do not reuse the connection afterwards. */
   readonly closeAfter?: boolean;
   readonly cancel?: Cancel;

@@ -1,6 +1,8 @@
+import { forward } from "proconsul/edge";
+
 export { Consul } from "proconsul/edge";
 
 export default {
   // Each name is a Consul of its own.
-  fetch: (request, env) => env.CONSUL.getByName("main").fetch(request),
+  fetch: (request, env) => forward(request, env.CONSUL.getByName("main")),
 };

@@ -79,13 +79,15 @@ export function refuseArguments(args: readonly string[]): void {
   if (args.length > 0) throw new CommandError(`Too many arguments (expected 0, got ${args.length})`);
 }
 
-/**
- * Returns the key or prefix that is a command's only argument. "" if there is none. Keys do not
- * begin with a slash, but people often type one.
- */
+/** Returns the key or prefix that is a command's only argument. "" if there is none. */
 export function keyArgument(args: readonly string[]): string {
   if (args.length > 1) throw new CommandError(`Too many arguments (expected 1, got ${args.length})`);
-  return (args[0] ?? "").replace(/^\//, "");
+  return args[0] ?? "";
+}
+
+/** Consul's commands drop a leading slash, and scripts rely on it: "/" lists all keys. */
+export function withoutLeadingSlash(key: string): string {
+  return key.replace(/^\//, "");
 }
 
 /** Prints one line to standard output. */

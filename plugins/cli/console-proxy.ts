@@ -6,6 +6,7 @@
  *   a name that was rebound to this machine     by the header Host
  *   another user of this machine                by a secret prefix of the path
  */
+import { isChangedByUrlParser } from "../../core/go/url.ts";
 import type { DirectRequest, DirectResponse, HttpClientResponse, HttpServeOptions } from "../../core/ports/http.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
@@ -21,7 +22,6 @@ interface ConsoleProxy {
 const page = consoleRoute("/ui/");
 const responseBytesMax = 512 * 1024 * 1024;
 const loopbackHost = /^(127\.0\.0\.1|localhost)(:\d+)?$/;
-const dotSegment = /[/\\](\.|%2e){1,2}([/\\]|$)/i;
 /** An old Consul serves a raw value as HTML. Its scripts must not run in the console's origin. */
 const inert = {
   "Content-Security-Policy": "sandbox; default-src 'none'",
@@ -57,7 +57,7 @@ function answerHere({ prefix }: ConsoleProxy, request: DirectRequest): DirectRes
       rest: path.slice("/ui/".length),
       header: (name) => request.header(name),
     });
-  if (!path.startsWith("/v1/") || dotSegment.test(path)) return refusal(404, "The console serves only /ui/ and /v1/.");
+  if (!path.startsWith("/v1/") || isChangedByUrlParser(target)) return refusal(404, "The console serves only /ui/ and /v1/.");
   if (isForeign(request)) return refusal(403, "Only the console's own page may call the agent through this address.");
   return undefined;
 }

@@ -15,6 +15,7 @@ import { RegExpRouter } from "hono/router/reg-exp-router";
 import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import { isBlocked, mayWrite } from "../../core/config/http-access.ts";
+import { escapePath } from "../../core/go/url.ts";
 import { callerOf, guardedStream, permissionFor } from "./access.ts";
 import type { ReadContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./extension.ts";
@@ -24,9 +25,10 @@ import { logError, logFinished, redact } from "./log.ts";
 import { RouteMetrics } from "./request-metrics.ts";
 import { parseQueryString, type QueryValues } from "./query-string.ts";
 import { blockedReply, emptyReply, errorReply, otherMethodReply, textReply, type SharedReply } from "./reply.ts";
-import { escapePath, parseTarget } from "./target.ts";
+import { cleanPath, isPrintable, parseTarget } from "./target.ts";
 
 interface Bindings {
+  readonly route: Route;
   readonly from: Address;
   readonly target: string;
   readonly path: string;
@@ -50,6 +52,12 @@ const uiIsOff =
   "The web UI is off at this agent. Restart the agent with -ui, or with `ui = true` in its configuration. " +
   "To get the web UI without a restart, run `consul console -http-addr=ADDRESS` with the address of this agent.";
 
+/** It does not repeat the path, which may hold a secret. */
+const writeNotRedirected =
+  'Nothing was changed: the path has "//", "." or "..", or lacks its last slash, and a write is never redirected. ' +
+  "Look for an empty variable, or a slash at the end of the agent's address. " +
+  "If the name really is like that, escape its slashes as %2F and its dots as %2E.";
+
 const noQuery = parseQueryString("") as QueryValues;
 
 export class HttpApp {
@@ -69,7 +77,7 @@ export class HttpApp {
     this.#routes = new Map(inOrder(routes).map((route) => [route.path.endsWith("/") ? `${route.path}*` : route.path, route]));
     this.#hono = new Hono<{ Bindings: Bindings }>({
       router: new RegExpRouter(),
-      getPath: (_request, options) => (options as { readonly env: Bindings }).env.path,
+      getPath: (_request, options) => (options as { readonly env: Bindings }).env.route.path,
     });
     for (const [pattern, route] of this.#routes) {
       this.#hono.all(pattern, (hono) => {
@@ -109,13 +117,13 @@ export class HttpApp {
   }
 
   #find(method: string, target: string, request: Pick<HttpRequest, "header">): Found {
-    const parsed = parseTarget(target, this.#context.agent.config.http.unprintableCharFilter);
+    const parsed = parseTarget(target);
     switch (parsed.kind) {
       case "malformed":
         return { kind: "reply", reply: textReply(400, "400 Bad Request", ["Connection", "close"]) };
-      case "unprintable":
-        return { kind: "reply", reply: emptyReply(400) };
-      case "redirect":
+      case "not-utf8":
+        return { kind: "reply", reply: textReply(400, "Bad request: the path is not valid UTF-8") };
+      case "unclean":
         return {
           kind: "reply",
           reply: redirect(method, lacksSlash(parsed.path, this.match(parsed.path)) ? withSlash(parsed) : parsed.location),
@@ -125,6 +133,9 @@ export class HttpApp {
         if (path === "/") return { kind: "reply", reply: this.#root(method, request) };
         const route = this.match(path);
         if (route === undefined) return { kind: "reply", reply: this.#notFound(path) };
+        // The path of a page may name a file, so it must be clean after decoding, too.
+        if (route.kind === "page" && (cleanPath(path) !== path || !isPrintable(path)))
+          return { kind: "reply", reply: emptyReply(400) };
         if (!lacksSlash(path, route)) return { kind: "route", route, path, rawQuery };
         const location = route.kind === "page" ? pageLocation(request, path, withSlash(parsed)) : withSlash(parsed);
         return { kind: "reply", reply: redirect(method, location) };
@@ -137,7 +148,8 @@ export class HttpApp {
    * prefix. "/v1/kv" also finds the prefix "/v1/kv/".
    */
   match(path: string): Route | undefined {
-    const [[first]] = this.#hono.router.match(METHOD_NAME_ALL, path);
+    // The router's wildcard does not match the end of a line, which a name may contain.
+    const [[first]] = this.#hono.router.match(METHOD_NAME_ALL, path.replace(/[\n\r\u2028\u2029]/g, " "));
     return first === undefined ? undefined : this.#routes.get(first[0][1].path);
   }
 
@@ -296,11 +308,11 @@ function withSlash({ path, rawQuery }: { readonly path: string; readonly rawQuer
 }
 
 /**
- * Redirects a read as Consul does. Consul answers a write with 301, too, which most clients follow
- * with a GET: nothing is written, and they report success. 307 makes them repeat the write.
+ * Redirects a read as Consul does, and refuses a write. Consul answers that with 301, too. Clients
+ * then either repeat the write on another name, or follow with a GET and report success.
  */
 function redirect(method: string, location: string): HttpReply {
-  if (method !== "GET" && method !== "HEAD") return emptyReply(307, ["Location", location]);
+  if (method !== "GET" && method !== "HEAD") return textReply(400, writeNotRedirected);
   const html = location.replace(/[&<>"']/g, (character) => htmlEscapes[character] as string);
   return {
     status: 301,

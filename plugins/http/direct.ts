@@ -14,6 +14,7 @@
  */
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { WriteOptions } from "../../core/api/store.ts";
+import { isChangedByUrlParser } from "../../core/go/url.ts";
 import type { DirectRequest, DirectResponse } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
@@ -27,15 +28,16 @@ import { logError, logFinished } from "./log.ts";
 import { headerToken, parseWait } from "./query.ts";
 import type { QueryValues } from "./query-string.ts";
 import type { RouteMetrics } from "./request-metrics.ts";
-import { booleanReply, errorReply } from "./reply.ts";
+import { booleanReply, errorReply, textReply } from "./reply.ts";
 import { type KvChange, kvOp, writeKv } from "./routes/kv.ts";
 import type { FoundBody, ReplyRead } from "./shared.ts";
 import { sharedResponse } from "./shared-response.ts";
-import { parseTarget } from "./target.ts";
+import { isPrintable, parseTarget } from "./target.ts";
 
 type Answer = DirectResponse | Promise<DirectResponse> | undefined;
 
 const kvPrefix = "/v1/kv/";
+const unfitForStream = 'The path of a stream cannot have a backslash, "#" or a segment of dots. Escape them, and their slashes.';
 const kvNumber = /^(flags|cas)=(\d{1,15})$/;
 const kvSession = /^(acquire|release)=([0-9a-fA-F-]{36})$/;
 
@@ -133,11 +135,11 @@ export class DirectApi {
   #put(request: DirectRequest): Answer {
     if (!this.#writesOpen) return undefined;
     const { config } = this.#context.agent;
-    const target = parseTarget(request.target, config.http.unprintableCharFilter);
+    const target = parseTarget(request.target);
     if (target.kind !== "path") return undefined;
     const key = target.path.slice(kvPrefix.length);
     const change = kvChange(target.rawQuery);
-    if (key === "" || key.includes("\ufffd") || change === undefined) return undefined;
+    if (key === "" || !isPrintable(key) || change === undefined) return undefined;
     const length = request.header("content-length");
     if (length === undefined || Number(length) > config.limits.kvMaxValueSize) return undefined;
     return this.#putKey(request, key, change);
@@ -163,7 +165,7 @@ export class DirectApi {
 
   #metricsOf(request: DirectRequest, read: ReplyRead): RouteMetrics | undefined {
     if (read.metrics !== undefined) return read.metrics;
-    const target = parseTarget(request.target, this.#context.agent.config.http.unprintableCharFilter);
+    const target = parseTarget(request.target);
     read.metrics = target.kind === "path" ? this.#metricsFor(target.path) : undefined;
     return read.metrics;
   }
@@ -181,9 +183,9 @@ export class DirectApi {
     const { method } = request;
     const found = this.#app.find(method, request.target, request);
     if (found.kind === "reply") return withoutBody(method, found.reply);
-    return found.route.streams?.(method, found.rawQuery, request.header("accept")) === true
-      ? undefined
-      : this.#serve(request, found);
+    if (found.route.streams?.(method, found.rawQuery, request.header("accept")) !== true) return this.#serve(request, found);
+    // `fetch` gets a Request, whose URL must still have the same path.
+    return isChangedByUrlParser(request.target) ? withoutBody(method, textReply(400, unfitForStream)) : undefined;
   }
 
   async #serve(request: DirectRequest, { route, path, rawQuery }: Extract<Found, { kind: "route" }>): Promise<DirectResponse> {

@@ -26,9 +26,12 @@ export type Method = "GET" | "PUT" | "POST" | "DELETE" | "PATCH";
 /** A request, from a socket or from inside the process. */
 export interface HttpRequest {
   readonly method: string;
-  /** Percent-decoded, and without "//" and "..". */
+  /** Percent-decoded once, and otherwise as it was sent. */
   readonly path: string;
-  /** The part of the path after that of the route. "" for an exact route. */
+  /**
+   * The part of the path after that of the route. "" for an exact route. It may be any text, also
+   * "../a", so check it before it becomes part of a file's name or of a URL.
+   */
   readonly rest: string;
   /** The path and the query as the client sent them. */
   readonly target: string;
@@ -70,8 +73,8 @@ export type Needs =
 
 /**
  * The path "/v1/example" matches only itself. "/v1/example/" matches everything below it, and
- * "/v1/example" is redirected to it. An exact route has priority over a prefix, and a long prefix
- * over a short one.
+ * a read of "/v1/example" is redirected to it. An exact route has priority over a prefix, and a
+ * long prefix over a short one.
  */
 export interface Route {
   readonly path: string;

@@ -6,11 +6,13 @@ import { parseDuration } from "../../core/go/duration.ts";
 import { goQuote } from "../../core/go/text.ts";
 import type { ReadingAgent } from "../../core/api/replicas.ts";
 import type { Blocking, Consistency, ReadOptions, WriteOptions } from "../../core/api/store.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { cacheControlOf } from "./cache.ts";
 import type { HttpRequest } from "./extension.ts";
 import { parseUint64 } from "../../core/go/numbers.ts";
 import { Refusal } from "./reply.ts";
+import { isPrintable } from "./target.ts";
 import { readToken } from "./token.ts";
 
 export { readToken, headerToken } from "./token.ts";
@@ -187,4 +189,14 @@ export function readNear(request: HttpRequest, agent: ReadingAgent): string | un
   const near = request.query.get("near");
   if (near === "") return undefined;
   return near === "_agent" ? agent.config.nodeName : near;
+}
+
+/**
+ * For routes that create the name in their path. Consul's filter covers all paths, so that a name
+ * from a JSON body can be neither read nor removed there.
+ */
+export function refuseUnprintableName({ rest }: HttpRequest, { http }: AgentConfig): void {
+  if (!http.unprintableCharFilter || isPrintable(rest)) return;
+  const remedy = "Remove it, or set disable_http_unprintable_char_filter.";
+  throw new Refusal(400, `The name ${goQuote(rest)} has an unprintable character. ${remedy}`);
 }

@@ -1,8 +1,8 @@
 /**
- * Parses a request target as Go does: the URL, the filter for unprintable characters, and the clean
- * paths of ServeMux.
+ * Parses a request target. As in Go's router since 1.22, only the path as it was sent must be free
+ * of "//", "." and "..". Escapes are decoded afterwards, so "a%2F%2Fb" is the name "a//b".
  */
-import { wellFormed } from "../../core/go/text.ts";
+import { escapePath } from "../../core/go/url.ts";
 import { percentDecode } from "./query-string.ts";
 
 /** The result of parsing a request target. */
@@ -10,13 +10,13 @@ export type Target =
   | { readonly kind: "path"; readonly path: string; readonly rawQuery: string }
   /** The target is not a valid URL. Go's server refuses it before it calls a handler. */
   | { readonly kind: "malformed" }
-  /** The path has an unprintable character. */
-  | { readonly kind: "unprintable" }
+  /** Names are text here. All invalid bytes would become U+FFFD, and different names the same. */
+  | { readonly kind: "not-utf8" }
   /**
-   * The path contained "//", "." or "..". The client is redirected to `location`, which is escaped.
+   * The path contained "//", "." or "..". A read is redirected to `location`, which is escaped.
    * `path` is not.
    */
-  | { readonly kind: "redirect"; readonly path: string; readonly location: string; readonly rawQuery: string };
+  | { readonly kind: "unclean"; readonly path: string; readonly location: string; readonly rawQuery: string };
 
 const plainPath = /^(?:\/[A-Za-z0-9_~-][A-Za-z0-9._~:@!$,=+-]*)+\/?$/;
 const printable = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]*$/u;
@@ -25,22 +25,32 @@ const printable = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]*$/u;
  * `target` is an absolute path with an optional query, as the client sent it. Accepts any text and
  * never throws.
  */
-export function parseTarget(target: string, filterUnprintable: boolean): Target {
+export function parseTarget(target: string): Target {
   const question = target.indexOf("?");
   const rawPath = question < 0 ? target : target.slice(0, question);
   const rawQuery = question < 0 ? "" : target.slice(question + 1);
   if (plainPath.test(rawPath)) return { kind: "path", path: rawPath, rawQuery };
   if (!rawPath.startsWith("/")) return { kind: "malformed" };
-  const path = percentDecode(rawPath);
-  if (path === undefined) return { kind: "malformed" };
-  if (filterUnprintable && !printable.test(wellFormed(path))) return { kind: "unprintable" };
-  const clean = cleanPath(path);
-  if (clean === path) return { kind: "path", path, rawQuery };
-  return { kind: "redirect", path: clean, location: escapePath(clean) + (question < 0 ? "" : `?${rawQuery}`), rawQuery };
+  const clean = cleanPath(rawPath);
+  let path: string;
+  try {
+    path = decodeURIComponent(clean);
+  } catch {
+    return { kind: percentDecode(clean) === undefined ? "malformed" : "not-utf8" };
+  }
+  if (clean === rawPath) return { kind: "path", path, rawQuery };
+  // The client's own escapes stay as they are, because they may belong to a name.
+  const location = escapePath(clean).replaceAll("%25", "%") + (question < 0 ? "" : `?${rawQuery}`);
+  return { kind: "unclean", path, location, rawQuery };
+}
+
+/** The test of Go's `unicode.IsPrint`, for each character. */
+export function isPrintable(text: string): boolean {
+  return printable.test(text);
 }
 
 /** Cleans a path as Go's `path.Clean` does, but keeps the last slash. */
-function cleanPath(path: string): string {
+export function cleanPath(path: string): string {
   if (!path.includes("//") && !path.includes("/.")) return path;
   const kept: string[] = [];
   for (const segment of path.split("/")) {
@@ -50,11 +60,4 @@ function cleanPath(path: string): string {
   }
   const clean = `/${kept.join("/")}`;
   return path.endsWith("/") && clean !== "/" ? `${clean}/` : clean;
-}
-
-/** Escapes a path as Go's `URL.EscapedPath` does. */
-export function escapePath(path: string): string {
-  return encodeURIComponent(wellFormed(path))
-    .replace(/%(2F|3A|40|26|3D|2B|24|2C|3B)/g, (escaped) => decodeURIComponent(escaped))
-    .replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`);
 }

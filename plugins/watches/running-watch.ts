@@ -1,6 +1,6 @@
 /** One configured watch: queries the agent's own API and calls its handler, one call at a time. */
 import { CancelSource } from "../../core/time/cancel-source.ts";
-import { encodeQuery, escapePath, type QueryParameters } from "../../core/go/url.ts";
+import { encodeQuery, escapeExactPath, type QueryParameters } from "../../core/go/url.ts";
 import { formatDuration } from "../../core/go/duration.ts";
 import type { Clock, Logger } from "../../core/ports/mod.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";
@@ -66,7 +66,7 @@ export class RunningWatch {
     const parameters = datacenter === "" ? query : { ...query, dc: datacenter };
     const { status, headers, body } = await this.#options.api.ask({
       method: "GET",
-      target: escapePath(watch.path) + encodeQuery(parameters),
+      target: escapeExactPath(watch.path) + encodeQuery(parameters),
       header: (name) => (name === "x-consul-token" && token !== "" ? token : undefined),
       from: here,
       body: async () => emptyBytes,

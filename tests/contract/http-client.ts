@@ -211,25 +211,6 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       }
     });
 
-    claim(subject, "a write stays a write when it is redirected, if that is asked for", async () => {
-      const put = (url: string): Promise<HttpClientResponse> =>
-        httpClient.request({ method: "PUT", url, body: utf8("x"), redirectsMax: 10, redirectsKeepMethod: true });
-      await scripted(["HTTP/1.1 301 Moved\r\nLocation: /b\r\nContent-Length: 0\r\n\r\n", ok], async ({ url, asked }) => {
-        assert.equal((await put(`${url}//a`)).status, 200);
-        assert.deepEqual(
-          asked.map((request) => [request.split(" HTTP")[0], request.split("\r\n\r\n")[1]]),
-          [
-            ["PUT //a", "x"],
-            ["PUT /b", "x"],
-          ],
-        );
-      });
-      // 303 leads to a page about the write, which may only be read.
-      await scripted(["HTTP/1.1 303 See Other\r\nLocation: /b\r\nContent-Length: 0\r\n\r\n"], async ({ url }) =>
-        assert.equal((await put(url)).status, 303),
-      );
-    });
-
     claim(subject, "status lines are read as generously as Go reads them", async () => {
       for (const line of ["HTTP/1.1 200", "HTTP/1.1 200 ", "HTTP/1.0  200 Fine", "HTTP/2.0 200 OK"])
         await scripted([`${line}\nContent-Length: 2\n\nok`], async ({ url }) => assert.equal((await get(url)).status, 200, line));

@@ -54,7 +54,7 @@ describe("consul console", () => {
 
   it("passes on nothing without the secret, and nothing outside the API", async () => {
     assert.equal((await request(Number(command.url.port), "GET", "/v1/a")).status, 404);
-    for (const path of ["/debug/pprof", "/v1/../debug", "/v1/%2E%2e/debug"])
+    for (const path of ["/debug/pprof", "/v1/../debug", "/v1/%2E%2e/debug", "/v1/kv/a\\b"])
       assert.equal((await ask("GET", path)).status, 404, path);
   });
 

@@ -13,7 +13,14 @@ import { complain } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
-import { encodeQuery, escapeHost, escapePath, type QueryParameters } from "../../../core/go/url.ts";
+import {
+  encodeQuery,
+  escapeExactPath,
+  escapeHost,
+  escapePath,
+  isUncleanPath,
+  type QueryParameters,
+} from "../../../core/go/url.ts";
 
 /**
  * A request failed, or its answer had another status than 200. The message is that of Consul's
@@ -69,13 +76,14 @@ export class Api {
    * there is no answer.
    */
   async send(request: ApiRequest): Promise<HttpClientResponse> {
-    // Servers resolve "." and "..", even if they are encoded. The request would then affect another
-    // object.
-    if (/(^|\/)\.\.?(\/|$)/.test(request.path))
-      throw new ApiError(`${request.path}: the segments "." and ".." cannot be part of a URL's path`);
     const { path, query, ...rest } = request;
-    const target = escapePath(path) + encodeQuery({ ...this.#settings.query, ...query });
-    return this.sendRaw({ ...rest, target, redirectsMax });
+    const isUnclean = isUncleanPath(path);
+    // A proxy that removes a prefix decodes and resolves the path, and would pass on another name.
+    if (isUnclean && this.#settings.pathPrefix !== "")
+      throw new ApiError(`${path}: a proxy may change "//", "." and "..". Give the agent's own address, without a path.`);
+    const target = escapeExactPath(path) + encodeQuery({ ...this.#settings.query, ...query });
+    // Consul 1.8 redirects an unclean path to another name, even if it is escaped.
+    return this.sendRaw({ ...rest, target, redirectsMax: request.method === "GET" && !isUnclean ? redirectsMax : 0 });
   }
 
   /** Like {@link send}, for a request that is already encoded. */
@@ -96,7 +104,6 @@ export class Api {
           ...(authorization !== undefined && { Authorization: authorization }),
         },
         redirectsMax,
-        redirectsKeepMethod: true,
         ...(socketPath !== undefined && { socketPath }),
         ...(request.body !== undefined && { body: request.body }),
         ...(request.cancel !== undefined && { cancel: request.cancel }),
@@ -156,8 +163,15 @@ export class Api {
 
 export function unexpected(response: HttpClientResponse): ApiError {
   const reason = text(response.body);
-  const remedy = reason.startsWith("Client sent an HTTP request to an HTTPS server") ? "\nBegin the address with https://." : "";
+  const remedy = remedyForAnswer(response, reason);
   return new ApiError(`Unexpected response code: ${response.status} (${reason})${remedy}`, response.status);
+}
+
+/** A further line for an unexpected answer, or "". */
+function remedyForAnswer({ headers: { location } }: HttpClientResponse, reason: string): string {
+  if (location !== undefined)
+    return `\nThe redirect to ${location} was not followed, because it may lead to another name. Check the name and -http-addr.`;
+  return reason.startsWith("Client sent an HTTP request to an HTTPS server") ? "\nBegin the address with https://." : "";
 }
 
 /** Failures to connect that mean a stopped agent or a wrong address. */

@@ -54,8 +54,7 @@ export async function readKeys(api: Api, prefix: string, separator: string): Pro
 }
 
 async function readKv(api: Api, key: string, query: QueryParameters): Promise<HttpClientResponse | undefined> {
-  // Consul's client removes one leading slash when it reads.
-  const response = await api.send({ method: "GET", path: `/v1/kv/${key.startsWith("/") ? key.slice(1) : key}`, query });
+  const response = await api.send({ method: "GET", path: `/v1/kv/${key}`, query });
   if (response.status === 404) return undefined;
   if (response.status !== 200) throw unexpected(response);
   return response;
@@ -73,7 +72,7 @@ export async function writePair(api: Api, key: string, value: Bytes, query: Quer
 
 /** Deletes pairs. Returns false if a check-and-set did not succeed. */
 export async function deletePairs(api: Api, key: string, query: QueryParameters): Promise<boolean> {
-  const response = await api.delete(`/v1/kv/${key.startsWith("/") ? key.slice(1) : key}`, query);
+  const response = await api.delete(`/v1/kv/${key}`, query);
   return text(response.body).includes("true");
 }
 

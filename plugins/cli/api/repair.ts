@@ -9,6 +9,9 @@ export const nodeFlag = {
 
 /** `path` is below /v1/agent/. `node` is "" for the agent that receives the request. */
 export function agentPath(node: string, path: string): string {
+  // The agent would take the rest of such a name for the request.
+  if (/\/(?:service|check)(?:\/|$)/.test(node))
+    throw new CommandError(`The node ${node} cannot be named in a path. Ask its agent directly, with -http-addr.`);
   return node === "" ? `/v1/agent/${path}` : `/v1/agent/on/${node}/${path}`;
 }
 

@@ -1,8 +1,8 @@
 /** `consul kv delete`: deletes one key, or all keys with a prefix. */
-import { openApi } from "../api/api.ts";
+import { type Api, openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, keyArgument, orFail, say } from "../command.ts";
-import { deletePairs } from "../api/kv.ts";
+import { deletePairs, readKeys } from "../api/kv.ts";
 
 const flags = {
   cas: { kind: "bool", initial: false, help: "Delete only if the key's index still is -modify-index." },
@@ -43,6 +43,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
   if (flags.recurse && flags.cas) throw new CommandError("Cannot specify both -cas and -recurse!");
 
   const api = await openApi(call);
+  if (key.startsWith("/")) await requireExisting(api, key, flags.recurse);
   if (flags.recurse) {
     await orFail(`Error! Did not delete prefix ${key}`, deletePairs(api, key, { recurse: "" }));
     say(context, `Success! Deleted keys with prefix: ${key}`);
@@ -54,4 +55,16 @@ async function run(call: Call<typeof flags>): Promise<number> {
   } else await orFail(`Error deleting key ${key}`, deletePairs(api, key, {}));
   say(context, `Success! Deleted key: ${key}`);
   return 0;
+}
+
+/**
+ * Consul's command drops a leading slash, so that "$APP/" with an empty variable deletes all keys.
+ * Here the slash belongs to the name. A script that relies on Consul's rule must not be told that
+ * it has succeeded.
+ */
+async function requireExisting(api: Api, key: string, isPrefix: boolean): Promise<void> {
+  const found = await orFail("Error querying Consul agent", readKeys(api, key, "/"));
+  if (isPrefix ? found.length > 0 : found.includes(key)) return;
+  const fault = isPrefix ? `no key begins with ${key}` : `no key exists at ${key}`;
+  throw new CommandError(`Error! Nothing was deleted: ${fault}. A leading slash is part of the name; leave it out if it is not.`);
 }

@@ -2,7 +2,7 @@
 import { toBase64 } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { type Call, defineCommand, keyArgument, orFail, say } from "../command.ts";
+import { type Call, defineCommand, keyArgument, orFail, say, withoutLeadingSlash } from "../command.ts";
 import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
 import { readPairs } from "../api/kv.ts";
 
@@ -23,7 +23,7 @@ PREFIX all of them. Sessions and indexes are not part of it.`,
 
 async function run(call: Call<typeof flags>): Promise<number> {
   const { context, args } = call;
-  const prefix = keyArgument(args);
+  const prefix = withoutLeadingSlash(keyArgument(args));
   const api = await openApi(call);
   const pairs = await orFail("Error querying Consul agent", readPairs(api, prefix, { recurse: "" }));
   const entries = pairs.map((pair) => ({ key: pair.key, flags: pair.flags, value: toBase64(pair.value) }));

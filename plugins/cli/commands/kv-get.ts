@@ -1,8 +1,8 @@
 /** `consul kv get`: prints one value, all pairs with a prefix, or only their keys. */
 import { type Bytes, concat, toBase64, utf8 } from "../../../core/types/bytes.ts";
-import { openApi } from "../api/api.ts";
+import { type Api, ApiError, openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, keyArgument, orFail, say } from "../command.ts";
+import { type Call, CommandError, defineCommand, keyArgument, orFail, say, withoutLeadingSlash } from "../command.ts";
 import { type KvPair, readKeys, readPairs } from "../api/kv.ts";
 import { record } from "../table.ts";
 
@@ -38,15 +38,17 @@ beyond the prefix are shown once, cut after it.`,
 
 async function run(call: Call<typeof flags>): Promise<number> {
   const { context, flags, args } = call;
-  const key = keyArgument(args);
-  if (key === "" && !flags.recurse && !flags.keys) throw new CommandError("Error! Missing KEY argument");
+  const given = keyArgument(args);
+  const key = withoutLeadingSlash(given);
+  if (given === "" && !flags.recurse && !flags.keys) throw new CommandError("Error! Missing KEY argument");
   const api = await openApi(call);
 
   if (flags.keys) {
     for (const name of await orFail("Error querying Consul agent", readKeys(api, key, flags.separator))) say(context, name);
     return 0;
   }
-  const pairs = await orFail("Error querying Consul agent", readPairs(api, key, flags.recurse ? { recurse: "" } : {}));
+  const reading = flags.recurse ? readPairs(api, key, { recurse: "" }) : readOne(api, given);
+  const pairs = await orFail("Error querying Consul agent", reading);
   const shown = (value: Bytes): Bytes => (flags.base64 ? utf8(toBase64(value)) : value);
   if (flags.recurse) {
     pairs.forEach((pair, at) => {
@@ -58,9 +60,20 @@ async function run(call: Call<typeof flags>): Promise<number> {
     return 0;
   }
   const pair = pairs[0];
-  if (pair === undefined) throw new CommandError(`Error! No key exists at: ${key}`);
+  if (pair === undefined) throw new CommandError(`Error! No key exists at: ${key || given}`);
   context.host.stdout(concat([flags.detailed ? details(pair, shown(pair.value)) : shown(pair.value), utf8("\n")]));
   return 0;
+}
+
+/** A key may really begin with a slash. Only if it does not exist is the slash dropped. */
+async function readOne(api: Api, key: string): Promise<readonly KvPair[]> {
+  if (!key.startsWith("/")) return readPairs(api, key, {});
+  const exact = await readPairs(api, key, {}).catch((error: unknown) => {
+    // The original Consul cannot be asked for such a key, and ACLs rarely have a rule for it.
+    if (error instanceof ApiError) return [];
+    throw error;
+  });
+  return exact.length > 0 || key === "/" ? exact : readPairs(api, withoutLeadingSlash(key), {});
 }
 
 /**

@@ -7,11 +7,12 @@ import { pause } from "../../../core/ports/clock.ts";
 import type { RunningCommand } from "../../../core/ports/process-runner.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { isUncleanPath } from "../../../core/go/url.ts";
 import { joinKeyPath } from "../../../core/types/key-path.ts";
 import { openApi } from "../api/api.ts";
 import { childArgv, exitProblem } from "../child.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
+import { type Call, CommandError, complain, defineCommand, orFail, say, withoutLeadingSlash } from "../command.ts";
 import type { Contest } from "../lock/contest.ts";
 import { Lock } from "../lock/lock.ts";
 import { createLockSession, type LockSession } from "../lock/session.ts";
@@ -69,8 +70,11 @@ async function run(call: LockCall): Promise<number> {
   if (given === undefined || words.length === 0) throw new CommandError("Key prefix and child command must be specified");
   if (flags["monitor-retry"] < 0) throw new CommandError("Number for 'monitor-retry' must be >= 0");
   if (flags.timeout < 0 || flags.try < 0) throw new CommandError("Timeout must be positive");
+  // The keys of a lock are joined as in Consul, which would resolve these to another prefix.
+  if (isUncleanPath(given.startsWith("/") ? given : `/${given}`))
+    throw new CommandError(`The prefix ${given} has "//", "." or "..", and would lock another one. Is a variable empty?`);
   if (context.processes === undefined) throw new CommandError("consul lock: this runtime cannot run other programs");
-  const prefix = given.replace(/^\//, "");
+  const prefix = withoutLeadingSlash(given);
   const api = await openApi(call);
   await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));
 

@@ -10,7 +10,7 @@ import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64 } from "../../../core/go/numbers.ts";
 import { jsonArray, jsonBytes, jsonString } from "../../../core/go/json-write.ts";
-import { isPretty, parseWait, writeOptions } from "../query.ts";
+import { isPretty, parseWait, refuseUnprintableName, writeOptions } from "../query.ts";
 import { jsonReply, Refusal } from "../reply.ts";
 
 /**
@@ -30,6 +30,7 @@ export function eventRoutes(context: ApiContext): readonly Route[] {
 
 async function fire({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   if (request.rest === "") throw new Refusal(400, "Missing name");
+  refuseUnprintableName(request, agent.config);
   const event = await agent.events.fire(
     {
       name: request.rest,

@@ -11,7 +11,7 @@ import { type ReadContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64 } from "../../../core/go/numbers.ts";
 import { jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
-import { isPretty, readParameters, refuseNamespace, writeOptions } from "../query.ts";
+import { isPretty, readParameters, refuseNamespace, refuseUnprintableName, writeOptions } from "../query.ts";
 import type { QueryValues } from "../query-string.ts";
 import { booleanReply, jsonBody, Refusal } from "../reply.ts";
 import { kvJson } from "../shapes.ts";
@@ -25,7 +25,6 @@ export function kvRoutes(context: ReadContext): readonly Route[] {
       handle(request) {
         const parameters = readParameters(request, context.agent);
         refuseNamespace(request);
-        requireUtf8(request);
         if (request.method === "PUT") return put(context, request);
         if (request.method === "DELETE") return remove(context, request);
         if (request.query.has("history") || request.query.has("version")) return history(context, request, parameters);
@@ -37,16 +36,6 @@ export function kvRoutes(context: ReadContext): readonly Route[] {
 }
 
 type Parameters = ReturnType<typeof readParameters>;
-
-/**
- * Refuses a key that is not UTF-8. Keys are text here, and all invalid bytes would become U+FFFD,
- * so different keys would become the same one. Consul keeps the bytes.
- */
-function requireUtf8(request: HttpRequest): void {
-  if (request.rest.includes("\ufffd") && !/%EF%BF%BD|\ufffd/i.test(request.target)) {
-    throw new Refusal(400, "Bad request: the key is not valid UTF-8");
-  }
-}
 
 function requireKey(request: HttpRequest): string {
   if (request.rest === "") throw new Refusal(400, "Missing key name");
@@ -137,6 +126,7 @@ function keys(context: ReadContext, request: HttpRequest, parameters: Parameters
 
 async function put(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
   const key = requireKey(request);
+  refuseUnprintableName(request, context.agent.config);
   refuseConflicts(request.query, ["cas", "acquire", "release"]);
   const change = kvChange(request.query);
   const value = await kvBody(context, request);

@@ -68,7 +68,10 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
   },
 
   async "names each failure by a code"(consul) {
-    for (const key of ["", "/a", "a//b", "../agent/leave", "a/."]) same(await codeOf(consul.kv.put(key, "")), "invalid");
+    same(await codeOf(consul.kv.put("", "")), "invalid");
+    for (const path of ["/v1/kv/a//b", "/v1/kv/../agent/self", "/v1/kv/a/%2E", "/v1/kv/a\\b", "/v1/kv/a#b"])
+      same(await codeOf(consul.request(path)), "invalid");
+    same(await codeOf(connect({ address: "http://proxy.test/consul" }).kv.get("../acl/tokens")), "invalid");
     same(await codeOf(consul.request(".example.com/")), "invalid");
     same(await codeOf(consul.watch("/v1/status/leader").next()), "invalid");
     same(await codeOf(consul.watch("/v1/nothing").next()), "refused");

@@ -101,7 +101,9 @@ describe("an agent that denies by default", () => {
   it("does not redirect a URL with a token", async () => {
     assert.equal(await statusOf("", `GET /v1//agent/self?token=${recovery}`), 200);
     const refused = await ask("", `PUT /v1/kv//a?token=${canary}`);
-    assert.equal(await refused.text(), "A URL with a token is not redirected. Use /v1/kv/a?token=<hidden>");
+    assert.deepEqual([refused.status, (await refused.text()).includes(canary)], [400, false]);
+    const head = await ask("", `HEAD /v1/kv//a?token=${canary}`);
+    assert.deepEqual([head.status, head.headers.get("location")], [400, null]);
   });
 
   it("closes the route of a plugin unless that opens it", async () => {

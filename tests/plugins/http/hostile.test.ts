@@ -166,15 +166,15 @@ describe("hostile requests", () => {
 
 describe("parsers", () => {
   it("any string is a target or is refused", () => {
-    fc.assert(fc.property(fc.string(), (target) => void parseTarget(target, true)));
+    fc.assert(fc.property(fc.string(), (target) => void parseTarget(target)));
   });
 
   it("a clean target is its own redirect's end", () => {
     fc.assert(
       fc.property(path, (target) => {
-        const first = parseTarget(target, false);
-        if (first.kind !== "redirect") return;
-        const second = parseTarget(first.location, false);
+        const first = parseTarget(target);
+        if (first.kind !== "unclean") return;
+        const second = parseTarget(first.location);
         assert.equal(second.kind, "path");
       }),
     );

@@ -4,7 +4,7 @@ import { gzipSync } from "node:zlib";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { insist } from "../../support/patience.ts";
-import { root, run } from "../../support/program.ts";
+import { request, root, run } from "../../support/program.ts";
 import { bundleWorker, deploy, token } from "./deployment.ts";
 
 const example = await bundleWorker();
@@ -29,6 +29,21 @@ describe("the example project in workerd", () => {
     assert.equal(await consul("catalog", "services"), "consul\nweb\n");
     assert.equal(await consul("lock", "jobs/", "echo held"), "held\n");
     await assert.rejects(consul("leave"), /403/);
+  });
+
+  it("acts on exactly the name that it was given", async (test) => {
+    const { consul, get, workerd } = await deploy(test, example);
+    await consul("kv", "put", "a/b", "other");
+    for (const key of ["a//b", "x/../a/b", "..", "a\\b"]) {
+      await consul("kv", "put", key, "wanted");
+      assert.equal(await consul("kv", "get", key), "wanted\n");
+      await consul("kv", "delete", key);
+    }
+    const port = Number(new URL(workerd.url).port);
+    for (const path of ["/v1/kv/a//b", "/v1/kv/a//?recurse", "/v1/kv/x/../a/b", "/v1/kv/x/%2E%2E/a/b", "/v1/kv/a\\b"]) {
+      assert.equal((await request(port, "DELETE", path, undefined, { "X-Consul-Token": token })).status, 400, path);
+    }
+    assert.deepEqual(await get("/v1/kv/?keys"), ["a/b"]);
   });
 
   it("demands the token, and takes it in each of Consul's three ways", async (test) => {
@@ -103,7 +118,7 @@ describe("the example project in workerd", () => {
 
 describe("other Workers", () => {
   it("the README's Worker stores a key", async (test) => {
-    const listing = /```js\n(export \{ Consul \}.*?)```/s.exec(readFileSync(join(root, "README.md"), "utf8"))?.[1];
+    const listing = /```js\n(import \{ forward \}.*?)```/s.exec(readFileSync(join(root, "README.md"), "utf8"))?.[1];
     const { consul } = await deploy(test, await bundleWorker(listing ?? ""));
     await consul("kv", "put", "greeting", "hello");
     assert.equal(await consul("kv", "get", "greeting"), "hello\n");

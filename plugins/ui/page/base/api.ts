@@ -27,13 +27,16 @@ interface RequestOptions {
 const requestTimeMax = 60_000;
 
 const t = words(
-  { astray: (path: string) => `Nothing was sent: the dots or slashes in ${path} would lead the request to something else.` },
-  { astray: (path) => `未发送请求：${path} 中的点或斜杠会使请求指向其他对象。` },
+  {
+    astray: (path: string) =>
+      `Nothing was sent: the dots or slashes in ${path} could lead the request to something else. Use the command line.`,
+  },
+  { astray: (path) => `未发送请求：${path} 中的点或斜杠可能使请求指向其他对象。请使用命令行。` },
 );
 
 /**
- * Agents decode a path, resolve its segments "", "." and "..", and redirect. A request about the
- * node "../leave" would so stop the agent, with the visitor's token.
+ * Consul 1.8 and many reverse proxies decode a path, and resolve its segments "", "." and "..". A
+ * request about the node "../leave" would so stop the agent, with the visitor's token.
  */
 export const leadsAstray = (path: string): boolean => /\/\/|\/\.\.?(?:\/|$)/.test(decodeURIComponent(path));
 

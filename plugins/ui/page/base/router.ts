@@ -43,7 +43,7 @@ export function queryText(query: Query): string {
   return pairs.length === 0 ? "" : `?${pairs.join("&")}`;
 }
 
-/** Agents tidy up dots and slashes in a path, and refuse invisible characters. */
+/** Agents resolve or refuse dots, slashes and invisible characters in the path of a page. */
 const unfitForPath = /(?:^|\/)\.\.?(?:\/|$)|^\/|\/\/|\/$|(?! )[\p{C}\p{Z}]/u;
 
 /** `href(["services", name])` is the address of a page. It encodes each segment. */

@@ -74,7 +74,7 @@ export function foldersOf(path: string): readonly string[] {
 
 /**
  * The longest start of a path that a URL can carry. Browsers and servers resolve the segments "",
- * "." and "..", so a request for "a/../b" would reach the key "b". Agents refuse a URL with
+ * "." and "..", so a request for "a/../b" would reach the key "b". Consul refuses a URL with
  * invisible characters.
  */
 export function addressablePart(path: string): string {
