@@ -22,7 +22,13 @@ export type Field<Parent> =
   | { readonly kind: "integer"; get(parent: Parent): number }
   | { readonly kind: "flag"; get(parent: Parent): boolean }
   | { readonly kind: "texts"; get(parent: Parent): readonly string[] }
-  | { readonly kind: "map"; get(parent: Parent): Readonly<Record<string, unknown>> | undefined; readonly element: Field<never> }
+  | {
+      readonly kind: "map";
+      get(parent: Parent): Readonly<Record<string, unknown>> | undefined;
+      readonly element: Field<never>;
+      /** Makes `matches` false for a missing key. In Consul it is true. */
+      readonly matchesNeedsKey?: true;
+    }
   | { readonly kind: "record"; get(parent: Parent): unknown; readonly fields: FieldTable<never> }
   | { readonly kind: "records"; get(parent: Parent): readonly unknown[]; readonly fields: FieldTable<never> };
 

@@ -120,7 +120,7 @@ function follow(path: readonly Field<never>[], match: Match, test: Test): Test {
       if (field.kind === "records" && at < path.length - 1) return (value as readonly never[]).some((item) => next(item));
       return next(value);
     };
-    inner = above?.kind === "map" ? throughKey(match.selector[at] as string, read, missing(match.operator)) : read;
+    inner = above?.kind === "map" ? throughKey(match.selector[at] as string, read, missing(match.operator, above)) : read;
   }
   return inner;
 }
@@ -131,7 +131,8 @@ function throughKey(key: string, read: Test, otherwise: boolean): Test {
 }
 
 /** The result of a match for a key that is missing from the map. */
-function missing(operator: Operator): boolean {
+function missing(operator: Operator, map: Extract<Field<never>, { kind: "map" }>): boolean {
+  if (operator === "Matches") return map.matchesNeedsKey !== true;
   return operator !== "Equal" && operator !== "Is Not Empty" && operator !== "In";
 }
 

@@ -16,7 +16,6 @@ const selecting = [
   "value is not empty",
   'value.blank == ""',
   'value.lacks != ""',
-  'value.lacks matches "^x$"',
   'value.lacks not matches "^x$"',
   'value.unmapped != "x"',
   'not (value.unmapped == "x")',

@@ -46,7 +46,13 @@ function timeOf(claims: JsonObject, claim: string): EpochMillis {
 
 /** Both groups are maps, as in Consul, so a selector can ask whether a claim is there. */
 export const claimFields: FieldTable<Facts> = {
-  value: { kind: "map", get: (facts) => facts["value"], element: { kind: "text", get: (fact: string) => fact } },
+  value: {
+    kind: "map",
+    get: (facts) => facts["value"],
+    element: { kind: "text", get: (fact: string) => fact },
+    // Otherwise a rule for the addresses of one domain would select every bearer without an address.
+    matchesNeedsKey: true,
+  },
   list: { kind: "map", get: (facts) => facts["list"], element: { kind: "texts", get: (fact: readonly string[]) => fact } },
 };
 

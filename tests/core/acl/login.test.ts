@@ -92,6 +92,12 @@ describe("a login with a JWT", () => {
     assert.deepEqual(bound, [["ann"], ["bob", "ops"], [], []]);
   });
 
+  it("applies no rule with a pattern to a bearer who lacks the claim, although Consul does", async () => {
+    const { services } = methodOf("jwt", { ...config, ...selectorMappings });
+    const rules = [ruleOf({ selector: 'value.lacks matches "^x$"' })];
+    assert.deepEqual(await services(issuer.sign({ ...valid, ...selectorClaims }), rules), []);
+  });
+
   for (const [selector, isSelected] of selectorCases) {
     it(`${isSelected ? "applies" : "does not apply"} the rule ${selector}`, async () => {
       const { services } = methodOf("jwt", { ...config, ...selectorMappings });
