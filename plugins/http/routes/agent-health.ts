@@ -2,6 +2,7 @@
  * /v1/agent/health/service/: the health of a service on this agent, as a status code for load
  * balancers.
  */
+import { servicePermission } from "../../../core/api/local-access.ts";
 import type { LocalCheck, LocalService } from "../../../core/api/local.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { callerOf } from "../access.ts";
@@ -35,7 +36,7 @@ async function byId(context: ApiContext, request: HttpRequest): Promise<HttpRepl
     const json = wantsText(request) ? jsonString(reason) : '{"AggregatedStatus":"critical","Service":null,"Checks":null}';
     return jsonReply(json, isPretty(request, context.agent), 404, ["X-Consul-Reason", headerText(reason)]);
   }
-  context.agent.acl.demand(caller, { resource: "service", action: "read", name: entry.service.service });
+  context.agent.acl.demand(caller, servicePermission(context.agent, "read", id));
   const { status, json } = health(context, entry);
   return answer(context, request, codes[status], status, json);
 }
