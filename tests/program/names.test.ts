@@ -53,7 +53,12 @@ const kinds: Readonly<Record<string, (ways: Ways) => Kind>> = {
   "a key": ({ http, command, put, get, client }) => ({
     create: (Key, mark) => put("txn", [{ KV: { Verb: "set", Key, Value: btoa(mark) } }]),
     names: () => get("kv/?keys"),
-    reads: [http("GET kv/NAME?raw"), command("kv get NAME"), async (name) => `${(await client.kv.get(name))?.text}`],
+    reads: [
+      http("GET kv/NAME?raw"),
+      // The command refuses "/a" while its neighbour "a" exists.
+      (name) => (name.startsWith("/") ? http("GET kv/NAME?raw") : command("kv get NAME"))(name),
+      async (name) => `${(await client.kv.get(name))?.text}`,
+    ],
     removals: [http("DELETE kv/NAME"), command("kv delete NAME"), async (name) => `${await client.kv.delete(name)}`],
   }),
   "a service of the agent": ({ http, command, put, get }) => ({
@@ -152,6 +157,7 @@ describe("a request acts on exactly the name that it was given", () => {
     await assert.rejects(command("kv delete -recurse NAME")("/"), /no key begins with \//);
     await assert.rejects(command("kv delete NAME")("/config/db"), /no key exists at \/config\/db/);
     await assert.rejects(command("lock NAME true")("config//db"), /would lock another one/);
+    await assert.rejects(command("exec -prefix=NAME true")("a//../b"), /would name another one/);
     await assert.rejects(command("maint -enable -node=NAME")("n1/service/deregister"), /cannot be named in a path/);
     await assert.rejects(command("config delete -kind=proxy-defaults -name=NAME")("web"), /only "global" is supported/);
     await assert.rejects(put("config", { Kind: "proxy-defaults", Name: "web" }), /only "global" is supported/);

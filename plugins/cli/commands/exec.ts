@@ -1,6 +1,7 @@
 /**
  * `consul exec`: runs a command on many nodes at the same time, and shows what each of them prints.
  */
+import { isUncleanPath } from "../../../core/go/url.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { pause } from "../../../core/ports/clock.ts";
 import { text, toBase64, utf8 } from "../../../core/types/bytes.ts";
@@ -55,6 +56,8 @@ async function run(call: ExecCall): Promise<number> {
   const { context, flags } = call;
   const job = await jobOf(call);
   checkFilters(flags);
+  if (isUncleanPath(`/${flags.prefix.replace(/^\//, "")}`))
+    throw new CommandError(`The prefix ${flags.prefix} has "//", "." or "..", and would name another one. Is a variable empty?`);
   const api = await openApi(call);
   const self = await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));
   const stop = new CancelSource();

@@ -65,7 +65,10 @@ async function run(call: Call<typeof flags>): Promise<number> {
   return 0;
 }
 
-/** A key may really begin with a slash. Only if it does not exist is the slash dropped. */
+/**
+ * A key may really begin with a slash, and Consul's command drops it. If both keys exist, neither
+ * is chosen: a writer of "/app/a" may have no right to "app/a".
+ */
 async function readOne(api: Api, key: string): Promise<readonly KvPair[]> {
   if (!key.startsWith("/")) return readPairs(api, key, {});
   const exact = await readPairs(api, key, {}).catch((error: unknown) => {
@@ -73,7 +76,10 @@ async function readOne(api: Api, key: string): Promise<readonly KvPair[]> {
     if (error instanceof ApiError) return [];
     throw error;
   });
-  return exact.length > 0 || key === "/" ? exact : readPairs(api, withoutLeadingSlash(key), {});
+  const plain = key === "/" ? [] : await readPairs(api, withoutLeadingSlash(key), {});
+  if (exact.length > 0 && plain.length > 0)
+    throw new ApiError(`both ${key} and ${withoutLeadingSlash(key)} exist. Leave out the slash, or read the first over HTTP`);
+  return [...exact, ...plain];
 }
 
 /**
