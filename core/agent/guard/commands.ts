@@ -17,8 +17,6 @@ import { foldedKey } from "../../catalog/table.ts";
 import { type EntryKind, servicesNamedBy } from "../../connect/config-entries.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
 
-export type Need = Permission;
-
 type Guarded = Pick<Catalog, "evaluate">;
 
 /**
@@ -30,7 +28,7 @@ export function needsOfCommand(
   catalog: Guarded,
   rows: Rows,
   access: Access,
-): readonly Need[] | CommandResult {
+): readonly Permission[] | CommandResult {
   switch (command.kind) {
     case "kv":
       return [command.op.op === "deleteTree" ? toDeleteTree(command.op.prefix) : toWrite("key", command.op.key)];
@@ -66,7 +64,7 @@ export function needsOfCommand(
 }
 
 /** A command about an unknown ID stays out of the log, where an earlier entry may create the row. */
-function needsOfRouting(command: RoutingCommand, rows: Rows): readonly Need[] | CommandResult {
+function needsOfRouting(command: RoutingCommand, rows: Rows): readonly Permission[] | CommandResult {
   switch (command.kind) {
     case "preparedQueryPut": {
       const { query, mode } = command;
@@ -78,7 +76,7 @@ function needsOfRouting(command: RoutingCommand, rows: Rows): readonly Need[] | 
       return onPreparedQuery(command.id, rows) ?? { kind: "took", effect: false };
     case "configEntryPut": {
       if (command.isCopy) throw onlyForServers("copying a config entry");
-      const named = servicesNamedBy(command.entry).map((name): Need => ({ resource: "service", action: "read", name }));
+      const named = servicesNamedBy(command.entry).map((name): Permission => ({ resource: "service", action: "read", name }));
       return [...onConfigEntry(command.entry.Kind, command.entry.Name, rows), ...named];
     }
     case "configEntryDelete":
@@ -104,17 +102,17 @@ function needsOfRouting(command: RoutingCommand, rows: Rows): readonly Need[] | 
   }
 }
 
-function onPreparedQuery(id: string, rows: Rows): readonly Need[] | undefined {
+function onPreparedQuery(id: string, rows: Rows): readonly Permission[] | undefined {
   const query = rows.preparedQuery(id);
   return query && (isNamed(query) ? stored("query", query.name) : []);
 }
 
-function onConfigEntry(kind: EntryKind, name: string, rows: Rows): readonly Need[] {
+function onConfigEntry(kind: EntryKind, name: string, rows: Rows): readonly Permission[] {
   if (!kind.startsWith("service-")) return [{ resource: "operator", action: "write" }];
   return [toWrite("service", name), ...stored("service", rows.configEntry(kind, name)?.entry.Name)];
 }
 
-function onIntention(id: string, rows: Rows): readonly Need[] | undefined {
+function onIntention(id: string, rows: Rows): readonly Permission[] | undefined {
   const intention = rows.intention(id);
   return intention && stored("intention", intention.destination.name);
 }
@@ -124,7 +122,7 @@ export function onlyForServers(kind: string): AgentError {
 }
 
 /** Undefined if there is no such session. Throws `rejected` for an invalid ID. */
-export function needsOfSession(id: string, catalog: Guarded): readonly Need[] | undefined {
+export function needsOfSession(id: string, catalog: Guarded): readonly Permission[] | undefined {
   const { answer } = catalog.evaluate({ kind: "session", id });
   return answer && stored("session", answer.node);
 }
@@ -133,7 +131,7 @@ export function needsOfSession(id: string, catalog: Guarded): readonly Need[] | 
  * The needs of each operation. An operation that gets needs nothing, because its results are
  * narrowed. A row that an earlier operation writes is covered by the needs of that one.
  */
-export function needsOfOps(ops: readonly TxnOp[], rows: Rows): readonly (readonly Need[])[] {
+export function needsOfOps(ops: readonly TxnOp[], rows: Rows): readonly (readonly Permission[])[] {
   const written = new Set<string>();
   return ops.map((op) => {
     if (op.verb === "get") return [];
@@ -156,7 +154,7 @@ export function needsOfOps(ops: readonly TxnOp[], rows: Rows): readonly (readonl
   });
 }
 
-function needsOfKvOp({ verb, key }: Extract<TxnOp, { readonly on: "kv" }>): readonly Need[] {
+function needsOfKvOp({ verb, key }: Extract<TxnOp, { readonly on: "kv" }>): readonly Permission[] {
   if (verb === "get-or-empty" || verb === "get-tree") return [];
   if (verb === "check-index" || verb === "check-session") return [{ resource: "key", action: "read", name: key }];
   return [verb === "delete-tree" ? toDeleteTree(key) : toWrite("key", key)];
@@ -182,7 +180,7 @@ export function sparingNode(command: RegisterCommand, rows: Rows, access: Access
 }
 
 /** Takes the result of {@link sparingNode}. A command that needs no right stays out of the log. */
-function needsOfRegister(command: RegisterCommand, rows: Rows, access: Access): readonly Need[] | CommandResult {
+function needsOfRegister(command: RegisterCommand, rows: Rows, access: Access): readonly Permission[] | CommandResult {
   const { node, service } = command;
   const keepsNode = command.skipNodeUpdate && rows.node(node) !== undefined;
   const needs = [...(service ? needsOfService(node, service, rows) : []), ...(keepsNode ? [] : needsOfNode(command, rows))];
@@ -199,7 +197,7 @@ function needsOfRegister(command: RegisterCommand, rows: Rows, access: Access): 
 }
 
 /** The right to write a node is enough to remove anything on it. */
-function needsOfDeregister(command: DeregisterCommand, rows: Rows, access: Access): readonly Need[] | CommandResult {
+function needsOfDeregister(command: DeregisterCommand, rows: Rows, access: Access): readonly Permission[] | CommandResult {
   const { node, serviceId, checkId } = command;
   const ofNode = onNode("node", node, rows);
   if (mayWrite(access, ofNode)) return ofNode;
@@ -213,20 +211,25 @@ function needsOfDeregister(command: DeregisterCommand, rows: Rows, access: Acces
 }
 
 /** A known ID under a new name removes the node that had it. */
-function needsOfNode({ node, id }: { readonly node: string; readonly id: string }, rows: Rows): readonly Need[] {
+function needsOfNode({ node, id }: { readonly node: string; readonly id: string }, rows: Rows): readonly Permission[] {
   const needs = onNode("node", node, rows);
   const owner = rows.nodeById(id)?.node ?? node;
   return owner === node ? needs : [...needs, ...stored("node", owner)];
 }
 
-function needsOfService(node: string, service: ServiceFields, rows: Rows): readonly Need[] {
+function needsOfService(node: string, service: ServiceFields, rows: Rows): readonly Permission[] {
   const needs = permissionsForService(service);
   const replaced = rows.service(node, service.id || service.service)?.service;
   return replaced === service.service ? needs : [...needs, ...stored("service", replaced)];
 }
 
 /** Undefined if the check's service is neither in the catalog nor among the `written` ones. */
-function needsOfCheck(node: string, check: CheckFields, rows: Rows, written: ReadonlySet<string>): readonly Need[] | undefined {
+function needsOfCheck(
+  node: string,
+  check: CheckFields,
+  rows: Rows,
+  written: ReadonlySet<string>,
+): readonly Permission[] | undefined {
   const id = check.checkId || check.name;
   const replaced = rows.check(node, id);
   const needs = replaced === undefined ? [] : ownerOf(replaced, node, rows);
@@ -238,7 +241,7 @@ function needsOfCheck(node: string, check: CheckFields, rows: Rows, written: Rea
 }
 
 /** The check's own copy of the service's name may be out of date. */
-function ownerOf({ serviceId, serviceName }: CheckRecord, node: string, rows: Rows): readonly Need[] {
+function ownerOf({ serviceId, serviceName }: CheckRecord, node: string, rows: Rows): readonly Permission[] {
   return serviceId === "" ? onNode("node", node, rows) : stored("service", rows.service(node, serviceId)?.service ?? serviceName);
 }
 
@@ -246,21 +249,21 @@ function instanceKey(node: string, { id, service }: ServiceFields): string {
   return foldedKey(node, id || service);
 }
 
-function mayWrite(access: Access, needs: readonly Need[]): boolean {
+function mayWrite(access: Access, needs: readonly Permission[]): boolean {
   return needs.every(({ resource, name }) => access.allows(resource, "write", name));
 }
 
-function onNode(resource: "node" | "session", node: string, rows: Rows): readonly Need[] {
+function onNode(resource: "node" | "session", node: string, rows: Rows): readonly Permission[] {
   const need = toWrite(resource, node);
   const known = rows.node(node)?.node ?? node;
   return known === node ? [need] : [need, ...stored(resource, known)];
 }
 
-function stored(resource: Need["resource"], name: string | undefined): readonly Need[] {
+function stored(resource: Permission["resource"], name: string | undefined): readonly Permission[] {
   return name === undefined ? [] : [{ resource, action: "write", name, isStored: true }];
 }
 
-function toWrite(resource: Need["resource"], name: string): Permission {
+function toWrite(resource: Permission["resource"], name: string): Permission {
   return { resource, action: "write", name };
 }
 

@@ -2,6 +2,7 @@
  * Checks the commands of a known caller against a fresh catalog, and passes them on with the
  * premises of that decision.
  */
+import type { Permission } from "../../acl/access.ts";
 import type { Caller } from "../../acl/acl.ts";
 import type { AclApi } from "../../api/acl.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
@@ -13,7 +14,7 @@ import { Sight } from "../../catalog/sight.ts";
 import type { TxnError } from "../../catalog/txn.ts";
 import { messageOf } from "../../types/errors.ts";
 import { extended } from "../../types/extended.ts";
-import { type Need, needsOfCommand, needsOfOps, needsOfSession, ownsNames, sparingNode } from "./commands.ts";
+import { needsOfCommand, needsOfOps, needsOfSession, ownsNames, sparingNode } from "./commands.ts";
 import { needsOfGet, veiled } from "./gets.ts";
 import type { Views } from "./view.ts";
 
@@ -73,7 +74,7 @@ export class GuardedWrites {
   }
 
   /** `more` gives further needs of an operation. */
-  denialsOf(caller: Caller, ops: readonly TxnOp[], rows: Rows, more?: (op: TxnOp) => readonly Need[]): readonly TxnError[] {
+  denialsOf(caller: Caller, ops: readonly TxnOp[], rows: Rows, more?: (op: TxnOp) => readonly Permission[]): readonly TxnError[] {
     return needsOfOps(ops, rows).flatMap((needs, opIndex) => {
       try {
         this.#demand(caller, more === undefined ? needs : [...needs, ...more(ops[opIndex] as TxnOp)]);
@@ -105,7 +106,7 @@ export class GuardedWrites {
     return caller.access.allows("acl", "write") ? rows : new NotedRows(rows);
   }
 
-  #demand(caller: Caller, needs: readonly Need[]): void {
+  #demand(caller: Caller, needs: readonly Permission[]): void {
     for (const need of needs) this.#options.acl.demand(caller, need);
   }
 }
