@@ -10,7 +10,7 @@ import { messageOf, unreachable } from "../../../core/types/errors.ts";
 import { joinKeyPath } from "../../../core/types/key-path.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
+import { type Call, CommandError, complain, defineCommand, orFail, say, withoutLeadingSlash } from "../command.ts";
 import { fireEvent } from "../api/event.ts";
 import { checkFilters, filterFlags } from "../event-filters.ts";
 import { type ExecResult, execResults } from "../api/exec-results.ts";
@@ -56,7 +56,7 @@ async function run(call: ExecCall): Promise<number> {
   const { context, flags } = call;
   const job = await jobOf(call);
   checkFilters(flags);
-  if (isUncleanPath(`/${flags.prefix.replace(/^\//, "")}`))
+  if (isUncleanPath(`/${withoutLeadingSlash(flags.prefix)}`))
     throw new CommandError(`The prefix ${flags.prefix} has "//", "." or "..", and would name another one. Is a variable empty?`);
   const api = await openApi(call);
   const self = await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));

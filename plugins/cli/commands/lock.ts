@@ -70,11 +70,11 @@ async function run(call: LockCall): Promise<number> {
   if (given === undefined || words.length === 0) throw new CommandError("Key prefix and child command must be specified");
   if (flags["monitor-retry"] < 0) throw new CommandError("Number for 'monitor-retry' must be >= 0");
   if (flags.timeout < 0 || flags.try < 0) throw new CommandError("Timeout must be positive");
+  const prefix = withoutLeadingSlash(given);
   // The keys of a lock are joined as in Consul, which would resolve these to another prefix.
-  if (isUncleanPath(given.startsWith("/") ? given : `/${given}`))
+  if (isUncleanPath(`/${prefix}`))
     throw new CommandError(`The prefix ${given} has "//", "." or "..", and would lock another one. Is a variable empty?`);
   if (context.processes === undefined) throw new CommandError("consul lock: this runtime cannot run other programs");
-  const prefix = withoutLeadingSlash(given);
   const api = await openApi(call);
   await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));
 
