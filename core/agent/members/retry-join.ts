@@ -2,9 +2,10 @@
  * Joins the members whose addresses the configuration lists: `start_join` once, before the agent
  * counts as started, and `retry_join` until an address answers. Both exist for either pool.
  *
- *   trying ──an address answers──► looking on ──all have answered, and others are known──► done
- *     ▲ └──none──► waiting ──┐       ▲ └──► waiting ──┐
- *     └──────────────────────┘       └────────────────┘
+ *   trying ──an address answers──► looking on ──all have answered, and others are known──► joined
+ *     ▲ └──none──► waiting ──┐       ▲ └──► waiting ──┐                    no live server │  ▲
+ *     └──────────────────────┘       └────────────────┘                                   ▼  │
+ *                                                                                      rejoining
  *
  * Consul stops at the first answer. Often that is the agent's own, because all servers have the
  * same list. If the network came up late, nobody would ever try again. So this agent goes on
@@ -13,6 +14,9 @@
  * Consul tries every `retry_interval`. Between those attempts this agent makes quiet ones, which
  * are neither counted nor logged: a server that listens a little later than the others is found at
  * once, and not half a minute later.
+ *
+ * Consul joins once in its life. This agent tries its addresses again whenever it knows no live
+ * server, because the servers may have been replaced. `retry_max` limits only the first join.
  */
 import type { RoleCluster } from "../../api/role.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -34,6 +38,8 @@ const pauseShare = 1 / 40;
 const pauseMin: Millis = 250;
 /** An address that is silent for so long is given up, if others have answered. */
 const silenceMax: Millis = 3_600_000;
+/** How often a joined agent checks that it knows a live server, unless `interval` is shorter. */
+const monitorInterval: Millis = 2000;
 /** Addresses that are tried at a time. */
 const atOnceMax = 8;
 
@@ -128,8 +134,7 @@ export class RetryJoin {
   }
 
   #tryAfter(delay: Millis): void {
-    this.#timer?.cancel();
-    this.#timer = this.#options.clock.after(delay, () => void this.#try());
+    this.#after(delay, () => void this.#try());
   }
 
   /** The time until the next announced attempt, which never begins while one is under way. */
@@ -156,13 +161,38 @@ export class RetryJoin {
   }
 
   #lookAgain(): void {
-    if (this.#stopped || this.#isDone()) return;
-    this.#timer = this.#options.clock.after(this.#pause(), () => void this.#look());
+    if (this.#isDone()) this.#monitor();
+    else this.#after(this.#pause(), () => void this.#look());
+  }
+
+  #monitor(): void {
+    const { hasCompany, interval, logger, pool } = this.#options;
+    const period = Math.max(pauseMin, Math.min(interval, monitorInterval));
+    this.#after(period, () => {
+      if (hasCompany()) return this.#monitor();
+      logger.log("warn", "Lost contact with the servers; trying the join addresses again", { cluster: pool.toUpperCase() });
+      void this.#rejoin(period);
+    });
+  }
+
+  /** The pause doubles up to `interval`, because all agents lose the servers at the same time. */
+  async #rejoin(pause: Millis): Promise<void> {
+    const { addresses, hasCompany, interval, joinQuietly, logger, pool } = this.#options;
+    if (!hasCompany()) await joinQuietly(addresses).catch(() => 0);
+    if (this.#stopped) return;
+    if (!hasCompany()) return this.#after(pause, () => void this.#rejoin(Math.max(pause, Math.min(2 * pause, interval))));
+    logger.log("info", "Rejoined the cluster", { cluster: pool.toUpperCase() });
+    this.#monitor();
+  }
+
+  #after(delay: Millis, act: () => void): void {
+    this.#timer?.cancel();
+    if (!this.#stopped) this.#timer = this.#options.clock.after(delay, act);
   }
 
   async #look(): Promise<void> {
     const { addresses, hasCompany, joinQuietly } = this.#options;
-    if (this.#isDone()) return;
+    if (this.#isDone()) return this.#monitor();
     // A name may stand for this agent alone at first, and for others later.
     const sought = hasCompany() ? this.#silent : addresses;
     const answered = await abreast(sought, atOnceMax, (address) =>
@@ -252,12 +282,16 @@ export class Joins {
 
 /**
  * Whom an agent needs: a client needs a server; a server needs a leader, or as many servers as can
- * found a group; the WAN pool is for other datacenters.
+ * found a group; in the WAN pool, each other datacenter needs a live server.
  */
 function hasCompany(pool: PoolKind, { config, cluster }: Pick<JoinsOptions, "config" | "cluster">): boolean {
   const { datacenter, nodeName, server, bootstrapExpect } = config;
   const members = cluster.members(pool);
-  if (pool === "wan") return members.some(({ status, tags }) => status === "alive" && tags["dc"] !== datacenter);
+  if (pool === "wan") {
+    const remote = members.filter(({ tags }) => tags["dc"] !== datacenter);
+    const reachable = new Set(remote.filter(({ status }) => status === "alive").map(({ tags }) => tags["dc"]));
+    return reachable.size > 0 && remote.every(({ tags }) => reachable.has(tags["dc"]));
+  }
   const others = serversAmong(members, datacenter).filter(({ alive, name }) => alive && name !== nodeName);
   if (others.length === 0) return false;
   return !server || cluster.leader() !== "" || others.length + 1 >= bootstrapExpect;

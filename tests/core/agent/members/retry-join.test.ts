@@ -102,19 +102,43 @@ describe("retry_join", () => {
     isUp = true;
     await clock.advance(10_000);
     assert.deepEqual([asked.slice(0, 3), asked.at(-1), exhausted()], [["ab", "a", "b"], "b", 0]);
-    assert.equal(clock.pending, 0);
+    const tries = asked.length;
+    await clock.advance(100_000);
+    assert.equal(asked.length, tries);
   });
 
   it("in company it gives up an address that stays silent for an hour, and at a client at once", async () => {
     const onlyFirst = { failures: 0, answering: (address: string) => address === "a" };
     const server = await attempt(onlyFirst);
     await server.clock.advance(3_500_000);
-    assert.deepEqual([server.asked.at(-1), server.clock.pending], ["b", 1]);
-    await server.clock.advance(200_000);
-    assert.equal(server.clock.pending, 0);
+    await server.clock.advance(400_000);
+    const last = server.calls.at(-1) as number;
+    assert.ok(server.asked.at(-1) === "b" && last > 3_500_000 && last <= 3_600_000, `the last try was at ${last} ms`);
     const client = await attempt({ ...onlyFirst, wantsAll: false });
     await client.clock.advance(1000);
-    assert.deepEqual([client.asked, client.clock.pending], [["ab"], 0]);
+    assert.deepEqual(client.asked, ["ab"]);
+  });
+
+  it("begins again whenever the servers are lost, backs off, and never gives up", async () => {
+    let hasServers = true;
+    const { clock, calls, lines, exhausted } = await attempt({ failures: 0, retriesMax: 1, hasCompany: () => hasServers });
+    for (const lostAt of [0, 200_000]) {
+      calls.length = 0;
+      hasServers = false;
+      await clock.advance(100_000);
+      assert.deepEqual(
+        calls.map((at) => (at - lostAt) / 1000),
+        [2, 4, 8, 16, 32, 62, 92],
+      );
+      hasServers = true;
+      await clock.advance(100_000);
+      assert.equal(calls.length, 7);
+      assert.deepEqual(lines.slice(-2), [
+        "warn: Lost contact with the servers; trying the join addresses again",
+        "info: Rejoined the cluster",
+      ]);
+    }
+    assert.equal(exhausted(), 0);
   });
 
   it("ends with the agent", async () => {
