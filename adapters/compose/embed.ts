@@ -186,9 +186,9 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
     history: (key, where) => historyOf(agent.store, key, where),
     api: agent,
     local: {
-      registerService: async (definition) => agent.local.registerService(parseService(definition), "remote"),
+      registerService: async (definition) => agent.local.registerService(parseService(definition)),
       deregisterService: (id) => agent.local.deregisterService(id),
-      registerCheck: async (definition) => agent.local.registerCheck(parseCheck(definition), "remote"),
+      registerCheck: async (definition) => agent.local.registerCheck(parseCheck(definition)),
       deregisterCheck: (id) => agent.local.deregisterCheck(id),
       updateTtl: (checkId, status, output = "") => agent.local.updateTtl(checkId, status, output),
     },

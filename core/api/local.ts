@@ -76,11 +76,10 @@ export interface LocalApi {
   /** Rejects with `bad-request`, or with `rejected` and Consul's text. */
   registerService(
     definition: ServiceDefinition,
-    from: "remote" | "file",
     options?: { readonly replaceExistingChecks?: boolean; readonly permit?: Permit },
   ): Promise<void>;
   deregisterService(id: string, permit?: Permit): Promise<void>;
-  registerCheck(definition: CheckDefinition, from: "remote" | "file", permit?: Permit): Promise<void>;
+  registerCheck(definition: CheckDefinition, permit?: Permit): Promise<void>;
   deregisterCheck(id: string, permit?: Permit): Promise<void>;
   /** Rejects with `rejected` and the text `CheckID "x" does not have associated TTL`. */
   updateTtl(checkId: string, status: "passing" | "warning" | "critical", output: string): Promise<void>;

@@ -103,7 +103,7 @@ describe("createAgent", () => {
     await assert.rejects(agent.local.registerService({ name: "web", check: {} }), /TTL must be > 0/);
     await assert.rejects(agent.local.registerCheck({ name: "a", ttl: "1s", status: "ok" }), /Bad check status/);
     const unparsed = checkDefinition({ name: "a", http, interval: "1s" as never });
-    await assert.rejects(agent.api.local.registerCheck(unparsed, "remote"), /numbers of milliseconds/);
+    await assert.rejects(agent.api.local.registerCheck(unparsed), /numbers of milliseconds/);
     assert.deepEqual([...agent.api.local.services.keys(), ...agent.api.local.checks.keys()], []);
     await agent.stop();
   });

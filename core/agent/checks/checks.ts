@@ -36,6 +36,8 @@ export type CheckInput =
   | { readonly kind: "wake" }
   /** Replaces a check with the same ID. */
   | { readonly kind: "add"; readonly plan: CheckPlan }
+  /** The same, but what has happened to the replaced check counts for the new one. */
+  | { readonly kind: "update"; readonly plan: CheckPlan }
   | { readonly kind: "remove"; readonly id: string }
   /** Somebody wants a result now. Does nothing while the check runs or waits for its turn. */
   | { readonly kind: "demand"; readonly id: string }
@@ -192,6 +194,9 @@ export class ChecksMachine implements Machine<CheckInput> {
         this.#remove(input.plan.id);
         this.#add(now, input.plan);
         break;
+      case "update":
+        this.#update(now, input.plan);
+        break;
       case "remove":
         this.#remove(input.id);
         break;
@@ -257,7 +262,7 @@ export class ChecksMachine implements Machine<CheckInput> {
     for (const [run, entry] of this.#byRun) assert(entry.run === run && entry.heapAt < 0, "a check that runs is not due");
   }
 
-  #add(now: Millis, plan: CheckPlan): void {
+  #add(now: Millis, plan: CheckPlan): Entry {
     const entry: Entry = {
       heapAt: -1,
       plan,
@@ -276,6 +281,23 @@ export class ChecksMachine implements Machine<CheckInput> {
     else this.#schedule(entry, plan.kind === "alias" ? now : now + between(this.#random, 0, plan.interval));
     if (plan.reapAfter !== Number.POSITIVE_INFINITY && this.#reapAt === Number.POSITIVE_INFINITY)
       this.#reapAt = now + reapInterval;
+    return entry;
+  }
+
+  /** Without this, reloads that come often enough would keep a dead service healthy for ever. */
+  #update(now: Millis, plan: CheckPlan): void {
+    const old = this.#entries.get(plan.id);
+    const wasScheduled = old !== undefined && old.heapAt >= 0;
+    this.#remove(plan.id);
+    const entry = this.#add(now, plan);
+    if (old === undefined) return;
+    entry.criticalSince = old.criticalSince;
+    if (old.plan.kind !== plan.kind) return;
+    const { successes, failures, failuresInARow, lastRun, lastOutput } = old;
+    Object.assign(entry, { failuresInARow, lastRun, lastOutput }, lastRun === undefined ? {} : { successes, failures });
+    if (plan.kind !== "ttl" || old.plan.kind !== "ttl") this.#schedule(entry, Math.min(entry.at, old.at));
+    else if (wasScheduled) this.#schedule(entry, old.at - old.plan.ttl + plan.ttl);
+    else this.#due.remove(entry);
   }
 
   #remove(id: string): void {

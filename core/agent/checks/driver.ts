@@ -9,6 +9,7 @@ import type { Agenda, Logger, Metrics, Random, Timer } from "../../ports/mod.ts"
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
+import { sameData } from "../../types/same.ts";
 import { aliasOutcome, type AliasTarget, type AliasView, type LocalView, settled } from "./alias.ts";
 import { keepFront, timedOutOutput } from "./output.ts";
 import { intervalMin, outputLimit, planCheck } from "./plan.ts";
@@ -92,16 +93,20 @@ export class ChecksDriver {
     this.#waiting = options.metrics?.gauge("checks.waiting");
   }
 
-  /** The checks that run now, by ID. */
-  get definitions(): ReadonlyMap<string, CheckDefinition> {
-    return new Map(this.#definitions);
-  }
-
   /**
    * Replaces a check with the same ID. The first run starts at a random time within the interval. A
    * definition without a trigger does nothing.
    */
   add(definition: CheckDefinition): void {
+    this.#set("add", definition);
+  }
+
+  /** Like `add`, but a check with the same ID keeps its timers and its counts of results. */
+  update(definition: CheckDefinition): void {
+    if (!sameData(definition, this.#definitions.get(definition.id))) this.#set("update", definition);
+  }
+
+  #set(kind: "add" | "update", definition: CheckDefinition): void {
     this.#cancel(definition.id);
     const plan = planCheck(definition);
     if (plan === undefined) {
@@ -113,7 +118,7 @@ export class ChecksDriver {
     }
     this.#definitions.set(definition.id, definition);
     if (plan.kind === "alias") this.#followIfRemote(definition);
-    this.#feed({ kind: "add", plan });
+    this.#feed({ kind, plan });
     this.#keep(definition.id);
   }
 

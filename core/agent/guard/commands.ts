@@ -7,7 +7,7 @@ import { permissionsForService } from "../../acl/services.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { reservedFor } from "../../catalog/check-ids.ts";
 import type { Command, CommandResult, DeregisterCommand, RegisterCommand, TxnOp } from "../../catalog/commands.ts";
-import { sameNode } from "../../catalog/equal.ts";
+import { sameCheck, sameNode } from "../../catalog/equal.ts";
 import { nodeOf } from "../../catalog/nodes.ts";
 import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/records.ts";
 import { nonExistent } from "../../catalog/refusal.ts";
@@ -188,12 +188,24 @@ function needsOfRegister(command: RegisterCommand, rows: Rows, access: Access): 
     return needs.length > 0 || mayWrite(access, onNode("node", node, rows)) ? needs : { kind: "done" };
   const written = new Set(service && [instanceKey(node, service)]);
   for (const check of command.checks) {
-    const more = needsOfCheck(node, check, rows, written);
+    const ofNode = service === undefined && reportsFailure(node, check, rows) ? onNode("node", node, rows) : undefined;
+    const more = ofNode && mayWrite(access, ofNode) ? ofNode : needsOfCheck(node, check, rows, written);
     if (more === undefined)
       return { kind: "rejected", message: `Unknown service '${check.serviceId}' for check '${check.checkId}'` };
     needs.push(...more);
   }
   return needs;
+}
+
+/**
+ * Whether a check changes nothing but its output and its status, and that not for the better. The
+ * right to write the node is enough for this, since it would allow removing the whole service.
+ */
+function reportsFailure(node: string, check: CheckFields, rows: Rows): boolean {
+  if (check.status !== "critical" && check.status !== "warning") return false;
+  const known = rows.check(node, check.checkId);
+  if (known === undefined || (known.status === "critical" && check.status === "warning")) return false;
+  return known.type === check.type && sameCheck(known, { ...known, ...check, status: known.status, output: known.output });
 }
 
 /** The right to write a node is enough to remove anything on it. */

@@ -12,7 +12,8 @@
  * alone: the service `consul` on servers, and the check `serfHealth`.
  *
  * Each service and check is sent and removed with its own token. The agent token reads the catalog,
- * sends the node and removes strays. A denied write is tried again after the next comparison.
+ * sends the node and removes strays. A denied write is tried again after the next comparison. The
+ * agent token also reports a failing check whose own token is denied, because tokens expire.
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
@@ -319,12 +320,41 @@ export class AntiEntropy {
     for (const sent of checks)
       if (this.#state.checks.get(sent.check.checkId) === sent) this.#state.markCheck(sent.check.checkId, true);
     this.#report(denial, { done: "Synced service", denied: "Service registration" }, { service: id });
+    if (denial !== undefined) for (const check of checks) await this.#pushFailure(check, token);
   }
 
   async #pushCheck(id: string, entry: LocalCheck): Promise<void> {
-    const denial = await this.#register(undefined, [entry], this.#tokenOf(entry));
+    const token = this.#tokenOf(entry);
+    const denial = await this.#register(undefined, [entry], token);
     if (this.#state.checks.get(id) === entry) this.#state.markCheck(id, true);
     this.#report(denial, { done: "Synced check", denied: "Check registration" }, { check: id });
+    if (denial !== undefined) await this.#pushFailure(entry, token);
+  }
+
+  /**
+   * Sends a failing check with other tokens than the denied one. If they are denied, too, as by
+   * servers of Consul, removes the service of a critical check, which `node:write` allows.
+   */
+  async #pushFailure(entry: LocalCheck, denied: string): Promise<void> {
+    const { checkId, serviceId, status } = entry.check;
+    if (status === "passing") return;
+    // After a restart every check is critical until it has run, and could not be made passing again.
+    if (this.#state.untestedChecks.has(checkId)) return this.#state.markCheck(checkId, false);
+    const { logger, node, clock } = this.#options;
+    const agentToken = this.#tokenOf(undefined);
+    const remedy = "register the service again with a valid token";
+    try {
+      for (const token of new Set([this.#tokenOf(this.#state.services.get(serviceId)), agentToken])) {
+        if (token === denied || (await this.#register(undefined, [entry], token)) !== undefined) continue;
+        return logger.log("warn", `Synced a failing check with another token; ${remedy}`, { check: checkId });
+      }
+      if (status !== "critical" || serviceId === "") return;
+      const removal = { kind: "deregister", node: node().node, serviceId, checkId: undefined, now: clock.wall() } as const;
+      if ((await this.#write(removal, agentToken)) === undefined)
+        logger.log("warn", `Removed a critical service from the catalog; ${remedy}`, { service: serviceId });
+    } catch (error) {
+      if (!alreadyGone.test(messageOf(error))) throw error;
+    }
   }
 
   async #register(service: ServiceFields | undefined, checks: readonly LocalCheck[], token: string): Promise<Denial> {

@@ -35,6 +35,8 @@ export class LocalState {
   readonly removedChecks = new Map<string, LocalCheck | undefined>();
   /** Checks of which only the output has changed. Sending it may wait (check_update_interval). */
   readonly deferredOutputs = new Set<string>();
+  /** Checks that still have their initial status, because they have had no result. */
+  readonly untestedChecks = new Set<string>();
   #version = 0;
   #defaults: ServiceDefaults | undefined;
   readonly #followers = new Set<() => void>();
@@ -73,16 +75,6 @@ export class LocalState {
   /** When a check took its status. */
   since(id: string): EpochMillis | undefined {
     return this.#since.get(id)?.at;
-  }
-
-  /** Does `replace`. A check that has the same status afterwards keeps its {@link since}. */
-  keepingSince<Result>(replace: () => Result): Result {
-    const before = [...this.#since];
-    try {
-      return replace();
-    } finally {
-      for (const [id, since] of before) if (this.#since.get(id)?.status === since.status) this.#since.set(id, since);
-    }
   }
 
   /** Grows with every change that a reader could notice. */
@@ -146,6 +138,7 @@ export class LocalState {
     this.#fileCheck(id, entry.check.serviceId, undefined);
     this.#owedChecks.delete(id);
     this.deferredOutputs.delete(id);
+    this.untestedChecks.delete(id);
     this.removedChecks.set(id, entry);
     this.#changed();
     return true;
@@ -159,6 +152,8 @@ export class LocalState {
     const entry = this.#checks.get(id);
     if (entry === undefined) return "nothing";
     const { check } = entry;
+    // Anti-entropy may be holding the check back until it has a result.
+    if (this.untestedChecks.delete(id) && !entry.inSync) this.#onChange();
     if (check.status === status && check.output === output) return "nothing";
     const owed = check.status === status ? "later" : "now";
     const inSync = owed === "later" && entry.inSync;

@@ -50,14 +50,12 @@ export interface RegistrationsOptions {
   readonly central?: Pick<CentralConfig, "settled"> | undefined;
 }
 
-type Snapshot = ReadonlyMap<string, LocalCheck>;
-
 export class Registrations implements LocalApi {
   readonly #state: LocalState;
   readonly #options: RegistrationsOptions;
   readonly #deferred = new Map<string, Timer>();
   /** The IDs of the services that a `sidecar_service` has defined. */
-  #sidecars = new Set<string>();
+  readonly #sidecars = new Set<string>();
   #runner: ChecksDriver | undefined;
   /** Settles when the last change has ended. */
   #last: Promise<unknown> = Promise.resolve();
@@ -89,11 +87,10 @@ export class Registrations implements LocalApi {
 
   async registerService(
     given: ServiceDefinition,
-    from: "remote" | "file",
     options: { readonly replaceExistingChecks?: boolean; readonly permit?: Permit } = {},
   ): Promise<void> {
     refuseIf(validateServiceDefinition(given));
-    await this.#change(() => this.#registerService(given, from, options), options.permit);
+    await this.#change(() => this.#registerService(given, options.replaceExistingChecks === true), options.permit);
     if (given.kind !== "" || given.sidecar !== undefined) await this.#options.central?.settled();
   }
 
@@ -101,9 +98,9 @@ export class Registrations implements LocalApi {
     return this.#change(() => this.#deregisterService(id), permit);
   }
 
-  async registerCheck(given: CheckDefinition, from: "remote" | "file", permit?: Permit): Promise<void> {
+  async registerCheck(given: CheckDefinition, permit?: Permit): Promise<void> {
     refuseIf(validateCheckDefinition(given));
-    return this.#change(() => this.#registerCheck(given, from), permit);
+    return this.#change(() => this.#registerCheck(given), permit);
   }
 
   deregisterCheck(id: string, permit?: Permit): Promise<void> {
@@ -128,33 +125,29 @@ export class Registrations implements LocalApi {
     return turn;
   }
 
-  async #registerService(
-    given: ServiceDefinition,
-    from: "remote" | "file",
-    options: { readonly replaceExistingChecks?: boolean } = {},
-  ): Promise<void> {
-    const accepted = this.#accept(given, from);
-    const sidecar = this.#acceptSidecar(accepted, new Map());
+  async #registerService(given: ServiceDefinition, replacesChecks: boolean): Promise<void> {
+    const accepted = this.#accept(given, "remote");
+    const sidecar = this.#acceptSidecar(accepted, { services: this.#state.services, earlier: new Map() });
     const isNew = !this.#state.services.has(accepted.fields.id);
     try {
       for (const service of sidecar === undefined ? [accepted] : [accepted, sidecar])
-        await this.#addAndPersist(service, options.replaceExistingChecks === true);
+        await this.#addAndPersist(service, replacesChecks);
     } catch (error) {
       // The client is told that it failed, and the next start would not find the service.
-      if (isNew && from === "remote") await this.#deregisterService(accepted.fields.id);
+      if (isNew) await this.#deregisterService(accepted.fields.id);
       throw error;
     }
   }
 
   async #addAndPersist(accepted: AcceptedService, replacesChecks: boolean): Promise<void> {
-    const { definition, fields, checks, isFromFile } = accepted;
+    const { definition, fields, checks } = accepted;
     if (replacesChecks) {
       const kept = new Set(checks.map((check) => check.id));
       for (const { check } of this.#state.checksOf(fields.id))
         if (!kept.has(check.checkId)) await this.#deregisterCheck(check.checkId);
     }
-    this.#addService(accepted);
-    if (isFromFile) return this.#options.persisted?.forgetService(fields.id);
+    this.#setService(accepted);
+    for (const check of checks) this.#addCheck(check, this.#state.checks.get(check.id)?.check);
     await this.#options.persisted?.saveService(definition, fields.id);
     for (const check of checks) await this.#options.persisted?.saveCheck(check);
   }
@@ -177,23 +170,17 @@ export class Registrations implements LocalApi {
 
   #acceptSidecar(
     { definition, fields, isFromFile }: AcceptedService,
-    earlier: PortHolders["earlier"],
+    others: Omit<PortHolders, "servicePort">,
   ): AcceptedService | undefined {
-    const holders = { services: this.#state.services, earlier, servicePort: fields.port };
+    const holders = { ...others, servicePort: fields.port };
     const sidecar = sidecarOf(definition, (id) => sidecarPort(id, holders, this.#options.config().ports));
     return sidecar && this.#accept(sidecar, isFromFile ? "file" : "remote");
   }
 
-  #addService({ definition, fields, checks, isFromFile }: AcceptedService): void {
-    const before = new Map<string, LocalCheck>();
-    for (const { id } of checks) {
-      const known = this.#state.checks.get(id);
-      if (known !== undefined) before.set(id, known);
-    }
+  #setService({ definition, fields, isFromFile }: AcceptedService): void {
     this.#state.setService(fields, definition.token, isFromFile);
     if (definition.isSidecar === true) this.#sidecars.add(fields.id);
     else this.#sidecars.delete(fields.id);
-    for (const check of checks) this.#addCheck(check, before, isFromFile);
   }
 
   async #deregisterService(id: string): Promise<void> {
@@ -206,35 +193,38 @@ export class Registrations implements LocalApi {
     if (!known) this.#options.logger.log("warn", "Failed to deregister service: Service does not exist", { service: id });
   }
 
-  async #registerCheck(given: CheckDefinition, from: "remote" | "file"): Promise<void> {
-    const isNew = !this.#state.checks.has(given.id === "" ? given.name : given.id);
-    const definition = this.#acceptCheck(given, from);
+  async #registerCheck(given: CheckDefinition): Promise<void> {
+    const definition = this.#acceptCheck(given, "remote", this.#state.services);
+    const isNew = !this.#state.checks.has(definition.id);
+    this.#addCheck(definition);
     try {
-      if (from === "remote") await this.#options.persisted?.saveCheck(definition);
-      else await this.#options.persisted?.forgetCheck(definition.id);
+      await this.#options.persisted?.saveCheck(definition);
     } catch (error) {
-      if (isNew && from === "remote") await this.#deregisterCheck(definition.id);
+      if (isNew) await this.#deregisterCheck(definition.id);
       throw error;
     }
   }
 
-  /** Adds a check that stands alone. Throws if this agent cannot or may not have it. */
-  #acceptCheck(given: CheckDefinition, from: "remote" | "file"): CheckDefinition {
-    const definition = { ...given, id: given.id === "" ? given.name : given.id };
+  /** Completes a check that stands alone. Throws if this agent cannot or may not have it. */
+  #acceptCheck(given: CheckDefinition, from: "remote" | "file", services: PortHolders["services"]): CheckDefinition {
+    const definition = { ...given, id: idOf(given) };
     requireAllowed(definition, from, this.#options.config());
-    if (definition.serviceId !== "" && !this.#state.services.has(definition.serviceId)) {
+    if (definition.serviceId !== "" && !services.has(definition.serviceId)) {
       throw new AgentError("rejected", { message: `ServiceID "${definition.serviceId}" does not exist` });
     }
-    this.#addCheck(definition, new Map(), from === "file");
     return definition;
   }
 
   async #deregisterCheck(id: string): Promise<void> {
+    this.#removeCheck(id);
+    await this.#options.persisted?.forgetCheck(id);
+  }
+
+  #removeCheck(id: string): void {
     this.#runner?.remove(id);
     this.#deferred.get(id)?.cancel();
     this.#deferred.delete(id);
     this.#state.removeCheck(id);
-    await this.#options.persisted?.forgetCheck(id);
   }
 
   async updateTtl(checkId: string, status: "passing" | "warning" | "critical", output: string): Promise<void> {
@@ -333,59 +323,22 @@ export class Registrations implements LocalApi {
   loadAll(): Promise<void> {
     return this.#inTurn(async () => {
       const kept = await this.#readKept();
-      await this.#forget(this.#load(kept));
+      for (const definition of kept.services)
+        this.#setService({ definition, fields: serviceFields(definition), checks: [], isFromFile: false });
+      const obsolete = this.#applyFiles(this.#acceptFiles(""));
+      for (const check of kept.checks) this.#loadKeptCheck(check, obsolete);
+      await this.#forget(obsolete);
       this.#runner?.resume();
     });
   }
 
   /**
-   * Replaces everything by what the configuration files and the data directory hold now. The health
-   * of checks is carried over. If a definition is wrong, everything stays as it was, whereas Consul
+   * Takes over what the configuration files define now. Other registrations stay, and so do the
+   * status and the timers of every check. If a definition is wrong, nothing changes, whereas Consul
    * 1.8 keeps only the definitions before the wrong one. Rejects with `config-invalid`.
    */
   reloadAll(): Promise<void> {
-    return this.#inTurn(async () => {
-      const kept = await this.#readKept();
-      await this.#forget(this.#state.keepingSince(() => this.#replace(kept)));
-    });
-  }
-
-  /** Replaces all registrations. Never waits, so that no reader finds only half of them. */
-  #replace(kept: Kept): Obsolete {
-    const services = [...this.#state.services.values()];
-    const checks: Snapshot = new Map(this.#state.checks);
-    const definitions = this.#runner?.definitions ?? new Map();
-    const sidecars = this.#sidecars;
-    this.#clear();
-    let obsolete: Obsolete;
-    try {
-      obsolete = this.#load(kept, "Failed reloading ");
-    } catch (error) {
-      this.#clear();
-      this.#sidecars = sidecars;
-      for (const { service, token, isFromFile } of services) this.#state.setService(service, token, isFromFile);
-      for (const [id, { check, token, isFromFile }] of checks) {
-        this.#state.setCheck(check, token, isFromFile);
-        const definition = definitions.get(id);
-        if (definition !== undefined) this.#runner?.add(definition);
-      }
-      throw error;
-    }
-    for (const [id, { check, token }] of checks) {
-      if (this.#state.checks.has(id)) this.#state.updateCheck(id, check.status, check.output);
-      else if (check.type === "maintenance" && (check.serviceId === "" || this.#state.services.has(check.serviceId)))
-        this.#state.setCheck(check, token);
-    }
-    return obsolete;
-  }
-
-  #clear(): void {
-    this.#sidecars = new Set();
-    for (const id of [...this.#state.checks.keys()]) {
-      this.#runner?.remove(id);
-      this.#state.removeCheck(id);
-    }
-    for (const id of [...this.#state.services.keys()]) this.#state.removeService(id);
+    return this.#inTurn(() => this.#forget(this.#applyFiles(this.#acceptFiles("Failed reloading "))));
   }
 
   stop(): void {
@@ -394,77 +347,92 @@ export class Registrations implements LocalApi {
     this.#runner?.stop();
   }
 
-  /** Reads what was registered through the API before, and notes the ports of sidecars. */
+  /** Reads what was registered through the API before the agent started. */
   async #readKept(): Promise<Kept> {
     const { persisted } = this.#options;
-    const sidecarPorts = new Map<string, number>();
-    for (const definition of this.#options.config().services) {
-      const known = definition.sidecar && this.#state.services.get(sidecarName(idOf(definition)))?.service;
-      if (known !== undefined) sidecarPorts.set(known.id, known.port);
-    }
-    if (persisted === undefined) return { services: [], checks: [], sidecarPorts };
+    if (persisted === undefined) return { services: [], checks: [] };
     const services = await persisted.services();
     const checks: KeptCheck[] = [];
     for (const definition of await persisted.checks()) {
       const ttlState = definition.ttl > 0 ? await persisted.ttlState(definition.id, definition.ttl) : undefined;
       checks.push({ definition, ttlState });
     }
-    return { services, checks, sidecarPorts };
+    return { services, checks };
   }
 
-  /**
-   * Loads first all services, because a check in a file may belong to a service that came through
-   * the API. Returns what need not be kept any longer. `task` begins the message of an error.
-   */
-  #load(kept: Kept, task = ""): Obsolete {
-    const obsolete: Obsolete = { services: [], checks: [] };
-    prefixed(task === "" ? "" : `${task}services: `, () => this.#loadServices(kept, obsolete));
-    prefixed(task === "" ? "" : `${task}checks: `, () => this.#loadChecks(kept, obsolete));
-    return obsolete;
+  /** Validates the definitions of the files, and changes nothing. `task` begins an error's message. */
+  #acceptFiles(task: string): FileDefinitions {
+    // A check in a file may belong to a service that came through the API.
+    const all = new Map<string, Pick<LocalService, "service">>(
+      [...this.#state.services].filter(([, entry]) => !entry.isFromFile),
+    );
+    const services = prefixed(task && `${task}services: `, () => this.#acceptFileServices(all));
+    const checks = prefixed(task && `${task}checks: `, () => this.#acceptFileChecks(all));
+    return {
+      services: new Map(services.map((service) => [service.fields.id, service])),
+      checks: new Map([...services.flatMap((service) => service.checks), ...checks].map((check) => [check.id, check])),
+    };
   }
 
-  #loadServices(kept: Kept, obsolete: Obsolete): void {
-    const ofFiles: AcceptedService[] = [];
-    for (const definition of this.#options.config().services) {
+  /** Returns the services of the files with their sidecars, and adds them to `all`. */
+  #acceptFileServices(all: Map<string, Pick<LocalService, "service">>): readonly AcceptedService[] {
+    const earlier = new Map<string, number>();
+    const accepted = this.#options.config().services.map((definition) => {
       const id = idOf(definition);
       for (const problem of [...definition.checks, ...(definition.sidecar?.checks ?? [])].map(checkTypeProblem))
         if (problem !== undefined) throw invalid(`Failed to validate checks for service ${JSON.stringify(id)}: ${problem}`);
-      prefixed(`Failed to register service ${JSON.stringify(id)}: `, () => {
+      const sidecar = definition.sidecar && this.#state.services.get(sidecarName(id))?.service;
+      if (sidecar !== undefined) earlier.set(sidecar.id, sidecar.port);
+      return prefixed(`Failed to register service ${JSON.stringify(id)}: `, () => {
         if (definition.name === "") throw new AgentError("rejected", { message: "Service name missing" });
-        const accepted = this.#accept(definition, "file");
-        this.#addService(accepted);
-        obsolete.services.push(accepted.fields.id);
-        ofFiles.push(accepted);
+        return this.#accept(definition, "file");
       });
-    }
-    for (const definition of kept.services) {
-      const id = idOf(definition);
-      if (this.#state.services.has(id)) obsolete.services.push(id);
-      else this.#addService({ definition, fields: serviceFields(definition), checks: [], isFromFile: false });
-    }
+    });
+    for (const { fields } of accepted) all.set(fields.id, { service: fields });
     // Ports are chosen last, when all those are known that a definition names.
     const choosesPort = ({ definition }: AcceptedService): number => Number(definition.sidecar?.port === 0);
-    for (const service of ofFiles.sort((left, right) => choosesPort(left) - choosesPort(right))) {
-      prefixed(`Failed to register sidecar for service ${JSON.stringify(service.fields.id)}: `, () => {
-        const sidecar = this.#acceptSidecar(service, kept.sidecarPorts);
-        if (sidecar === undefined) return;
-        this.#addService(sidecar);
-        obsolete.services.push(sidecar.fields.id);
-      });
+    for (const service of [...accepted].sort((left, right) => choosesPort(left) - choosesPort(right))) {
+      const prefix = `Failed to register sidecar for service ${JSON.stringify(service.fields.id)}: `;
+      const sidecar = prefixed(prefix, () => this.#acceptSidecar(service, { services: all, earlier }));
+      if (sidecar === undefined) continue;
+      all.set(sidecar.fields.id, { service: sidecar.fields });
+      accepted.push(sidecar);
     }
+    return accepted;
   }
 
-  #loadChecks(kept: Kept, obsolete: Obsolete): void {
-    for (const definition of this.#options.config().checks) {
-      const id = idOf(definition);
-      prefixed(`Failed to register check '${id}': `, () => {
-        if (id === "") throw new AgentError("rejected", { message: "CheckID missing" });
+  #acceptFileChecks(services: PortHolders["services"]): readonly CheckDefinition[] {
+    return this.#options.config().checks.map((definition) =>
+      prefixed(`Failed to register check '${idOf(definition)}': `, () => {
+        if (idOf(definition) === "") throw new AgentError("rejected", { message: "CheckID missing" });
         const problem = checkTypeProblem(definition);
         if (problem !== undefined) throw new AgentError("rejected", { message: `Check is not valid: ${problem}` });
-        obsolete.checks.push(this.#acceptCheck(definition, "file").id);
-      });
+        return this.#acceptCheck(definition, "file", services);
+      }),
+    );
+  }
+
+  /** Never waits, so that no reader finds only half of the change. */
+  #applyFiles(files: FileDefinitions): Obsolete {
+    const { services, checks } = this.#state;
+    const obsolete: Obsolete = { services: [], checks: [] };
+    for (const [id, { isFromFile }] of [...services]) {
+      if (!isFromFile && files.services.has(id)) obsolete.services.push(id);
+      if (!isFromFile || files.services.has(id)) continue;
+      this.#sidecars.delete(id);
+      this.#state.removeService(id);
     }
-    for (const check of kept.checks) this.#loadKeptCheck(check, obsolete);
+    for (const service of files.services.values()) this.#setService(service);
+    for (const [id, { check, isFromFile }] of [...checks]) {
+      const isGone = !files.checks.has(id) && (isFromFile || (check.serviceId !== "" && !services.has(check.serviceId)));
+      if (!isFromFile && (isGone || files.checks.has(id))) obsolete.checks.push(id);
+      if (isGone) this.#removeCheck(id);
+    }
+    for (const definition of files.checks.values()) {
+      this.#setCheck(definition, checks.get(definition.id)?.check, true);
+      this.#runner?.update(definition);
+    }
+    return obsolete;
   }
 
   #loadKeptCheck({ definition, ttlState }: KeptCheck, obsolete: Obsolete): void {
@@ -482,7 +450,7 @@ export class Registrations implements LocalApi {
       requireAllowed(definition, "persisted", this.#options.config());
       // After a restart, nobody knows how the service is. So the check begins as critical, whatever
       // its definition says.
-      this.#addCheck({ ...definition, status: "critical" }, new Map(), false);
+      this.#addCheck({ ...definition, status: "critical" });
       if (ttlState !== undefined) this.#runner?.updateTtl(definition.id, ttlState.status, ttlState.output);
     } catch (error) {
       this.#options.logger.log("warn", "Failed to restore check", { check: definition.id, error: messageOf(error) });
@@ -494,16 +462,18 @@ export class Registrations implements LocalApi {
     for (const id of checks) await this.#options.persisted?.forgetCheck(id);
   }
 
-  #addCheck(definition: CheckDefinition, before: Snapshot, isFromFile: boolean): void {
-    const earlier = before.get(definition.id)?.check;
+  /** Starts a check that came through the API. It has the status of `earlier` until its first result. */
+  #addCheck(definition: CheckDefinition, earlier?: CheckFields): void {
     this.#runner?.remove(definition.id);
-    const fields = checkFields(definition);
-    this.#state.setCheck(
-      earlier === undefined ? fields : { ...fields, status: earlier.status, output: earlier.output },
-      definition.token,
-      isFromFile,
-    );
+    this.#setCheck(definition, earlier, false);
     this.#runner?.add(definition);
+  }
+
+  #setCheck(definition: CheckDefinition, earlier: CheckFields | undefined, isFromFile: boolean): void {
+    const fields = checkFields(definition);
+    const { status, output } = earlier ?? fields;
+    if (earlier === undefined) this.#state.untestedChecks.add(definition.id);
+    this.#state.setCheck({ ...fields, status, output }, definition.token, isFromFile);
   }
 
   async #setMaintenance(enable: boolean, check: CheckFields, token: string): Promise<void> {
@@ -530,9 +500,14 @@ interface AcceptedService {
   readonly isFromFile: boolean;
 }
 
-/** The registrations in the data directory, and the ports that outlast a reload. */
+/** What the configuration files define, by ID. The checks include those of the services. */
+interface FileDefinitions {
+  readonly services: ReadonlyMap<string, AcceptedService>;
+  readonly checks: ReadonlyMap<string, CheckDefinition>;
+}
+
+/** The registrations in the data directory. */
 interface Kept {
-  readonly sidecarPorts: PortHolders["earlier"];
   readonly services: readonly ServiceDefinition[];
   readonly checks: readonly KeptCheck[];
 }
@@ -558,9 +533,9 @@ function idOf(definition: { readonly id: string; readonly name: string }): strin
 }
 
 /** Does `act`. Its errors become `config-invalid`, with `prefix` before their message. */
-function prefixed(prefix: string, act: () => void): void {
+function prefixed<Result>(prefix: string, act: () => Result): Result {
   try {
-    act();
+    return act();
   } catch (error) {
     throw invalid(prefix + messageOf(error), error);
   }

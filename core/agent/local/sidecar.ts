@@ -4,7 +4,7 @@ import type { AgentConfig } from "../../config/config.ts";
 import { AgentError } from "../../types/errors.ts";
 
 export interface PortHolders {
-  readonly services: ReadonlyMap<string, LocalService>;
+  readonly services: ReadonlyMap<string, Pick<LocalService, "service">>;
   /** The ports that sidecars had before a reload, by ID. Only those that the files still define. */
   readonly earlier: ReadonlyMap<string, number>;
   /** The port of the sidecar's own service, which may not be registered yet. */

@@ -106,10 +106,13 @@ async function registerService(context: ApiContext, request: HttpRequest): Promi
     query.has("replace-existing-checks") &&
     (query.get("replace-existing-checks") === "" || query.get("replace-existing-checks") === "true");
   const permit = await demandService(context, request, definition);
-  await context.agent.local.registerService({ ...definition, token: readToken(request) ?? "" }, "remote", {
-    replaceExistingChecks,
-    permit,
-  });
+  await context.agent.local.registerService(
+    { ...definition, token: readToken(request) ?? "" },
+    {
+      replaceExistingChecks,
+      permit,
+    },
+  );
 }
 
 async function registerCheck(context: ApiContext, request: HttpRequest): Promise<void> {
@@ -118,7 +121,7 @@ async function registerCheck(context: ApiContext, request: HttpRequest): Promise
   const problem = validateCheckDefinition(definition);
   if (problem !== undefined) throw new Refusal(400, problem);
   const permit = await demand(context, request, () => permissionsToRegisterCheck(context.agent, definition));
-  await context.agent.local.registerCheck({ ...definition, token: readToken(request) ?? "" }, "remote", permit);
+  await context.agent.local.registerCheck({ ...definition, token: readToken(request) ?? "" }, permit);
 }
 
 async function readJsonBody(request: HttpRequest): Promise<LiteralJson> {

@@ -4,6 +4,7 @@
  *
  *   add ID http|tcp|script|ttl|alias|grpc|udp|h2ping|os_service
  *       [every=10s] [timeout=…] [ttl=…] [service=…] [reap=…] [successes=N] [warnings=N] [failures=N]
+ *   reload ID …                     the same for a check whose definition in a file has changed
  *   remove ID
  *   finish ID STATUS [OUTPUT…]      the run in hand ends; "finish! …" with a result that holds at once
  *   excuse ID                       this machine had nothing to spare for the run in hand
@@ -38,10 +39,11 @@ export class CheckScript {
     const [command = "", id = "", word = "", ...rest] = line.split(" ");
     const output = rest.join(" ");
     switch (command) {
-      case "add": {
+      case "add":
+      case "reload": {
         const plan = planCheck(definitionOf(id, word, rest));
         if (plan === undefined) throw new Error(`no trigger: ${line}`);
-        this.#step({ kind: "add", plan });
+        this.#step({ kind: command === "add" ? "add" : "update", plan });
         break;
       }
       case "remove":

@@ -30,12 +30,16 @@ const checkOp = (verb: "set" | "delete", checkId: string): TxnOp => ({
   check: { ...checkFields(checkId, { serviceId: "web" }), modifyIndex: 0 },
 });
 const removal = (serviceId?: string): Command => ({ kind: "deregister", node: "n1", serviceId, checkId: undefined, now: 0 });
+const ofDb: (...fields: Parameters<typeof checkFields>) => Command = (checkId, more) =>
+  onN1("n1", { checks: [checkFields(checkId, { serviceId: "db", ...more })] });
 
 function rigWith(rules: string): Rig {
   const rig = new Rig();
   rig.grant("t", rules);
   rig.apply(
     registration("n1", { id, service: serviceFields("db"), checks: [checkFields("serfHealth")] }),
+    ofDb("up", { status: "passing" }),
+    ofDb("down", { status: "critical" }),
     registration("bare"),
     set("a/1"),
     set("b/1"),
@@ -70,6 +74,13 @@ describe("the guard decides about a command:", () => {
       onN1("bare", { service: web, checks: [checkFields("serfHealth", { serviceId: "web" })] }),
       /node:write/,
     ],
+    ["a failure of a service, by its node", "node:n1:write", ofDb("up", { status: "critical", output: "x" }), undefined],
+    ["a warning of a service, by its node", "node:n1:write", ofDb("up", { status: "warning" }), undefined],
+    ["a failure of a service, by another node", "node:bare:write", ofDb("up", { status: "critical" }), /service:write/],
+    ["a recovery of a service, by its node", "node:n1:write", ofDb("down", { status: "passing" }), /service:write/],
+    ["a partial recovery, by its node", "node:n1:write", ofDb("down", { status: "warning" }), /service:write/],
+    ["a failure with new notes, by its node", "node:n1:write", ofDb("up", { status: "critical", notes: "x" }), /service:write/],
+    ["a new failing check, by its node", "node:n1:write", ofDb("new", { status: "critical" }), /service:write/],
     ["the removal of a service by its node", "node:n1:write", removal("db"), undefined],
     ["the removal of a foreign service", team, removal("db"), /service:write/],
     ["the removal of an unknown service", team, removal("zz"), /Unknown service 'zz'/],

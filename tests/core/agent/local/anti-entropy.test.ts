@@ -4,6 +4,7 @@ import type { Command, CommandResult } from "../../../../core/catalog/commands.t
 import type { Query } from "../../../../core/catalog/queries.ts";
 import type { CheckRecord, NodeRecord, ServiceRecord } from "../../../../core/catalog/records.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
+import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields as check, serviceFields as service } from "../../../support/registration.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
@@ -27,6 +28,7 @@ class FakeCatalog {
   broken = false;
   /** The ID of a service that the catalog refuses. */
   refused = "";
+  allows: (command: Command, token: string) => boolean = () => true;
 
   async read({ kind }: Pick<Query, "kind">): Promise<unknown> {
     if (kind === "nodeChecks") return { answer: [...this.checks.values()] };
@@ -77,7 +79,7 @@ async function running(seed: (state: LocalState, catalog: FakeCatalog) => void =
   const catalog = new FakeCatalog();
   seed(state, catalog);
   const sync = new AntiEntropy({
-    tokens: { get: () => "" },
+    tokens: { get: (kind) => kind },
     state,
     clock,
     random: constantRandom(0.5),
@@ -86,7 +88,10 @@ async function running(seed: (state: LocalState, catalog: FakeCatalog) => void =
     cluster: { members: () => new Array(clusterSize) },
     store: {
       read: (query) => catalog.read(query) as never,
-      write: (command) => catalog.write(command),
+      write: async (command, options) => {
+        if (catalog.allows(command, options?.token ?? "")) return catalog.write(command);
+        throw new AgentError("permission-denied", { message: "ACL not found" });
+      },
     },
   });
   sync.start();
@@ -295,5 +300,44 @@ describe("anti-entropy", () => {
     const { clock, sync } = await running();
     sync.stop();
     assert.equal(clock.pending, 0);
+  });
+});
+
+describe("anti-entropy, after the token of a service has ended,", () => {
+  async function ended(allows: FakeCatalog["allows"] = (_command, token) => token === "agent") {
+    const { state, catalog, clock } = await running((state) => {
+      state.setService(service("web"), "ended");
+      state.setCheck(check("alive", { serviceId: "web", status: "passing" }), "ended");
+    });
+    catalog.allows = allows;
+    async function statusAfter(status: string): Promise<string | undefined> {
+      state.updateCheck("alive", status, "");
+      await settle();
+      return catalog.services.has("web") ? catalog.checks.get("alive")?.status : "removed";
+    }
+    return { state, catalog, clock, statusAfter };
+  }
+
+  it("reports failures with the agent token, but no recovery", async () => {
+    const { statusAfter } = await ended();
+    assert.equal(await statusAfter("warning"), "warning");
+    assert.equal(await statusAfter("critical"), "critical");
+    assert.equal(await statusAfter("passing"), "critical");
+  });
+
+  it("removes a critical service if the servers allow the agent token nothing else", async () => {
+    const { statusAfter } = await ended(({ kind }, token) => token === "agent" && kind === "deregister");
+    assert.equal(await statusAfter("warning"), "passing");
+    assert.equal(await statusAfter("critical"), "removed");
+  });
+
+  it("waits for the first result of a check that has just been loaded", async () => {
+    const { state, catalog, clock, statusAfter } = await ended();
+    state.setService(service("web"), "ended");
+    state.untestedChecks.add("alive");
+    state.setCheck(check("alive", { serviceId: "web", status: "critical" }), "ended");
+    await clock.advance(200_000);
+    assert.equal(catalog.checks.get("alive")?.status, "passing");
+    assert.equal(await statusAfter("critical"), "critical");
   });
 });

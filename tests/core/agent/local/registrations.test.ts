@@ -44,7 +44,7 @@ async function run(clock: VirtualClock, acts: readonly Promise<unknown>[], look:
   await all;
 }
 
-function registrationsOver(clock: VirtualClock, persisted: Partial<Persisted>, config: () => Partial<AgentConfig>) {
+function registrationsOver(clock: VirtualClock, persisted: Partial<Persisted> | undefined, config: () => Partial<AgentConfig>) {
   const state = new LocalState({ wall: () => 0 });
   const registrations = new Registrations({
     state,
@@ -75,8 +75,8 @@ describe("registrations", () => {
       forgetCheck: (id) => later(5, () => void kept.delete(id)),
     } satisfies Partial<Persisted>;
     const { state, registrations } = registrationsOver(clock, persisted, () => ({}));
-    await run(clock, [registrations.registerService(web, "remote")]);
-    await run(clock, [registrations.deregisterService("web"), registrations.registerService(web, "remote")]);
+    await run(clock, [registrations.registerService(web)]);
+    await run(clock, [registrations.deregisterService("web"), registrations.registerService(web)]);
     assert.deepEqual([[...state.services.keys()], [...state.checks.keys()]], [["web"], ["service:web"]]);
     assert.deepEqual([...kept].sort(), ["service:web", "web"]);
   });
@@ -91,13 +91,13 @@ describe("registrations", () => {
       const { state, registrations } = registrationsOver(clock, persisted, () => ({}));
       const check = { ...noCheck, id: "alone", name: "alone", ttl: 10_000 };
       isFull = true;
-      await assert.rejects(run(clock, [registrations.registerService(web, "remote")]), /no space left/);
-      await assert.rejects(run(clock, [registrations.registerCheck(check, "remote")]), /no space left/);
+      await assert.rejects(run(clock, [registrations.registerService(web)]), /no space left/);
+      await assert.rejects(run(clock, [registrations.registerCheck(check)]), /no space left/);
       assert.deepEqual([...state.services.keys(), ...state.checks.keys()], []);
       isFull = false;
-      await run(clock, [registrations.registerService(web, "remote")]);
+      await run(clock, [registrations.registerService(web)]);
       isFull = true;
-      await assert.rejects(run(clock, [registrations.registerService(web, "remote")]), /no space left/);
+      await assert.rejects(run(clock, [registrations.registerService(web)]), /no space left/);
       assert.deepEqual([...state.services.keys()], ["web"], "what was there before stays");
     }
   });
@@ -130,6 +130,21 @@ describe("registrations", () => {
     services = [web, { ...web, name: "" }];
     await assert.rejects(run(clock, [registrations.reloadAll()], complete), /Failed reloading services: .*Service name missing/);
   });
+
+  it("that came through the API outlast a reload without a data directory, unless their service goes", async () => {
+    let services = [web];
+    const { state, registrations } = registrationsOver(new VirtualClock(), undefined, () => ({ services }));
+    const ids = () => [...state.services.keys(), ...state.checks.keys()].sort();
+    await registrations.loadAll();
+    await registrations.registerService({ ...web, id: "api", name: "api" });
+    await registrations.registerCheck({ ...noCheck, id: "of-web", name: "of-web", serviceId: "web", ttl: 10_000 });
+    await registrations.setNodeMaintenance(true, "");
+    await registrations.reloadAll();
+    assert.deepEqual(ids(), ["_node_maintenance", "api", "of-web", "service:api", "service:web", "web"]);
+    services = [];
+    await registrations.reloadAll();
+    assert.deepEqual(ids(), ["_node_maintenance", "api", "service:api"]);
+  });
 });
 
 describe("a sidecar", () => {
@@ -155,17 +170,17 @@ describe("a sidecar", () => {
 
   it("gets the lowest free port and keeps it; without a port, its service is refused too", async () => {
     const { registrations, portsOf } = await start();
-    for (const name of ["a", "b", "c"]) await registrations.registerService(withSidecar(name), "remote");
-    await assert.rejects(registrations.registerService(withSidecar("d"), "remote"), /none left in the configured range/);
+    for (const name of ["a", "b", "c"]) await registrations.registerService(withSidecar(name));
+    await assert.rejects(registrations.registerService(withSidecar("d")), /none left in the configured range/);
     assert.equal(registrations.services.has("d"), false);
     await registrations.deregisterService("a");
-    for (const name of ["c", "d"]) await registrations.registerService(withSidecar(name), "remote");
+    for (const name of ["c", "d"]) await registrations.registerService(withSidecar(name));
     assert.deepEqual(portsOf("a", "b", "c", "d"), [undefined, 2, 3, 1]);
   });
 
   it("keeps its port over a restart, and is still removed with its service", async () => {
     const first = await start();
-    await first.registrations.registerService(withSidecar("a"), "remote");
+    await first.registrations.registerService(withSidecar("a"));
     const { registrations, portsOf, disk } = await start([withSidecar("b"), withSidecar("c", 2)], first.disk);
     assert.deepEqual(portsOf("a", "b", "c"), [1, 3, 2]);
     await registrations.deregisterService("a");
@@ -186,7 +201,7 @@ describe("a sidecar", () => {
 
   it("stays once it is registered by itself", async () => {
     const { registrations, portsOf } = await start([withSidecar("a")]);
-    await registrations.registerService(serviceDefinition({ name: "a-sidecar-proxy", port: 9 }), "remote");
+    await registrations.registerService(serviceDefinition({ name: "a-sidecar-proxy", port: 9 }));
     await registrations.deregisterService("a");
     assert.deepEqual(portsOf("a"), [9]);
   });
