@@ -4,6 +4,7 @@
  */
 import { formatIp, formatIpv6, inNetworks, networkContains, parseNetwork } from "../go/ip.ts";
 import { compileRegex } from "../go/regexp.ts";
+import { fail } from "../go/template.ts";
 import { goQuote } from "../go/text.ts";
 import type { NetworkAddress } from "../ports/host.ts";
 import { type Bytes, compareBytes } from "../types/bytes.ts";
@@ -14,13 +15,6 @@ export interface InterfaceAddress extends Pick<NetworkAddress, "name" | "prefixL
 }
 export type Addresses = readonly InterfaceAddress[];
 type Test = (entry: InterfaceAddress) => boolean;
-
-/** Tells what is wrong with a template. Only this file and sockaddr.ts throw and catch it. */
-export class TemplateFault extends Error {}
-
-function fail(problem: string): never {
-  throw new TemplateFault(problem);
-}
 
 /** The test behind `include` and `exclude`. */
 export function selector(verb: "include" | "exclude", by: string, wanted: string): Test {

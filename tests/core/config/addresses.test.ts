@@ -50,6 +50,15 @@ describe("an address template", () => {
     ['{{ GetAllInterfaces | include "type" "ipv6" | include "flags" "forwardable" | join "address" " " }}', "2600::9"],
     ['{{ GetPrivateInterfaces | sort "-address" | limit 1 | attr "name" }}', "eth2"],
     ['{{- GetAllInterfaces | include "rfc" "6890" | offset 2 | attr "address" -}}', "192.168.1.7"],
+    ['{{ . | include "network" "8.0.0.0/8" | attr "address" }}', "8.8.8.8"],
+    ['{{ range GetPrivateInterfaces }}{{ attr "address" . }}:8301 {{ end }}', "10.0.0.5:8301 192.168.1.7:8301 "],
+    ['{{ range $i, $a := GetPrivateInterfaces }}{{ if $i }},{{ end }}{{ $a | attr "address" }}{{ end }}', "10.0.0.5,192.168.1.7"],
+    ['{{ with $all := GetPublicInterfaces }}{{ $all | attr "address" }}{{ end }}', "8.8.8.8"],
+    ['{{ with GetInterfaceIP "none" }}{{ . }}{{ else }}{{ GetPrivateIP }}{{ end }}', "10.0.0.5"],
+    ['{{ or (GetInterfaceIP "none") GetPrivateIP }}', "10.0.0.5"],
+    ["{{ if eq (len .) 0 }}a{{ else if gt (len .) 9 }}b{{ else }}c{{ end }}", "c"],
+    ['{{ $ip := "" }}{{ range . }}{{ if eq .Type "IPv4" }}{{ $ip = .NetIP }}{{ end }}{{ end }}{{ $ip }}', "192.168.1.7"],
+    ['{{ printf "%s:%d" (index GetPrivateInterfaces 1).NetIP 8301 }}', "192.168.1.7:8301"],
   ];
   for (const [template, text] of good) {
     it(`${template} is ${JSON.stringify(text)}`, () => assert.deepEqual(expandTemplate(template, host), { kind: "text", text }));
@@ -68,6 +77,11 @@ describe("an address template", () => {
     '{{ GetPrivateIP | attr "address" }}',
     "{{ }}",
     "{{ ( }}",
+    "{{ if true }}",
+    "{{ end }}",
+    "{{ $unknown }}",
+    '{{ GetInterfaceIP "eth\\d" }}',
+    "{{ range $ }}".repeat(20) + "{{ end }}".repeat(20),
     `{{ GetPrivateIP }}${" ".repeat(1024)}`,
   ]) {
     it(`${template.slice(0, 80)} is refused`, () => assert.equal(expandTemplate(template, host).kind, "invalid"));
