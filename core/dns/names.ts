@@ -8,7 +8,7 @@
  * stop everything else. Here, a name without an answer costs nobody else anything: look-ups run
  * side by side, and if there are too many, the one that has waited longest gives up.
  */
-import { parseSocketIp, parseUnmappedIp } from "../go/ip.ts";
+import { formatIp, parseIp, parseSocketIp, parseUnmappedIp } from "../go/ip.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Host } from "../ports/host.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
@@ -89,6 +89,13 @@ export class Names {
    */
   async resolve(name: string, cancel?: Cancel): Promise<readonly string[]> {
     if (parseSocketIp(name) !== undefined) return [name];
+    const padded = parseIp(name);
+    if (padded !== undefined) {
+      // Go up to 1.16 reads "010" as 10, and C reads it as 8. They agree about smaller numbers.
+      if (!/(?:^|[:.])0(?:[1-9]\d|0?[89])(?:\.|$)/.test(name)) return [formatIp(padded) as string];
+      const message = `lookup ${name}: a number with a leading zero may be decimal or octal. Leave the zeros out`;
+      throw new AgentError("connection-refused", { message });
+    }
     const key = bare(name);
     const here = (await this.#hosts.now()).get(key) ?? (/(^|\.)localhost$/.test(key) ? ["127.0.0.1", "::1"] : undefined);
     return this.#promisingFirst(here ?? (await unlessCancelled(this.#shared(name, key), cancel)));

@@ -5,6 +5,7 @@
  */
 import { utf8 } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
+import { parseIp } from "./ip.ts";
 
 export interface HttpUrl {
   readonly secure: boolean;
@@ -37,34 +38,44 @@ export function parseHttpUrl(text: string): HttpUrl {
   const [whole = "", path = "", query = ""] = parts.slice(1);
   const at = whole.lastIndexOf("@");
   const { host, port, authority } = parseAuthority(whole.slice(at + 1));
-  if (host === "") throw bad("http: no Host in request URL");
+  if (authority === "") throw bad("http: no Host in request URL");
   const secure = scheme === "https";
   return {
     secure,
-    host,
+    // "http://:8080" means this machine.
+    host: host || "127.0.0.1",
     port: port ?? (secure ? 443 : 80),
     authority,
-    target: escaped(path.startsWith("/") ? path : `/${path}`) + escaped(query),
+    target: escaped(path.startsWith("/") ? path : `/${path}`, unsafeInPath) + escaped(query, unsafeInQuery),
     credentials: at < 0 ? undefined : credentialsIn(whole.slice(0, at)),
   };
 }
 
-/**
- * Resolves the header `Location` of an answer from `base`. Throws `bad-request` if it leads nowhere.
- */
+/** Resolves the header `Location` of an answer from `base` (RFC 3986, section 5.2). */
 export function resolveLocation(base: HttpUrl, location: string): string {
-  if (/^https?:\/\//i.test(location)) return location;
-  const host = base.host.includes(":") ? `[${base.host}]` : base.host;
-  try {
-    return new URL(location, `${base.secure ? "https" : "http"}://${host}:${base.port}${base.target}`).href;
-  } catch {
-    throw bad(`failed to parse Location header ${JSON.stringify(location)}`);
+  const parts = /^([A-Za-z][A-Za-z0-9+.-]*:)?(\/\/[^/?#]*)?([^?#]*)(\?[^#]*)?/.exec(location) as RegExpExecArray;
+  const [, scheme = base.secure ? "https:" : "http:", authority, path = "", query = ""] = parts;
+  if (parts[1] !== undefined || authority !== undefined) return scheme + (authority ?? "") + withoutDotSegments(path) + query;
+  const basePath = base.target.split("?")[0] as string;
+  if (path === "") return `${scheme}//${base.authority}${query === "" ? base.target : basePath + query}`;
+  const whole = path.startsWith("/") ? path : basePath.slice(0, basePath.lastIndexOf("/") + 1) + path;
+  return `${scheme}//${base.authority}${withoutDotSegments(whole)}${query}`;
+}
+
+function withoutDotSegments(path: string): string {
+  const kept: string[] = [];
+  for (const segment of path.replace(/\/\.\.?$/, "$&/").split("/")) {
+    if (segment === ".." && kept.length > 1) kept.pop();
+    if (segment !== "." && segment !== "..") kept.push(segment);
   }
+  return kept.join("/");
 }
 
 function parseAuthority(given: string): { readonly host: string; readonly port: number | undefined; readonly authority: string } {
-  const match = /^(?:\[([^[\]]*)\]|([^[\]:]*))(?::([^:]*))?$/.exec(given);
+  // The port follows the last colon, so "::1:8080" is "[::1]:8080".
+  const match = /^(?:\[([^[\]]*)\]|([^[\]]*?))(?::([^:\]]*))?$/.exec(given);
   if (match === null) throw bad(`invalid host ${JSON.stringify(given)}`);
+  if (match[2]?.includes(":") && parseIp(match[2]) === undefined) throw bad(`invalid host ${JSON.stringify(given)}`);
   const port = match[3] ?? "";
   if (!/^\d*$/.test(port) || Number(port) > 65_535) throw bad(`invalid port ${JSON.stringify(`:${port}`)} after host`);
   // The zone of an IPv6 address begins with an escaped "%" in URLs. It means nothing to a server.
@@ -83,9 +94,12 @@ function asciiHost(host: string): string {
   }
 }
 
-/** Escapes only characters that can never stand in a request's first line. */
-function escaped(text: string): string {
-  return text.replace(/[^\x21-\x7e]+|["<>\\^`{|}]/gu, (characters) => {
+const unsafeInPath = /[^\x21-\x7e]+|["<>\\^`{|}]/gu;
+/** Go sends a query as it is. These characters cannot stand in a request's first line. */
+const unsafeInQuery = /[^\x21-\x7e]+/gu;
+
+function escaped(text: string, unsafe: RegExp): string {
+  return text.replace(unsafe, (characters) => {
     let hex = "";
     for (const byte of utf8(characters)) hex += `%${byte.toString(16).toUpperCase().padStart(2, "0")}`;
     return hex;

@@ -81,9 +81,26 @@ function varint(value: number): readonly number[] {
 
 const servingStatuses = ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"] as const;
 
-/** The only field of the answer. Protocol Buffers leave out a zero. */
+/** Reads field 1 of the answer, and skips all others. Protocol Buffers leave out a zero. */
 function servingStatus(body: Bytes): number {
-  return body[5] === 0x08 ? (body[6] ?? 0) : 0;
+  let [at, status] = [5, 0];
+  const readVarint = (): number => {
+    let value = 0;
+    for (let scale = 1; at < body.length; scale *= 128) {
+      const byte = body[at++] as number;
+      value += (byte % 128) * scale;
+      if (byte < 128) return value;
+    }
+    return Number.NaN;
+  };
+  while (at < body.length) {
+    const tag = readVarint();
+    const wireType = tag % 8;
+    const value = wireType === 0 || wireType === 2 ? readVarint() : 0;
+    if (tag === 0x08) status = value;
+    else at += [0, 8, value, Number.NaN, Number.NaN, 4][wireType] ?? Number.NaN;
+  }
+  return at === body.length ? status : 0;
 }
 
 const grpcCodes = [

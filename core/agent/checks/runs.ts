@@ -104,7 +104,7 @@ export async function dialAddress(
   const split = splitHostPort(target);
   if ("error" in split) throw new AgentError("bad-request", { message: `dial ${network}: ${split.error}` });
   const given = split.port;
-  const isNumber = /^\d+$/.test(given);
+  const isNumber = /^\+?\d+$/.test(given);
   const port = isNumber ? Number(given) : await streams?.portOf?.(given, network);
   if (port === undefined || port > 65535) {
     const problem = isNumber

@@ -97,6 +97,12 @@ describe("a host name", () => {
     assert.deepEqual(asked, []);
   });
 
+  it("that is an address with leading zeros is that address, unless it could be read as octal", async () => {
+    const { resolve } = machine({});
+    assert.deepEqual(await resolve("127.000.000.001"), ["127.0.0.1", 0]);
+    for (const name of ["010.0.0.1", "10.0.0.08"]) assert.match(String((await resolve(name))[0]), /decimal or octal/);
+  });
+
   it("of a port is in the machine's list, or one that everybody knows", async () => {
     const { names, files } = machine({});
     files.set("/etc/services", "postgresql 5432/tcp postgres # a comment\nsyslog\t514/udp\nbroken\nhttp 8080/udp\n");

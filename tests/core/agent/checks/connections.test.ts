@@ -18,7 +18,9 @@ import { noCheck } from "./script.ts";
 
 const settings = "000000040000000000" + "000000040100000000";
 const accepted = "0000290104000000" + "0120880f108b1d75d0620d263d4c4d65640f1296d07abe941054be52282009c500d5c65bb8d3aa62d1bf";
-const answer = (status: string): string => `${settings}${accepted}0000070000000000010000000002${status}`;
+const lengthOf = (hex: string, digits: number): string => (hex.length / 2).toString(16).padStart(digits, "0");
+const dataFrame = (payload: string): string => `${lengthOf(payload, 6)}000000000001${payload}`;
+const answer = (message: string): string => settings + accepted + dataFrame(`00${lengthOf(message, 8)}${message}`);
 const trailers = "00000c01050000000100889acac8b21234da8f0130";
 const notFound =
   "00005101050000000120880f108b1d75d0620d263d4c4d656400889acac8b21234da8f013500899acac8b5254207317f90b6aeb51fc54a20b677310aa88151eb2f0f1296d07abe941054be52282009c500d5c65bb8d3aa62d1bf";
@@ -83,6 +85,18 @@ describe("a gRPC check", () => {
   const failed = (code: string, description: string): string => `critical rpc error: code = ${code} desc = ${description}`;
   const trials: readonly [title: string, received: string, then: "silence" | "end", said: string][] = [
     ["passes when the service serves", answer("0801") + trailers, "silence", `passing gRPC check ${grpc}: success`],
+    [
+      "passes with unknown fields",
+      answer("1201ff18ac0208012501020304") + trailers,
+      "silence",
+      `passing gRPC check ${grpc}: success`,
+    ],
+    [
+      "is critical when a field is cut off",
+      answer("08011205ff") + trailers,
+      "silence",
+      `critical gRPC ${grpc} serving status: UNKNOWN`,
+    ],
     ["is critical when it does not", answer("0802") + trailers, "silence", `critical gRPC ${grpc} serving status: NOT_SERVING`],
     ["is critical when the server does not know it", settings + notFound, "silence", failed("NotFound", "unknown service nope")],
     ["is critical when the server says nothing", settings, "silence", failed("DeadlineExceeded", "context deadline exceeded")],
