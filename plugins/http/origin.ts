@@ -57,17 +57,20 @@ function hostName(host: string): string {
     .replace(/^\[(.*)\]$|\.$/, "$1");
 }
 
+/** Names that cannot be registered in the public DNS: one label, or a domain for private use. */
+const privateName = /^[^.]*$|\.(?:localhost|local|localdomain|internal|home\.arpa|lan|home|corp|svc)$/;
+
 /** Other names in the agent's domain do not count, because any service can point its own here. */
-function isOwnName({ http, nodeName, datacenter, domain }: AgentConfig, name: string): boolean {
+function isOwnName({ http, nodeName, datacenter, domain, altDomain }: AgentConfig, name: string): boolean {
   if (parseIp(name) !== undefined) return true;
   const inDomain = ["consul.service", `${nodeName}.node`].flatMap((own) => [
     `${own}.${domain}`,
     `${own}.${datacenter}.${domain}`,
   ]);
   if ([nodeName, ...inDomain].map(hostName).includes(name)) return true;
-  return ["localhost", "*.localhost", ...http.allowedHosts].some((allowed) =>
-    allowed.startsWith("*") ? name.endsWith(allowed.slice(1)) : name === allowed,
-  );
+  const isInDomain = [domain, altDomain].some((own) => own !== "" && name.endsWith(`.${hostName(own)}`));
+  if (privateName.test(name) && !isInDomain) return true;
+  return http.allowedHosts.some((allowed) => (allowed.startsWith("*") ? name.endsWith(allowed.slice(1)) : name === allowed));
 }
 
 /**

@@ -14,7 +14,7 @@ const at = (Host: string, more = {}) => ({ Host, "User-Agent": "Mozilla/5.0 Geck
 const from = (Origin: string, more = {}) => at("127.0.0.1:8500", { Origin, ...more });
 const site = (value: string) => ({ "Sec-Fetch-Site": value });
 const hosts = (outcome: Outcome, ...names: string[]) => names.map((name): Row => [name, read, at(name), outcome]);
-const program = (name: string, headers: object): Row => [name, write, { Host: "consul:8500", ...headers }, "served"];
+const program = (name: string, headers: object): Row => [name, write, { Host: "consul.example.com:8500", ...headers }, "served"];
 
 const byDefault: readonly Row[] = [
   ...hosts(
@@ -24,16 +24,20 @@ const byDefault: readonly Row[] = [
     "LOCALHOST.:1",
     "a.localhost",
     "n1",
+    "consul:8500",
+    "devbox.local",
+    "consul.default.svc.cluster.local",
+    "host.docker.internal:8500",
     "n1.node.dc1.consul",
     "consul.service.consul:8500",
   ),
   ...hosts(
     "allowed_hosts",
     "evil.test",
-    "consul:8500",
+    "a.local.evil.test",
+    "evil.xlocal",
     "localhost.evil.test",
     "127.0.0.1.evil.test",
-    "xlocalhost",
     "evil.service.consul",
   ),
   ["a rebound write", write, at("evil.test", { Origin: "http://evil.test" }), "allowed_hosts"],
@@ -123,6 +127,11 @@ describe("an agent and foreign web pages", () => {
     assert.equal(await outcomeOf(agent.url!, write, { ...sent, Host: "consul:8500" }), "served", JSON.stringify(sent));
     const inner = new Request("https://worker.test/v1/kv/a", { method: "PUT", headers: from("https://app.test") });
     assert.equal((await agent.fetch(inner)).status, 200);
+  });
+
+  it("a private domain of the agent's own does not count, because any service can point a name there", async () => {
+    await using agent = await createAgent({ config: { alt_domain: "consul.internal." } });
+    assert.equal(await outcomeOf(agent.url!, read, at("evil.service.consul.internal")), "allowed_hosts");
   });
 
   it("an entry that could never match prevents the start", async () => {
