@@ -13,13 +13,18 @@ const rsaBitsMin = 2048;
 
 const parse = (certificate: string | Uint8Array): X509Certificate => new (crypto().X509Certificate)(certificate);
 
-export const inspection: Pick<Tls, "expiryOf" | "isPair"> = {
+export const inspection: Pick<Tls, "expiryOf" | "isPair" | "usageProblem"> = {
   expiryOf: (pem) => Date.parse(parse(pem).validTo),
   isPair({ certificatePem, keyPem }) {
     const key = crypto().createPrivateKey(keyPem);
     if ((key.asymmetricKeyDetails?.modulusLength ?? rsaBitsMin) < rsaBitsMin)
       throw new Error(`an RSA key needs at least ${rsaBitsMin} bits`);
     return parse(certificatePem).checkPrivateKey(key);
+  },
+  async usageProblem(certificatePem, sides) {
+    const certificate = parse(certificatePem);
+    const { usageProblem } = await import("../shared/x509-usage.ts");
+    return usageProblem(certificate.raw, sides, certificate.verify(certificate.publicKey));
   },
 };
 

@@ -121,9 +121,16 @@ export interface SecureStream extends ByteStream {
  * first byte of a connection selects the protocol, and one of the choices is TLS.
  */
 export interface Tls {
-  wrap(stream: ByteStream, side: "client" | "server", options: TlsOptions): Promise<SecureStream>;
+  wrap(stream: ByteStream, side: TlsSide, options: TlsOptions): Promise<SecureStream>;
   /** The wall time at which a certificate expires. Throws if it cannot be read. */
   expiryOf(certificatePem: string): EpochMillis;
   /** Whether the key is that of the first certificate. Throws if either is unreadable or weak. */
   isPair(pair: { readonly certificatePem: string; readonly keyPem: string }): boolean;
+  /**
+   * Says why peers would refuse the first certificate on one of `sides`, although Consul accepts
+   * it, and how to correct that. Undefined if there is no such reason.
+   */
+  usageProblem(certificatePem: string, sides: readonly TlsSide[]): Promise<string | undefined>;
 }
+
+export type TlsSide = "client" | "server";

@@ -4,6 +4,7 @@ import { filesBelow } from "../config/ca-path.ts";
 import type { SurfaceTls, TlsConfig } from "../config/tls.ts";
 import { refuse } from "../config/values.ts";
 import type { Host, Runtime, Tls } from "../ports/mod.ts";
+import type { TlsSide } from "../ports/streams.ts";
 import { text } from "../types/bytes.ts";
 import { messageOf } from "../types/errors.ts";
 import type { EpochMillis } from "../types/ids.ts";
@@ -36,7 +37,10 @@ const fileBytesMax = 1024 * 1024;
 
 /** Rejects with `config-invalid`, also if a file is lacking that a `verify_*` key needs. */
 export async function loadFiles(runtime: Runtime, config: TlsConfig, isAutoEncrypted: boolean): Promise<Loaded> {
-  const loaded = { config, rpc: await loadSurface(runtime, config.rpc), https: await loadSurface(runtime, config.https) };
+  // An agent that demands certificates is taken to be among agents that demand its own.
+  const sides: readonly TlsSide[] = config.rpc.verifyIncoming || config.https.verifyIncoming ? ["server", "client"] : ["server"];
+  const rpc = await loadSurface(runtime, config.rpc, sides);
+  const loaded = { config, rpc, https: await loadSurface(runtime, config.https, ["server"]) };
   if (config.verifyOutgoing && loaded.rpc.authorities.length === 0)
     throw refuse("VerifyOutgoing set, and no CA certificate provided! Set ca_file or ca_path");
   for (const surface of ["rpc", "https"] as const) {
@@ -69,7 +73,7 @@ export function identityOf(tls: Tls, pair: { readonly certificatePem: string; re
   return { pem: pair.certificatePem, keyPem: pair.keyPem, expiresAt: Math.min(...chain.map((link) => link.expiresAt)) };
 }
 
-async function loadSurface({ name, host, tls }: Runtime, config: SurfaceTls): Promise<SurfaceFiles> {
+async function loadSurface({ name, host, tls }: Runtime, config: SurfaceTls, sides: readonly TlsSide[]): Promise<SurfaceFiles> {
   if (pathsOf(config).length === 0) return noFiles;
   if (host === undefined || tls === undefined)
     throw refuse(`The runtime "${name}" has no TLS of its own: remove the certificates from the configuration`);
@@ -82,6 +86,8 @@ async function loadSurface({ name, host, tls }: Runtime, config: SurfaceTls): Pr
   const identity = await doing("Failed to load cert/key pair", async () =>
     identityOf(tls, { certificatePem: await read(host, certFile), keyPem: await read(host, keyFile) }),
   );
+  const problem = await doing(`Error loading from ${certFile}`, () => tls.usageProblem(identity.pem, sides));
+  if (problem !== undefined) throw refuse(`Peers would refuse the certificate in ${certFile}: ${problem}`);
   return { authorities, identity };
 }
 

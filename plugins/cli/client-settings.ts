@@ -145,13 +145,13 @@ async function readPair(
   fail: (reason: string) => never,
 ): Promise<{ readonly certificatePem: string; readonly keyPem: string }> {
   const pair = { certificatePem: await readText(context, certificate, fail), keyPem: await readText(context, key, fail) };
-  let reason = "tls: private key does not match public key";
+  let reason: string | undefined = "tls: private key does not match public key";
   try {
-    if (context.tls?.isPair(pair) !== false) return pair;
+    if (context.tls?.isPair(pair) !== false) reason = await context.tls?.usageProblem(pair.certificatePem, ["client"]);
   } catch (error) {
     reason = messageOf(error);
   }
-  return fail(`Cannot use the certificate ${certificate} with the key ${key}: ${reason}`);
+  return reason === undefined ? pair : fail(`Cannot use the certificate ${certificate} with the key ${key}: ${reason}`);
 }
 
 async function readText(context: CliContext, path: string, fail: (reason: string) => never): Promise<string> {

@@ -3,6 +3,7 @@ import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type * as x509Types from "@peculiar/x509";
 import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/embed.ts";
 import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
 import type { Agent } from "../../core/agent/agent.ts";
@@ -27,6 +28,8 @@ const runtime = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
 const limits = { clock: runtime.clock, timeout: patience };
 /** `mesh` stands for the authority of auto_encrypt. */
 const [ours, foreign, mesh] = [await testAuthority(), await testAuthority(), await testAuthority()];
+// The library needs what the authorities above have loaded.
+const x509 = await import("@peculiar/x509");
 const client = await ours.issue({ role: "client" });
 const agentId = "spiffe://a.consul/agent/client/dc/dc1/id/c1";
 const serviceId = "spiffe://a.consul/ns/default/dc/dc1/svc/web";
@@ -317,6 +320,30 @@ describe("an agent's certificates", () => {
     writeFileSync(join(folder, "cas/deep/two.pem"), foreign.ca + ours.ca);
     const agent = await start({ ...verifyAll, ca_file: "", ca_path: join(folder, "cas") });
     assert.ok(await succeeds(enter(agent, showing(client)).then(ping)));
+  });
+
+  scene("are refused with the reason if only Go would accept them", async ({ start, folder }) => {
+    const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+    const key_file = join(folder, "homemade-key");
+    writeFileSync(key_file, privateKey.export({ type: "pkcs8", format: "pem" }));
+    const signingAlgorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
+    const signingKey = (await crypto.subtle.generateKey(signingAlgorithm, false, ["sign"])).privateKey;
+    async function startWith(subject: string, extensions: x509Types.Extension[], verify_incoming = true) {
+      const signed = { subject, issuer: "O=Example", extensions, signingAlgorithm, signingKey };
+      const spki = new Uint8Array(publicKey.export({ type: "spki", format: "der" }));
+      const certificate = await x509.X509CertificateGenerator.create({ ...signed, publicKey: spki });
+      writeFileSync(join(folder, "homemade"), certificate.toString("pem"));
+      return start({ cert_file: join(folder, "homemade"), key_file, verify_incoming });
+    }
+    const forServers = new x509.Extension("2.16.840.1.113730.1.1", false, Uint8Array.of(3, 2, 6, 0x40));
+    const table = [
+      ["O=Example", [], /has the subject of its authority/],
+      ["CN=a", [new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyEncipherment)], /keyUsage lacks digitalSignature/],
+      ["CN=a", [new x509.ExtendedKeyUsageExtension(["2.5.29.37.0"])], /Add serverAuth/],
+      ["CN=a", [forServers], /nsCertType lacks "client"/],
+    ] as const;
+    for (const [subject, extensions, message] of table) await assert.rejects(startWith(subject, [...extensions]), { message });
+    await startWith("CN=a", [forServers], false);
   });
 
   scene("prevent the start if they cannot do what is asked", async ({ start, folder, files }) => {
