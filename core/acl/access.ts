@@ -1,7 +1,7 @@
 /** Permissions, and the decisions about them. */
 
 /** The resources whose rules have no names. */
-export const plainResources = ["acl", "keyring", "operator"] as const;
+export const plainResources = ["acl", "keyring", "mesh", "operator"] as const;
 /** The rules of "agent" and "session" name nodes, and those of "intention" name services. */
 export const resources = [
   "agent",
@@ -26,7 +26,7 @@ export type Action = "read" | "list" | "write" | "write-prefix";
 export interface Permission {
   readonly resource: Resource;
   readonly action: Action;
-  /** Case matters. Absent for "acl", "keyring" and "operator". */
+  /** Case matters. Absent for the resources without names. */
   readonly name?: string;
   /** The caller did not give the name. A denial shows it only to a caller who may read it. */
   readonly isStored?: true;

@@ -6,8 +6,8 @@
  *   operator = "read"
  *
  * As in Consul, the case of words does not matter, and unknown words are ignored. So a policy that
- * was written for a later version, with `mesh` or `peering`, is still accepted. But a new
- * policy is refused if an unknown word holds a `deny`.
+ * was written for a later version, with `peering`, is still accepted. But a new policy is refused
+ * if it has a `deny` that would be ignored or overridden.
  */
 import { parseJson } from "../go/json.ts";
 import { goQuote } from "../go/text.ts";
@@ -44,7 +44,7 @@ interface Block {
   readonly intentions: string;
 }
 
-/** In "legacy", from before Consul 1.4, each name is a prefix; "_prefix" and `acl` are unknown. */
+/** Before Consul 1.4 ("legacy"), names are prefixes; "_prefix", `acl` and `mesh` are unknown. */
 export type Syntax = "current" | "legacy";
 
 /** Returns the rules unmerged. Throws `rejected`, in Consul's words. */
@@ -56,10 +56,14 @@ export function* parseRules(text: string, syntax: Syntax = "current"): Steps<rea
  * Checks the rules of a policy that is being written. Throws `rejected`. Stored policies are not
  * held to this, because their tokens would lose all rights.
  */
-export function* checkNewRules(text: string): Steps<void> {
-  const decoded = yield* decodeRules(text, "current");
+export function* checkNewRules(text: string, syntax: Syntax = "current"): Steps<void> {
+  const decoded = yield* decodeRules(text, syntax);
   yield* rulesOf(decoded);
   yield* visitAll(decoded.bodies, (body) => {
+    if (body.overriddenDenial !== undefined)
+      refuse(
+        `Invalid Policy: ${body.overriddenDenial} is set again after "deny", which would have no effect. Remove one of them`,
+      );
     const word = body.unreadDenial();
     if (word !== undefined)
       refuse(
@@ -69,7 +73,7 @@ export function* checkNewRules(text: string): Steps<void> {
 }
 
 /** Resources of later versions. Nothing here asks for them, so a `deny` loses nothing. */
-const laterWords: ReadonlySet<string> = new Set(["mesh", "peering", "identity", "identity_prefix"]);
+const laterWords: ReadonlySet<string> = new Set(["peering", "identity", "identity_prefix"]);
 
 function* rulesOf({ plain, blocks }: { plain: ReadonlyMap<Resource, string>; blocks: readonly Block[] }): Steps<readonly Rule[]> {
   const rules: Rule[] = [];
@@ -114,7 +118,8 @@ export function* decodeRules(text: string, syntax: Syntax) {
       ? yield* Body.of(yield* parseJsonTree(text), "root", (token) => parseJson(token.text) as string)
       : yield* Body.of(yield* parseHclFile(text), "root", stringOf);
     const plain = new Map<Resource, string>();
-    for (const resource of plainResources) if (!isLegacy || resource !== "acl") plain.set(resource, yield* root.text(resource));
+    for (const resource of plainResources)
+      if (!isLegacy || (resource !== "acl" && resource !== "mesh")) plain.set(resource, yield* root.text(resource));
     const blocks: Block[] = [];
     const bodies = [root];
     for (const resource of Object.keys(goTypes) as BlockResource[]) {
@@ -145,6 +150,8 @@ class Body {
   readonly #items = new Map<string, HclItem[]>();
   readonly #path: string;
   readonly #unquote: Unquote;
+  /** The path of a field that was read, and in which a later value has replaced "deny". */
+  overriddenDenial: string | undefined;
 
   private constructor(path: string, unquote: Unquote) {
     this.#path = path;
@@ -169,7 +176,9 @@ class Body {
       if (value.kind !== "literal" || value.token.kind === "BOOL" || value.token.kind === "FLOAT") {
         refuse(describe(keys[0] ?? startOf(value), `${this.#path}.${field}: unknown type for string ${goNodeTypes[value.kind]}`));
       }
-      text = this.#textOf(value.token);
+      const next = this.#textOf(value.token);
+      if (isDeny(text) && !isDeny(next)) this.overriddenDenial = `${this.#path}.${field}`;
+      text = next;
       yield;
     }
     return text;
@@ -196,8 +205,15 @@ class Body {
 
   /** A word that nobody has read, and that holds a "deny". */
   unreadDenial(): string | undefined {
-    for (const [word, items] of this.#items) if (!laterWords.has(word) && items.some(({ value }) => denies(value))) return word;
+    for (const [word, items] of this.#items)
+      if (!laterWords.has(word) && items.some(({ value }) => this.#denies(value))) return word;
     return undefined;
+  }
+
+  /** The parser bounds the depth. */
+  #denies(node: HclNode): boolean {
+    if (node.kind === "literal") return isDeny(this.#textOf(node.token));
+    return (node.kind === "list" ? node.nodes : node.items.map(({ value }) => value)).some((inner) => this.#denies(inner));
   }
 
   #take(word: string): readonly HclItem[] {
@@ -220,10 +236,8 @@ function fieldsOf(block: HclItem): readonly HclItem[] {
   return block.keys.length === 2 ? [] : block.value.items;
 }
 
-/** The parser bounds the depth. */
-function denies(node: HclNode): boolean {
-  if (node.kind === "literal") return node.token.text.toLowerCase() === '"deny"';
-  return node.kind === "list" ? node.nodes.some(denies) : node.items.some(({ value }) => denies(value));
+function isDeny(text: string): boolean {
+  return text.trim().toLowerCase() === "deny";
 }
 
 function startOf(node: HclNode): HclPosition {

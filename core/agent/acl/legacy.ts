@@ -1,6 +1,6 @@
 /** Makes and lists the tokens of the API from before Consul 1.4. Throws with Consul's texts. */
 import { type LegacyDraft, type LegacyToken, legacyTokens } from "../../acl/legacy.ts";
-import { parseRules } from "../../acl/rules.ts";
+import { checkNewRules } from "../../acl/rules.ts";
 import type { AclResults } from "../../api/acl-admin.ts";
 import { readKey } from "../../api/read-key.ts";
 import type { Blocking, StoreApi } from "../../api/store.ts";
@@ -27,7 +27,7 @@ export async function legacyToken(
   if (reservedSecrets.includes(secret))
     throw new AgentError("permission-denied", { message: "Permission denied: Cannot modify root ACL" });
   if (find(ground, "tokens", secret) !== undefined) throw refused("Invalid Token: the ID is an AccessorID, which is public");
-  await inTurns(ground.clock, parseRules(rules, "legacy")).catch((error: unknown) => {
+  await inTurns(ground.clock, checkNewRules(rules, "legacy")).catch((error: unknown) => {
     throw refused(`ACL rule compilation failed: ${messageOf(error)}`);
   });
   const kept = before && { id: before.id, created: before.created };

@@ -171,6 +171,7 @@ describe("the rules of a new policy", () => {
     key_prefx: 'key_prefix "" { policy = "read" } key_prefx "secret/" { policy = "deny" }',
     intention: 'service "web" { policy = "write" intention = "DENY" }',
     keys: '{"keys": {"secret": {"policy": "deny"}}}',
+    kee: '{"kee": {"secret": {"policy": "\\u0064eny"}}}',
     namespace: 'namespace "default" { key "secret" { policy = "deny" } }',
   };
   for (const [word, text] of Object.entries(unknown)) {
@@ -179,6 +180,12 @@ describe("the rules of a new policy", () => {
       finish(parseRules(text));
     });
   }
+
+  it("are refused for a deny that a later value overrides, and for a prefix rule in the legacy syntax", () => {
+    assert.throws(() => finish(checkNewRules('operator = "deny" operator = "write"')), /root.operator is set again/);
+    assert.throws(() => finish(checkNewRules('key "a" { policy = "deny" policy = "read" }')), /key\[0\].Policy is set again/);
+    assert.throws(() => finish(checkNewRules('key_prefix "a" { policy = "deny" }', "legacy")), /"key_prefix" is unknown/);
+  });
 
   it("may have unknown words that deny nothing, and the resources of later versions", () => {
     finish(checkNewRules('key "a" { policy = "deny" } later "deny" { policy = "read" } mesh = "deny" peering = "deny"'));

@@ -13,7 +13,7 @@ interface Explanation {
 }
 
 const named = ["key", "service", "node", "session", "agent", "event", "query"];
-const resources = [...named, "acl", "keyring", "operator"];
+const resources = [...named, "acl", "keyring", "mesh", "operator"];
 const every = 10_000;
 const optionsOf = (words: readonly string[]) => words.map((word) => [word, word] as const);
 

@@ -30,6 +30,7 @@ const checkOp = (verb: "set" | "delete", checkId: string): TxnOp => ({
   check: { ...checkFields(checkId, { serviceId: "web" }), modifyIndex: 0 },
 });
 const removal = (serviceId?: string): Command => ({ kind: "deregister", node: "n1", serviceId, checkId: undefined, now: 0 });
+const proxyDefaults = { kind: "configEntryPut", entry: { Kind: "proxy-defaults", Name: "global" } } as Command;
 const ofDb: (...fields: Parameters<typeof checkFields>) => Command = (checkId, more) =>
   onN1("n1", { checks: [checkFields(checkId, { serviceId: "db", ...more })] });
 
@@ -86,6 +87,9 @@ describe("the guard decides about a command:", () => {
     ["the removal of an unknown service", team, removal("zz"), /Unknown service 'zz'/],
     ["the removal of a node", "service:db:write", removal(), /node:write/],
     ["a write if a hidden key exists", tree, txn(kvOp("get", "b/1"), kvOp("set", "a/2")), /key:read/],
+    ["proxy defaults by the rule for the mesh", 'mesh = "write"', proxyDefaults, undefined],
+    ["proxy defaults by an operator", 'operator = "write"', proxyDefaults, undefined],
+    ["proxy defaults by an operator who may only read the mesh", 'operator = "write" mesh = "read"', proxyDefaults, /mesh:write/],
     ["a policy that nobody validated", 'acl = "write"', putPolicy("p"), /for servers/],
   ];
   for (const [title, rules, command, refusal] of cases) {
