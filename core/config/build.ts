@@ -81,7 +81,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
     telemetry: telemetry(values, warnings),
     ...logging(values),
     ...switches(values),
-    bootstrapEntries: bootstrapEntriesOf(settings.get("config_entries.bootstrap")),
+    bootstrapEntries: bootstrapEntriesOf(settings.get("config_entries.bootstrap"), warnings),
     enableCentralServiceConfig: values.flag("enable_central_service_config"),
     watches: settings.get("watches") as AgentConfig["watches"],
     warnings: [],

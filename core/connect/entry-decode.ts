@@ -35,6 +35,11 @@ export function decodeEntry(json: Json, author: Author = "user"): ConfigEntry {
   return { Name: "", ...decodeStruct(entryShapes[kind], json, author), Kind: kind } as ConfigEntry;
 }
 
+/** True for a field that later versions have for Envoy. Those that name the entry do not count. */
+export function isLaterKey(key: string): boolean {
+  return laterKeys.has(folded(key)) && !["namespace", "partition", "peer"].includes(folded(key));
+}
+
 /** The kind that an entry claims to have. Throws `bad-request`. */
 export function statedKind(json: Json): string {
   const kind = isObject(json) ? (json["Kind"] ?? json["kind"]) : undefined;

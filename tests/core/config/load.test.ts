@@ -18,6 +18,27 @@ async function refusal(sources: ConfigSources, files: Readonly<Record<string, st
 
 const hcl = (...fragments: readonly string[]): ConfigSources => ({ ...dev, fragments });
 
+describe("config_entries.bootstrap", () => {
+  const withEntry = (entry: string) => hcl(`config_entries { bootstrap = [{ ${entry} }] }`);
+
+  it("leaves out a later kind, and a field for Envoy, with a warning", async () => {
+    const mesh = await loadConfig(withEntry('kind = "mesh"'), configHost());
+    assert.deepEqual(mesh.bootstrapEntries, []);
+    assert.match(mesh.warnings.join(), /\[0\] is left out: the kind "mesh"/);
+    const logs = await loadConfig(
+      withEntry('kind = "proxy-defaults", name = "global", access_logs { enabled = true }'),
+      configHost(),
+    );
+    assert.deepEqual(logs.bootstrapEntries, [{ Kind: "proxy-defaults", Name: "global" }]);
+    assert.match(logs.warnings.join(), /"access_logs" is left out/);
+  });
+
+  it("refuses a kind or a field that is mistyped", async () => {
+    assert.match(await refusal(withEntry('kind = "mash"')), /invalid config entry kind/);
+    assert.match(await refusal(withEntry('kind = "service-defaults", name = "a", protocl = "http"')), /invalid config key/);
+  });
+});
+
 describe("defaults", () => {
   it("of a server in development mode", async () => {
     const config = await loadConfig(dev, configHost());
