@@ -63,7 +63,7 @@ class EntryCheck {
       if (entry.Kind === "ingress-gateway") gateways.push(entry);
       if (!entry.Kind.startsWith("service-") || this.#chains.has(entry.Name)) continue;
       this.#chainOf(entry.Name);
-      const naming = this.#tables.configEntries.by("named", entry.Name.toLowerCase());
+      const naming = this.#tables.configEntries.by("named", foldedKey(entry.Name));
       this.#spend(naming.length);
       for (const row of naming) reached.add(row.entry);
     }

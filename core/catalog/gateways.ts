@@ -51,7 +51,7 @@ export interface Gateways {
 }
 
 export function gatewaysOf(tables: Tables, service: string, kind: GatewayKind): Gateways {
-  const naming = tables.configEntries.by("named", service.toLowerCase(), kind);
+  const naming = tables.configEntries.by("named", foldedKey(service), kind);
   const open = tables.configEntries.by("named", wildcard, kind);
   const entries = open.length > 0 && isUnderWildcard(tables, service) ? [...new Set([...naming, ...open])] : naming;
   entries.sort((left, right) => compareAsUtf8(foldedKey(left.entry.Name), foldedKey(right.entry.Name)));

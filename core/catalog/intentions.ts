@@ -20,6 +20,7 @@ import type { Indexed } from "./records.ts";
 import { nonExistent, Refusal } from "./refusal.ts";
 import type { IntentionRecord, RoutingCommandOf } from "./routing-records.ts";
 import { intentionKey } from "./routing-tables.ts";
+import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { idKey } from "./uuid.ts";
 import { topics } from "./watch.ts";
@@ -45,7 +46,7 @@ export function exceedsAt(tables: Tables, side: Side, end: IntentionEnd, rowsMax
 }
 
 function keyParts({ namespace, name }: IntentionEnd): readonly string[] {
-  return [namespace.toLowerCase(), name.toLowerCase()];
+  return [foldedKey(namespace), foldedKey(name)];
 }
 
 /** The indexes of the entry that the intentions of one destination form. 0 if there are none. */

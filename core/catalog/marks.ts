@@ -15,7 +15,7 @@ import { topics } from "./watch.ts";
 export function markNode(tables: Tables, name: string, index: LogIndex): void {
   tables.bump(topics.nodes, index);
   tables.touch(topics.node(name));
-  for (const service of tables.services.rows(name.toLowerCase())) {
+  for (const service of tables.services.rows(foldedKey(name))) {
     tables.bump(topics.service(service.service), index);
     markInstance(tables, service, index);
   }
@@ -57,10 +57,10 @@ export function markCheck(tables: Tables, check: CheckRecord, index: LogIndex): 
     // If another service has taken over the ID meanwhile, this check counts for that one, too.
     const current = tables.services.get(foldedKey(check.node, check.serviceId));
     if (current !== undefined) tables.bump(topics.service(current.service), index);
-    if (check.serviceName !== "" && tables.services.hasBy("name", check.serviceName.toLowerCase())) {
+    if (check.serviceName !== "" && tables.services.hasBy("name", foldedKey(check.serviceName))) {
       tables.bump(topics.service(check.serviceName), index);
     }
     return;
   }
-  for (const service of tables.services.rows(check.node.toLowerCase())) tables.bump(topics.service(service.service), index);
+  for (const service of tables.services.rows(foldedKey(check.node))) tables.bump(topics.service(service.service), index);
 }

@@ -99,8 +99,8 @@ export function putNode(tables: Tables, index: LogIndex, node: NodeFields, now: 
 
 /** Deletes a node with everything on it. Harmless for an unknown node. */
 export function deleteNode(tables: Tables, index: LogIndex, name: string, now: LeaderTime): void {
-  const folded = name.toLowerCase();
-  const node = tables.nodes.get(foldedKey(name));
+  const folded = foldedKey(name);
+  const node = tables.nodes.get(folded);
   if (node === undefined) return;
   for (const service of tables.services.rows(folded)) deleteService(tables, index, name, service.id, now);
   for (const check of tables.checks.rows(folded)) deleteCheck(tables, index, name, check.checkId, now);

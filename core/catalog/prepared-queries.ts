@@ -5,6 +5,7 @@ import { queriesPerSessionMax } from "../types/work-limits.ts";
 import { successorOf } from "./plain-table.ts";
 import { nonExistent, Refusal } from "./refusal.ts";
 import { isNamed, type PreparedQuery, type PreparedQueryRecord, type RoutingCommandOf } from "./routing-records.ts";
+import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { idKey, idLookupFault } from "./uuid.ts";
 import { topics } from "./watch.ts";
@@ -49,5 +50,5 @@ export function deletePreparedQuery(tables: Tables, index: LogIndex, id: string)
 /** "" finds the template without a name. */
 export function queryNamed(tables: Tables, name: string): PreparedQueryRecord | undefined {
   const folded = name.toLowerCase();
-  return tables.preparedQueries.by("name", folded).find((query) => query.name.toLowerCase() === folded);
+  return tables.preparedQueries.by("name", foldedKey(name)).find((query) => query.name.toLowerCase() === folded);
 }

@@ -53,7 +53,7 @@ export function putService(tables: Tables, index: LogIndex, node: string, fields
 export function deleteService(tables: Tables, index: LogIndex, node: string, id: string, now: LeaderTime): void {
   const service = tables.services.get(foldedKey(node, id));
   if (service === undefined) return;
-  for (const check of tables.checks.by("instance", node.toLowerCase(), id.toLowerCase())) {
+  for (const check of tables.checks.by("instance", foldedKey(node), foldedKey(id))) {
     deleteCheck(tables, index, node, check.checkId, now);
   }
   // Consul 1.8 raises the index of the checks here even when there were none.
@@ -69,7 +69,7 @@ export function deleteService(tables: Tables, index: LogIndex, node: string, id:
  * instance, is forgotten.
  */
 function afterLoss(tables: Tables, lost: ServiceRecord, index: LogIndex): void {
-  if (tables.services.hasBy("name", lost.service.toLowerCase())) {
+  if (tables.services.hasBy("name", foldedKey(lost.service))) {
     tables.bump(topics.service(lost.service), index);
     return;
   }

@@ -56,7 +56,7 @@ function setSessionChecks(
   output: string,
 ): readonly CheckRecord[] {
   if (name === "") return [];
-  const before = [...tables.checks.rows(node.toLowerCase())].filter(
+  const before = [...tables.checks.rows(foldedKey(node))].filter(
     (check) => check.type === sessionType && check.definition["SessionName"] === name && check.status !== status,
   );
   return before.map((old) => {
@@ -110,12 +110,11 @@ function releaseLocks(tables: Tables, index: LogIndex, session: SessionRecord, h
 
 /** Ends the sessions that depend on this check. */
 export function endSessionsOfCheck(tables: Tables, index: LogIndex, node: string, checkId: string, now: LeaderTime): void {
-  for (const row of tables.sessionChecks.rows(node.toLowerCase(), checkId.toLowerCase()))
-    endSession(tables, index, row.session, now);
+  for (const row of tables.sessionChecks.rows(foldedKey(node), foldedKey(checkId))) endSession(tables, index, row.session, now);
 }
 
 export function endSessionsOfNode(tables: Tables, index: LogIndex, node: string, now: LeaderTime): void {
-  for (const session of tables.sessions.by("node", node.toLowerCase())) endSession(tables, index, session.id, now);
+  for (const session of tables.sessions.by("node", foldedKey(node))) endSession(tables, index, session.id, now);
 }
 
 /** All checks that a session depends on, from each of the fields that can name them. */

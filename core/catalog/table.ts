@@ -64,16 +64,16 @@ export class Table<Row, Index extends string = never> {
 
   /** The rows whose key starts with these parts, in key order. All rows when there are no parts. */
   rows(...parts: readonly string[]): Row[] {
-    return this.#rows.valuesOf(parts.length === 0 ? "" : `${compoundKey(...parts)}\0`);
+    return this.#rows.valuesOf(parts.length === 0 ? "" : `${parts.join("\0")}\0`);
   }
 
   /** The rows that `index` has under these parts, in key order. */
   by(index: Index, ...parts: readonly string[]): Row[] {
-    return this.#index(index).valuesOf(`${compoundKey(...parts)}\0`);
+    return this.#index(index).valuesOf(`${parts.join("\0")}\0`);
   }
 
   hasBy(index: Index, ...parts: readonly string[]): boolean {
-    return this.#index(index).hasPrefix(`${compoundKey(...parts)}\0`);
+    return this.#index(index).hasPrefix(`${parts.join("\0")}\0`);
   }
 
   /** Visits the rows whose key in `index` starts with `prefix`. Ends when `visit` returns false. */
@@ -89,7 +89,7 @@ export class Table<Row, Index extends string = never> {
     if (this.#rows.size <= rowsMax) return false;
     let rows = 0;
     const searched = index === undefined ? this.#rows : this.#index(index);
-    searched.scan(`${compoundKey(...parts)}\0`, () => ++rows <= rowsMax);
+    searched.scan(`${parts.join("\0")}\0`, () => ++rows <= rowsMax);
     return rows > rowsMax;
   }
 
@@ -127,22 +127,13 @@ export class Table<Row, Index extends string = never> {
   }
 }
 
-/**
- * Joins parts so that no part can look like two. NUL within a part is escaped; apart from U+0001,
- * that preserves the order.
- */
-function compoundKey(...parts: readonly string[]): string {
-  let key = escaped(parts[0] ?? "");
-  for (let at = 1; at < parts.length; at++) key += `\0${escaped(parts[at] as string)}`;
-  return key;
-}
-
+/** Keeps a part from looking like two. Apart from U+0001, this preserves the order. */
 function escaped(part: string): string {
   if (!part.includes("\0") && !part.includes("\u0001")) return part;
   return part.replaceAll("\u0001", "\u0001\u0002").replaceAll("\0", "\u0001\u0001");
 }
 
-/** Like {@link compoundKey}, in lower case. */
+/** Makes a key of names, in lower case. Use it to store a row and to look one up. */
 export function foldedKey(first: string, second?: string, ...more: readonly string[]): string {
   if (second === undefined) return folded(first);
   const key = `${folded(first)}\0${folded(second)}`;

@@ -62,9 +62,9 @@ async function run(call: Call<typeof flags>): Promise<number> {
   return 0;
 }
 
-/** There is one slash between the prefix and the key, also if neither or both have one. */
+/** The prefix may end with the slash that separates it. The key stays whole: "/b" is not "b". */
 function below(prefix: string, key: string): string {
-  return prefix === "" ? key : `${prefix.replace(/\/$/, "")}/${key.replace(/^\//, "")}`;
+  return prefix === "" ? key : `${prefix.replace(/\/$/, "")}/${key}`;
 }
 
 function readEntries(data: Bytes): readonly Entry[] {

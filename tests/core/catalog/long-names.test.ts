@@ -15,3 +15,18 @@ describe("a registration with many checks", () => {
     }
   });
 });
+
+describe("a name with the characters that separate the parts of keys", () => {
+  it("is read and removed like any other", () => {
+    const rig = new Rig();
+    const name = "A\0b\u0001";
+    rig.apply(registration(name, { service: serviceFields(name), checks: [checkFields(name, { serviceId: name })] }));
+    const counts = () => [
+      rig.catalog.evaluate({ kind: "nodeServices", node: name }).answer?.services.length ?? 0,
+      rig.catalog.evaluate({ kind: "nodeChecks", node: name }).answer.length,
+    ];
+    assert.deepEqual(counts(), [1, 1]);
+    rig.apply({ kind: "deregister", node: name, serviceId: undefined, checkId: undefined, now: 0 }, registration(name));
+    assert.deepEqual(counts(), [0, 0]);
+  });
+});
