@@ -4,6 +4,7 @@
  */
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { CheckFields, CheckStatus } from "../../catalog/records.ts";
+import { ignoredKinds } from "../../definitions/check-kind.ts";
 import type { CheckDefinition } from "../../definitions/definitions.ts";
 import type { Agenda, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
 import type { Cancel } from "../../types/cancel.ts";
@@ -115,6 +116,11 @@ export class ChecksDriver {
     }
     if ("interval" in plan && definition.interval < intervalMin) {
       this.#options.logger.log("warn", "check has interval below minimum", { check: definition.id, minimum_interval: "1s" });
+    }
+    const ignored = ignoredKinds(definition).join();
+    if (ignored !== "") {
+      const fields = { check: definition.id, runs: plan.kind, ignored };
+      this.#options.logger.log("warn", "check has several targets, and only one runs; define a check for each", fields);
     }
     this.#definitions.set(definition.id, definition);
     if (plan.kind === "alias") this.#followIfRemote(definition);

@@ -395,6 +395,13 @@ describe("the runner", () => {
     bench.runner.stop();
   });
 
+  it("warns of a check with two targets", () => {
+    const bench = new Bench();
+    bench.add({ id: "c", http: "http://127.0.0.1/", tcp: "127.0.0.1:80", interval: 1000 });
+    assert.match(bench.logged.join(), /several targets.*"runs":"http","ignored":"tcp"/);
+    bench.runner.stop();
+  });
+
   it("leaves no timer and reports nothing once stopped", async () => {
     const bench = new Bench();
     let answer: () => void = () => {};
