@@ -16,6 +16,10 @@ const servedSuites = ["AES128-GCM-SHA256", "AES256-GCM-SHA384", "CHACHA20-POLY13
   (cipher) => [`ECDHE-ECDSA-${cipher}`, `ECDHE-RSA-${cipher}`],
 );
 
+/** OpenSSL also wants a lower security level for TLS 1.0 and 1.1, and Deno's library lacks them. */
+const oldVersions: SecureContextOptions =
+  "Deno" in globalThis ? {} : { minVersion: "TLSv1", ...(!("Bun" in globalThis) && { ciphers: "DEFAULT:@SECLEVEL=0" }) };
+
 /** Throws if the runtime cannot use the certificate or the key. */
 export function contextFor(side: "client" | "server", options: TlsOptions): SecureContext {
   const { caPem = [], certificatePem, keyPem, cipherSuites = [], versionMin = "TLSv1.2" } = options;
@@ -28,6 +32,8 @@ export function contextFor(side: "client" | "server", options: TlsOptions): Secu
     ...(keyPem !== undefined && { key: keyPem }),
     ...(suites.length > 0 && { ciphers: suites.join(":") }),
     minVersion: versionMin,
+    // Old devices must be checked, too. A client that verifies nobody loses nothing by their TLS.
+    ...(side === "client" && !options.verifyPeer && options.versionMin === undefined && oldVersions),
     honorCipherOrder: side === "server",
     // A ticket would outlive its certificate, and a renegotiation could swap that unverified.
     secureOptions: SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION,

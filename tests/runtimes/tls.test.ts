@@ -3,6 +3,7 @@ import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createServer } from "node:tls";
 import type * as x509Types from "@peculiar/x509";
 import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/embed.ts";
 import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
@@ -364,5 +365,30 @@ describe("an agent's certificates", () => {
       [{ ca_file: "", ca_path: join(folder, "empty") }, /^Error loading from CAPath: no CAs found/],
     ] as const;
     for (const [config, message] of table) await assert.rejects(start(config), { code: "config-invalid", message });
+  });
+});
+
+describe("a server that has only TLS 1.0", { skip: "Deno" in globalThis && "Deno's library lacks it" }, () => {
+  it("is reached only by a client that verifies nobody", async () => {
+    const { cert, key } = await ours.issue({ role: "server" });
+    const lowLevel = "Bun" in globalThis ? {} : { ciphers: "DEFAULT:@SECLEVEL=0" };
+    const server = createServer({ cert, key, minVersion: "TLSv1", maxVersion: "TLSv1", ...lowLevel }, (socket) => {
+      socket.on("error", () => {}).end("old");
+    });
+    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+    const to = { host: "127.0.0.1", port: (server.address() as { readonly port: number }).port };
+    async function read(verifyPeer: boolean): Promise<string> {
+      const stream = await runtime.tls.wrap(await runtime.streams.connect(to, limits), "client", {
+        verifyPeer,
+        caPem: [ours.ca],
+      });
+      return text(await readAll(stream).finally(() => stream.closeWrite()));
+    }
+    try {
+      assert.equal(await read(false), "old");
+      await assert.rejects(read(true), /handshake failed/);
+    } finally {
+      server.close();
+    }
   });
 });
