@@ -43,10 +43,8 @@ export function createHost(clock: Clock, shortages: Shortages, parts: OutletPart
     readFile: (path) => inGoWords("open", path, async () => plain(await fs().promises.readFile(path))),
     writeFile: (path, content, mode) =>
       inGoWords("open", path, () => fs().promises.writeFile(path, content, mode === undefined ? {} : { mode })),
-    realPath: (path) =>
-      fs()
-        .promises.realpath(path)
-        .catch(() => path),
+    createFile: (path, content, mode) => inGoWords("open", path, () => create(path, content, mode)),
+    isLink: (path) => inGoWords("lstat", path, () => isLink(path)),
     removeFile: (path) => inGoWords("remove", path, () => fs().promises.unlink(path)),
     renameFile: (from, to) => inGoWords("rename", from, () => rename(from, to)),
     stat: (path) => inGoWords("stat", path, () => stat(path)),
@@ -180,6 +178,19 @@ async function stat(path: string): Promise<Awaited<ReturnType<Host["stat"]>>> {
     if (errnoOf(error) === "ENOENT") return undefined;
     throw error;
   }
+}
+
+async function isLink(path: string): Promise<boolean> {
+  try {
+    return (await fs().promises.lstat(path)).isSymbolicLink();
+  } catch (error) {
+    if (errnoOf(error) === "ENOENT") return false;
+    throw error;
+  }
+}
+
+function create(path: string, content: Bytes, mode: number): Promise<void> {
+  return fs().promises.writeFile(path, content, { mode, flag: "wx" });
 }
 
 /**

@@ -35,6 +35,11 @@ export interface Host {
   /** Rejects with Go's error text: "open nope.json: no such file or directory". */
   readFile(path: string): Promise<Bytes>;
   writeFile(path: string, content: Bytes, mode?: number): Promise<void>;
+  /**
+   * Like `writeFile`, but rejects if anything has this name, even a link that leads nowhere.
+   * Secrets are written this way, because another user may have prepared the name.
+   */
+  createFile(path: string, content: Bytes, mode: number): Promise<void>;
   removeFile(path: string): Promise<void>;
   /**
    * Replaces the file at `to` atomically and durably. The content of `from` is on disk before that.
@@ -42,8 +47,8 @@ export interface Host {
   renameFile(from: string, to: string): Promise<void>;
   /** Undefined when nothing exists at `path`. Follows links. */
   stat(path: string): Promise<{ readonly kind: "file" | "directory" | "other"; readonly size: number } | undefined>;
-  /** Follows all links. Returns the path itself if nothing is there. */
-  realPath(path: string): Promise<string>;
+  /** Whether the last name in `path` is a symbolic link. False when nothing exists there. */
+  isLink(path: string): Promise<boolean>;
   /** The names in the directory, sorted by bytes. */
   readDirectory(path: string): Promise<readonly string[]>;
   makeDirectory(path: string): Promise<void>;

@@ -36,7 +36,8 @@ export function demandDnsNames(given: Readonly<Record<string, readonly string[]>
 
 /** Returns the first of `STEM.pem` and `STEM-key.pem` that exists. */
 export async function takenFile({ host }: CliContext, stem: string): Promise<string | undefined> {
-  for (const path of [`${stem}.pem`, `${stem}-key.pem`]) if ((await host.stat(path)) !== undefined) return path;
+  for (const path of [`${stem}.pem`, `${stem}-key.pem`])
+    if ((await host.isLink(path)) || (await host.stat(path)) !== undefined) return path;
   return undefined;
 }
 
@@ -47,6 +48,6 @@ export async function saveCredential(context: CliContext, stem: string, { cert, 
 }
 
 export async function save(context: CliContext, file: { path: string; content: string; mode: number }): Promise<void> {
-  await orFail(`Error saving ${file.path}`, context.host.writeFile(file.path, utf8(file.content), file.mode));
+  await orFail(`Error saving ${file.path}`, context.host.createFile(file.path, utf8(file.content), file.mode));
   say(context, `==> Saved ${file.path}`);
 }

@@ -1,3 +1,4 @@
+import { statSync, symlinkSync } from "node:fs";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { assert, describe } from "../support/harness.ts";
 import { ample, claim, deferred, pattern, rejection, type Subject } from "./subject.ts";
@@ -41,6 +42,21 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       assert.equal(await host.stat(path("deep/b")), undefined);
       await host.removeFile(path("deep/B"));
       assert.equal(await host.stat(path("deep/B")), undefined);
+    });
+
+    claim(subject, "a file is created only under a free name, and never through a link", async () => {
+      await host.createFile(path("secret"), utf8("first"), 0o600);
+      symlinkSync(path("target"), path("link"));
+      for (const name of ["secret", "link"])
+        await assert.rejects(host.createFile(path(name), utf8("second"), 0o600), /file exists/);
+      assert.equal(text(await host.readFile(path("secret"))), "first");
+      assert.equal(statSync(path("secret")).mode & 0o777, 0o600);
+      assert.equal(await host.stat(path("target")), undefined);
+      assert.deepEqual(await Promise.all(["link", "secret", "target"].map((name) => host.isLink(path(name)))), [
+        true,
+        false,
+        false,
+      ]);
     });
 
     claim(subject, "what is missing or no file is refused in Go's words", async () => {

@@ -37,7 +37,7 @@ describe("consul snapshot", () => {
     );
   });
 
-  it("save writes into pipes and devices, follows links, and fails on a full disk", async () => {
+  it("save writes into pipes and devices, replaces links, and fails on a full disk", async () => {
     const shell = (line: string) =>
       run("bash", ["-o", "pipefail", "-c", line], {
         cwd: folder,
@@ -47,7 +47,8 @@ describe("consul snapshot", () => {
     const cases: readonly (readonly [line: string, stdout: RegExp, code: number])[] = [
       ["consul snapshot save /dev/stdout | wc -c", size, 0],
       ["mkfifo pipe; consul snapshot save pipe & wc -c < pipe; wait $!; [ -p pipe ]", size, 0],
-      ["touch real; ln -s real link; consul snapshot save link && [ -L link ] && wc -c < real", size, 0],
+      ["touch real; ln -s real link; consul snapshot save link && [ ! -s real ] && wc -c < link", size, 0],
+      ["ln -s /dev/full device; consul snapshot save device && [ ! -L device ] && wc -c < device", size, 0],
       ["consul snapshot save /dev/full; echo $?; [ -c /dev/full ]", /^1$/m, 0],
       ["consul kv export > /dev/full", /^$/, 1],
       ["consul kv get -recurse big | head -c 1", /^b$/, 141],

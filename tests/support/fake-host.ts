@@ -67,6 +67,10 @@ export class FakeHost implements Host {
   async writeFile(path: string, content: Bytes): Promise<void> {
     this.#files.set(path, content);
   }
+  async createFile(path: string, content: Bytes): Promise<void> {
+    if (this.#files.has(path)) throw new AgentError("rejected", { message: `open ${path}: file exists` });
+    await this.writeFile(path, content);
+  }
   async appendFile(path: string, content: Bytes): Promise<void> {
     this.#files.set(path, concat([this.#files.get(path) ?? utf8(""), content]));
   }
@@ -82,8 +86,8 @@ export class FakeHost implements Host {
     if (content !== undefined) return { kind: "file", size: content.length };
     return (await this.readDirectory(path)).length > 0 ? { kind: "directory", size: 0 } : undefined;
   }
-  async realPath(path: string): Promise<string> {
-    return path;
+  async isLink(): Promise<boolean> {
+    return false;
   }
   async readDirectory(path: string): Promise<readonly string[]> {
     const prefix = path.endsWith("/") ? path : `${path}/`;

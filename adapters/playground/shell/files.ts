@@ -23,6 +23,10 @@ export function createFiles(initial: Readonly<Record<string, string>>) {
         throw new AgentError("too-large", { message: `write ${path}: no space left on device` });
       contents.set(nameOf(path), content);
     },
+    async createFile(path: string, content: Bytes): Promise<void> {
+      if (contents.has(nameOf(path))) throw new AgentError("rejected", { message: `open ${path}: file exists` });
+      await files.writeFile(path, content);
+    },
     appendFile: (path: string, content: Bytes): Promise<void> =>
       files.writeFile(path, concat([contents.get(nameOf(path)) ?? emptyBytes, content])),
     removeFile: async (path: string): Promise<void> => void contents.delete(nameOf(path)),
@@ -41,7 +45,7 @@ export function createFiles(initial: Readonly<Record<string, string>>) {
       const below = [...contents.keys()].filter((name) => name.startsWith(prefix));
       return [...new Set(below.map((name) => name.slice(prefix.length).replace(/\/.*/, "")))].sort();
     },
-    realPath: async (path: string): Promise<string> => path,
+    isLink: async (): Promise<boolean> => false,
     makeDirectory: async (): Promise<void> => {},
   };
   return files;

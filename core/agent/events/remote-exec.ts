@@ -117,7 +117,7 @@ export class RemoteExec {
     const file = `${host.env["TMPDIR"] || "/tmp"}/rexec${uniqueName()}`;
     const isScript = job.script.length > 0;
     try {
-      if (isScript) await host.writeFile(file, job.script, scriptMode);
+      if (isScript) await host.createFile(file, job.script, scriptMode);
       const script = isScript ? file : job.command;
       logger.log("info", "remote exec script", { script });
       const argv = argvOf(job, host.env["SHELL"] || "/bin/sh", script);

@@ -8,6 +8,7 @@ import { allSharedFlags } from "../client-flags.ts";
 import { clientSettings } from "../client-settings.ts";
 import { CommandError, defineCommand, orFail, refuseArguments } from "../command.ts";
 import type { CliContext } from "../context.ts";
+import { isStream } from "../output-path.ts";
 
 export const command = defineCommand({
   usage: "consul login [options]",
@@ -43,10 +44,10 @@ const ownerOnly = 0o600;
 
 /** Writes a new file and renames it, because a file that exists would keep its permissions. */
 async function writeSecret({ host, crypto }: CliContext, path: string, secret: string): Promise<void> {
-  if ((await host.stat(path))?.kind === "other") return host.writeFile(path, utf8(secret));
+  if (await isStream(host, path)) return host.writeFile(path, utf8(secret));
   const unfinished = `${path}.${toHex(crypto.randomBytes(8))}`;
   try {
-    await host.writeFile(unfinished, utf8(secret), ownerOnly);
+    await host.createFile(unfinished, utf8(secret), ownerOnly);
     await host.renameFile(unfinished, path);
   } catch (error) {
     await host.removeFile(unfinished).catch(() => {});

@@ -42,7 +42,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
   const files = Object.entries({ [pluginFile]: pluginText(name, language), [testFile]: testText(name, language) });
   for (const [file] of files)
     if ((await context.host.stat(file)) !== undefined) throw new CommandError(`${file} exists. Choose another name or folder.`);
-  for (const [file, text] of files) await orFail("Error writing the plugin", context.host.writeFile(file, utf8(text), 0o644));
+  for (const [file, text] of files) await orFail("Error writing the plugin", context.host.createFile(file, utf8(text), 0o644));
   say(
     context,
     `Wrote ${pluginFile} and ${testFile}.

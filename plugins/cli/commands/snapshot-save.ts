@@ -1,10 +1,11 @@
 /** `consul snapshot save`: saves the whole state of the servers to a file. */
 import { archiveBytesMax } from "../../../core/archive/format.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
+import { type Bytes, toHex } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
 import type { CliContext } from "../context.ts";
+import { isStream } from "../output-path.ts";
 import { fileArgument, readSnapshotFile, verifySnapshot } from "../snapshot-file.ts";
 
 const flags = { ...clientAndServerFlags } as const;
@@ -16,6 +17,7 @@ export const command = defineCommand({
   description: `
 Writes everything the servers hold at one moment to FILE: keys, nodes, services, checks, sessions. The file is written beside
 it first, read back and verified, and only then takes the name: FILE is never half a snapshot. A pipe or a device is written to.
+A symbolic link is replaced, not followed.
 
 The leader answers, so that nothing acknowledged is missing; with -stale any server does, even without a leader.`,
   examples: [
@@ -36,8 +38,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
     "Error saving snapshot",
     api.request({ method: "GET", path: "/v1/snapshot", responseBytesMax: archiveBytesMax }),
   );
-  const isFile = (await host.stat(file))?.kind !== "other";
-  if (isFile) await replaceFile(context, await host.realPath(file), body);
+  if (!(await isStream(host, file))) await replaceFile(context, file, body);
   else {
     await orFail("Error verifying snapshot", verifySnapshot(context, body));
     if (file === standardOutput) host.stdout(body);
@@ -54,11 +55,11 @@ const standardOutput = "/dev/stdout";
 
 /** The new file takes the name only when it is complete and verified. */
 async function replaceFile(context: CliContext, file: string, content: Bytes): Promise<void> {
-  const { host } = context;
-  // The number keeps this name apart from files of the user, and of other backups.
-  const unverified = `${file}.${host.pid}.unverified`;
+  const { host, crypto } = context;
+  // Nobody can foresee this name, so it meets no other file, and none can be put in its way.
+  const unverified = `${file}.${toHex(crypto.randomBytes(8))}.unverified`;
   try {
-    await orFail("Error writing unverified snapshot file", host.writeFile(unverified, content, ownerOnly));
+    await orFail("Error writing unverified snapshot file", host.createFile(unverified, content, ownerOnly));
     await orFail(
       "Error verifying snapshot file",
       readSnapshotFile(context, unverified).then((saved) => verifySnapshot(context, saved)),

@@ -17,7 +17,7 @@ export async function writeFolder({ host }: CliContext, folder: string, files: A
   for await (const { name, content } of files) {
     const path = `${folder}/${name}`;
     await host.makeDirectory(path.slice(0, path.lastIndexOf("/")));
-    await host.writeFile(path, content, ownerOnly);
+    await host.createFile(path, content, ownerOnly);
   }
 }
 
@@ -32,7 +32,7 @@ export async function writeArchive({ host, clock }: CliContext, path: string, fi
     }
     yield tarEnd;
   }
-  await host.writeFile(path, emptyBytes, ownerOnly);
+  await host.createFile(path, emptyBytes, ownerOnly);
   for await (const piece of through(new CompressionStream("gzip") as unknown as ByteTransform, tar()))
     await host.appendFile(path, piece);
 }

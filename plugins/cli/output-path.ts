@@ -1,0 +1,13 @@
+/** Decides how a command writes a secret to a path that the user has named. */
+import type { Host } from "../../core/ports/host.ts";
+
+/** The system's own links, such as /dev/stdout. All users can write to the two exceptions. */
+const systemLink = /^\/(?:dev\/(?!shm\/|mqueue\/)|proc\/self\/fd\/)/;
+
+/**
+ * True for a pipe, a device or an open descriptor, which is written to. Anything else is to be
+ * replaced by a new file. That includes a link, because another user may have chosen its target.
+ */
+export async function isStream(host: Pick<Host, "isLink" | "stat">, path: string): Promise<boolean> {
+  return (await host.isLink(path)) ? systemLink.test(path) : (await host.stat(path))?.kind === "other";
+}
