@@ -45,6 +45,7 @@ import { type Clock, type Logger, type LogLevel, type Runtime, type Storage, uui
 import { AgentTls } from "../tls/tls.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import { exposureWarning, missingTokenWarning } from "./exposure.ts";
 import { AgentMetrics, metricsSettings } from "./metrics.ts";
 import { AntiEntropy } from "./local/anti-entropy.ts";
 import { AgentCache } from "./cache/cache.ts";
@@ -150,6 +151,7 @@ export class Agent implements AgentApi {
   #reloading: Promise<void> = Promise.resolve();
   #unfollowFiles: (() => void) | undefined;
   #stopping: Promise<void> | undefined;
+  #onTokenSet: (() => void) | undefined;
   #left = false;
 
   constructor(dependencies: AgentDependencies) {
@@ -234,6 +236,7 @@ export class Agent implements AgentApi {
     for (const warning of this.#config.warnings) this.#logger.log("warn", warning);
     try {
       await this.tokens.load();
+      if (this.#dependencies.sockets) this.#warnAboutSecurity();
       for (const collector of this.#collectors) await collector.start();
       await this.tls.start();
       // Comes before anybody can ask. Others would believe an agent that denies the services it
@@ -255,8 +258,19 @@ export class Agent implements AgentApi {
     }
   }
 
+  #warnAboutSecurity(): void {
+    const { acl, server } = this.#config;
+    const exposure = exposureWarning(this.#config);
+    if (exposure !== undefined) this.#logger.log("warn", exposure);
+    if (!server && acl.isEnabled && acl.defaultPolicy === "deny" && this.tokens.get("agent") === "")
+      this.#logger.log("warn", missingTokenWarning);
+  }
+
   #startSyncing(): void {
     this.#logger.log("info", "started state syncer");
+    // A new server has its token a moment after the first election. Until then, ACLs would refuse it.
+    if (this.#config.acl.issuesAgentTokens && this.tokens.get("agent") === "")
+      void this.#antiEntropy.pausedFor(() => new Promise((resolve) => (this.#onTokenSet = resolve)));
     this.#antiEntropy.start();
     if (!this.#config.disableCoordinates) this.#coordinateSender.start();
   }
@@ -410,6 +424,7 @@ export class Agent implements AgentApi {
 
   #createTokens({ files }: Storage, logger: Logger): AgentTokens {
     const onSet = (): void => {
+      this.#onTokenSet?.();
       this.#antiEntropy.syncFull();
       this.#central?.refresh();
       void this.#dependencies.replicas?.onSettings();
@@ -453,6 +468,7 @@ export class Agent implements AgentApi {
       onUserEvent: (payload, time) => events.receive(payload, time),
       onCall: (request, callerAddress) => this.repair.onCall(request, callerAddress),
       onRepair: (repair, token) => this.repair.onForwarded(repair, token),
+      onOwnToken: (secret) => this.tokens.adopt(secret),
       onRedemption: (redemption) => this.repair.redeem(redemption),
       onLeaderChanged: (leader) => this.hooks.notify("leaderChanged", { leader }),
       onCatalogDoubtful: () => this.#antiEntropy.syncFull(),

@@ -14,7 +14,7 @@ export interface AgentTokensOptions {
   readonly config: () => AclConfig;
   readonly files: Pick<FileStore, "get" | "put">;
   readonly logger: Logger;
-  /** Called after `set`. */
+  /** Called after `set` and `adopt`. */
   readonly onSet: () => void;
 }
 
@@ -35,6 +35,7 @@ const kinds = Object.keys(fields) as readonly AgentTokenKind[];
 export class AgentTokens implements AgentTokensApi {
   readonly #options: AgentTokensOptions;
   #overrides: Secrets = new Map();
+  #issued = "";
   /** Settles when the last `set` has ended. */
   #last: Promise<unknown> = Promise.resolve();
 
@@ -65,7 +66,15 @@ export class AgentTokens implements AgentTokensApi {
 
   get(kind: AgentTokenKind): string {
     const secret = this.#overrides.get(kind) ?? this.#options.config().tokens[kind];
-    return secret === "" && fallingBack.has(kind) ? this.get("default") : secret;
+    if (secret !== "" || !fallingBack.has(kind)) return secret;
+    return (kind !== "registration" && this.#issued) || this.get("default");
+  }
+
+  /** Takes the token that this server has issued to itself. It stands in for `agent` and `dns`. */
+  adopt(secret: string): void {
+    if (secret === this.#issued) return;
+    this.#issued = secret;
+    this.#options.onSet();
   }
 
   /** The result of `get` for each kind. */

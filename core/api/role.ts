@@ -98,6 +98,8 @@ export interface RoleOptions {
   readonly onUserEvent: (payload: Bytes, time: number) => void;
   readonly onCall: (request: Bytes, callerAddress: string) => Promise<Bytes>;
   readonly onRepair: (repair: Repair, token: string) => Promise<Repaired>;
+  /** Called with the secret of the token that a server has issued to itself. */
+  readonly onOwnToken: (secret: string) => void;
   readonly onRedemption: (redemption: Redemption) => Promise<boolean>;
   /** Called when the leader changes. The leader is "ip:port", or undefined if there is none. */
   readonly onLeaderChanged: (leader: string | undefined) => void;

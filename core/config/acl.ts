@@ -27,6 +27,8 @@ export interface AclConfig {
   readonly demandsKeyList: boolean;
   readonly replicatesTokens: boolean;
   readonly persistsTokens: boolean;
+  /** This server makes an agent token for itself, and one for each client with a join code. */
+  readonly issuesAgentTokens: boolean;
   /** The leader of the primary datacenter makes a management token of this secret; "" for none. */
   readonly initialManagement: string;
   /** Secrets; "" for none. */
@@ -70,6 +72,7 @@ export function aclOf(values: Values): AclConfig {
       values.flag("enable_acl_replication") || values.text("acl_replication_token") !== "",
     ),
     persistsTokens: values.flag("acl.enable_token_persistence"),
+    issuesAgentTokens: values.flag("acl.issue_agent_tokens"),
     initialManagement: first("acl.tokens.master", "acl_master_token"),
     tokens: {
       default: first("acl.tokens.default", "acl_token"),

@@ -96,6 +96,7 @@ const rows: readonly Row[] = [
   ["acl.tokens.managed_service_provider[].secret_id", "string", "", "yes", "idle"],
   ["acl.disabled_ttl", "duration", "120s", "no", "fixed"],
   ["acl.enable_token_persistence", "bool", false, "no", "built"],
+  ["acl.issue_agent_tokens", "bool", false, "no", "built"], // Consul does not have it
   ["acl.msp_disable_bootstrap", "bool", false, "no", "enterprise"],
   ["addresses.dns", "string", "", "no", "built"],
   ["addresses.http", "string", "", "no", "built"],

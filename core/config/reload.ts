@@ -61,6 +61,7 @@ const irregularKeys: ReadonlyMap<string, string> = new Map([
   ["acl.initialManagement", "acl.tokens.initial_management"],
   ["acl.intentionPolicy", "default_intention_policy"],
   ["acl.isEnabled", "acl.enabled"],
+  ["acl.issuesAgentTokens", "acl.issue_agent_tokens"],
   ["acl.persistsTokens", "acl.enable_token_persistence"],
   ["acl.primaryDatacenter", "primary_datacenter"],
   ["acl.replicatesTokens", "acl.enable_token_replication"],

@@ -5,6 +5,7 @@
 import type { Host } from "../ports/host.ts";
 import { fromBase64 } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
+import { isPrimary } from "./acl.ts";
 import { formatListen } from "./addresses.ts";
 import { isAny } from "./network.ts";
 import type { AgentConfig, ListenAddress } from "./config.ts";
@@ -72,6 +73,10 @@ function checkServerFeatures(config: AgentConfig, settings: Settings): void {
   refuseUnless(["", "consul", "vault", "aws-pca"].includes(provider as string), `${provider} is not a valid CA provider`);
   refuseUnless(!on("auto_encrypt.tls") || !config.server, "auto_encrypt.tls can only be used on a client.");
   refuseUnless(!on("auto_encrypt.allow_tls") || config.server, "auto_encrypt.allow_tls can only be used on a server.");
+  refuseUnless(
+    !config.acl.issuesAgentTokens || (config.server && config.acl.isEnabled && isPrimary(config)),
+    "acl.issue_agent_tokens needs acl.enabled, on a server of the primary datacenter. Elsewhere, remove it and set acl.tokens.agent",
+  );
   if ((settings.get("primary_gateways") as readonly string[]).length > 0) {
     const primary = String(settings.get("primary_datacenter")).toLowerCase();
     refuseUnless(config.server, "'primary_gateways' requires 'server = true'");

@@ -24,7 +24,8 @@ export function inviteHandlers(invites: InvitesApi & Redeemer): readonly NamedHa
     [
       methods.create,
       async (args) => {
-        const { id, code, isEncrypted } = await invites.create({ ttl: args.float("TTLMillis"), usesMax: args.unsigned("Uses") });
+        const terms = { ttl: args.float("TTLMillis"), usesMax: args.unsigned("Uses") };
+        const { id, code, isEncrypted } = await invites.create(terms, { token: args.text("Token") });
         return { ID: id, Code: code, Encrypted: isEncrypted };
       },
     ],

@@ -9,6 +9,7 @@
  * Invariants
  * - A code contains nothing of the grant, so it is worthless once its invite is closed.
  * - An invite does not contain enough to redeem its code.
+ * - A use brings at most one agent token, for a name that no node has (core/agent/server/invites.ts).
  * - A use belongs to one key pair. Only its owner can read the grant, and may ask again for free,
  *   but never gets a later gossip key that way.
  *
@@ -24,6 +25,8 @@ export interface InviteKeys {
   readonly requestKey: string;
   /** A hash of the proof that a request must carry. */
   readonly verifier: string;
+  /** Set by a server if the code's maker may write ACLs. Only such a code brings an agent token. */
+  readonly grantsToken?: true;
 }
 
 export interface Invite extends InviteKeys {
@@ -36,9 +39,12 @@ export interface Invite extends InviteKeys {
 export interface Use {
   /** A hash of the newcomer's public key. */
   readonly claim: string;
-  /** The name that the newcomer gave. It is only shown to people. */
+  /** The name that the newcomer gave. An agent token is for this name. */
   readonly node: string;
-  /** A hash of the gossip key that a server granted. The grant of a rendezvous never changes. */
+  /**
+   * A hash of the gossip key that a server granted, and of the name if it granted a token. The
+   * grant of a rendezvous never changes.
+   */
   readonly fingerprint?: string;
 }
 
@@ -63,6 +69,9 @@ export function termsFault({ ttl, usesMax }: Terms): string | undefined {
 
 /** The reasons for which a code is refused. A wrong secret is "unknown", too. */
 export type Denial = "unknown" | "expired" | "used-up";
+/** The reasons for which a server refuses the holder of an open code. They cost no use. */
+export const obstacles = ["needs-tls", "name-taken", "name-invalid"] as const;
+export type Obstacle = (typeof obstacles)[number];
 
 export function statusOf(invite: Invite, now: EpochMillis): "open" | "expired" | "used-up" {
   if (now >= invite.expires) return "expired";

@@ -11,6 +11,7 @@
  *   questions.ts     authorize, explain and suggest
  *   legacy.ts        tokens with rules of their own, as before Consul 1.4
  *   own-change.ts    blocking reads of the caller's token
+ *   agent-tokens.ts  the tokens that servers issue to agents
  *   agent-admin.ts   adds the tokens of the agent, on servers and on clients
  */
 import { anonymous, type Caller } from "../../acl/acl.ts";

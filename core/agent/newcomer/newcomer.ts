@@ -5,11 +5,11 @@
  *   no record ──► record with a key pair ── redeem.ts, placement.ts ──► record with the settings
  *
  * The record is DATA/join-codes/ID.json. The key pair is durable before the first request, so a lost
- * answer or a crash costs no use. The settings replace it, and later starts ask nobody.
+ * answer or a crash costs no use. The settings replace it, and later starts ask nobody. The
+ * cluster's authorities are beside it, in ID-ca.pem (security.ts).
  */
 import type { Setting, Settings } from "../../config/decode.ts";
-import { tlsOf } from "../../config/tls.ts";
-import { refuse, Values } from "../../config/values.ts";
+import { refuse } from "../../config/values.ts";
 import { createKeyPair, type KeyPair } from "../../invites/ciphers.ts";
 import type { JoinCode } from "../../invites/code.ts";
 import { type Grant, keysOf } from "../../invites/exchange.ts";
@@ -17,6 +17,7 @@ import type { FileStore, Host } from "../../ports/mod.ts";
 import { text, utf8 } from "../../types/bytes.ts";
 import { isOwnAddress, placement } from "./placement.ts";
 import { type NewcomerRuntime, redeem } from "./redeem.ts";
+import { type Needs, needsOf, securitySettings } from "./security.ts";
 
 export interface NewcomerOptions {
   readonly runtime: NewcomerRuntime;
@@ -29,7 +30,8 @@ export interface NewcomerOptions {
 }
 
 type Chosen = Readonly<Record<string, Setting>>;
-type JoinRecord = { readonly pair: KeyPair } | { readonly settings: Chosen };
+/** `node` is a name that placement.ts has made up. A second request must have the same one. */
+type JoinRecord = { readonly pair: KeyPair; readonly node?: Setting | undefined } | { readonly settings: Chosen };
 
 /** Rejects with `config-invalid` if the code is of no use, and with `storage-failed`. */
 export async function defaultsFromCode(code: JoinCode, options: NewcomerOptions): Promise<Settings> {
@@ -37,8 +39,12 @@ export async function defaultsFromCode(code: JoinCode, options: NewcomerOptions)
   const { id } = await keysOf(runtime.crypto.web(), code.secret);
   const dataDir = (given.get("data_dir") as string | undefined) || (inMemory ? undefined : defaultDataDir(runtime.host, id));
   const storage = await runtime.openStorage(dataDir);
-  const kept = await keptOrRedeemed(code, storage.files, `join-codes/${id}.json`, options).finally(() => storage.close());
+  const needs = needsOf(given, runtime.host, dataDir !== undefined);
+  const stem = `join-codes/${id}`;
+  const kept = await keptOrRedeemed(code, { files: storage.files, stem, needs }, options).finally(() => storage.close());
   const settings: Settings = new Map(Object.entries(kept));
+  // The path is not kept, because the data directory may move.
+  if (kept["verify_outgoing"] === true && needs.wantsAuthorities) settings.set("ca_file", `${dataDir}/${stem}-ca.pem`);
   const datacenter = String(given.get("datacenter") ?? kept["datacenter"]).toLowerCase();
   if (datacenter !== kept["datacenter"])
     throw refuse(`The join code is for the datacenter "${kept["datacenter"]}", not "${datacenter}". Leave \`datacenter\` out`);
@@ -51,18 +57,24 @@ export async function defaultsFromCode(code: JoinCode, options: NewcomerOptions)
   return settings;
 }
 
-async function keptOrRedeemed(code: JoinCode, files: FileStore, name: string, options: NewcomerOptions): Promise<Chosen> {
-  const { runtime, given, tell } = options;
+async function keptOrRedeemed(
+  code: JoinCode,
+  { files, stem, needs }: { readonly files: FileStore; readonly stem: string; readonly needs: Needs },
+  { runtime, given, tell }: NewcomerOptions,
+): Promise<Chosen> {
+  const name = `${stem}.json`;
   const keep = (record: JoinRecord): Promise<void> => files.put(name, utf8(JSON.stringify(record, null, 2)));
   const record = (await readRecord(files, name)) ?? { pair: await createKeyPair(runtime.crypto.web()) };
   if ("settings" in record) return record.settings;
-  await keep(record);
-  const place = await placement(code.issuer, given, runtime);
-  const node = String(given.get("node_name") ?? place["node_name"] ?? runtime.host.hostname());
-  const { tls, autoEncrypt } = tlsOf(new Values(given, runtime.host), []);
-  const lacksTls = !autoEncrypt.tls && !(tls.verifyOutgoing && tls.rpc.certFile !== "");
-  const grant = await redeem({ ...code, pair: record.pair, node, lacksTls }, runtime, tell);
-  const settings = { ...place, ...settingsOf(grant, code) };
+  const place = {
+    ...(await placement(code.issuer, given, runtime)),
+    ...(record.node !== undefined && { node_name: record.node }),
+  };
+  await keep({ pair: record.pair, node: place.node_name });
+  const node = String(given.get("node_name") ?? place.node_name ?? "").trim() || runtime.host.hostname();
+  const grant = await redeem({ ...code, ...needs, pair: record.pair, node }, runtime, tell);
+  if (grant.tls !== undefined) await files.put(`${stem}-ca.pem`, utf8(grant.tls.authorities));
+  const settings = { ...place, ...settingsOf(grant, code), ...securitySettings(grant, needs, node) };
   await keep({ settings });
   tell(`The join code admits this agent to the datacenter "${grant.datacenter}"`);
   return settings;

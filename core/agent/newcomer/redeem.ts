@@ -3,7 +3,7 @@ import { refuse } from "../../config/values.ts";
 import { redeemCall } from "../../endpoints/invites.ts";
 import { describeIssuer, isOnLoopback } from "../../invites/code.ts";
 import { type Grant, type Newcomer, openAnswer, type RedeemRequest, redeemPath, sealRequest } from "../../invites/exchange.ts";
-import type { Denial } from "../../invites/invites.ts";
+import type { Denial, Obstacle } from "../../invites/invites.ts";
 import type { Address, Runtime } from "../../ports/mod.ts";
 import { callOnce, RpcClient } from "../../rpc/client.ts";
 import { firstByte } from "../../rpc/first-byte.ts";
@@ -29,24 +29,40 @@ const denials: Readonly<Record<Denial, string>> = {
 };
 
 interface Applicant extends Newcomer {
-  /** This agent will show no certificate, so a server with `verify_incoming` would not serve it. */
+  /** Unless a grant brings TLS, a server with `verify_incoming` would not serve this agent. */
   readonly lacksTls?: boolean;
+  /** The reason why no grant can bring this agent TLS, with the remedy. */
+  readonly tlsFault?: string | undefined;
 }
 
-const tlsDemanded =
-  "The cluster demands TLS, and a join code brings no certificate. Give this agent ca_file and verify_server_hostname, " +
-  "with cert_file and key_file or with auto_encrypt.tls. Then start it again with the same code";
+function explain(reason: Denial | Obstacle, { issuer, node, tlsFault }: Applicant): string {
+  const again = "Then start it again with the same code";
+  switch (reason) {
+    case "needs-tls": {
+      const remedy =
+        "its servers give this agent no certificate. Give it ca_file and verify_server_hostname, with cert_file and key_file, " +
+        "as in the folder client/ of `consul tls init`";
+      return `The cluster demands TLS, and ${tlsFault ?? remedy}. ${again}`;
+    }
+    case "name-taken":
+      return (
+        `The cluster already has a node or an agent token named "${node}". Give this agent another name with -node. ` +
+        `If it replaces that node, run \`consul force-leave -prune ${node}\`, and delete the node's token ` +
+        `(\`consul acl token list\`). ${again}`
+      );
+    case "name-invalid":
+      return `An agent token needs a node name of at most 64 letters, digits, ".", "-" and "_". Give this agent one with -node. ${again}`;
+    default:
+      return `The join code ${denials[reason]}. \`consul ${issuer.kind === "server" ? "" : "rendezvous "}invite\` makes a new one`;
+  }
+}
 
 /** Rejects with `config-invalid` if the issuer denies the code, demands TLS, or never answers. */
 export async function redeem(newcomer: Applicant, runtime: NewcomerRuntime, tell: (sentence: string) => void): Promise<Grant> {
   const { issuer } = newcomer;
   for (let attempt = 0; ; attempt++) {
     const outcome = await ask(newcomer, runtime).catch((error: unknown) => ({ problem: messageOf(error) }));
-    if (outcome === "needs-tls") throw refuse(tlsDemanded);
-    if (typeof outcome === "string") {
-      const command = issuer.kind === "server" ? "consul invite" : "consul rendezvous invite";
-      throw refuse(`The join code ${denials[outcome]}. \`${command}\` makes a new one`);
-    }
+    if (typeof outcome === "string") throw refuse(explain(outcome, newcomer));
     if (!("problem" in outcome)) return outcome;
     const failure = oneLine(`Cannot redeem the join code with ${describeIssuer(issuer)}: ${outcome.problem}`, failureLengthMax);
     const pause = pauses[attempt];
@@ -61,29 +77,33 @@ export async function redeem(newcomer: Applicant, runtime: NewcomerRuntime, tell
   }
 }
 
-async function ask(newcomer: Applicant, runtime: NewcomerRuntime): Promise<Grant | Denial | "needs-tls"> {
+async function ask(newcomer: Applicant, runtime: NewcomerRuntime): Promise<Grant | Denial | Obstacle> {
   const { issuer } = newcomer;
   const web = runtime.crypto.web();
   const request = await sealRequest(web, newcomer);
-  const answer = await (issuer.kind === "server"
-    ? askServer(issuer.address, request, runtime, newcomer)
-    : askRendezvous(issuer.url, request, runtime));
-  if (answer === "needs-tls") return answer;
+  const { answer, demandsTls } =
+    issuer.kind === "server"
+      ? await askServer(issuer.address, request, runtime, newcomer)
+      : { answer: await askRendezvous(issuer.url, request, runtime), demandsTls: false };
   const outcome = await openAnswer(web, newcomer, answer);
   if (outcome === undefined) throw refuse("the answer does not come from the code's issuer");
-  return outcome;
+  // A server of an earlier release brings no TLS. The key pair may ask again at no cost.
+  return typeof outcome !== "string" && demandsTls && newcomer.lacksTls && outcome.tls === undefined ? "needs-tls" : outcome;
 }
 
 async function askServer(
   address: Address,
   request: RedeemRequest,
   runtime: NewcomerRuntime,
-  { lacksTls }: Applicant,
-): Promise<JsonObject | "needs-tls"> {
+  { tlsFault }: Applicant,
+): Promise<{ readonly answer: JsonObject; readonly demandsTls: boolean }> {
   const client = new RpcClient(runtime);
   const { method, args, result } = redeemCall(request);
   try {
-    return result(await client.call(address, method, args, { timeout }).finally(() => client.close()));
+    return {
+      answer: result(await client.call(address, method, args, { timeout }).finally(() => client.close())),
+      demandsTls: false,
+    };
   } catch (error) {
     const { clock, streams, tls } = runtime;
     if (tls === undefined || !(error instanceof AgentError) || error.code !== "connection-closed") throw error;
@@ -92,9 +112,10 @@ async function askServer(
     const stream = await streams.connect(address, { timeout });
     stream.write(Uint8Array.of(firstByte.tlsInsecure));
     const secure = await tls.wrap(stream, "client", { verifyPeer: false }).catch(() => Promise.reject(error));
-    if (!lacksTls) return result(await callOnce(secure, { clock, timeout }, method, args));
+    if (tlsFault === undefined)
+      return { answer: result(await callOnce(secure, { clock, timeout }, method, args)), demandsTls: true };
     secure.abort(error);
-    return "needs-tls";
+    return { answer: { Denied: "needs-tls" }, demandsTls: true };
   }
 }
 

@@ -1,5 +1,8 @@
 /** A server as the issuer of join codes (core/invites). The log decides who gets the last use. */
-import type { InvitesApi } from "../../api/invites.ts";
+import { permissionsTo } from "../../acl/operations.ts";
+import type { AclApi } from "../../api/acl.ts";
+import { demandAll } from "../../api/admit.ts";
+import type { InvitesApi, Sender } from "../../api/invites.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { InviteCommand } from "../../catalog/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -10,19 +13,35 @@ import {
   type Grant,
   grantedServersMax,
   openRequest,
+  type ProvenRequest,
   type RedeemAnswer,
   type RedeemRequest,
 } from "../../invites/exchange.ts";
-import { type Denial, defaultTerms, type Invite, type Terms, termsFault, type Use, withUse } from "../../invites/invites.ts";
+import {
+  type Denial,
+  defaultTerms,
+  type Invite,
+  type Obstacle,
+  type Terms,
+  termsFault,
+  type Use,
+  withUse,
+} from "../../invites/invites.ts";
 import { type ListedInvite, listed } from "../../invites/listing.ts";
 import { type Address, type Crypto, formatAddress, type Logger } from "../../ports/mod.ts";
+import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
+import type { AgentTokenIssuer } from "../acl/agent-tokens.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import type { ServerStore } from "./store.ts";
 
 interface InvitesOptions {
   readonly config: AgentConfig;
+  readonly currentConfig: () => AgentConfig;
+  readonly acl: AclApi;
+  readonly tls: Pick<AgentTls, "authorities">;
+  readonly agentTokens: AgentTokenIssuer;
   readonly sockets: boolean;
   readonly crypto: Crypto;
   readonly logger: Logger;
@@ -38,16 +57,23 @@ export class Invites implements InvitesApi, Redeemer {
     this.#options = options;
   }
 
-  async create({
-    ttl = defaultTerms.ttl,
-    usesMax = defaultTerms.usesMax,
-  }: Partial<Terms> = {}): ReturnType<InvitesApi["create"]> {
-    const { sockets, crypto, logger, store, members } = this.#options;
+  async create(
+    { ttl = defaultTerms.ttl, usesMax = defaultTerms.usesMax }: Partial<Terms> = {},
+    { token }: Sender = {},
+  ): ReturnType<InvitesApi["create"]> {
+    const { sockets, crypto, logger, store, members, config, acl } = this.#options;
+    const { issuesAgentTokens } = config.acl;
+    if (issuesAgentTokens) await demandAll(acl, token, permissionsTo.inviteWithToken);
     const terms = { ttl, usesMax };
     const fault = sockets ? termsFault(terms) : "An agent without sockets cannot be joined";
     if (fault !== undefined) throw new AgentError("bad-request", { message: fault });
     const { code, keys } = await createCode(crypto.web(), { kind: "server", address: members.serverAddress() });
-    await this.#write({ kind: "inviteCreate", keys, terms, now: store.now() });
+    await this.#write({
+      kind: "inviteCreate",
+      keys: issuesAgentTokens ? { ...keys, grantsToken: true } : keys,
+      terms,
+      now: store.now(),
+    });
     logger.log("info", "Join code created", { id: keys.id, uses: usesMax });
     return { id: keys.id, code, isEncrypted: members.gossipKey() !== "" };
   }
@@ -67,29 +93,60 @@ export class Invites implements InvitesApi, Redeemer {
     // Only a proven request causes a write, or a line in the log.
     const request = await openRequest(crypto.web(), await this.#find(id), Sealed);
     if (request === undefined) return { Denied: "unknown" };
-    const grant = this.#grant();
-    const fingerprint = await derive(crypto.web(), id + grant.gossipKey, "fingerprint");
-    const reason = await this.#count(id, { ...request.use, fingerprint });
+    const outcome = await this.#admit(id, request);
     const who = { id, node: request.use.node, from: caller.host };
-    if (reason !== undefined) {
-      logger.log("warn", "Join code denied", { ...who, reason });
-      return { Denied: reason };
+    if (typeof outcome === "string") {
+      logger.log("warn", "Join code denied", { ...who, reason: outcome });
+      return { Denied: outcome };
     }
     logger.log("info", "Join code redeemed", who);
-    return request.answer(grant);
+    return request.answer(outcome);
+  }
+
+  async #admit(id: string, request: ProvenRequest): Promise<Partial<Grant> | Denial | Obstacle> {
+    const { crypto, store, currentConfig, agentTokens } = this.#options;
+    const { acl, tls, autoEncrypt } = currentConfig();
+    const grant = this.#grant();
+    const invite = await this.#find(id);
+    const issues = request.wantsToken && acl.issuesAgentTokens && invite?.grantsToken === true;
+    // With the name in it, one use cannot fetch tokens for several names.
+    const granted = id + grant.gossipKey + (issues ? `/${request.use.node}` : "");
+    const use = { ...request.use, fingerprint: await derive(crypto.web(), granted, "fingerprint") };
+    // A spent code or a recorded request must not let its holder write to the log, or try names.
+    const expected = withUse(invite, use, store.now());
+    if (typeof expected === "string") return expected;
+    const getsCertificate = autoEncrypt.allowTls && (issues || !request.wantsToken || !acl.isEnabled);
+    if (request.wantsCertificate && tls.rpc.verifyIncoming && !getsCertificate) return "needs-tls";
+    if (issues && !request.isNameExact) return "name-invalid";
+    if (expected !== invite) {
+      // The token comes first. A counted use without one then means that an operator has deleted it.
+      if (issues && !(await agentTokens.issue(use))) return "name-taken";
+      const denial = await this.#count(id, use);
+      if (denial !== undefined && issues) await agentTokens.withdraw(use);
+      if (denial !== undefined) return denial;
+    }
+    const agentToken = issues ? agentTokens.secretOf(use) : "";
+    return agentToken === undefined ? "used-up" : { ...grant, ...this.#security(agentToken) };
   }
 
   async #count(id: string, use: Use): Promise<Denial | undefined> {
     const { store } = this.#options;
-    // A spent code or a recorded request must not let its holder write to the log.
-    const before = await this.#find(id);
-    const expected = withUse(before, use, store.now());
-    if (typeof expected === "string") return expected;
-    if (expected === before) return undefined;
     if (await this.#write({ kind: "inviteUse", id, use, now: store.now() })) return undefined;
     const outcome = withUse(await this.#find(id), use, store.now());
     // If the invite looks open here, the leader's clock is ahead of this server's.
     return typeof outcome === "string" ? outcome : "expired";
+  }
+
+  #security(agentToken: string): Pick<Grant, "acl" | "tls"> {
+    const { acl, tls, autoEncrypt, domain } = this.#options.currentConfig();
+    const { primaryDatacenter, defaultPolicy, issuesAgentTokens } = acl;
+    const authorities = this.#options.tls.authorities.join("");
+    return {
+      ...(acl.isEnabled && { acl: { primaryDatacenter, defaultPolicy, issuesAgentTokens, agentToken } }),
+      ...(tls.rpc.verifyIncoming && {
+        tls: { authorities, domain, verifyServerHostname: tls.verifyServerHostname, signs: autoEncrypt.allowTls },
+      }),
+    };
   }
 
   #grant(): Pick<Grant, "datacenter" | "gossipKey" | "servers"> {

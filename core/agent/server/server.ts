@@ -31,6 +31,7 @@ import { messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { AclAdmin } from "../acl/acl.ts";
+import { AgentTokenIssuer } from "../acl/agent-tokens.ts";
 import { Authority } from "../ca/authority.ts";
 import { Ca } from "../ca/ca.ts";
 import { Founding } from "../founding/founding.ts";
@@ -152,6 +153,7 @@ export class Server implements Role {
     });
     this.#connectServers();
     founding.start(() => this.#connectServers());
+    this.#parts.agentTokens.start();
   }
 
   async fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
@@ -210,6 +212,7 @@ export class Server implements Role {
   quiesce(): void {
     const { founding, duties, endpoints, shared, datacenters } = this.#parts;
     founding.stop();
+    this.#parts.agentTokens.stop();
     duties.resign();
     endpoints.stop();
     this.#parts.store.stop();
@@ -355,7 +358,9 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const duties = new LeaderDuties({ ...given, features, catalog, group, members, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
-  const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard, authority };
+  const agentTokens = new AgentTokenIssuer({ ...given, catalog, store, members });
+
+  const core = { agentTokens, members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard, authority };
   return { ...core, state, shared, sessions, store, autopilot, health, duties, aclDuties, replication };
 }
 

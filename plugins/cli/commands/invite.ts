@@ -12,7 +12,8 @@ export const command = defineCommand({
   usage: "consul invite [options]",
   description: `
 Prints a join code. A new machine needs nothing else: \`consul agent -join-code=CODE\` trades the code for the datacenter, the
-gossip key and the addresses of the servers.
+gossip key and the addresses of the servers. In a cluster from \`consul tls init\`, a client also gets the CA, a certificate and
+an agent token for its own name.
 
 A server makes the code; a client agent asks one. The new machine must reach that server's server port (8300). A code is
 shown only once.`,

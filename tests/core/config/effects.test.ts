@@ -14,6 +14,7 @@ import { configHost } from "./host.ts";
 const samples: Readonly<Record<string, string>> = {
   "acl.default_policy": '"deny"',
   "acl.down_policy": '"deny"',
+  "acl.issue_agent_tokens": 'true } acl_datacenter = "dc1" server = true ports {',
   acl_default_policy: '"deny"',
   acl_down_policy: '"deny"',
   "addresses.dns": '"10.0.0.9"',

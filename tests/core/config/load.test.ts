@@ -602,6 +602,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
     demandsKeyList: false,
     replicatesTokens: false,
     persistsTokens: false,
+    issuesAgentTokens: false,
     initialManagement: "",
     tokens: { default: "", agent: "", recovery: "", replication: "", registration: "", dns: "" },
   },

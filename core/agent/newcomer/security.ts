@@ -1,0 +1,61 @@
+/**
+ * The ACLs and the TLS that a join code brings. A client gets the authorities and an agent token,
+ * with which `auto_encrypt` fetches its certificate. A server gets only settings: its certificate
+ * lets it bypass all ACLs, so that must come from the holder of the CA's key.
+ */
+import type { Setting, Settings } from "../../config/decode.ts";
+import { tlsOf } from "../../config/tls.ts";
+import { Values } from "../../config/values.ts";
+import type { Grant } from "../../invites/exchange.ts";
+import type { Host } from "../../ports/mod.ts";
+
+export interface Needs {
+  readonly isServer: boolean;
+  readonly wantsToken: boolean;
+  readonly wantsCertificate: boolean;
+  readonly wantsAuthorities: boolean;
+  readonly lacksTls: boolean;
+  readonly tlsFault: string | undefined;
+}
+
+const serverFault =
+  "a join code brings no certificate for a server. Make one with `consul tls cert create -server`, " +
+  "and give it to this agent as cert_file and key_file";
+const memoryFault = "this agent has no data directory for the cluster's CA. Give it one, or ca_file";
+
+export function needsOf(given: Settings, host: Host, hasDataDir: boolean): Needs {
+  const values = new Values(given, host);
+  const { tls, autoEncrypt } = tlsOf(values, []);
+  const isServer = values.flag("server");
+  const wantsCertificate = !autoEncrypt.tls && tls.rpc.certFile === "";
+  const wantsAuthorities = tls.rpc.caFile === "" && tls.rpc.caPath === "";
+  const storageFault = wantsAuthorities && !hasDataDir ? memoryFault : undefined;
+  return {
+    isServer,
+    wantsToken: !isServer && values.text("acl.tokens.agent") === "" && values.text("acl_agent_token") === "",
+    wantsCertificate,
+    wantsAuthorities,
+    lacksTls: wantsCertificate || wantsAuthorities || !tls.verifyOutgoing,
+    tlsFault: isServer && wantsCertificate ? serverFault : storageFault,
+  };
+}
+
+/** Returns values by their keys in the configuration. `node` is the name that was asked for. */
+export function securitySettings({ acl, tls }: Grant, needs: Needs, node: string): Record<string, Setting> {
+  const { isServer } = needs;
+  return {
+    // A server without these would answer everybody.
+    ...(acl && { "acl.enabled": true, acl_default_policy: acl.defaultPolicy, primary_datacenter: acl.primaryDatacenter }),
+    ...(acl?.issuesAgentTokens && isServer && { "acl.issue_agent_tokens": true }),
+    // The token fits this name only, and a host name may change.
+    ...(acl?.agentToken && { node_name: node, "acl.tokens.agent": acl.agentToken, "acl.tokens.dns": acl.agentToken }),
+    ...(tls && {
+      domain: tls.domain,
+      verify_outgoing: true,
+      verify_server_hostname: tls.verifyServerHostname,
+      ...(isServer
+        ? { verify_incoming_rpc: true, "auto_encrypt.allow_tls": tls.signs }
+        : { "auto_encrypt.tls": needs.wantsCertificate }),
+    }),
+  };
+}

@@ -1,0 +1,152 @@
+/** `acl.issue_agent_tokens`: the tokens of servers, and those that join codes bring. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
+import { type NewcomerRuntime, redeem } from "../../core/agent/newcomer/redeem.ts";
+import { createKeyPair, type KeyPair } from "../../core/invites/ciphers.ts";
+import { parseCode } from "../../core/invites/code.ts";
+import { testAuthority } from "../support/certificates.ts";
+import { createAgent } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist } from "../support/patience.ts";
+import { tlsFiles } from "../support/tls-files.ts";
+
+const runtime = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
+const authority = await testAuthority();
+const management = "11111111-2222-3333-4444-555555555555";
+const newPair = () => createKeyPair(runtime.crypto.web());
+
+/** A server as `consul tls init` sets it up. */
+async function cluster(change: object = {}) {
+  const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
+  const files = await tlsFiles(folder, authority, { role: "server" });
+  const acl = { enabled: true, default_policy: "deny", issue_agent_tokens: true, tokens: { initial_management: management } };
+  const tls = { ...files, verify_incoming: true, verify_server_hostname: true, auto_encrypt: { allow_tls: true } };
+  // With a disk, writes take long enough for requests to overlap.
+  const server = await createAgent({ dataDir: join(folder, "first"), config: { node_name: "first", acl, ...tls, ...change } });
+  const ask = (method: string, path: string, body?: object, token = management) =>
+    server.fetch(`/v1/${path}`, { method, headers: { "X-Consul-Token": token }, body: body ? JSON.stringify(body) : null });
+  const json = async (method: string, path: string, body?: object, token?: string) =>
+    (await ask(method, path, body, token)).json();
+  return {
+    folder,
+    files,
+    server,
+    ask,
+    json,
+    invite: async (usesMax = 1) => (await server.api.invites.create({ usesMax }, { token: management })).code,
+    uses: async () => (await server.api.invites.list({ token: management })).flatMap(({ UsedBy }) => UsedBy),
+    revoke: async (secret: string) =>
+      ask("DELETE", `acl/token/${(await json("GET", "acl/token/self", undefined, secret)).AccessorID}`),
+    async [Symbol.asyncDispose]() {
+      await server.stop();
+      rmSync(folder, { recursive: true });
+    },
+  };
+}
+
+/** Redeems a code without starting an agent, as a thief would. */
+async function tokenFor(code: string, node: string, pair?: KeyPair): Promise<string> {
+  const newcomer = { ...parseCode(code), node, pair: pair ?? (await newPair()), wantsToken: true, wantsCertificate: true };
+  return (await redeem(newcomer, runtime as NewcomerRuntime, () => {})).acl?.agentToken ?? "";
+}
+
+describe("the token of a join code", () => {
+  it("writes its own node, and nothing else", async () => {
+    await using at = await cluster();
+    const token = await tokenFor(await at.invite(), "web");
+    const status = async (method: string, path: string, body?: object) => (await at.ask(method, path, body, token)).status;
+    const register = (Node: string, more = {}) => status("PUT", "catalog/register", { Node, Address: "10.0.0.9", ...more });
+    assert.equal(await register("web"), 200);
+    const others = [register("first"), register("web2"), register("web", { Service: { Service: "db" } })];
+    const reads = ["kv/a", "acl/tokens", "operator/keyring", "agent/self"].map((path) => status("GET", path));
+    assert.deepEqual(new Set(await Promise.all([...others, ...reads, status("PUT", "operator/invites")])), new Set([403]));
+  });
+
+  it("is refused for the name of a member, a node or another token, at no cost", async () => {
+    await using at = await cluster();
+    const code = await at.invite(2);
+    await at.ask("PUT", "catalog/register", { Node: "External", Address: "10.0.0.9" });
+    await tokenFor(code, "asleep");
+    for (const name of ["first", "FIRST", "external", "External", "asleep", "Asleep"])
+      await assert.rejects(tokenFor(code, name), /already has a node or an agent token named/, name);
+    for (const name of ["", "a b", "a?", "a".repeat(65)]) await assert.rejects(tokenFor(code, name), /needs a node name/, name);
+    assert.deepEqual(await at.uses(), ["asleep"]);
+  });
+
+  it("goes to one of those who race for a name, or for the last use", async () => {
+    // Handshakes of TLS would take the racers apart.
+    await using at = await cluster({ verify_incoming: false });
+    const [many, one, pair] = [await at.invite(9), await at.invite(), await newPair()];
+    const races = [
+      ["web", "WEB", "web"].map((name) => tokenFor(many, name)),
+      [..."abcdefgh"].map((name) => tokenFor(one, name, pair)),
+    ];
+    for (const outcomes of await Promise.all(races.map((race) => Promise.allSettled(race))))
+      assert.equal(outcomes.filter(({ status }) => status === "fulfilled").length, 1);
+    const tokens: { Description: string }[] = await at.json("GET", "acl/tokens");
+    assert.equal(tokens.filter(({ Description }) => Description.includes("join code")).length, 2);
+  });
+
+  it("is repeated to its key pair, but not for another name, and not after its deletion", async () => {
+    await using at = await cluster();
+    const [code, pair] = [await at.invite(2), await newPair()];
+    const token = await tokenFor(code, "web", pair);
+    assert.equal(await tokenFor(code, "web", pair), token);
+    await assert.rejects(tokenFor(code, "other", pair), /is used up/);
+    await at.revoke(token);
+    await assert.rejects(tokenFor(code, "web", pair), /is used up/);
+    assert.notEqual(await tokenFor(code, "web"), token);
+  });
+
+  it("needs a maker of the code who may write ACLs", async () => {
+    await using at = await cluster();
+    await at.ask("PUT", "acl/policy", { Name: "operator", Rules: 'operator = "write" keyring = "read"' });
+    const { SecretID: token } = await at.json("PUT", "acl/token", { Policies: [{ Name: "operator" }] });
+    await using client = await createAgent({
+      joinCode: await at.invite(),
+      dataDir: join(at.folder, "c"),
+      config: { node_name: "c" },
+    });
+    for (const { api } of [at.server, client]) await assert.rejects(api.invites.create({}, { token }), /acl:write/);
+    await client.api.invites.create({}, { token: management });
+  });
+});
+
+describe("a join code under TLS and ACLs", () => {
+  it("brings a server no certificate, but the cluster's ACLs once it has one", async () => {
+    await using at = await cluster();
+    const config = { join_code: await at.invite(), server: true, node_name: "second" };
+    const dataDir = join(at.folder, "second");
+    await assert.rejects(createAgent({ config, dataDir }), /no certificate for a server/);
+    assert.deepEqual(await at.uses(), []);
+    const { cert_file, key_file } = at.files;
+    await using second = await createAgent({ config: { ...config, cert_file, key_file }, dataDir });
+    await insist(async () => second.api.tokens.get("agent"), Boolean);
+    assert.notEqual(second.api.tokens.get("agent"), at.server.api.tokens.get("agent"));
+    assert.equal((await second.fetch("/v1/kv/a")).status, 403);
+    const { tls, autoEncrypt } = second.config;
+    assert.deepEqual([tls.rpc.verifyIncoming, tls.verifyServerHostname, autoEncrypt.allowTls], [true, true, true]);
+  });
+
+  it("stays unused if the servers sign no certificates", async () => {
+    await using at = await cluster({ auto_encrypt: {} });
+    await assert.rejects(tokenFor(await at.invite(), "web"), /give this agent no certificate/);
+    assert.deepEqual(await at.uses(), []);
+  });
+});
+
+describe("a server that issues agent tokens", () => {
+  it("replaces its own when that is deleted, and lends it to no request", async () => {
+    await using at = await cluster();
+    const own = async () => at.server.api.tokens.get("dns");
+    const before = await insist(own, Boolean);
+    assert.deepEqual(await (await at.server.fetch("/v1/catalog/nodes")).json(), []);
+    await at.revoke(before);
+    const after = await insist(own, (secret) => secret !== before);
+    assert.deepEqual((await at.json("GET", "acl/token/self", undefined, after)).NodeIdentities, [
+      { NodeName: "first", Datacenter: "dc1" },
+    ]);
+  });
+});
