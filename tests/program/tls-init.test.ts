@@ -1,5 +1,5 @@
-/** `consul tls init`, and the TLS cluster of docs/getting-started.md from its files alone. */
-import { cpSync, readdirSync, statSync } from "node:fs";
+/** `consul tls init`, and a cluster from its files. clusters/secure.test.ts has one with ACLs. */
+import { cpSync, readdirSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownGround } from "../support/own-ground.ts";
@@ -11,7 +11,7 @@ describe("consul tls init", () => {
     const { network } = await ownGround();
     const [first, second, third] = [`${network}.0.1`, `${network}.0.2`, `${network}.0.3`];
     const consul = (line: string, env = {}) => run(consulPath, line.split(" "), { cwd, env });
-    const init = `tls init -config-dir . s1=${first} s2=${second}`;
+    const init = `tls init -no-acl -config-dir . s1=${first} s2=${second}`;
     assert.equal((await consul(init)).stderr, "");
     assert.match((await consul(init)).stderr, /^consul-tls already exists/);
     for (const secret of ["consul-agent-ca-key.pem", "s1/server-key.pem", "s1/tls.hcl"])
@@ -52,6 +52,18 @@ describe("consul tls init", () => {
     } finally {
       await Promise.all(agents.map((agent) => agent.stop()));
     }
+  });
+
+  it("writes no key through a link", async () => {
+    const cwd = temporaryFolder();
+    const tls = (line: string) => run(consulPath, ["tls", ...line.split(" ")], { cwd });
+    for (const name of ["other-agent-ca-key.pem", "dc1-cli-consul-0-key.pem", "consul-tls"])
+      symlinkSync("stolen", join(cwd, name));
+    assert.match((await tls("ca create -domain=other")).stderr, /^other-agent-ca-key.pem already exists/);
+    assert.equal((await tls("init 10.0.0.1")).code, 1);
+    await tls("ca create");
+    assert.match((await tls("cert create -cli")).stdout, /Saved dc1-cli-consul-1-key.pem/);
+    assert.ok(!readdirSync(cwd).includes("stolen"));
   });
 
   it("writes nothing if an argument is wrong", async () => {

@@ -61,6 +61,8 @@ interface RawRequest extends Omit<ApiRequest, "method" | "path" | "query"> {
 /** Go's http.Client follows at most this many redirects. */
 const redirectsMax = 10;
 
+const giveToken = "Give a token with -token or CONSUL_HTTP_TOKEN.";
+
 export class Api {
   readonly #context: CliContext;
   readonly #settings: ClientSettings;
@@ -131,10 +133,7 @@ export class Api {
   /** Call this if the last answer was an empty list. ACLs leave rows out instead of failing. */
   explainEmptyList(permission: string): void {
     if (!this.#deniesByDefault) return;
-    const remedy =
-      this.#settings.token === ""
-        ? "Give a token with -token or CONSUL_HTTP_TOKEN."
-        : `Try: consul acl explain ${permission} NAME`;
+    const remedy = this.#settings.token === "" ? giveToken : `Try: consul acl explain ${permission} NAME`;
     complain(this.#context, `ACLs hide the rows for which the token lacks ${permission}. ${remedy}`);
   }
 
@@ -171,6 +170,7 @@ export function unexpected(response: HttpClientResponse): ApiError {
 function remedyForAnswer({ headers: { location } }: HttpClientResponse, reason: string): string {
   if (location !== undefined)
     return `\nThe redirect to ${location} was not followed, because it may lead to another name. Check the name and -http-addr.`;
+  if (reason.includes("anonymous token lacks permission")) return `\n${giveToken}`;
   return reason.startsWith("Client sent an HTTP request to an HTTPS server") ? "\nBegin the address with https://." : "";
 }
 

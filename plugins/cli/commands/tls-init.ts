@@ -1,7 +1,8 @@
-/** `consul tls init`: makes everything that an encrypted cluster needs, one folder per machine. */
+/** `consul tls init`: makes the files of a cluster with TLS and ACLs, one folder per machine. */
 import { isDnsName } from "../../../core/connect/connect.ts";
 import { createAgentAuthority, issueForRole, type RoleFields } from "../../../core/connect/manual.ts";
 import { parseIp } from "../../../core/go/ip.ts";
+import { uuid } from "../../../core/ports/mod.ts";
 import {
   authorityDays,
   certificateFlags,
@@ -25,7 +26,9 @@ const flags = {
     placeholder: "path",
     help: "Folder that will hold the files on each machine.",
   },
+  "no-acl": { kind: "bool", initial: false, help: "Leave ACLs off. Every account on every machine may then do everything." },
 } as const;
+const tokenFile = "management.token";
 const usage = "consul tls init [options] [NAME=]ADDRESS...";
 
 export const command = defineCommand({
@@ -33,6 +36,9 @@ export const command = defineCommand({
   description: `
 Makes a CA, a gossip key, and a folder for each server with its certificate and its configuration. Two more folders serve
 client agents and the command line.
+
+ACLs deny all that no token allows. The file management.token gets the first token. The servers make their own agent tokens,
+and those of clients that start with a join code.
 
 ADDRESS is the IP address or host name at which the other agents reach a server. NAME becomes its node name.`,
   examples: [{ purpose: "Prepare a cluster of three", line: "consul tls init s1=10.0.0.1 s2=10.0.0.2 s3=10.0.0.3" }],
@@ -60,6 +66,18 @@ ports {
 }
 `;
 
+const aclSettings: Settings = { enabled: true, default_policy: "deny", enable_token_persistence: true };
+
+/** Only servers get the management token. They hold all secrets in their data directory anyway. */
+function serverAcl(management: string): string {
+  const tokens = blockOf("tokens", hclOf({ initial_management: management }));
+  return (
+    blockOf("acl", hclOf({ ...aclSettings, issue_agent_tokens: true }) + tokens) +
+    "\n# A client with an agent token gets its certificate from the servers.\n" +
+    blockOf("auto_encrypt", hclOf({ allow_tls: true }))
+  );
+}
+
 async function run(call: Call<typeof flags>): Promise<number> {
   const { context, flags } = call;
   const { dc: datacenter, domain, out, "config-dir": home } = flags;
@@ -82,6 +100,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
     verify_server_hostname: true,
     ca_file: `${home}/ca.pem`,
   };
+  const management = flags["no-acl"] ? undefined : uuid(context.crypto);
   const makeFolder = (path: string) => orFail(`Error making ${path}`, context.host.makeDirectory(path));
   const fill = async (folder: string, fields: Pick<RoleFields, "role" | "dnsNames" | "ipAddresses">, own?: Settings) => {
     const { role } = fields;
@@ -98,28 +117,60 @@ async function run(call: Call<typeof flags>): Promise<number> {
     if (own === undefined) return;
     const settings = { ...own, ...common, cert_file: `${home}/${role}.pem`, key_file: `${home}/${role}-key.pem` };
     await save(context, { path: `${path}/tls.hcl`, content: hclOf(settings) + listeners, mode: secretMode });
+    if (management === undefined) return;
+    const content = role === "server" ? serverAcl(management) : blockOf("acl", hclOf(aclSettings));
+    await save(context, { path: `${path}/acl.hcl`, content, mode: secretMode });
   };
 
   await makeFolder(out);
   await saveCredential(context, `${out}/${domain}-agent-ca`, authority);
+  if (management !== undefined)
+    await save(context, { path: `${out}/${tokenFile}`, content: `${management}\n`, mode: secretMode });
   for (const { name, address, isIp, folder } of servers) {
-    const own = { server: true, bootstrap_expect: servers.length, node_name: name, advertise_addr: isIp ? address : undefined };
+    const own = {
+      server: true,
+      ui: true,
+      bootstrap_expect: servers.length,
+      node_name: name,
+      advertise_addr: isIp ? address : undefined,
+    };
     await fill(folder, { role: "server", ...(isIp ? { ipAddresses: [address] } : { dnsNames: [address] }) }, own);
   }
   await fill("client", { role: "client" }, { server: false });
   await fill("cli", { role: "cli" });
-  say(
-    context,
-    `
-Copy the files of each server's folder into ${home} on that server, and those of ${out}/client
-on every other machine. The agent's user must be able to read them. Then start each agent:
+  say(context, nextSteps(flags));
+  return 0;
+}
+
+function nextSteps({ out, domain, days, "config-dir": home, "no-acl": isOpen }: Call<typeof flags>["flags"]): string {
+  const withoutAcls = `
+Every other machine gets the files of ${out}/client, and starts in the same way.
+ACLs are off, so every account on these machines may read and change everything.
+`;
+  const withAcls = `
+ACLs deny every request that has no token. The management token may do everything. Give it to
+commands on a server, and to the web UI at http://localhost:8500 there:
+
+    export CONSUL_HTTP_TOKEN=SECRET    # the content of ${out}/${tokenFile}
+    consul members
+
+Add each other machine with a join code, which brings its keys, its certificate and its token:
+
+    consul invite                      # on a server
+    consul agent -join-code=CODE       # on the new machine
+
+DNS needs no token. A service needs one to register, as "token" in its definition:
+
+    consul acl token create -service-identity=web
+`;
+  return `
+Copy the files of each server's folder into ${home} on that server. The agent's user must be
+able to read them. Then start each server:
 
     consul agent -config-dir ${home} -data-dir /var/lib/consul
-${home.startsWith("/") ? withPackage(home) : ""}
+${home.startsWith("/") ? withPackage(home) : ""}${isOpen ? withoutAcls : withAcls}
 Keep ${out}/${domain}-agent-ca-key.pem away from the agents. You need it to renew the
-certificates within ${flags.days} days.`,
-  );
-  return 0;
+certificates within ${days} days.`;
 }
 
 /** `home` must be absolute, or `chown` would give away whatever folder the reader is in. */
@@ -134,7 +185,7 @@ With the package for servers, use these commands instead:
 
 function parseServers(args: readonly string[]): readonly Server[] {
   if (args.length === 0) throw new CommandError(`Name each server, as in s1=10.0.0.1.\n\nUsage: ${usage}`);
-  const folders = new Set(["client", "cli"]);
+  const folders = new Set(["client", "cli", tokenFile]);
   const addresses = new Set<string>();
   return args.map((word) => {
     const [, name, address = ""] = /^(?:([^=]*)=)?(.*)$/s.exec(word) ?? [];
@@ -156,4 +207,8 @@ function hclOf(settings: Settings): string {
   return Object.entries(settings)
     .map(([key, value]) => (value === undefined ? "" : `${key} = ${JSON.stringify(value)}\n`))
     .join("");
+}
+
+function blockOf(name: string, content: string): string {
+  return `${name} {\n${content.replace(/^(?=.)/gm, "  ")}}\n`;
 }

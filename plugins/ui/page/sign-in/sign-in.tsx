@@ -21,7 +21,7 @@ const t = words(
     unknown: "The agent does not know this token. Is it the SecretID, and still valid?",
     needless: "This datacenter has no ACLs, so it needs no token.",
     none: "I have no token",
-    make: "Ask whoever runs the cluster, or make one on a server:",
+    make: "Ask whoever runs the cluster. “consul tls init” saves the first token in management.token, which can make others:",
     skip: "Go on without it",
   },
   {
@@ -35,7 +35,7 @@ const t = words(
     unknown: "代理无法识别此令牌。请确认它是 SecretID 且仍然有效。",
     needless: "此数据中心未启用 ACL，无需令牌。",
     none: "我没有令牌",
-    make: "请联系集群管理员，或在服务器上创建：",
+    make: "请联系集群管理员。“consul tls init” 会把第一个令牌保存在 management.token 中，用它可以创建其他令牌：",
     skip: "暂不登录",
   },
 );
@@ -87,7 +87,7 @@ export function Page() {
         <details open class="small dim">
           <summary>{t.none}</summary>
           <p>{t.make}</p>
-          <Copy long text="consul acl token create -policy-name=night-shift" />
+          <Copy long text="consul acl token create -policy-name=builtin/global-read-only" />
           <button type="button" class="link" onClick={() => enter(settings.token.value)}>
             {t.skip}
           </button>
