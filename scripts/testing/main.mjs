@@ -116,7 +116,7 @@ await runScript("test", async () => {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, interrupt);
   // The reader has gone, as after `scripts/test | head`.
   process.stdout.on("error", interrupt);
-  if (options.tier !== "default") await installSystemPrograms();
+  if (options.tier !== "default") await installSystemPrograms(options.tier);
   // The search for the rarest planted errors needs this many seeds, and more time.
   if (options.tier === "long") {
     process.env.MUTATION_SEEDS ??= "4000";

@@ -3,9 +3,10 @@ import { spawnSync } from "node:child_process";
 import { runtimeNames, runtimePath } from "../setup/runtimes.mjs";
 
 /** Each script says what it is about to install. If one fails, its tests are skipped. */
-export async function installSystemPrograms() {
+export async function installSystemPrograms(tier) {
   for (const name of runtimeNames) await runtimePath(name);
-  for (const script of ["scripts/programs", "scripts/peers", "scripts/go-client"])
+  const ofLong = tier === "long" ? ["scripts/nomad-and-vault"] : [];
+  for (const script of ["scripts/programs", "scripts/peers", "scripts/go-client", ...ofLong])
     if (spawnSync(script, { stdio: ["ignore", "ignore", "inherit"] }).status !== 0)
       console.error(`test: ${script} failed; the tests that need its programs are skipped`);
 }

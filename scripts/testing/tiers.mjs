@@ -10,6 +10,8 @@ const tiers = ["default", "all", "long"];
  * it on all three. Slow folders come first, so that short files fill the cores at the end.
  */
 const rows = [
+  // Only this tier installs the two programs, which are large.
+  { files: /^interop\/(?:nomad|vault)$/, once: "long", everywhere: "long" },
   // These are the slowest files whose subject also has a quicker test in --all.
   { files: /^interop\/(?:go-client|gossip-encryption|metrics|federation)$/, once: "long" },
   { files: /^console\/(?:keys|night|traps|limits)$/, once: "long" },

@@ -29,6 +29,11 @@ export function findGoSource(file: string): Found {
   return findAmongPeers([`${goSource}/${file}`], "Consul's source is not there (scripts/go-client brings it)");
 }
 
+/** Like {@link findPeer}, for two programs that depend on Consul. */
+export function findNomadOrVault(name: "nomad" | "vault"): Found {
+  return findAmongPeers([`nomad-and-vault/bin/${name}`], `${name} is not there (scripts/nomad-and-vault brings it)`);
+}
+
 function findAmongPeers(candidates: readonly string[], missing: string): Found {
   const folder = process.env["PEERS"] ?? join(homedir(), ".peers");
   const path = candidates.map((candidate) => join(folder, candidate)).find((candidate) => existsSync(candidate));
