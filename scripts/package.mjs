@@ -55,7 +55,7 @@ try {
   run(process.execPath, "node_modules/@typescript/native-preview/bin/tsgo", "-p", join(out, "types.json"));
   for (const source of sources) copyTypes(source.replace(/\.ts$/, ".d.ts"));
   cpSync("dist", join(out, "dist"), { recursive: true, filter: (file) => !file.includes("/.") });
-  for (const file of ["README.md", "LICENSE"]) cpSync(file, join(out, file));
+  for (const file of ["README.md", "SECURITY.md", "LICENSE"]) cpSync(file, join(out, file));
   // The README links the guides.
   cpSync("docs", join(out, "docs"), {
     recursive: true,
@@ -71,7 +71,7 @@ try {
     peerDependencies: optionalDependencies,
     peerDependenciesMeta: Object.fromEntries(Object.keys(optionalDependencies).map((name) => [name, { optional: true }])),
     exports: { ...exports, "./consul": `./${launcher}`, "./package.json": "./package.json" },
-    files: ["dist", "docs", "types", "LICENSES-OF-LIBRARIES.md"],
+    files: ["dist", "docs", "types", "SECURITY.md", "LICENSES-OF-LIBRARIES.md"],
   };
   writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
   run("npm", "pack", "--silent", `./${out}`, "--pack-destination", process.argv[2]);

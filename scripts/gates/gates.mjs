@@ -15,7 +15,7 @@ const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
 const everything = () => [...program(), ...sources(["tests", "scripts", ".ci"])];
 const prose = () => [
   ...sources(["docs"], /\.md$/),
-  ...["README.md", "STYLE.md"].map(read),
+  ...["README.md", "SECURITY.md", "STYLE.md"].map(read),
   ...everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file)),
 ];
 
