@@ -22,6 +22,7 @@ export class Admission {
   readonly #descriptorsMax: () => number | undefined;
   readonly #shortages: Pick<Shortages, "tell">;
   #places: Places | undefined;
+  #placesMax: number | undefined;
 
   constructor(descriptorsMax: () => number | undefined, shortages: Pick<Shortages, "tell">) {
     this.#descriptorsMax = descriptorsMax;
@@ -45,6 +46,15 @@ export class Admission {
     this.#places?.leave(client);
   }
 
+  get descriptorsMax(): number {
+    return this.#descriptorsMax() ?? descriptorsAssumed;
+  }
+
+  get placesMax(): number {
+    this.#placesMax ??= placesOf(this.descriptorsMax);
+    return this.#placesMax;
+  }
+
   get elsewhere(): Holdings {
     return this.#elsewhere;
   }
@@ -56,7 +66,7 @@ export class Admission {
   }
 
   #allPlaces(): Places {
-    this.#places ??= new Places(placesOf(this.#descriptorsMax() ?? descriptorsAssumed));
+    this.#places ??= new Places(this.placesMax);
     return this.#places;
   }
 }

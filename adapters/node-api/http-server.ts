@@ -16,7 +16,7 @@ import { answerByFetch } from "./http-connection/fetch.ts";
 import { removeLeftSocket } from "./left-socket.ts";
 import { type Listener, type OpenListener, openListener } from "./listener.ts";
 import { keepAliveDelay } from "./streams.ts";
-import { httpsHandshake } from "./https-handshake.ts";
+import { HttpsHandshakes } from "./https-handshake.ts";
 import {
   headTimeout,
   idleTimeout,
@@ -61,7 +61,8 @@ export function createHttpServer(
   const turns = new SharedTurns(clock);
   return {
     async serve(options) {
-      const connections = new Connections(clock, options, logger, { clients, turns, useReadBuffer });
+      const handshakes = new HttpsHandshakes(clock, admission.descriptorsMax);
+      const connections = new Connections(clock, options, logger, { clients, turns, handshakes, useReadBuffer });
       if ("path" in options.at && (await removeLeftSocket(options.at.path)))
         logger.child("agent").log("warn", "Replacing socket", { path: options.at.path });
       const listener = await open(
@@ -94,6 +95,7 @@ class Connections implements ConnectionOwner {
   readonly #options: HttpServeOptions;
   readonly #logger: Logger;
   readonly #clients: Clients;
+  readonly #handshakes: HttpsHandshakes;
   readonly #useReadBuffer: HttpServerParts["useReadBuffer"];
   readonly #open = new Set<HttpConnection>();
   readonly #shakingHands = new Set<Socket>();
@@ -112,12 +114,16 @@ class Connections implements ConnectionOwner {
     clock: Clock,
     options: HttpServeOptions,
     logger: Logger,
-    shared: { readonly clients: Clients; readonly turns: SharedTurns } & Pick<HttpServerParts, "useReadBuffer">,
+    shared: { readonly clients: Clients; readonly turns: SharedTurns; readonly handshakes: HttpsHandshakes } & Pick<
+      HttpServerParts,
+      "useReadBuffer"
+    >,
   ) {
     this.#clock = clock;
     this.#options = options;
     this.#logger = logger;
     this.#clients = shared.clients;
+    this.#handshakes = shared.handshakes;
     this.#useReadBuffer = shared.useReadBuffer;
     this.turns = shared.turns;
     this.batches = new Batches(clock);
@@ -156,9 +162,9 @@ class Connections implements ConnectionOwner {
   async #secure(socket: Socket, client: AdmittedClient, options: TlsOptions): Promise<void> {
     const from = socket.remoteAddress ?? "";
     this.#shakingHands.add(socket);
-    const shaken = await httpsHandshake(this.#clock, socket, options).catch((error: unknown) =>
-      this.#logger.log("debug", "TLS handshake error", { from, error: messageOf(error) }),
-    );
+    const shaken = await this.#handshakes
+      .run(socket, options)
+      .catch((error: unknown) => this.#logger.log("debug", "TLS handshake error", { from, error: messageOf(error) }));
     if (this.#shakingHands.delete(socket) && shaken && !shaken.socket.destroyed) {
       const { socket: secure, peer } = shaken;
       this.#peers.set(client.address, peer);

@@ -1,6 +1,14 @@
 import type { Socket } from "node:net";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { TlsOptions } from "../../core/ports/streams.ts";
+import {
+  handshakeCost,
+  placesWithin,
+  publicShare,
+  StrangerPlaces,
+  strangerShare,
+  TimeBudget,
+} from "../../core/time/strangers.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { handshake, handshakeTimeoutOf } from "./tls.ts";
@@ -10,19 +18,46 @@ const handshakeRecord = 22;
 /** Go's answer. Scripts look for its text. */
 const plainRefusal = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
 
-/** Starts TLS on an accepted connection, in bounded time. Resolves with a paused socket. */
-export async function httpsHandshake(clock: Clock, socket: Socket, options: TlsOptions): ReturnType<typeof handshake> {
-  const stream = new SocketStream(socket);
-  const timer = clock.after(handshakeTimeoutOf(options), () => stream.abort(new Error("i/o timeout")));
-  try {
-    const first = await stream.read();
-    if (first === undefined) throw new Error("EOF");
-    stream.unread(first);
-    if (first[0] === handshakeRecord) return await handshake(clock, stream, "server", { protocols: ["http/1.1"], ...options });
-    stream.write(utf8(plainRefusal));
-    await stream.closeWrite();
-    throw new Error("the client does not speak TLS");
-  } finally {
-    timer.cancel();
+/** Connections whose handshake has not ended. */
+const handshakesMax = 4096;
+
+/** The handshakes of one listener, within the budgets of strangers. */
+export class HttpsHandshakes {
+  readonly #clock: Clock;
+  readonly #places: StrangerPlaces;
+  /** For handshakes that ask for a certificate, and for those that do not. A reload may switch. */
+  readonly #time: Readonly<Record<"verified" | "public", TimeBudget>>;
+
+  constructor(clock: Clock, descriptorsMax: number) {
+    this.#clock = clock;
+    this.#places = new StrangerPlaces(placesWithin(descriptorsMax, handshakesMax));
+    this.#time = { verified: new TimeBudget(clock, strangerShare), public: new TimeBudget(clock, publicShare) };
+  }
+
+  /** Starts TLS on an accepted connection, in bounded time. Resolves with a paused socket. */
+  async run(socket: Socket, options: TlsOptions): ReturnType<typeof handshake> {
+    const clock = this.#clock;
+    const stream = new SocketStream(socket);
+    const { host } = stream.remote;
+    const timer = clock.after(handshakeTimeoutOf(options), () => stream.abort(new Error("i/o timeout")));
+    const leave = this.#places.take(host, () => stream.abort(new Error("too many handshakes are under way")));
+    try {
+      const first = await stream.read();
+      if (first === undefined) throw new Error("EOF");
+      stream.unread(first);
+      if (first[0] !== handshakeRecord) {
+        stream.write(utf8(plainRefusal));
+        await stream.closeWrite();
+        throw new Error("the client does not speak TLS");
+      }
+      return await this.#time[options.verifyPeer ? "verified" : "public"].spend(host, handshakeCost, async (charge) => {
+        const shaken = await handshake(clock, stream, "server", { protocols: ["http/1.1"], ...options });
+        if (options.verifyPeer) charge.refund();
+        return shaken;
+      });
+    } finally {
+      leave();
+      timer.cancel();
+    }
   }
 }

@@ -26,7 +26,14 @@ export type AclRequest =
   | { readonly kind: "clone"; readonly id: string; readonly description: string }
   /** Makes the first management token. With "", its secret is random. */
   | { readonly kind: "bootstrap"; readonly secret: string }
-  | { readonly kind: "login"; readonly authMethod: string; readonly bearer: string; readonly meta: StringMap }
+  | {
+      readonly kind: "login";
+      readonly authMethod: string;
+      readonly bearer: string;
+      readonly meta: StringMap;
+      /** The IP address of the caller, by which logins take turns. It is not sent on. */
+      readonly source?: string;
+    }
   /** Deletes the caller's token, if a login made it. */
   | { readonly kind: "logout" }
   /** Reads the caller's token. With `blocking`, it first waits for a change. */

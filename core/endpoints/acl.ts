@@ -79,24 +79,25 @@ export function aclHandlers(
 function requestHandlers(admin: AclAdminApi): readonly NamedHandler[] {
   const handler = <const Request extends AclRequest>(
     name: string,
-    decode: (args: Fields) => Request,
+    decode: (args: Fields, source: string) => Request,
     encode: (result: AclResults[Request["kind"]]) => Encodable,
   ): NamedHandler => [
     `ACL.${name}`,
-    async (args, { cancel }) => {
+    async (args, { cancel, from }) => {
       const { token, consistency } = decodeQueryOptions(args);
-      return encode(await admin.perform(decode(args), { token, consistency, cancel }));
+      return encode(await admin.perform(decode(args, from.host), { token, consistency, cancel }));
     },
   ];
   const token = (record: AclResults["login"]) => encodeAclRecord("tokens", record);
   const clone = (given: Fields) =>
     ({ kind: "clone", id: given.text("AccessorID"), description: given.text("Description") }) as const;
-  const login = (auth: Fields) =>
+  const login = (auth: Fields, source: string) =>
     ({
       kind: "login",
       authMethod: auth.text("AuthMethod"),
       bearer: auth.text("BearerToken"),
       meta: auth.textMap("Meta"),
+      source,
     }) as const;
   return [
     ...aclTableNames.flatMap((table) => {
@@ -117,7 +118,7 @@ function requestHandlers(admin: AclAdminApi): readonly NamedHandler[] {
     }),
     handler("TokenClone", (args: Fields) => clone(args.fields("ACLToken")), token),
     handler("BootstrapTokens", (args: Fields) => ({ kind: "bootstrap", secret: args.text("BootstrapSecret") }), token),
-    handler("Login", (args: Fields) => login(args.fields("Auth")), token),
+    handler("Login", (args: Fields, source: string) => login(args.fields("Auth"), source), token),
     handler(
       "Logout",
       () => ({ kind: "logout" }),

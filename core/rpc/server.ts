@@ -13,7 +13,7 @@ import { type Encodable, Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
-import type { ByteStream, SecureStream, StreamListener, Streams } from "../ports/streams.ts";
+import type { ByteStream, PeerCertificate, SecureStream, StreamListener, Streams } from "../ports/streams.ts";
 import { type Counter, type Logger, type Metrics, noMetrics } from "../ports/telemetry.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
@@ -22,6 +22,7 @@ import type { Millis } from "../types/ids.ts";
 import { Places } from "../types/places.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import { inTime } from "../time/in-time.ts";
+import { handshakeCost, placesWithin, StrangerPlaces, strangerShare, TimeBudget } from "../time/strangers.ts";
 import { SharedTurns } from "../time/turns.ts";
 import { encodeResponse, type RpcRequest, readRequest } from "./codec.ts";
 import { firstByte, readFirstByte } from "./first-byte.ts";
@@ -73,6 +74,8 @@ interface RpcServerLimits {
   readonly handshakeTimeout: Millis;
   /** Default 16,384. */
   readonly connectionsMax?: number;
+  /** The file descriptors of the process, if known. Strangers get only a part of them. */
+  readonly descriptorsMax?: number | undefined;
   /**
    * The maximum memory that the unanswered requests of all connections may hold together. Default:
    * 256 MiB.
@@ -98,10 +101,14 @@ const streamsMax = 131_072;
 const streamsPerClientMax = 16_384;
 /** One connection may use at most half of this, and less when many connections share it. */
 const requestBytesInFlightMaxDefault = 256 * 1024 * 1024;
-/** Anybody may be a stranger, so all of them share a small budget, and each has little time. */
-const strangerBytesInFlightMax = 8 * 1024 * 1024;
+/** Connections that the gate has not let in. All clients of a datacenter may arrive at once. */
+const strangerConnectionsMax = 8192;
+/** A stranger's request is so small that decoding it takes less than `strangerCallCost`. */
+const strangerRequestBytesMax = 16 * 1024;
+const strangerCallCost: Millis = 2;
 const strangerTimeMax: Millis = 30_000;
 
+type Opening = Awaited<ReturnType<typeof readFirstByte>>;
 type Handlers = RpcServerOptions["handlers"];
 
 class Server implements RpcServer {
@@ -109,7 +116,8 @@ class Server implements RpcServer {
   #listener: StreamListener | undefined;
   /** A connection has its entrant once the gate has let it in. */
   readonly #connections = new Map<ByteStream, Entrant | undefined>();
-  readonly #strangerBudget = new ByteBudget(strangerBytesInFlightMax);
+  readonly #strangers: StrangerPlaces;
+  readonly #strangerTime: TimeBudget;
   readonly #places: Places;
   /** Streams of all yamux sessions. Each may hold a call that waits. */
   readonly #streams = new Places(streamsMax, streamsPerClientMax);
@@ -127,6 +135,8 @@ class Server implements RpcServer {
     this.#budget = new ByteBudget(limits.requestBytesInFlightMax ?? requestBytesInFlightMaxDefault);
     this.#turns = new SharedTurns(options.clock);
     this.#places = new Places(limits.connectionsMax ?? connectionsMaxDefault, limits.connectionsPerClientMax);
+    this.#strangers = new StrangerPlaces(placesWithin(limits.descriptorsMax, strangerConnectionsMax));
+    this.#strangerTime = new TimeBudget(options.clock, strangerShare);
     this.#accepted = metrics.counter("rpc.accept_conn");
     this.#requests = metrics.counter("rpc.request");
     this.#requestErrors = metrics.counter("rpc.request_error");
@@ -160,29 +170,61 @@ class Server implements RpcServer {
     }
     this.#accepted.add(1);
     this.#connections.set(stream, undefined);
+    const leave = this.#strangers.take(client, () =>
+      stream.abort(new AgentError("connection-closed", { message: "too many connections have not authenticated" })),
+    );
     try {
-      await this.#dispatch(stream);
+      await this.#dispatch(stream, leave);
     } catch (error) {
       if (!this.#stopped && !isClosed(error)) logger.log("error", `rpc: ${messageOf(error)}`, { conn: from(stream) });
       stream.abort(error instanceof Error ? error : new AgentError("connection-closed", { message: messageOf(error) }));
     } finally {
+      leave();
       this.#connections.delete(stream);
       this.#places.leave(client);
     }
   }
 
-  /** Resolves when the connection has ended. `secure` is the TLS on it, once there is any. */
-  async #dispatch(stream: ByteStream, secure?: SecureStream): Promise<void> {
-    const { clock, limits, logger, gate, upgrades } = this.#options;
-    const { type, rest } = await readFirstByte(secure ?? stream, { clock, timeout: limits.handshakeTimeout });
-    if (type === firstByte.tls || type === firstByte.tlsInsecure) {
-      if (secure !== undefined) return this.#refuse(stream, "TLS connection attempting to establish inner TLS connection");
-      return this.#serveTls(stream, rest, type === firstByte.tls ? "rpc" : "stranger");
+  /** Resolves when the connection has ended. `onAdmitted` is called when the gate has let it in. */
+  async #dispatch(stream: ByteStream, onAdmitted: () => void): Promise<void> {
+    const first = await this.#firstByte(stream);
+    if (first.type === firstByte.tlsInsecure) return this.#serveStranger(stream, first.rest);
+    const admitted = first.type === firstByte.tls ? await this.#admitSecure(stream, first.rest) : this.#admit(stream, first);
+    if (admitted === undefined) return;
+    onAdmitted();
+    return this.#serve(stream, admitted);
+  }
+
+  #firstByte(stream: ByteStream): Promise<Opening> {
+    const { clock, limits } = this.#options;
+    return readFirstByte(stream, { clock, timeout: limits.handshakeTimeout });
+  }
+
+  /** Asks the gate. Closes the connection and returns undefined if it refuses. */
+  #admit(stream: ByteStream, opening: Opening, peer?: PeerCertificate): Opening | undefined {
+    const entrant = { protocol: opening.type, peer };
+    const isTls = opening.type === firstByte.tls || opening.type === firstByte.tlsInsecure;
+    const refusal = isTls ? "TLS connection attempting to establish inner TLS connection" : this.#options.gate?.refusal(entrant);
+    if (refusal !== undefined) {
+      this.#refuse(stream, refusal);
+      return undefined;
     }
-    const entrant = { protocol: type, peer: secure?.peer };
-    const refusal = gate?.refusal(entrant);
-    if (refusal !== undefined) return this.#refuse(stream, refusal);
     this.#connections.set(stream, entrant);
+    return opening;
+  }
+
+  /** Like {@link #admit}, after a handshake. Only a handshake that leads nowhere costs budget. */
+  #admitSecure(stream: ByteStream, rest: ByteStream): Promise<Opening | undefined> {
+    return this.#strangerTime.spend(stream.remote.host, handshakeCost, async (charge) => {
+      const secure = await this.#secure(stream, rest, "rpc");
+      const admitted = secure && this.#admit(stream, await this.#firstByte(secure), secure.peer);
+      if (admitted !== undefined) charge.refund();
+      return admitted;
+    });
+  }
+
+  async #serve(stream: ByteStream, { type, rest }: Opening): Promise<void> {
+    const { logger, upgrades } = this.#options;
     const upgrade = upgrades?.get(type);
     if (type === firstByte.ownRaft) this.#handedOver.add(1);
     if (upgrade !== undefined) {
@@ -210,19 +252,30 @@ class Server implements RpcServer {
     await inTime(clock, limits.handshakeTimeout, finish(stream)).catch((error: Error) => stream.abort(error));
   }
 
-  async #serveTls(stream: ByteStream, rest: ByteStream, surface: "rpc" | "stranger"): Promise<void> {
-    const handshake = this.#options.gate?.secure(rest, surface);
-    if (handshake === undefined) return this.#refuse(stream, "TLS connection attempted, server not configured for TLS");
-    const secure = await handshake.catch((error: unknown) => this.#refuse(stream, messageOf(error)));
-    if (secure) await (surface === "rpc" ? this.#dispatch(stream, secure) : this.#serveStranger(secure));
+  /** Closes the connection and returns undefined if the handshake fails. */
+  async #secure(stream: ByteStream, rest: ByteStream, surface: "rpc" | "stranger"): Promise<SecureStream | undefined> {
+    try {
+      const handshake = this.#options.gate?.secure(rest, surface);
+      if (handshake !== undefined) return await handshake;
+      this.#refuse(stream, "TLS connection attempted, server not configured for TLS");
+    } catch (error) {
+      this.#refuse(stream, messageOf(error));
+    }
+    return undefined;
   }
 
-  async #serveStranger(stream: ByteStream): Promise<void> {
+  async #serveStranger(plain: ByteStream, rest: ByteStream): Promise<void> {
     const { clock, handlers, strangerMethods = [] } = this.#options;
-    const open = new Map([...handlers].filter(([method]) => strangerMethods.includes(method)));
+    const { host } = plain.remote;
+    const stream = await this.#strangerTime.spend(host, handshakeCost, () => this.#secure(plain, rest, "stranger"));
+    if (stream === undefined) return;
+    const open = new Map<string, RpcHandler>();
+    for (const [method, handler] of handlers)
+      if (strangerMethods.includes(method))
+        open.set(method, (args, call) => this.#strangerTime.spend(host, strangerCallCost, () => handler(args, call)));
     const timer = clock.after(strangerTimeMax, () => stream.abort(new AgentError("timeout", { message: "i/o timeout" })));
     try {
-      await this.#serveCalls(stream, new CancelSource(), this.#strangerBudget.share(), open);
+      await this.#serveCalls(stream, new CancelSource(), new ByteBudget(strangerRequestBytesMax), open);
       await finish(stream);
     } finally {
       timer.cancel();

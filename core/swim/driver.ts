@@ -10,6 +10,7 @@ import type { DatagramSocket, Datagrams, Packet } from "../ports/datagrams.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
+import { StrangerPlaces } from "../time/strangers.ts";
 import { inTurns, Turns } from "../time/turns.ts";
 import { emptyBytes } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
@@ -49,9 +50,11 @@ export interface DriverOptions {
 
 /**
  * The maximum number of streams that others may have open to this member. memberlist drops further
- * ones, too.
+ * ones, too. A stream counts once its message has been decrypted and read.
  */
 const inboundStreamsMax = 128;
+/** The maximum number of streams that have not come so far. */
+const unprovenStreamsMax = 128;
 /** The maximum number of bytes held for the streams that others have opened. */
 const inboundBytesMax = 128 * 1024 * 1024;
 /** How often to try again when a port is free for streams but taken for datagrams. */
@@ -75,8 +78,9 @@ export class GossipDriver {
   #turnQueued = false;
   #closed = false;
   #now: Millis = 0;
-  /** Streams that others opened, until the other side has closed its end, too. */
-  readonly #inbound = new Set<ByteStream>();
+  /** Streams that others opened, until both ends are closed, and how each gives its place back. */
+  readonly #inbound = new Map<ByteStream, () => void>();
+  readonly #unproven = new StrangerPlaces(unprovenStreamsMax);
   readonly #places = new Places(inboundStreamsMax);
   readonly #inboundBytes = new ByteBudget(inboundBytesMax);
   #complainedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -238,22 +242,51 @@ export class GossipDriver {
 
   /** Handles a stream that the other side opened. */
   async #accept(stream: ByteStream): Promise<void> {
-    if (this.#machine === undefined || this.#closed || !this.#places.take(stream.remote.host)) {
-      stream.abort(new AgentError("rate-limited", { message: "too many streams" }));
+    if (this.#machine === undefined || this.#closed) {
+      stream.abort(new AgentError("closed", { message: "gossip is not running" }));
       return;
     }
-    this.#inbound.add(stream);
+    const source = this.#admit(stream);
     this.#metrics.tcpAccept.add(1);
     this.#ports.logger.log("debug", `memberlist: Stream connection from=${formatAddress(stream.remote)}`);
     try {
-      await this.#within(stream, this.#streamTimeout, () => this.#answer(stream));
+      await this.#within(stream, this.#streamTimeout, () => this.#answer(stream, source));
     } catch (error) {
       this.#complain(`memberlist: stream from=${formatAddress(stream.remote)} failed: ${messageOf(error)}`);
     }
   }
 
-  async #answer(stream: ByteStream): Promise<void> {
-    const source = new MeteredSource(stream, this.#inboundBytes);
+  /** Gives a new stream a place and memory, if need be those of others that have proved nothing. */
+  #admit(stream: ByteStream): MeteredSource {
+    let isEvicted = false;
+    const source = new MeteredSource(stream, {
+      take: (length) => {
+        while (!isEvicted) {
+          if (this.#inboundBytes.take(length)) return true;
+          if (!this.#unproven.evict()) break;
+        }
+        return false;
+      },
+      give: (length) => this.#inboundBytes.give(length),
+    });
+    const leave = this.#unproven.take(stream.remote.host, () => {
+      isEvicted = true;
+      source.settle();
+      stream.abort(tooManyStreams());
+    });
+    this.#inbound.set(stream, leave);
+    return source;
+  }
+
+  /** Moves a stream to the places of members. Throws if they are all taken. */
+  #promote(stream: ByteStream): void {
+    const { host } = stream.remote;
+    if (!this.#places.take(host)) throw tooManyStreams();
+    this.#inbound.get(stream)?.();
+    this.#inbound.set(stream, () => this.#places.leave(host));
+  }
+
+  async #answer(stream: ByteStream, source: MeteredSource): Promise<void> {
     try {
       await this.#answerTo(stream, source);
     } finally {
@@ -276,6 +309,7 @@ export class GossipDriver {
       await this.#write(stream, { kind: "refusal", reason: error.message });
       return;
     }
+    if (message !== undefined) this.#promote(stream);
     if (message?.kind === "pushPull") {
       // Answer first, so that the other side does not have to wait for this member's merge.
       await this.#write(stream, { kind: "pushPull", ...machine.localState(message.join) });
@@ -363,7 +397,8 @@ export class GossipDriver {
   #ended(stream: ByteStream, timer: Timer): void {
     timer.cancel();
     this.#open.delete(stream);
-    if (this.#inbound.delete(stream)) this.#places.leave(stream.remote.host);
+    this.#inbound.get(stream)?.();
+    this.#inbound.delete(stream);
   }
 
   async #write(stream: ByteStream, message: StreamMessage): Promise<void> {
@@ -393,6 +428,10 @@ export class GossipDriver {
     this.#complainedAt = this.now();
     this.#ports.logger.log("error", complaint);
   }
+}
+
+function tooManyStreams(): AgentError {
+  return new AgentError("rate-limited", { message: "too many streams" });
 }
 
 function partsOf(members: PushPull["members"]): readonly Pick<PushPull, "members" | "userState">[] {

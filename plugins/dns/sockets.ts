@@ -30,7 +30,13 @@ export function createAnswer({ agent, runtime, logger }: DnsParts, forward?: Ans
 export function createSockets({ agent, runtime, logger }: DnsParts, answer: Answer): DnsSockets {
   const { name, clock, metrics, tls } = runtime;
   const { datagrams, streams } = networkOf(runtime);
-  const connections = new TcpConnections({ clock, logger, metrics, answer: (packet, host) => answer(packet, "tcp", host) });
+  const connections = new TcpConnections({
+    clock,
+    logger,
+    metrics,
+    descriptorsMax: runtime.host?.fileDescriptorsMax(),
+    answer: (packet, host) => answer(packet, "tcp", host),
+  });
   return {
     async dns_udp(at, isShared) {
       let socket: DatagramSocket | undefined;

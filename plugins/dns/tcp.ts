@@ -10,9 +10,10 @@ import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { Places } from "../../core/types/places.ts";
 import { type FrameReader, framed, readFrame, takeFrame } from "../../core/dns/frames.ts";
 import { headerBytes } from "../../core/dns/packets.ts";
+import { handshakeCost, placesWithin, publicShare, StrangerPlaces, TimeBudget } from "../../core/time/strangers.ts";
 import { SharedTurns } from "../../core/time/turns.ts";
 
-/** The maximum number of open connections. Further connections are closed at once. */
+/** The maximum number of open connections. A further one takes the place of an old one. */
 const connectionsMax = 1024;
 /** The maximum number of open connections from one IP address. */
 const connectionsPerClientMax = 128;
@@ -25,6 +26,8 @@ export interface TcpService {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  /** The file descriptors of the process, if known. */
+  readonly descriptorsMax: number | undefined;
   /** Returns undefined if no answer should be sent. */
   readonly answer: (packet: Bytes, client: string) => Bytes | undefined | Promise<Bytes | undefined>;
 }
@@ -35,29 +38,42 @@ type Secure = (stream: ByteStream) => Promise<ByteStream>;
 export class TcpConnections {
   readonly #service: TcpService;
   readonly #turns: SharedTurns;
-  readonly #places = new Places(connectionsMax, connectionsPerClientMax);
+  readonly #places = new Places(Number.POSITIVE_INFINITY, connectionsPerClientMax);
+  /** DNS has no credentials, so every connection is a stranger's. */
+  readonly #strangers: StrangerPlaces;
+  readonly #handshakeTime: TimeBudget;
 
   constructor(service: TcpService) {
     this.#service = service;
     this.#turns = new SharedTurns(service.clock);
+    this.#strangers = new StrangerPlaces(placesWithin(service.descriptorsMax, connectionsMax));
+    this.#handshakeTime = new TimeBudget(service.clock, publicShare);
   }
 
   accept(stream: ByteStream, secure?: Secure): void {
     const client = stream.remote.host;
-    if (!this.#places.take(client)) {
+    const refuse = (): void => {
       this.#service.metrics.counter("dns.connections_refused").add(1);
       stream.abort(new AgentError("closed", { message: "Too many DNS connections" }));
+    };
+    if (!this.#places.take(client)) {
+      refuse();
       return;
     }
+    const leave = this.#strangers.take(client, refuse);
     // This ends when the stream ends, when the connection is idle for too long, or when the
     // listener closes it.
-    void this.#serve(stream, secure).finally(() => this.#places.leave(client));
+    void this.#serve(stream, secure).finally(() => {
+      leave();
+      this.#places.leave(client);
+    });
   }
 
   async #serve(accepted: ByteStream, secure: Secure | undefined): Promise<void> {
     let stream = accepted;
     try {
-      if (secure !== undefined) stream = await secure(accepted);
+      if (secure !== undefined)
+        stream = await this.#handshakeTime.spend(accepted.remote.host, handshakeCost, () => secure(accepted));
       const reader: FrameReader = { stream, held: new Uint8Array(0) };
       for (;;) {
         const packet = await this.#unlessIdle(stream, readFrame(reader));

@@ -8,6 +8,8 @@ import type { Client } from "./http-connection.ts";
  * client can have at most half of it.
  */
 const requestBytesMax = 268_435_456;
+/** HTTP needs no credentials to connect, so it leaves the rest of the places to other ports. */
+const placesShareMax = 31 / 32;
 
 /** A connection's part in what its client has. */
 export interface AdmittedClient extends Client {
@@ -17,6 +19,7 @@ export interface AdmittedClient extends Client {
 
 /** The places that connections at all ports share, and what clients hold in other threads. */
 interface SharedPlaces extends Pick<Places, "take" | "leave"> {
+  readonly placesMax: number;
   readonly elsewhere: Readonly<Record<"httpConnections" | "requestBytes", Elsewhere>>;
 }
 
@@ -33,6 +36,7 @@ export class Clients {
   readonly #budget = new ByteBudget(requestBytesMax);
   readonly #usages = new Map<string, Usage>();
   readonly #admission: SharedPlaces;
+  #connections = 0;
 
   constructor(admission: SharedPlaces) {
     this.#admission = admission;
@@ -49,11 +53,17 @@ export class Clients {
     const usage = this.#usages.get(host) ?? { connections: 0, allowance: this.#budget.share(requestBytes, host) };
     // Noting comes before looking, so that two threads cannot both give away the last place.
     httpConnections.note(host, 1);
-    if ((host !== "" && usage.connections + httpConnections.heldBy(host) >= connectionsMax) || !this.#admission.take(host)) {
+    const isFull = this.#connections + httpConnections.heldByAll() >= placesShareMax * this.#admission.placesMax;
+    if (
+      isFull ||
+      (host !== "" && usage.connections + httpConnections.heldBy(host) >= connectionsMax) ||
+      !this.#admission.take(host)
+    ) {
       httpConnections.note(host, -1);
       return undefined;
     }
     usage.connections++;
+    this.#connections++;
     this.#usages.set(host, usage);
     return { address, allowance: usage.allowance, left: () => this.#left(host, usage) };
   }
@@ -62,6 +72,7 @@ export class Clients {
     this.#admission.leave(host);
     this.#admission.elsewhere.httpConnections.note(host, -1);
     usage.connections--;
+    this.#connections--;
     if (usage.connections === 0) this.#usages.delete(host);
   }
 }

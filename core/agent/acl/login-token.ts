@@ -16,7 +16,7 @@ const metaLengthMax = 4096;
 /** Rejects with `permission-denied` if the method is unknown or the bearer would get no rights. */
 export async function loginToken(
   ground: DraftGround,
-  { authMethod, bearer, meta }: AclRequestOf<"login">,
+  { authMethod, bearer, meta, source }: AclRequestOf<"login">,
 ): Promise<AclFields<"tokens">> {
   const terms = () => ({
     method: find(ground, "authMethods", authMethod),
@@ -26,7 +26,7 @@ export async function loginToken(
   if (method === undefined) throw unknownToken();
   const noted = jsonStringMap(meta);
   if (noted.length > metaLengthMax) throw refused(`Cannot log in: Meta may have at most ${metaLengthMax} characters`);
-  const bound = await (await ground.logins()).bind(method, rules, bearer, ground.config.datacenter);
+  const bound = await (await ground.logins()).bind(method, rules, bearer, ground.config.datacenter, source);
   // Verifying may take seconds, in which an operator may have withdrawn the trust.
   if (!sameData({ method, rules }, terms())) throw refused("Cannot log in: the auth method has just changed. Try again");
 

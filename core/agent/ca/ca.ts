@@ -10,6 +10,8 @@
  * - A leaf has one identity, and the caller may write that service or node.
  * - The record changes as a whole, and only if nobody has changed it meanwhile.
  */
+import { anonymous, type Caller } from "../../acl/acl.ts";
+import { denial } from "../../acl/denial.ts";
 import type { AclApi } from "../../api/acl.ts";
 import type { CaApi, Issued } from "../../api/ca.ts";
 import type { ReadOptions, WriteOptions } from "../../api/store.ts";
@@ -24,13 +26,17 @@ import { authorityUri, trustDomainFor } from "../../connect/spiffe.ts";
 import type { Enroller } from "../../endpoints/auto-encrypt.ts";
 import { remoteCa, type ServedCa } from "../../endpoints/connect-ca.ts";
 import type { Certificates } from "../../ports/certificates.ts";
+import { type Charge, strangerShare, TimeBudget } from "../../time/strangers.ts";
 import type { Cancel } from "../../types/cancel.ts";
+import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
 import type { Authority, AuthorityOptions } from "./authority.ts";
 import { leafValidity, newAuthorityNames, withColons } from "./roots.ts";
 import { SigningLimit } from "./signing-limit.ts";
 
 const requestLengthMax = 8 * 1024;
+/** Reading a request of that length can take this long, if its sender wants it to. */
+const readingTimeMax: Millis = 100;
 
 interface CaOptions extends AuthorityOptions {
   readonly acl: AclApi;
@@ -42,10 +48,12 @@ interface CaOptions extends AuthorityOptions {
 export class Ca implements ServedCa, Enroller {
   readonly #options: CaOptions;
   readonly #limit: SigningLimit;
+  readonly #strangerTime: TimeBudget;
 
   constructor(options: CaOptions) {
     this.#options = options;
     this.#limit = new SigningLimit(options.runtime.clock);
+    this.#strangerTime = new TimeBudget(options.runtime.clock, strangerShare);
   }
 
   async sign(request: string, where: WriteOptions = {}): Promise<Issued> {
@@ -65,7 +73,8 @@ export class Ca implements ServedCa, Enroller {
     const { authority, currentConfig, store, logger } = this.#options;
     const tools = authority.tools();
     if (!isPrimary(currentConfig())) throw refusal("not the primary datacenter");
-    return this.#withRequest(request, "secondary datacenters", async ({ publicKey, uris }) => {
+    return this.#withRequest(request, "secondary datacenters", async ({ publicKey, uris }, charge) => {
+      charge.refund();
       await store.fresh("default", cancel);
       const { root, key, configuration } = await authority.record();
       const own = authorityUri(trustDomainFor(root.clusterId));
@@ -97,8 +106,14 @@ export class Ca implements ServedCa, Enroller {
     const { authority, currentConfig, acl, catalog, store, logger } = this.#options;
     const tools = authority.tools();
     const { certificates } = tools;
-    const { accessor } = await acl.resolve(token, cancel);
-    return this.#withRequest(request, accessor, async ({ publicKey, ...names }) => {
+    const caller = await acl.resolve(token, cancel);
+    if (!mayHaveCertificate(caller, holder)) {
+      // This server may not have heard yet that the token got its rights.
+      await store.fresh("default", cancel);
+      if (!mayHaveCertificate(await acl.resolve(token, cancel), holder))
+        throw denial(caller.accessor, { resource: holder === "agent" ? "node" : "service", action: "write" });
+    }
+    return this.#withRequest(request, caller.accessor, async ({ publicKey, ...names }, charge) => {
       const id = requestedId(names, currentConfig().datacenter);
       if (holder === "agent" && id.kind !== "agent")
         throw refusal(`SPIFFE ID in CSR must be that of a client agent: ${names.uris[0]}`);
@@ -106,6 +121,8 @@ export class Ca implements ServedCa, Enroller {
       await store.fresh("default", cancel);
       const [resource, name] = id.kind === "agent" ? (["node", id.node] as const) : (["service", id.service] as const);
       acl.demand(await acl.resolve(token, cancel), { resource, action: "write", name });
+      // Without ACLs, a certificate of the server port is the credential, which `enrol` lacks.
+      if (caller.accessor === "" ? holder !== "agent" : caller.accessor !== anonymous.accessor) charge.refund();
 
       // The clients of a secondary datacenter must get in even if the primary one signs nothing.
       if (holder === "agent") await authority.create();
@@ -113,11 +130,11 @@ export class Ca implements ServedCa, Enroller {
       const trustDomain = trustDomainFor(ca.root.clusterId);
       if (id.kind === "service" && id.trustDomain !== trustDomain)
         throw refusal(`SPIFFE ID in CSR from a different trust domain: ${id.trustDomain}, we are ${trustDomain}`);
-      const leaf = await certificates.issue({ cert: ca.intermediate || ca.root.cert, key: ca.key }, publicKey, {
-        ...leafNames({ ...id, trustDomain }, names),
-        ...(await leafValidity(tools, ca)),
-        usages: ["clientAuth", "serverAuth"],
-      });
+      const fields = { ...leafNames({ ...id, trustDomain }, names), ...(await leafValidity(tools, ca)) };
+      const signer = { cert: ca.intermediate || ca.root.cert, key: ca.key };
+      const leaf = await charge.measure(() =>
+        certificates.issue(signer, publicKey, { ...fields, usages: ["clientAuth", "serverAuth"] }),
+      );
       const { serial, notBefore, notAfter, uris } = await certificates.describe(leaf);
       logger.log("debug", "signed a certificate", { [resource]: name, serial });
       // Each certificate needs a higher index than the one before it.
@@ -135,18 +152,27 @@ export class Ca implements ServedCa, Enroller {
   #withRequest<Result>(
     request: string,
     sender: string,
-    act: (read: Awaited<ReturnType<Certificates["readRequest"]>>) => Promise<Result>,
+    act: (read: Awaited<ReturnType<Certificates["readRequest"]>>, charge: Charge) => Promise<Result>,
   ): Promise<Result> {
     const { authority, catalog, currentConfig } = this.#options;
     // The copy of a snapshot has the key of the real cluster.
     requireWritable(currentConfig());
     if (request.length > requestLengthMax) throw refusal(`CSR is longer than ${requestLengthMax} characters`);
     const settings = settingsOf(catalog.ca?.configuration ?? defaultCaConfiguration);
-    return this.#limit.run(sender, settings, async () => act(await authority.tools().certificates.readRequest(request)));
+    const read = () => authority.tools().certificates.readRequest(request);
+    return this.#limit.run(sender, settings, () =>
+      this.#strangerTime.spend(sender, readingTimeMax, async (charge) => act(await charge.measure(read), charge)),
+    );
   }
 
   #elsewhere({ datacenter }: WriteOptions): CaApi | undefined {
     const { currentConfig, datacenters } = this.#options;
     return datacenter && datacenter !== currentConfig().datacenter ? remoteCa(datacenters.store(datacenter)) : undefined;
   }
+}
+
+/** False if the caller may write no name at all, so that its request need not be read. */
+function mayHaveCertificate({ access }: Caller, holder: "agent" | "anybody"): boolean {
+  const resources = holder === "agent" ? (["node"] as const) : (["node", "service"] as const);
+  return resources.some((resource) => access.allows(resource, "write", "") || access.hasRuleBelow(resource, "write", ""));
 }

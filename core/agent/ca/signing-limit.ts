@@ -9,7 +9,7 @@ import { RateLimit } from "../../time/rate-limit.ts";
 import type { Millis } from "../../types/ids.ts";
 import { Places } from "../../types/places.ts";
 
-/** Reading a request takes about a millisecond, and so many may share a turn. */
+/** An ordinary request takes about a millisecond, and so many may share a turn. */
 const burstMax = 10;
 /** Holds whatever the configuration says. */
 const perSecondCeiling = 200;

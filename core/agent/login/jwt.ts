@@ -6,7 +6,7 @@ import { checkClaims, claimFields, type Expectations, factsOf } from "./claims.t
 import { objectIn } from "./fetch.ts";
 import { KeySet, keysMax } from "./key-set.ts";
 import { Settings } from "./settings.ts";
-import { algorithms, hasCertificate, hasPublicKey, verifiedPayload } from "./signatures.ts";
+import { algorithms, hasCertificate, hasPublicKey, type PublicKey, verifiedPayload } from "./signatures.ts";
 import { type LoginPorts, prefixed, refuse, type Validator } from "./validator.ts";
 
 const keys = [
@@ -49,13 +49,14 @@ export function jwtValidator(ports: LoginPorts, config: JsonObject): Validator {
         await published?.refresh();
       });
     },
-    async verify(bearer) {
+    async verify(bearer, charge) {
       const jwt = bearer.trim();
       if (jwt === "") refuse("missing jwt");
       if (jwt.split(".").length !== 3) refuse("error parsing token: square/go-jose: compact JWS format must have three parts");
+      const signedBy = (known: readonly PublicKey[]) => charge.measure(() => verifiedPayload(jwt, known, allowed));
       const payload =
-        (await verifiedPayload(jwt, published?.known() ?? pems, allowed)) ??
-        (await verifiedPayload(jwt, (await published?.refresh()) ?? [], allowed)) ??
+        (await signedBy(published?.known() ?? pems)) ??
+        (await signedBy((await published?.refresh()) ?? [])) ??
         refuse("no known key successfully validated the token signature");
       const claims = objectIn(payload) ?? refuse("error parsing token: its claims are not a JSON object");
       checkClaims(claims, expected, ports.clock.wall());

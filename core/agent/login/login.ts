@@ -12,28 +12,39 @@
  * - No setting names a file, and no error shows a bearer or the body of an answer.
  */
 import type { AclFields } from "../../catalog/acl-records.ts";
+import { type Charge, strangerShare, TimeBudget } from "../../time/strangers.ts";
 import { inTurns } from "../../time/turns.ts";
 import { AgentError } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
 import type { JsonObject } from "../../types/json.ts";
 import { type Bindings, type BindingRule, bindAll, checkRule, type StoredRule } from "./binding.ts";
 import { jwtValidator } from "./jwt.ts";
 import { kubernetesValidator } from "./kubernetes.ts";
-import { type LoginPorts, prefixed, refuse, type Validator } from "./validator.ts";
+import { type Facts, type LoginPorts, prefixed, refuse, type Validator } from "./validator.ts";
 
 type Method = Pick<AclFields<"authMethods">, "id" | "type" | "config">;
+
+interface Opened {
+  readonly validator: Validator;
+  pending: number;
+}
 
 /** Anybody may try to log in, and each try may wait for another system. */
 const pendingPerMethodMax = 256;
 const bearerCharactersMax = 64 * 1024;
+/** The time of a login that is not measured, such as a request to Kubernetes. */
+const verifyingCost: Millis = 10;
 
 /** All methods throw `rejected`, in Consul's words. */
 export class Logins {
   readonly #ports: LoginPorts;
+  readonly #strangerTime: TimeBudget;
   /** By the immutable Config, so that fetched keys last until their method changes. */
-  readonly #opened = new WeakMap<JsonObject, { readonly validator: Validator; pending: number }>();
+  readonly #opened = new WeakMap<JsonObject, Opened>();
 
   constructor(ports: LoginPorts) {
     this.#ports = ports;
+    this.#strangerTime = new TimeBudget(ports.clock, strangerShare);
   }
 
   /** Checks the type and the Config. Fetches the keys if the Config names their address. */
@@ -46,17 +57,23 @@ export class Logins {
   }
 
   /** Verifies the bearer, and adds up all rules that match it. Links have only their name. */
-  async bind(method: Method, rules: readonly StoredRule[], bearer: string, datacenter: string): Promise<Bindings> {
+  async bind(method: Method, rules: readonly StoredRule[], bearer: string, datacenter: string, source = ""): Promise<Bindings> {
     if (bearer.length > bearerCharactersMax) refuse(`The bearer token is longer than ${bearerCharactersMax} characters`);
     const opened = this.#open(method);
+    const facts = await this.#strangerTime.spend(source, verifyingCost, (charge) => this.#verify(opened, bearer, charge));
+    const own = rules.filter(({ authMethod }) => authMethod.toLowerCase() === method.id.toLowerCase());
+    return inTurns(this.#ports.clock, bindAll(own, opened.validator, facts, datacenter));
+  }
+
+  async #verify(opened: Opened, bearer: string, charge: Charge): Promise<Facts> {
     if (opened.pending >= pendingPerMethodMax) {
       throw new AgentError("rate-limited", { message: "Too many logins wait for this auth method. Try again shortly" });
     }
     opened.pending++;
     try {
-      const own = rules.filter(({ authMethod }) => authMethod.toLowerCase() === method.id.toLowerCase());
-      const facts = await opened.validator.verify(bearer).catch(hideCredentials);
-      return await inTurns(this.#ports.clock, bindAll(own, opened.validator, facts, datacenter));
+      const facts = await opened.validator.verify(bearer, charge).catch(hideCredentials);
+      charge.refund();
+      return facts;
     } finally {
       opened.pending--;
     }

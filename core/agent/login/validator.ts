@@ -1,6 +1,7 @@
 /** The part of a login that depends on the type of the auth method. */
 import type { FieldTable } from "../../catalog/filter-fields.ts";
 import type { Runtime } from "../../ports/mod.ts";
+import type { Charge } from "../../time/strangers.ts";
 import { AgentError } from "../../types/errors.ts";
 
 export type LoginPorts = Pick<Runtime, "clock" | "httpClient">;
@@ -15,7 +16,7 @@ export interface Validator {
   readonly variables: readonly string[];
   /** Rejects if the keys or certificates of the Config cannot be used. */
   check(): Promise<void>;
-  verify(bearer: string): Promise<Facts>;
+  verify(bearer: string, charge: Pick<Charge, "measure">): Promise<Facts>;
 }
 
 export function refuse(message: string): never {

@@ -89,6 +89,7 @@ export function createListener(options: ListenerOptions): RpcServer {
     ]),
     limits: {
       connectionsPerClientMax: () => connectionsMax(currentConfig().limits.rpcMaxConnsPerClient),
+      descriptorsMax: runtime.host?.fileDescriptorsMax(),
       handshakeTimeout: config.limits.rpcHandshakeTimeout,
     },
   });

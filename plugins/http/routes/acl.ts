@@ -154,7 +154,11 @@ async function bootstrap(context: ApiContext, request: HttpRequest): Promise<Htt
 async function login(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const body = decodeBody(await request.body(jsonBodyBytesMax), loginBody, "Failed to decode request body");
   const given = { authMethod: body.text("AuthMethod"), bearer: body.text("BearerToken"), meta: body.json("Meta") as StringMap };
-  return reply(context, request, recordJson("tokens", await perform(context, request, { kind: "login", ...given })));
+  return reply(
+    context,
+    request,
+    recordJson("tokens", await perform(context, request, { kind: "login", ...given, source: request.from.host })),
+  );
 }
 
 async function draftOf(request: HttpRequest, { table, struct }: Collection): Promise<AclDraft> {

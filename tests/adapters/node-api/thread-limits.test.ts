@@ -39,6 +39,13 @@ describe("limits across threads", () => {
     assert.equal(admitted("c").length, 3);
   });
 
+  it("many clients of HTTP leave descriptors for the other ports", () => {
+    const admission = new Admission(() => 120, { tell() {} });
+    const clients = new Clients(admission);
+    for (let at = 0; at < 200; at++) clients.admit({ host: `10.0.0.${at}`, port: 1 }, Infinity);
+    assert.equal(admission.take("a server"), true);
+  });
+
   it("any thread has room for the largest body, but not two threads at once", () => {
     const { table, first, second } = twoThreads(100);
     const [here, there] = [first("a")?.allowance, second("a")?.allowance];

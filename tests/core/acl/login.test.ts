@@ -206,6 +206,14 @@ describe("a login with a Kubernetes service account", () => {
       "https://k8s.test/api/v1/namespaces/shop/serviceaccounts/cart": { metadata: { annotations } },
     });
 
+  it("passes only so many bad bearers on to the API server", async () => {
+    const { bind, requests, clock } = reviewing({ authenticated: false });
+    for (let times = 0; times < 100; times++) bind("a.b.c", rules).catch(() => {});
+    await clock.advance(0);
+    await clock.advance(1000);
+    assert.ok(requests.length >= 40 && requests.length <= 61, `${requests.length}`);
+  });
+
   it("has the API server review the bearer", async () => {
     const { services, check, requests } = reviewing({ authenticated: true, user });
     await check();

@@ -37,6 +37,36 @@ async function serving(handlers: Record<string, RpcHandler>, options: Partial<Rp
   return { world, server, client, lines };
 }
 
+describe("strangers at the server port", () => {
+  const ping = { "Status.Ping": async () => ({}) };
+
+  it("lose their places to newcomers, while a member keeps its connection", async () => {
+    const limits = { connectionsPerClientMax: () => 4, handshakeTimeout: 5000, connectionsMax: 16, descriptorsMax: 64 };
+    const { world, client } = await serving(ping, { limits });
+    await world.settle(client.call(at, "Status.Ping", {}, { timeout: 1000 }));
+    for (let number = 0; number < 50; number++)
+      await world.settle(world.streams(`10.1.0.${number}`).connect(at, { timeout: 1000 }));
+    const newcomer = new RpcClient({ streams: world.streams("127.0.0.10"), clock: world.clock });
+    for (const caller of [client, newcomer]) await world.settle(caller.call(at, "Status.Ping", {}, { timeout: 1000 }));
+  });
+
+  it("get only so many handshakes that fail", async () => {
+    let handshakes = 0;
+    const secure = () => Promise.reject(new Error(`handshake ${++handshakes} failed`));
+    const limits = { connectionsPerClientMax: () => 1000, handshakeTimeout: 5000 };
+    const { world } = await serving(ping, { limits, gate: { secure, refusal: () => undefined, onChange() {} } });
+    for (let number = 0; number < 400; number++) {
+      const type = number % 2 === 0 ? firstByte.tls : firstByte.tlsInsecure;
+      void world
+        .streams("10.1.0.1")
+        .connect(at, { timeout: 1000 })
+        .then((stream) => stream.write(Uint8Array.of(type)));
+    }
+    await world.pass(500);
+    assert.ok(handshakes >= 200 && handshakes < 300, `${handshakes}`);
+  });
+});
+
 describe("msgpack-rpc", () => {
   const recorded = vectors(/-rpc-[A-Z]/).filter((vector) => vector.response_hex !== undefined);
 

@@ -46,6 +46,28 @@ async function agent(world: VirtualWorld, name: string, host: string, options: P
 
 const status = (pool: Pool, name: string) => pool.members().find((member) => member.name === name)?.status;
 
+describe("strangers at the gossip port", () => {
+  /** The head of an encrypted message of 20 MB, and all of it but the end. */
+  const unfinished = concat([Uint8Array.of(10, 1, 0x40, 0, 0), new Uint8Array(16 * 1024 * 1024 - 5)]);
+  for (const [what, count, sent] of [
+    ["places", 300, emptyBytes],
+    ["memory", 8, unfinished],
+  ] as const)
+    it(`do not take the ${what} that a join needs`, async () => {
+      const world = new VirtualWorld();
+      const keyed = () => ({ keyring: new Keyring([new Uint8Array(16)]) });
+      await agent(world, "a", "10.0.0.1", keyed());
+      const { pool } = await agent(world, "b", "10.0.0.2", keyed());
+      for (let number = 0; number < count; number++)
+        void world
+          .streams(`10.1.${number >> 8}.${number & 255}`)
+          .connect({ host: "10.0.0.1", port: 8301 }, { timeout: 1000 })
+          .then((stream) => stream.write(sent));
+      await world.pass(100);
+      assert.equal(await world.settle(pool.join(["10.0.0.1"])), 1);
+    });
+});
+
 describe("a gossip pool", () => {
   it("is a pool of one after it started, and says who it is", async () => {
     const world = new VirtualWorld();

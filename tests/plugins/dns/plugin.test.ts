@@ -194,6 +194,18 @@ describe("a DNS connection", () => {
     assert.equal(bench.clock.pending, 0);
   });
 
+  it("takes the place of the oldest one when all are taken", async () => {
+    const bench = new Bench();
+    const port = await bench.start();
+    const streams = Array.from({ length: 1025 }, (_, at) => bench.connection(port, `127.1.${at >> 8}.${at & 255}`));
+    assert.deepEqual(
+      streams.flatMap((stream, at) => (stream.aborted === undefined ? [] : [at])),
+      [0],
+    );
+    for (const stream of streams) stream.abort(new Error("over"));
+    await settle();
+  });
+
   it("is refused if its client has 128 already, while others are served", async () => {
     const bench = new Bench();
     const port = await bench.start();

@@ -1,0 +1,205 @@
+/**
+ * The budgets of callers that have not proved who they are. Every listener and method that such a
+ * caller can reach uses them, so that strangers cannot take the connections or time of members.
+ *
+ *   connection ──► StrangerPlaces ──► TimeBudget: wait ──► handshake, parsing ──► proved: place and time are given back
+ *                    │ full                                                  └──► not proved: the time stays spent
+ *                    └─► the oldest connection of the source that has the most is closed
+ *
+ * A source is an IP address, or whatever else tells callers apart before they are authenticated.
+ */
+import type { Clock, Timer } from "../ports/clock.ts";
+import { AgentError } from "../types/errors.ts";
+import type { Millis } from "../types/ids.ts";
+
+/** The share of the thread's time that strangers get at one listener or method. */
+export const strangerShare = 0.2;
+/** The share at a listener that asks for no certificate, where every client is a stranger. */
+export const publicShare = 0.4;
+/** The time of a TLS handshake. It is spent inside the runtime, where it cannot be measured. */
+export const handshakeCost: Millis = 2;
+
+/** A budget that is not used saves up for this long. */
+const savedFor: Millis = 2000;
+/** Callers give up on a handshake after five seconds. */
+const waitMax: Millis = 4000;
+const waitingMax = 8192;
+/** Beyond this, the sources whose last proof is oldest are forgotten. */
+const provenMax = 16_384;
+/** The strangers of one listener get at most this share of the file descriptors. */
+const descriptorShare = 1 / 8;
+
+/** Lowers a number of places, so that strangers cannot use up the process's file descriptors. */
+export function placesWithin(descriptors: number | undefined, placesMax: number): number {
+  return Math.min(placesMax, Math.ceil((descriptors ?? Number.POSITIVE_INFINITY) * descriptorShare));
+}
+
+/** Places that never turn a newcomer away, because it may be a member. */
+export class StrangerPlaces {
+  readonly #placesMax: number;
+  /** For each source, the functions that evict its holders, oldest first. */
+  readonly #holders = new Map<string, Set<() => void>>();
+  /** At index n, the sources that hold n + 1 places. The last set is never empty. */
+  readonly #sourcesByCount: Set<string>[] = [];
+  #taken = 0;
+
+  constructor(placesMax: number) {
+    this.#placesMax = placesMax;
+  }
+
+  /**
+   * Takes a place. `onEvicted` is called if a later one needs it. The result gives the place back,
+   * and may be called more than once.
+   */
+  take(source: string, onEvicted: () => void): () => void {
+    if (this.#taken >= this.#placesMax) this.evict();
+    const held = this.#holders.get(source) ?? new Set();
+    const leave = (): void => {
+      if (held.delete(evict)) this.#recount(source, held, -1);
+    };
+    const evict = (): void => {
+      leave();
+      onEvicted();
+    };
+    this.#recount(source, held.add(evict), 1);
+    return leave;
+  }
+
+  /** Evicts the oldest holder of the source that has the most. Returns false if there is none. */
+  evict(): boolean {
+    const [source] = this.#sourcesByCount.at(-1) ?? [];
+    if (source === undefined) return false;
+    const [oldest] = this.#holders.get(source) ?? [];
+    oldest?.();
+    return true;
+  }
+
+  #recount(source: string, held: Set<() => void>, change: 1 | -1): void {
+    const counts = this.#sourcesByCount;
+    this.#taken += change;
+    counts[held.size - change - 1]?.delete(source);
+    if (held.size === 0) this.#holders.delete(source);
+    else {
+      this.#holders.set(source, held);
+      counts[held.size - 1] = (counts[held.size - 1] ?? new Set<string>()).add(source);
+    }
+    if (counts.at(-1)?.size === 0) counts.pop();
+  }
+}
+
+/** The time that one piece of work is charged. */
+export interface Charge {
+  /** Charges the time that `part` takes instead of the estimate. It must not wait for others. */
+  measure<Result>(part: () => Promise<Result>): Promise<Result>;
+  /** Gives the time back, because the caller has proved its right. */
+  refund(): void;
+}
+
+/**
+ * A token bucket of time. While it is empty, the sources wait and take turns. A source whose last
+ * work was refunded does not wait, so a flood does not delay the members that are known.
+ */
+export class TimeBudget {
+  readonly #clock: Clock;
+  readonly #share: number;
+  readonly #proven = new Set<string>();
+  readonly #places = new StrangerPlaces(waitingMax);
+  /** By source, the next one first. No queue is empty. */
+  readonly #queues = new Map<string, Set<() => void>>();
+  #balance: Millis;
+  #at: Millis;
+  #timer: Timer | undefined;
+
+  constructor(clock: Clock, share: number) {
+    this.#clock = clock;
+    this.#share = share;
+    this.#balance = share * savedFor;
+    this.#at = clock.monotonic();
+  }
+
+  /**
+   * Runs `work` when the budget allows it. `estimate` is reserved until the work is measured, so it
+   * bounds how many run at once. Rejects with `rate-limited` if the work cannot begin in time.
+   */
+  async spend<Result>(source: string, estimate: Millis, work: (charge: Charge) => Promise<Result>): Promise<Result> {
+    let paid = this.#proven.has(source) ? 0 : estimate;
+    if (paid > 0) await this.#reserve(source, paid);
+    let measured: Millis | undefined;
+    let isRefunded = false;
+    const settle = (cost: Millis): void => {
+      this.#add(paid - cost);
+      paid = cost;
+      this.#serve();
+    };
+    const measure = <Part>(part: () => Promise<Part>): Promise<Part> => {
+      const begun = this.#clock.monotonic();
+      return part().finally(() => {
+        measured = (measured ?? 0) + this.#clock.monotonic() - begun;
+        if (!isRefunded) settle(measured);
+      });
+    };
+    const refund = (): void => {
+      isRefunded = true;
+      this.#remember(source);
+      settle(0);
+    };
+    try {
+      return await work({ measure, refund });
+    } finally {
+      if (!isRefunded) {
+        this.#proven.delete(source);
+        settle(measured ?? estimate);
+      }
+    }
+  }
+
+  #remember(source: string): void {
+    this.#proven.delete(source);
+    if (this.#proven.size >= provenMax) this.#proven.delete(this.#proven.values().next().value as string);
+    this.#proven.add(source);
+  }
+
+  #add(time: Millis): void {
+    const now = this.#clock.monotonic();
+    this.#balance = Math.min(this.#share * savedFor, this.#balance + (now - this.#at) * this.#share + time);
+    this.#at = now;
+  }
+
+  #reserve(source: string, time: Millis): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const queue = this.#queues.get(source) ?? new Set();
+      const end = (): void => {
+        timer.cancel();
+        leave();
+        if (queue.delete(begin) && queue.size === 0) this.#queues.delete(source);
+      };
+      const begin = (): void => {
+        end();
+        this.#add(-time);
+        resolve();
+      };
+      const refuse = (): void => {
+        end();
+        // Consul's clients recognise this text, and back off.
+        reject(new AgentError("rate-limited", { message: "Rate limit reached, try again later" }));
+      };
+      const timer = this.#clock.after(waitMax, refuse);
+      const leave = this.#places.take(source, refuse);
+      this.#queues.set(source, queue.add(begin));
+      this.#serve();
+    });
+  }
+
+  #serve(): void {
+    this.#add(0);
+    // The loop comes again to a source that it has moved to the end.
+    for (const [source, queue] of this.#queues) {
+      if (this.#balance <= 0) break;
+      const [begin] = queue;
+      begin?.();
+      if (this.#queues.delete(source)) this.#queues.set(source, queue);
+    }
+    this.#timer?.cancel();
+    if (this.#queues.size > 0) this.#timer = this.#clock.after(1 - this.#balance / this.#share, () => this.#serve());
+  }
+}

@@ -1,0 +1,73 @@
+/** The places and the time that callers get before they have proved anything. */
+import { placesWithin, StrangerPlaces, TimeBudget } from "../../../core/time/strangers.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
+
+describe("the places of strangers", () => {
+  function evictedAfter(placesMax: number, arrivals: string): string {
+    const places = new StrangerPlaces(placesMax);
+    const evicted: string[] = [];
+    for (const name of arrivals.split(" ")) {
+      const leave = places.take(name.charAt(0), () => void evicted.push(name));
+      if (name.endsWith("!")) for (let times = 0; times < 2; times++) leave();
+    }
+    return evicted.join(" ");
+  }
+
+  it("go to a newcomer at the cost of the oldest", () => assert.equal(evictedAfter(2, "a b c d"), "a b"));
+  it("are taken from the source that has the most", () => assert.equal(evictedAfter(3, "m x1 x2 x3 x4 y"), "x1 x2 x3"));
+  it("are not held by one that has proved itself", () => assert.equal(evictedAfter(2, "m! n! a b c"), "a"));
+  it("leave most file descriptors to others", () => {
+    assert.deepEqual([placesWithin(1024, 4096), placesWithin(undefined, 4096)], [128, 4096]);
+  });
+});
+
+describe("the time of strangers", () => {
+  function budget() {
+    const clock = new VirtualClock();
+    const time = new TimeBudget(clock, 0.1);
+    const served: string[] = [];
+    const call = (source: string, cost: number, isMember = false): Promise<unknown> =>
+      time
+        .spend(source, 100, async (charge) => {
+          served.push(source);
+          await charge.measure(() => new Promise<void>((resolve) => (cost === 0 ? resolve() : void clock.after(cost, resolve))));
+          if (isMember) charge.refund();
+        })
+        .catch((error: Error) => error.message);
+    return { clock, served, call };
+  }
+
+  for (const cost of [5, 100])
+    it(`is a tenth of all time, in requests of ${cost} ms`, async () => {
+      const { clock, served, call } = budget();
+      for (let caller = 0; caller < 8; caller++)
+        void (async () => {
+          while (clock.monotonic() < 20_000) await call(`x${caller}`, cost);
+        })();
+      await clock.advance(20_000);
+      const spent = served.length * cost;
+      assert.ok(spent >= 2000 && spent <= 2300, `${spent} ms`);
+    });
+
+  it("goes to the sources in turn, and is refused to those that have waited too long", async () => {
+    const { clock, served, call } = budget();
+    const flood = Array.from({ length: 50 }, () => call("x", 100));
+    void call("new", 1);
+    await clock.advance(5000);
+    assert.ok(served.slice(0, 5).includes("new"), served.join());
+    assert.equal(await flood.at(-1), "Rate limit reached, try again later");
+  });
+
+  it("does not hold up a source that has proved itself, until it fails to", async () => {
+    const { clock, served, call } = budget();
+    await call("member", 0, true);
+    for (let times = 0; times < 50; times++) void call("x", 100);
+    await clock.advance(10);
+    for (const isMember of [true, false, true]) {
+      void call("member", 0, isMember);
+      await clock.advance(10);
+    }
+    assert.equal(served.filter((source) => source === "member").length, 3);
+  });
+});

@@ -1,0 +1,34 @@
+/** Connections that begin no handshake do not keep others from the HTTPS port. */
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { Admission } from "../../adapters/node-api/admission.ts";
+import { createClock } from "../../adapters/node-api/clock.ts";
+import { createHttpServer } from "../../adapters/node-api/http-server.ts";
+import { assert, it } from "../support/harness.ts";
+import { silent } from "../support/raft-driver.ts";
+import { httpServerParts } from "../support/this-runtime.ts";
+
+it("the oldest silent connection to the HTTPS port is closed when they have an eighth of the descriptors", async () => {
+  const admission = new Admission(() => 64, { tell() {} });
+  const listener = await createHttpServer(createClock(), silent, admission, httpServerParts).serve({
+    at: { host: "127.0.0.1", port: 0 },
+    fetch: () => assert.fail("no request comes"),
+    tls: () => ({ verifyPeer: true, timeout: 3_600_000 }),
+    limits: { headerBytesMax: 1024, connectionsPerClientMax: () => 100 },
+  });
+  const sockets: Socket[] = [];
+  const closed: Promise<number>[] = [];
+  try {
+    assert.ok("port" in listener.local);
+    for (let number = 0; number < 9; number++) {
+      const socket = connect(listener.local.port, "127.0.0.1").on("error", () => {});
+      sockets.push(socket.resume());
+      closed.push(new Promise((resolve) => socket.once("close", () => resolve(number))));
+      await once(socket, "connect");
+    }
+    assert.equal(await Promise.race(closed), 0);
+  } finally {
+    for (const socket of sockets) socket.destroy();
+    await listener.close(0);
+  }
+});
