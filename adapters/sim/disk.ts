@@ -95,6 +95,14 @@ export class SimDisk {
     };
   }
 
+  /** Replaces all files with another machine's, like a snapshot of a virtual machine. */
+  copyFrom(other: SimDisk): void {
+    for (const part of ["log", "snapshots", "files"] as const) {
+      for (const name of this[part].list()) this[part].remove(name);
+      for (const name of other[part].list()) this[part].perform({ kind: "create", name, bytes: other[part].read(name) });
+    }
+  }
+
   /** No file on it may grow. */
   set full(full: boolean) {
     for (const files of [this.log, this.snapshots, this.files]) files.full = full;

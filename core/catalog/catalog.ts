@@ -40,10 +40,10 @@ import { evaluateLong, isLong } from "./evaluate-long.ts";
 import { refusalOf } from "./excess.ts";
 import { applyInvite } from "./invites.ts";
 import { applyKv } from "./kv.ts";
-import { deregister, register } from "./nodes.ts";
+import { deregister, findNodeById, register } from "./nodes.ts";
 import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "./queries.ts";
 import type { CaRecord } from "./ca-records.ts";
-import type { AutopilotRecord } from "./records.ts";
+import type { AutopilotRecord, NodeRecord } from "./records.ts";
 import { Refusal } from "./refusal.ts";
 import { remember, takeOffice } from "./remember.ts";
 import { preludeTo } from "./prelude.ts";
@@ -51,6 +51,7 @@ import { NotedRows, premisesHold } from "./premises.ts";
 import { createSession, endSession } from "./sessions.ts";
 import { Restoring } from "./restoring.ts";
 import { type CatalogSnapshot, SnapshotReader, stateHash, takeSnapshot } from "./snapshot.ts";
+import { foldedKey } from "./table.ts";
 import { Tables } from "./tables.ts";
 import { runTxn, TreeRoom } from "./txn.ts";
 import { appliedTreesMax } from "../types/work-limits.ts";
@@ -154,6 +155,14 @@ export class Catalog {
       keys: kv.size,
       tombstones: kv.tombstoneCount,
     };
+  }
+
+  nodeNamed(name: string): NodeRecord | undefined {
+    return this.#tables.nodes.get(foldedKey(name));
+  }
+
+  nodeWithId(id: string): NodeRecord | undefined {
+    return findNodeById(this.#tables, id);
   }
 
   /**

@@ -24,6 +24,7 @@ export const frameType = {
   failure: 4,
   /** Asks whether the other side is there. Empty. */
   ping: 5,
+  /** The sender's report, in CBOR; see greeting.ts. It may also come unasked. */
   pong: 6,
 } as const;
 

@@ -7,12 +7,14 @@
  * version: servers ignore fields that they do not know.
  */
 import { encode, tryDecode } from "../codec/cbor.ts";
+import type { ByteStream } from "../ports/streams.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { AgentError, type ErrorCode } from "../types/errors.ts";
-import { checkedInteger, type NodeId } from "../types/ids.ts";
+import { checkedInteger, type LogIndex, type NodeId } from "../types/ids.ts";
+import { encodeFrame, type FrameReader, frameType } from "./frames.ts";
 
 /** The first byte on the server port. core/rpc/first-byte.ts calls it `ownRaft`. */
-export const protocolByte = 16;
+const protocolByte = 16;
 export const protocolVersion = 1;
 export const helloBytesMax = 4096;
 /** How many bytes may wait to be sent to one server. */
@@ -30,6 +32,33 @@ export interface Hello {
   readonly life: string;
   /** The data format of the sender's release. Releases of format 1 leave it out. */
   readonly format?: number | undefined;
+  /** Earlier releases leave it out. */
+  readonly report?: Report | undefined;
+}
+
+/** A server's own word about itself, which outweighs gossip. Greetings and pongs carry it. */
+export interface Report {
+  readonly name: string;
+  /** The server port that it advertises, as "ip:port". */
+  readonly address: string;
+  /** False until the server has read its log. The two indexes say nothing until then. */
+  readonly isLoaded: boolean;
+  readonly lastIndex: LogIndex;
+  /** Entries up to here are committed and on its disk, so its log never gets shorter than this. */
+  readonly keptIndex: LogIndex;
+  readonly isLeaving: boolean;
+}
+
+/** Greets on a new connection, and returns the answer. Rejects unless the server `to` gives it. */
+export async function greet(stream: ByteStream, reader: FrameReader, hello: Hello): Promise<Hello> {
+  stream.write(Uint8Array.of(protocolByte));
+  stream.write(encodeFrame(frameType.hello, encodeHello(hello)));
+  const frame = await reader.read(helloBytesMax);
+  if (frame?.type === frameType.failure) throw decodeFailure(frame.body);
+  const answer = frame?.type === frameType.hello ? decodeHello(frame.body) : undefined;
+  if (answer === undefined) throw new AgentError("rejected", { message: "no server of this kind answers there" });
+  if (answer.from !== hello.to) throw new AgentError("rejected", { message: `another server answers there: ${answer.from}` });
+  return answer;
 }
 
 export function encodeHello(hello: Hello): Bytes {
@@ -40,10 +69,28 @@ export function encodeHello(hello: Hello): Bytes {
 export function decodeHello(bytes: Bytes): Hello | undefined {
   const value = tryDecode(bytes)?.value;
   if (typeof value !== "object" || value === null) return undefined;
-  const { version, datacenter, from, to, life, format } = value as Readonly<Record<string, unknown>>;
+  const { version, datacenter, from, to, life, format, report } = value as Readonly<Record<string, unknown>>;
   const versionNumber = checkedInteger(version);
   if (versionNumber === undefined || !isText(datacenter) || !isText(from) || !isText(to) || !isText(life)) return undefined;
-  return { version: versionNumber, datacenter, from, to, life, format: checkedInteger(format) };
+  return { version: versionNumber, datacenter, from, to, life, format: checkedInteger(format), report: reportOf(report) };
+}
+
+export function encodePong(report: Report): Bytes {
+  return encodeFrame(frameType.pong, encode(report));
+}
+
+/** Returns undefined for the empty pong of an earlier release. */
+export function decodePong(body: Bytes): Report | undefined {
+  return body.length === 0 ? undefined : reportOf(tryDecode(body)?.value);
+}
+
+function reportOf(value: unknown): Report | undefined {
+  if (typeof value !== "object" || value === null) return undefined;
+  const fields = value as Readonly<Record<string, unknown>>;
+  const { name, address, isLoaded, isLeaving } = fields;
+  const [lastIndex, keptIndex] = [checkedInteger(fields["lastIndex"]), checkedInteger(fields["keptIndex"])];
+  if (typeof name !== "string" || !isText(address) || lastIndex === undefined || keptIndex === undefined) return undefined;
+  return { name, address, isLoaded: isLoaded === true, lastIndex, keptIndex, isLeaving: isLeaving === true };
 }
 
 function isText(value: unknown): value is string {

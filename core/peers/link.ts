@@ -16,16 +16,19 @@ import { type Address, formatAddress } from "../ports/net.ts";
 import { between, type Random } from "../ports/random.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
+import { CancelSource } from "../time/cancel-source.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis, NodeId } from "../types/ids.ts";
 import { encodeFrame, FrameReader, frameType, Outbox, takeNumber } from "./frames.ts";
-import { decodeFailure, decodeHello, encodeHello, type Hello, helloBytesMax, protocolByte, sendBytesMax } from "./greeting.ts";
+import { decodeFailure, decodePong, greet, type Hello, type Report, sendBytesMax } from "./greeting.ts";
 
 const dialTimeout: Millis = 10_000;
+/** How long {@link Link.ping} waits. It is shorter than the time that a greeting may take. */
+const pongTimeout: Millis = 3000;
 const backoffMin: Millis = 50;
 const backoffMax: Millis = 2000;
-/** After this long without a frame the link sends a ping. After three times as long it gives up. */
+/** The time between pings. After three times as long without a frame the link gives up. */
 export const pingInterval: Millis = 5000;
 /** A connection that lasted this long counts as a good one. */
 const settledAfter: Millis = 500;
@@ -39,9 +42,13 @@ export interface LinkOptions {
   readonly random: Random;
   readonly streams: Streams;
   readonly logger: Logger;
-  readonly hello: Omit<Hello, "to">;
+  readonly hello: () => Hello;
   readonly to: NodeId;
   readonly at: Address;
+  /** Returns the reason why the process that greeted at that address cannot stand for the server. */
+  readonly refusal: (at: Address, hello: Hello) => string | undefined;
+  /** Called with each report of the process at the other end. */
+  readonly onReport: (report: Report, life: string) => void;
   /** Called when the process at the other end has ended. */
   readonly onGone: () => void;
   /** Called when a connection was lost or made. Messages that were sent before may be lost. */
@@ -69,6 +76,10 @@ export class Link {
   /** The `life` of the process that the link was last connected to. */
   #life: string | undefined;
   #format: number | undefined;
+  #report: Report | undefined;
+  /** Ends the attempt to connect. */
+  #dialing = new CancelSource();
+  #pong: { readonly ended: Promise<void>; readonly end: () => void } | undefined;
   #heardAt: Millis = 0;
   #openedAt: Millis = Number.NEGATIVE_INFINITY;
   #complained = false;
@@ -89,10 +100,41 @@ export class Link {
     return this.#state === "open";
   }
 
+  /** The `life` of the process at the other end. Undefined unless the link is open. */
+  get life(): string | undefined {
+    return this.isOpen ? this.#life : undefined;
+  }
+
+  /** The latest report of that process. Undefined unless the link is open. */
+  get report(): Report | undefined {
+    return this.isOpen ? this.#report : undefined;
+  }
+
+  /** Resolves at the next pong, at the end of the connection, or after a few seconds. */
+  ping(): Promise<void> {
+    if (this.#outbox === undefined) return Promise.resolve();
+    if (this.#pong === undefined) {
+      let end = (): void => {};
+      const ended = new Promise<void>((resolve) => {
+        const timer = this.#options.clock.after(pongTimeout, () => end());
+        end = () => {
+          timer.cancel();
+          this.#pong = undefined;
+          resolve();
+        };
+      });
+      this.#pong = { ended, end };
+      this.#outbox.push(encodeFrame(frameType.ping, new Uint8Array(0)), false);
+    }
+    return this.#pong.ended;
+  }
+
   /** Tells the link where the server is now. */
   setAddress(at: Address): void {
     if (formatAddress(at) === formatAddress(this.#at)) return;
     this.#at = at;
+    this.#failures = 0;
+    this.#dialing.abort();
     this.#stream?.abort(new AgentError("cancelled", { message: "the server has another address now" }));
     this.poke();
   }
@@ -146,32 +188,38 @@ export class Link {
 
   close(): void {
     this.#state = "closed";
+    this.#dialing.abort();
     this.#timer?.cancel();
     this.#stream?.abort(new AgentError("closed", { message: "the agent is shutting down" }));
     this.#failAll();
   }
 
   async #dial(): Promise<void> {
-    const { clock, streams, onGone } = this.#options;
+    const { clock, streams, onGone, refusal } = this.#options;
+    const at = this.#at;
     this.#state = "dialing";
+    this.#dialing = new CancelSource();
     this.#edition = streams.edition?.();
     const timer = clock.after(dialTimeout, () => this.#stream?.abort(new AgentError("timeout", { message: "i/o timeout" })));
     try {
-      const stream = await streams.connect(this.#at, { timeout: dialTimeout });
-      if (this.#isClosed()) {
-        stream.abort(new AgentError("closed", { message: "the agent is shutting down" }));
+      const stream = await streams.connect(at, { timeout: dialTimeout, cancel: this.#dialing });
+      if (this.#isClosed() || at !== this.#at) {
+        stream.abort(new AgentError("closed", { message: "the connection is no longer wanted" }));
         return;
       }
       this.#stream = stream;
       const reader = new FrameReader(stream);
-      const hello = await this.#greet(stream, reader);
+      const hello = await greet(stream, reader, this.#options.hello());
       timer.cancel();
+      const reason = at === this.#at ? refusal(at, hello) : "the server has another address now";
+      if (reason !== undefined) throw new AgentError("rejected", { message: reason });
       if (this.#life !== undefined && this.#life !== hello.life) {
         this.#kept = []; // they were meant for the process that is gone
         onGone();
       }
       this.#life = hello.life;
       this.#format = hello.format ?? 1;
+      this.#onReport(hello.report);
       this.#open(stream);
       await this.#receive(stream, reader);
     } catch (error) {
@@ -182,16 +230,9 @@ export class Link {
     }
   }
 
-  async #greet(stream: ByteStream, reader: FrameReader): Promise<Hello> {
-    const { hello, to } = this.#options;
-    stream.write(Uint8Array.of(protocolByte));
-    stream.write(encodeFrame(frameType.hello, encodeHello({ ...hello, to })));
-    const frame = await reader.read(helloBytesMax);
-    if (frame?.type === frameType.failure) throw decodeFailure(frame.body);
-    const answer = frame?.type === frameType.hello ? decodeHello(frame.body) : undefined;
-    if (answer === undefined) throw new AgentError("rejected", { message: "no server of this kind answers there" });
-    if (answer.from !== to) throw new AgentError("rejected", { message: `another server answers there: ${answer.from}` });
-    return answer;
+  #onReport(report: Report | undefined): void {
+    this.#report = report;
+    if (report !== undefined) this.#options.onReport(report, this.#life as string);
   }
 
   #open(stream: ByteStream): void {
@@ -213,7 +254,7 @@ export class Link {
       const silence = this.#options.clock.monotonic() - this.#heardAt;
       if (silence >= 3 * pingInterval) stream.abort(new AgentError("timeout", { message: "i/o timeout" }));
       else {
-        if (silence >= pingInterval) outbox.push(encodeFrame(frameType.ping, new Uint8Array(0)), false);
+        outbox.push(encodeFrame(frameType.ping, new Uint8Array(0)), false);
         this.#watch(stream, outbox);
       }
     });
@@ -227,6 +268,10 @@ export class Link {
         return;
       }
       this.#heardAt = this.#options.clock.monotonic();
+      if (frame.type === frameType.pong) {
+        this.#onReport(decodePong(frame.body));
+        this.#pong?.end();
+      }
       if (frame.type !== frameType.answer && frame.type !== frameType.failure) continue;
       const numbered = takeNumber(frame.body);
       if (numbered === undefined) throw new AgentError("bad-request", { message: "an answer without a number" });
@@ -251,7 +296,7 @@ export class Link {
   }
 
   #onError(error: unknown): void {
-    if (this.#isClosed()) return;
+    if (this.#isClosed() || this.#dialing.aborted) return;
     const { logger, onGone, to } = this.#options;
     const refused = error instanceof AgentError && error.code === "connection-refused";
     if (refused && this.#life !== undefined) {
@@ -270,6 +315,7 @@ export class Link {
     this.#timer?.cancel();
     this.#failAll();
     this.#outbox = undefined;
+    this.#pong?.end();
     if (this.#isClosed()) return;
     this.#state = "waiting";
     if (wasOpen) {

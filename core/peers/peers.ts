@@ -5,7 +5,7 @@
  *   this server ──link.ts: messages, requests, pings──► peer's accept()
  *   this server ◄──────── answers, pongs ──────────────┘          and the other way round on a second connection
  *
- *   link.ts      the connection to one other server
+ *   link.ts      the connection to one other server      locator.ts     at which address it ends
  *   frames.ts    what travels on it              greeting.ts    what both sides say first
  *
  * Messages, requests and answers are bytes here; core/agent/server says what they mean. Messages
@@ -14,7 +14,7 @@
  *
  * Invariant: a server that speaks another version, belongs to another datacenter, or expected
  * another server here is turned away before anything else is read. So the sender of a message is
- * the server that greeted.
+ * the server that greeted. While the link to a server is open, no other process speaks for it.
  */
 import type { Clock, Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
@@ -23,11 +23,22 @@ import type { ByteStream, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
-import type { Millis, NodeId } from "../types/ids.ts";
+import type { LogIndex, Millis, NodeId } from "../types/ids.ts";
 import { dataFormat } from "../version.ts";
 import { encodeFrame, FrameReader, frameType, Outbox, takeNumber } from "./frames.ts";
-import { decodeHello, encodeFailure, encodeHello, type Hello, helloBytesMax, protocolVersion, sendBytesMax } from "./greeting.ts";
-import { Link, pingInterval } from "./link.ts";
+import {
+  decodeHello,
+  encodeFailure,
+  encodeHello,
+  encodePong,
+  type Hello,
+  helloBytesMax,
+  protocolVersion,
+  type Report,
+  sendBytesMax,
+} from "./greeting.ts";
+import { type Link, pingInterval } from "./link.ts";
+import { type Location, Locator } from "./locator.ts";
 
 const greetingTimeout: Millis = 5000;
 /** For this long the log does not repeat that servers are turned away for the same reason. */
@@ -62,6 +73,10 @@ export interface PeerEvents {
   readonly onGone: (peer: NodeId) => void;
   /** Messages to that server may have been lost. */
   readonly onUnreachable: (peer: NodeId) => void;
+  /** Describes this server. */
+  readonly report: () => Report;
+  /** The last committed entry that the other server is known to have acknowledged. */
+  readonly knownIndexOf: (peer: NodeId) => LogIndex;
 }
 
 /** Ignores everything. It stands in until {@link Peers.start}. */
@@ -70,12 +85,16 @@ const nobody: PeerEvents = {
   onRequest: () => Promise.reject(new AgentError("closed", { message: "The agent is not running" })),
   onGone: () => {},
   onUnreachable: () => {},
+  report: () => ({ name: "", address: "unknown", isLoaded: false, lastIndex: 0, keptIndex: 0, isLeaving: false }),
+  knownIndexOf: () => 0,
 };
 
 export class Peers {
   readonly #options: PeersOptions;
   #events: PeerEvents = nobody;
-  readonly #links = new Map<NodeId, Link>();
+  readonly #locators = new Map<NodeId, Locator>();
+  /** The connections that other servers have opened. */
+  readonly #callers = new Set<Outbox>();
   #stopped = false;
   #refusal = { reason: "", quietUntil: 0 };
 
@@ -89,44 +108,64 @@ export class Peers {
   }
 
   /** Keeps a connection to each of these servers from now on, and closes all others. */
-  connectTo(peers: ReadonlyMap<NodeId, Address>): void {
+  connectTo(peers: ReadonlyMap<NodeId, Location>): void {
     const { streams, nodeId } = this.#options;
     if (this.#stopped || streams === undefined) return;
-    for (const [id, link] of this.#links) {
+    for (const [id, locator] of this.#locators) {
       if (peers.has(id)) continue;
-      link.close();
-      this.#links.delete(id);
+      locator.close();
+      this.#locators.delete(id);
     }
-    for (const [id, at] of peers) {
+    for (const [id, location] of peers) {
       if (id === nodeId) continue;
-      const link = this.#links.get(id);
-      if (link === undefined) this.#links.set(id, this.#link(streams, id, at));
-      else link.setAddress(at);
+      const locator = this.#locators.get(id);
+      if (locator === undefined) this.#locators.set(id, this.#locator(streams, id, location));
+      else locator.update(location);
     }
   }
 
-  /** Returns the address under which {@link connectTo} named that server. */
+  /** Returns the address of the link to that server. Only that of an open link is proven. */
   addressOf(peer: NodeId): Address | undefined {
-    return this.#links.get(peer)?.at;
+    return this.#link(peer)?.at;
+  }
+
+  /** Undefined unless that server is connected, and of a release that reports. */
+  reportOf(peer: NodeId): Report | undefined {
+    return this.#link(peer)?.report;
+  }
+
+  /** Like {@link Locator.isReplaced}. */
+  isReplaced(peer: NodeId): boolean {
+    return this.#locators.get(peer)?.isReplaced === true;
+  }
+
+  /** Like {@link Locator.lacksEntries}. */
+  lacksEntries(peer: NodeId): boolean {
+    return this.#locators.get(peer)?.lacksEntries === true;
+  }
+
+  /** Sends this server's report to the others now, instead of with the next pong. */
+  announce(): void {
+    for (const outbox of this.#callers) outbox.push(encodePong(this.#events.report()), false);
   }
 
   /** The data format with which that server last greeted. Undefined if it never has. */
   formatOf(peer: NodeId): number | undefined {
-    return this.#links.get(peer)?.format;
+    return this.#link(peer)?.format;
   }
 
   isConnected(peer: NodeId): boolean {
-    return this.#links.get(peer)?.isOpen === true;
+    return this.#link(peer)?.isOpen === true;
   }
 
   /** Sends a message, which may be lost. */
   send(to: NodeId, message: Bytes): void {
-    this.#links.get(to)?.send(message);
+    this.#link(to)?.send(message);
   }
 
   /** As {@link Link.request}. */
   request(to: NodeId, body: Bytes, timeout: Millis): Promise<Bytes> {
-    const link = this.#links.get(to);
+    const link = this.#link(to);
     return link === undefined
       ? Promise.reject(new AgentError("connection-refused", { message: `the server ${to} is not known` }))
       : link.request(body, timeout);
@@ -138,22 +177,26 @@ export class Peers {
    */
   async accept(stream: ByteStream): Promise<void> {
     const reader = new FrameReader(stream);
-    const peer = await this.#greeted(stream, reader);
-    if (peer === undefined) return;
-    this.#links.get(peer)?.poke();
+    const hello = await this.#greeted(stream, reader);
+    if (hello === undefined) return;
     const silence = new Silence(this.#options.clock, stream);
+    const outbox = new Outbox(stream, sendBytesMax, this.#options.clock);
+    this.#callers.add(outbox);
     try {
-      await this.#serve(peer, reader, new Outbox(stream, sendBytesMax, this.#options.clock), silence);
+      await this.#serve(hello, reader, outbox, silence);
     } finally {
+      this.#callers.delete(outbox);
       silence.end();
     }
     await stream.closeWrite();
   }
 
   /** Answers frames until the other side ends the connection. */
-  async #serve(peer: NodeId, reader: FrameReader, outbox: Outbox, silence: Silence): Promise<void> {
+  async #serve(hello: Hello, reader: FrameReader, outbox: Outbox, silence: Silence): Promise<void> {
+    const peer = hello.from;
     let open = 0;
     for (let frame = await reader.read(); frame !== undefined; frame = await reader.read()) {
+      if (this.#isSecond(hello)) throw new AgentError("connection-closed", { message: "another process has this node ID" });
       silence.broken();
       switch (frame.type) {
         case frameType.message:
@@ -172,7 +215,7 @@ export class Peers {
           break;
         }
         case frameType.ping:
-          outbox.push(encodeFrame(frameType.pong, new Uint8Array(0)), false);
+          outbox.push(encodePong(this.#events.report()), false);
           break;
         default:
           break; // a later version may send types that this one does not know
@@ -182,47 +225,49 @@ export class Peers {
 
   stop(): void {
     this.#stopped = true;
-    for (const link of this.#links.values()) link.close();
-    this.#links.clear();
+    for (const locator of this.#locators.values()) locator.close();
+    this.#locators.clear();
   }
 
-  #link(streams: Streams, to: NodeId, at: Address): Link {
+  #link(peer: NodeId): Link | undefined {
+    return this.#locators.get(peer)?.link;
+  }
+
+  #locator(streams: Streams, to: NodeId, location: Location): Locator {
     const { clock, random, logger } = this.#options;
-    return new Link({
-      clock,
-      random,
-      streams,
-      logger,
-      hello: this.#hello(),
-      to,
-      at,
+    const events = {
+      hello: () => this.#hello(to),
+      knownIndex: () => this.#events.knownIndexOf(to),
       onGone: () => this.#events.onGone(to),
       onReset: () => this.#events.onUnreachable(to),
-    });
+    };
+    return new Locator({ clock, random, streams, logger, to, ...events }, location);
   }
 
-  #hello(): Omit<Hello, "to"> {
+  #hello(to: NodeId): Hello {
     const { nodeId, datacenter, life } = this.#options;
-    return { version: protocolVersion, datacenter, from: nodeId, life, format: dataFormat };
+    return { version: protocolVersion, datacenter, from: nodeId, to, life, format: dataFormat, report: this.#events.report() };
   }
 
-  /** Returns the ID of the server at the other end, or undefined if it was turned away. */
-  async #greeted(stream: ByteStream, reader: FrameReader): Promise<NodeId | undefined> {
-    const { clock, nodeId, datacenter } = this.#options;
+  /** True if the link to the sender's ID is open to another process. */
+  #isSecond({ from, life }: Hello): boolean {
+    return (this.#link(from)?.life ?? life) !== life;
+  }
+
+  /** Returns the greeting of the server at the other end, or undefined if it was turned away. */
+  async #greeted(stream: ByteStream, reader: FrameReader): Promise<Hello | undefined> {
     const late = new AgentError("timeout", { message: "i/o timeout" });
-    const timer = clock.after(greetingTimeout, () => stream.abort(late));
+    const timer = this.#options.clock.after(greetingTimeout, () => stream.abort(late));
     try {
       const frame = await reader.read(helloBytesMax);
       const hello = frame?.type === frameType.hello ? decodeHello(frame.body) : undefined;
-      let refusal: string | undefined;
-      if (hello === undefined) refusal = "no greeting";
-      else if (hello.version !== protocolVersion) refusal = `version ${hello.version} of the protocol is not spoken here`;
-      else if (hello.datacenter !== datacenter) refusal = `this server belongs to the datacenter ${datacenter}`;
-      else if (hello.to !== nodeId) refusal = `this is the server ${nodeId}`;
-      else if (hello.from === nodeId) refusal = "a server with the same ID";
+      // After a restart, the link may not have noticed yet that the process before is gone.
+      if (hello !== undefined && this.#isSecond(hello)) await this.#link(hello.from)?.ping();
+      const refusal = hello === undefined ? "no greeting" : this.#refusalOf(hello, stream.remote);
       if (hello !== undefined && refusal === undefined) {
-        stream.write(encodeFrame(frameType.hello, encodeHello({ ...this.#hello(), to: hello.from })));
-        return hello.from;
+        stream.write(encodeFrame(frameType.hello, encodeHello(this.#hello(hello.from))));
+        this.#locators.get(hello.from)?.onGreeting(hello);
+        return hello;
       }
       this.#tellRefusal(stream.remote, refusal ?? "");
       stream.write(encodeFrame(frameType.failure, encodeFailure(new AgentError("rejected", { message: refusal ?? "" }))));
@@ -231,6 +276,18 @@ export class Peers {
     } finally {
       timer.cancel();
     }
+  }
+
+  #refusalOf(hello: Hello, remote: Address): string | undefined {
+    const { nodeId, datacenter } = this.#options;
+    if (hello.version !== protocolVersion) return `version ${hello.version} of the protocol is not spoken here`;
+    if (hello.datacenter !== datacenter) return `this server belongs to the datacenter ${datacenter}`;
+    if (hello.to !== nodeId) return `this is the server ${nodeId}`;
+    if (hello.from === nodeId) return "a server with the same ID";
+    const holder = this.addressOf(hello.from);
+    if (holder === undefined || !this.#isSecond(hello)) return undefined;
+    const claimant = hello.report?.address ?? remote.host;
+    return `the node ID ${hello.from} is in use at ${formatAddress(holder)}, so the server at ${claimant} cannot have it`;
   }
 
   /** Writes one line in a while, because a server that is turned away keeps trying. */

@@ -39,7 +39,7 @@ export type {
 } from "./http.ts";
 export type { Compression } from "./compression.ts";
 export type { Address } from "./net.ts";
-export { formatAddress } from "./net.ts";
+export { formatAddress, parseAddress } from "./net.ts";
 export type { Command, CommandEnd, CommandResult, LiveCommand, ProcessRunner, RunningCommand } from "./process-runner.ts";
 export type { Random } from "./random.ts";
 export { below, between, shuffle } from "./random.ts";

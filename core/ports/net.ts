@@ -11,3 +11,11 @@ export interface Address {
 export function formatAddress(address: Address): string {
   return address.host.includes(":") ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
 }
+
+/** Reads "ip:port", as {@link formatAddress} writes it. */
+export function parseAddress(text: string): Address | undefined {
+  const colon = text.lastIndexOf(":");
+  const port = Number(text.slice(colon + 1));
+  if (colon < 1 || !Number.isInteger(port)) return undefined;
+  return { host: text.slice(0, colon).replace(/^\[|\]$/g, ""), port };
+}

@@ -2,10 +2,18 @@
 import { assert, it } from "../support/harness.ts";
 import { foundingMutations } from "./founding-mutants.ts";
 import { gossipMutations } from "./gossip-mutants.ts";
-import { agentMutations, diskMutations, driverMutations, logMutations, mutated, mutations } from "./mutants.ts";
+import {
+  agentMutations,
+  diskMutations,
+  driverMutations,
+  identityMutations,
+  logMutations,
+  mutated,
+  mutations,
+} from "./mutants.ts";
 import { replicaMutations } from "./replica-mutants.ts";
 
-const lists = [mutations, diskMutations, logMutations, driverMutations, agentMutations];
+const lists = [mutations, diskMutations, logMutations, driverMutations, agentMutations, identityMutations];
 
 it("the text that each planted error replaces is in its file exactly once", () => {
   for (const mutation of [...lists, foundingMutations, gossipMutations, replicaMutations].flat())

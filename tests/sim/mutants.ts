@@ -465,6 +465,20 @@ export const agentMutations: readonly Mutation[] = [
   one("a server that is behind resets its readers", "core/api/changes.ts", "answer = await ask(certain, { after: start });", ""),
 ];
 
+/** Errors that let forged gossip or a clone take an identity (identity-swarm.ts). */
+export const identityMutations: readonly Mutation[] = [
+  one("a link follows a clone", "core/peers/locator.ts", '"the first one still answers"', "undefined"),
+  one(
+    "autopilot believes gossip",
+    "core/agent/leader/identities.ts",
+    'if (this.#answering(id) !== undefined) return described(known, "alive");',
+    "",
+  ),
+  one("the catalog believes gossip", "core/agent/leader/reconcile.ts", "if (this.#postpone({ member, reaped })) return;", ""),
+  one("a clone may register", "core/agent/server/group.ts", "this.#identities?.refusalOf(command)", "undefined"),
+  one("a client drops a server that answers", "core/agent/client/server-list.ts", "isDue() && (await ping(server))", "false"),
+];
+
 /** Returns the source with the error in it. Throws if the edit no longer fits. */
 export function mutated({ name, file, edits }: Mutation): string {
   let source = readFileSync(join(root, file), "utf8");

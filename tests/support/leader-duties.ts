@@ -42,6 +42,7 @@ export function leaderDuties({ clock, catalog, write, members = () => [], announ
     currentConfig: () => ({ autopilot: settings, retention: defaultRetention }),
     group: { write, lastTerm: 1 },
     members: { members, announceLeader },
+    identities: { objection: () => undefined },
   };
   const sessions = new Sessions(given);
   return { duties: new LeaderDuties({ ...given, sessions, autopilot: idle, health: idle }), sessions };

@@ -56,6 +56,7 @@ const idle = { start() {}, look() {}, stop() {} };
 /** A leader's duties without gossip: the simulator itself changes the members of the group. */
 const withoutGossip = {
   members: { members: () => [], announceLeader() {} },
+  identities: { objection: () => undefined },
   autopilot: idle,
   health: idle,
 };

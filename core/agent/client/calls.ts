@@ -95,7 +95,9 @@ export class ServerCalls {
       if (server === undefined) throw noServers();
       try {
         const options = { timeout, ...(cancel === undefined ? {} : { cancel }) };
-        return await client.receive(server.address, method, args, readBody, options);
+        const reply = await client.receive(server.address, method, args, readBody, options);
+        servers.answered(server);
+        return reply;
       } catch (error) {
         const failure = explain(error);
         if (failure.kind === "cancelled") throw failure.error;
@@ -108,7 +110,9 @@ export class ServerCalls {
         const wasHeld = failure.kind === "lost" && now - askedAt > heldMin && now - begun < timeout;
         if (deadline === undefined || wasHeld) deadline = now + holdTimeout();
         refusals = failure.error.code === "connection-refused" ? refusals + 1 : 0;
-        if (refusal !== undefined && refusals >= servers.size) throw failure.error;
+        const known = servers.size;
+        if (refusals > 0) servers.unreachable(server);
+        if (refusal !== undefined && refusals >= known) throw (servers.size === 0 && refusal()) || failure.error;
         const again = failure.kind === "undone" || (isRead && failure.kind === "lost");
         if (!again || attempt >= attemptsMax || now >= deadline) throw failure.error;
         // Waiting is only worth while when all servers were tried.

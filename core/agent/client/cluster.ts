@@ -211,7 +211,7 @@ export class ClientCluster implements RoleCluster {
 
   async #refresh(): Promise<void> {
     const { store } = this.#options.servers;
-    if (this.#serverCount > 0) {
+    if (this.#options.servers.size > 0) {
       try {
         this.#setLeader(await store.leader());
         this.#peers = await store.peers();

@@ -6,9 +6,14 @@
  *
  * Shuffling spreads the clients over all servers, including those that came back (Consul 1.8,
  * agent/router/manager.go).
+ *
+ * Gossip can be forged, so it only proposes. Calls leave a server that answers only for another one
+ * that answers.
  */
+import { pause } from "../../ports/clock.ts";
 import { type Address, type Clock, formatAddress, type Logger, type Random, type Timer } from "../../ports/mod.ts";
 import { below, between, shuffle } from "../../ports/random.ts";
+import { CancelSource } from "../../time/cancel-source.ts";
 import type { Millis } from "../../types/ids.ts";
 
 export interface KnownServer {
@@ -23,8 +28,12 @@ export interface ServerListOptions {
   readonly logger: Logger;
   /** Resolves with true if the server answers. Never rejects. */
   readonly ping: (server: KnownServer) => Promise<boolean>;
+  /** Never rejects. */
+  readonly knowsLeader: (server: KnownServer) => Promise<boolean>;
   /** Returns the number of members in the pool, including this one. */
   readonly clusterSize: () => number;
+  /** Called when the last server was removed. */
+  readonly onEmpty?: (() => void) | undefined;
 }
 
 const rebalanceInterval: Millis = 120_000;
@@ -33,6 +42,8 @@ const rebalanceStagger: Millis = 60_000;
  * The time between pings while no server answers. Usually gossip reports earlier that one is back.
  */
 const offlineInterval: Millis = 10_000;
+/** The time between pings to a server that answers although gossip says that it is gone. */
+const verifyInterval: Millis = 1000;
 /** How many clients per second may move to a server, for each server. */
 const connectionsPerSecondPerServer = 64;
 /** The maximum number of servers. No datacenter has that many. */
@@ -42,7 +53,11 @@ export class ServerList {
   readonly #options: ServerListOptions;
   #servers: KnownServer[] = [];
   #timer: Timer | undefined;
-  #stopped = false;
+  /** The keys of the servers that gossip names. */
+  #named: ReadonlySet<string> = new Set();
+  readonly #answered = new WeakSet<KnownServer>();
+  readonly #verifying = new Set<KnownServer>();
+  readonly #stopping = new CancelSource();
   #offline = false;
   /**
    * Counts how often gossip has reported a server as alive. The result of an older ping then no
@@ -70,39 +85,59 @@ export class ServerList {
   }
 
   /**
-   * Takes over the servers that are alive now. Known servers keep their order. A new one gets a
-   * random place.
+   * Takes over the servers that gossip names now. Known servers keep their order. A new one gets a
+   * random place behind those that have answered. One that is missing stays while it answers.
    */
   set(servers: readonly KnownServer[]): void {
-    const present = new Map(servers.slice(0, serversMax).map((server) => [keyOf(server), server]));
-    this.#servers = this.#servers.filter((server) => {
-      const stays = present.has(keyOf(server));
-      if (!stays) this.#options.logger.log("info", "removing server", { server: describe(server) });
-      return stays;
-    });
+    const { logger, random } = this.#options;
+    this.#named = new Set(servers.map(keyOf));
     const known = new Set(this.#servers.map(keyOf));
-    for (const [key, server] of present) {
-      if (known.has(key)) continue;
+    const behind = this.#servers.findLastIndex((server) => this.#answered.has(server)) + 1;
+    for (const server of servers) {
+      if (known.has(keyOf(server)) || this.#servers.length >= serversMax) continue;
       this.revived();
-      this.#options.logger.log("info", "adding server", { server: describe(server) });
-      this.#servers.splice(below(this.#options.random, this.#servers.length + 1), 0, server);
+      logger.log("info", "adding server", { server: describe(server) });
+      this.#servers.splice(behind + below(random, this.#servers.length - behind + 1), 0, server);
     }
+    for (const server of this.#servers) if (!this.#named.has(keyOf(server))) void this.#verifyGone(server);
     if (this.#timer === undefined && this.#servers.length > 0) this.#arm();
+  }
+
+  /** Called when a server has answered a call. */
+  answered(server: KnownServer): void {
+    this.#answered.add(server);
+  }
+
+  /** Removes a server that gossip no longer names, as soon as it fails to answer a ping. */
+  async #verifyGone(server: KnownServer): Promise<void> {
+    const { clock, ping } = this.#options;
+    if (this.#verifying.has(server)) return;
+    this.#verifying.add(server);
+    // The server probably stops soon, so calls should move to one that answers.
+    if (this.#servers[0] === server && this.#named.size > 0) void this.look();
+    const isDue = (): boolean => !this.#stopping.aborted && !this.#named.has(keyOf(server)) && this.#servers.includes(server);
+    while (isDue() && (await ping(server))) await pause(clock, verifyInterval, this.#stopping);
+    this.#verifying.delete(server);
+    if (isDue()) this.unreachable(server);
+  }
+
+  /** Called when a server cannot be reached. Removes it if gossip no longer names it. */
+  unreachable(server: KnownServer): void {
+    const { logger, onEmpty } = this.#options;
+    if (this.#named.has(keyOf(server)) || !this.#servers.includes(server)) return;
+    logger.log("info", "removing server", { server: describe(server) });
+    this.#servers = this.#servers.filter((other) => other !== server);
+    if (this.#servers.length === 0) onEmpty?.();
   }
 
   /** Moves a server that has failed to the end of the list. */
   failed(server: KnownServer): void {
     const key = keyOf(server);
+    this.#answered.delete(server);
     // Moves only the first server. The call may have failed at one that was moved already.
     if (this.#servers.length < 2 || keyOf(this.#servers[0] as KnownServer) !== key) return;
     this.#servers.push(this.#servers.shift() as KnownServer);
     this.#options.logger.log("debug", "cycled away from server", { server: describe(server) });
-  }
-
-  /** Like {@link failed}. */
-  failedByName(name: string): void {
-    const [first] = this.#servers;
-    if (first?.name === name) this.failed(first);
   }
 
   /** Called when gossip reports that a server is back. */
@@ -113,18 +148,18 @@ export class ServerList {
 
   /**
    * Looks for a server that answers, and puts it first. Callers share a search that is already
-   * running.
+   * running. The server named `suspect` is asked last, like those that gossip no longer names.
    */
-  look(): Promise<void> {
-    this.#looking ??= this.#rebalance().then(() => {
+  look(suspect?: string): Promise<void> {
+    this.#looking ??= this.#rebalance(suspect).then(() => {
       this.#looking = undefined;
-      if (!this.#stopped) this.#arm();
+      if (!this.#stopping.aborted) this.#arm();
     });
     return this.#looking;
   }
 
   stop(): void {
-    this.#stopped = true;
+    this.#stopping.abort();
     this.#timer?.cancel();
   }
 
@@ -136,26 +171,42 @@ export class ServerList {
     this.#timer = clock.after(this.#offline ? offlineInterval : Math.max(staggered, paced), () => void this.look());
   }
 
-  async #rebalance(): Promise<void> {
+  async #rebalance(suspect: string | undefined): Promise<void> {
     if (this.#servers.length === 0) return;
     const before = this.#arrivals;
-    for (const server of shuffle(this.#options.random, [...this.#servers])) {
-      if (!(await this.#options.ping(server))) continue;
-      const at = this.#servers.findIndex((known) => keyOf(known) === keyOf(server));
-      // The server left during the ping.
-      if (at < 0) continue;
-      this.#offline = false;
-      const others = this.#servers.filter((_, index) => index !== at);
-      this.#servers = [server, ...shuffle(this.#options.random, others)];
+    const isLast = (server: KnownServer): boolean => server.name === suspect || !this.#named.has(keyOf(server));
+    const inOrder = (servers: KnownServer[]): KnownServer[] =>
+      shuffle(this.#options.random, servers).toSorted((left, right) => Number(isLast(left)) - Number(isLast(right)));
+    const chosen = await this.#choose(inOrder([...this.#servers]));
+    if (chosen !== undefined) {
+      this.#answered.add(chosen);
+      this.#servers = [chosen, ...inOrder(this.#servers.filter((server) => server !== chosen))];
       this.#options.logger.log("debug", "Rebalanced servers, new active server", {
         number_of_servers: this.#servers.length,
-        active_server: describe(server),
+        active_server: describe(chosen),
       });
       return;
     }
     if (before !== this.#arrivals) return;
     this.#offline = true;
     this.#options.logger.log("debug", "No healthy servers during rebalance, aborting");
+  }
+
+  /**
+   * Returns the first server that knows a leader, or else the first that answers. A clone that the
+   * group has turned away answers pings, but can serve nothing.
+   */
+  async #choose(servers: readonly KnownServer[]): Promise<KnownServer | undefined> {
+    const { ping, knowsLeader } = this.#options;
+    const answering: KnownServer[] = [];
+    for (const server of servers) {
+      if (!(await ping(server))) continue;
+      this.#offline = false;
+      answering.push(server);
+      // A server may be removed while it is asked.
+      if ((await knowsLeader(server)) && this.#servers.includes(server)) return server;
+    }
+    return answering.find((server) => this.#servers.includes(server));
   }
 }
 

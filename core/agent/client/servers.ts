@@ -4,6 +4,7 @@
  */
 import { listeningClock } from "../../ports/clock.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { leaderCall } from "../../endpoints/status.ts";
 import type { ByteStream, Clock, Logger, Metrics, Random, Streams } from "../../ports/mod.ts";
 import { RpcClient } from "../../rpc/client.ts";
 import type { AgentError } from "../../types/errors.ts";
@@ -25,6 +26,8 @@ export interface ClientServersOptions {
   readonly connections?: { readonly idleTimeout: Millis; readonly idleStreamsMax: number };
   /** See {@link ServerCalls}. */
   readonly refusal?: () => AgentError | undefined;
+  /** Called when the last server was removed. */
+  readonly onEmpty?: () => void;
 }
 
 const pingTimeout: Millis = 5000;
@@ -38,7 +41,7 @@ export class ClientServers {
   readonly #streams: Streams;
 
   constructor(options: ClientServersOptions) {
-    const { streams, clock, random, logger, config, clusterSize, connections, metrics, refusal } = options;
+    const { streams, clock, random, logger, config, clusterSize, connections, metrics, refusal, onEmpty } = options;
     const client = new RpcClient({ streams, clock: listeningClock(clock), ...connections });
     const ping = async ({ address }: KnownServer): Promise<boolean> => {
       try {
@@ -48,7 +51,12 @@ export class ClientServers {
         return false;
       }
     };
-    const servers = new ServerList({ clock, random: random.fork("servers"), logger, ping, clusterSize });
+    const knowsLeader = ({ address }: KnownServer): Promise<boolean> =>
+      client
+        .call(address, leaderCall.method, {}, { timeout: pingTimeout })
+        .then((reply) => leaderCall.result(reply) !== "")
+        .catch(() => false);
+    const servers = new ServerList({ clock, random: random.fork("servers"), logger, ping, knowsLeader, clusterSize, onEmpty });
     this.calls = new ServerCalls({
       client,
       servers,
@@ -70,6 +78,11 @@ export class ClientServers {
     this.#servers.set(servers);
   }
 
+  /** The number of servers that gossip names, or that still answer. */
+  get size(): number {
+    return this.#servers.size;
+  }
+
   /** True if no server answered when they were last asked. */
   get offline(): boolean {
     return this.#servers.offline;
@@ -86,8 +99,7 @@ export class ClientServers {
    * connection that is cut off would wait for up to a minute.
    */
   failed(name: string): void {
-    this.#servers.failedByName(name);
-    void this.#servers.look().then(() => {
+    void this.#servers.look(name).then(() => {
       if (this.#servers.offline) this.#client.disconnect();
     });
   }

@@ -5,7 +5,9 @@
  *   member left, or reaped ─────────► removed, unless the rest would then be no quorum
  *   member failed ──────────────────► forced to leave, where a minority failed (cleanup_dead_servers)
  *
- * A server with data of another group is never added, because this group's data would replace it.
+ * Members are taken from identities.ts, so gossip alone neither moves nor removes a server that
+ * answers. A server with data of another group is never added, because this group's data would
+ * replace it.
  *
  * There is one change at a time. Each is decided from the current state, so nothing must be undone.
  * If a change is not possible now, the next look tries again. (Consul 1.8: agent/consul/autopilot
@@ -155,7 +157,8 @@ export interface AutopilotOptions {
   readonly currentConfig: () => Pick<AgentConfig, "autopilot">;
   readonly catalog: Pick<Catalog, "autopilot">;
   readonly group: Pick<LedGroup, "servers" | "lastIndex" | "progressOf" | "change">;
-  readonly members: Pick<Members, "members" | "forceLeave">;
+  readonly members: Pick<Members, "forceLeave">;
+  readonly identities: { servers(): readonly Member[] };
   readonly peers: Pick<Peers, "isConnected">;
   /** Sends the request `belonging`, which core/agent/server/peer-requests.ts describes. */
   readonly requests: {
@@ -242,20 +245,11 @@ export class Autopilot {
    */
   #checkQuorumWithout(id: NodeId): void {
     const others = this.#options.group.servers().filter((server) => server.voter && server.id !== id);
-    const reached = others.filter((server) => !this.#isOutOfReach(server.id)).length;
+    const reached = others.filter((server) => !isOutOfReach(this.#options, server.id)).length;
     if (reached >= majority(others.length)) return;
     throw new AgentError("rejected", {
       message: `Not removing the server: of the ${others.length} others with a vote ${reached} ${reached === 1 ? "is" : "are"} in reach, which is no quorum. Start the others first, or remove those that are lost for good`,
     });
-  }
-
-  /** Only the leader knows this. */
-  #isOutOfReach(id: NodeId): boolean {
-    const { clock, peers, group, config } = this.#options;
-    const progress = group.progressOf(id);
-    if (progress === undefined) return false;
-    const silence = clock.monotonic() - progress.lastContact;
-    return !peers.isConnected(id) || silence > heartbeatsMissedMax * heartbeatInterval(config);
   }
 
   /**
@@ -339,13 +333,13 @@ export class Autopilot {
   }
 
   #view(): Omit<CareView, "now" | "healthySince"> {
-    const { nodeId, config, group, members } = this.#options;
+    const { nodeId, config, group, identities } = this.#options;
     return {
       self: nodeId,
       datacenter: config.datacenter,
       autopilot: settingsOf(this.#options),
       servers: group.servers(),
-      members: members.members("lan"),
+      members: identities.servers(),
     };
   }
 
@@ -392,6 +386,22 @@ export class Autopilot {
       await group.change({ kind: "remove", id });
     }
   }
+}
+
+/** Only the leader knows this. */
+export function isOutOfReach(
+  {
+    clock,
+    peers,
+    group,
+    config,
+  }: Pick<AutopilotOptions, "clock" | "peers" | "config"> & { readonly group: Pick<LedGroup, "progressOf"> },
+  id: NodeId,
+): boolean {
+  const progress = group.progressOf(id);
+  if (progress === undefined) return false;
+  const silence = clock.monotonic() - progress.lastContact;
+  return !peers.isConnected(id) || silence > heartbeatsMissedMax * heartbeatInterval(config);
 }
 
 /** Returns the settings in the log, or this server's own if the log has none. */

@@ -18,9 +18,9 @@ import { majority } from "../../raft/quorum.ts";
 import type { RaftServer } from "../../raft/messages.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../../types/ids.ts";
-import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import { heartbeatInterval, settingsOf } from "./autopilot.ts";
+import type { Identities } from "./identities.ts";
 import type { LedGroup } from "./led-group.ts";
 
 export interface HealthView {
@@ -109,7 +109,7 @@ export interface HealthWatchOptions {
   readonly currentConfig: () => Pick<AgentConfig, "autopilot">;
   readonly catalog: Pick<Catalog, "autopilot">;
   readonly group: Pick<LedGroup, "servers" | "lastIndex" | "lastTerm">;
-  readonly members: Pick<Members, "members">;
+  readonly identities: Pick<Identities, "servers">;
   /** Rejects for a server that does not answer. */
   readonly calls: { raftStats(server: RaftServer, timeout: Millis): Promise<RaftStats> };
 }
@@ -170,10 +170,10 @@ export class HealthWatch {
 
   /** Returns the current view, without the answers of the servers. */
   #view(): Omit<HealthView, "stats" | "before" | "now"> {
-    const { nodeId, config, group, members } = this.#options;
+    const { nodeId, config, group, identities } = this.#options;
     return {
       servers: group.servers(),
-      members: members.members("lan"),
+      members: identities.servers(),
       datacenter: config.datacenter,
       leader: nodeId,
       lastTerm: group.lastTerm,

@@ -7,6 +7,7 @@
  *                            └── failed: 5 s ───┘
  *
  *   reconcile.ts    gossip's members appear in the catalog, failed ones turn critical, gone ones leave
+ *   identities.ts   who holds a node ID or name, whatever gossip claims
  *   sessions.ts     a session ends when its time is over
  *   acl.ts          the built-in records of ACLs exist, and expired tokens go
  *   tombstones.ts   deleted keys are forgotten after 15 minutes
@@ -38,6 +39,7 @@ import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import type { Autopilot } from "./autopilot.ts";
 import type { HealthWatch } from "./health.ts";
+import type { Identities } from "./identities.ts";
 import type { LedGroup } from "./led-group.ts";
 import { Reconciliation } from "./reconcile.ts";
 import type { Sessions } from "./sessions.ts";
@@ -71,6 +73,7 @@ export interface LeaderDutiesOptions {
   readonly catalog: Catalog;
   readonly group: Pick<LedGroup, "write" | "lastTerm">;
   readonly members: Pick<Members, "members" | "announceLeader">;
+  readonly identities: Pick<Identities, "objection">;
   readonly features?: readonly Duty[];
   readonly sessions: Sessions;
   readonly autopilot: Pick<Autopilot, "start" | "look" | "stop">;

@@ -8,6 +8,8 @@
  * One member is worked on once at a time, because each decision needs the result of the last write.
  * If a member changes in the meantime, only its latest state is kept. (Consul 1.8,
  * agent/consul/leader.go)
+ *
+ * News to which identities.ts objects waits until the objection ends, or newer news replaces it.
  */
 import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
@@ -18,11 +20,16 @@ import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { isAgent } from "../members/servers.ts";
+import { lonelyMember } from "../members/tags.ts";
+import type { Identities } from "./identities.ts";
 import type { LedGroup } from "./led-group.ts";
 
 const interval: Millis = 60_000;
 /** The time to the next pass if gossip did not know all nodes. They have this long to come back. */
 const unknownInterval: Millis = 10_000;
+/** How often postponed news is looked at again. Beyond so many members, it waits for a pass. */
+const postponedInterval: Millis = 1000;
+const postponedMax = 256;
 /** The ID of the check that the leader keeps for each member. */
 const serfHealthId = "serfHealth";
 
@@ -34,6 +41,7 @@ export interface ReconciliationOptions {
   readonly catalog: Catalog;
   readonly group: Pick<LedGroup, "write">;
   readonly members: Pick<Members, "members">;
+  readonly identities: Pick<Identities, "objection">;
 }
 
 /** The latest state of a member. `reaped` means that gossip has forgotten it. */
@@ -55,6 +63,7 @@ export class Reconciliation {
    * everyone yet.
    */
   #unknown: ReadonlySet<string> = new Set();
+  readonly #postponed = new Map<string, { readonly objection: string; readonly timer: Timer }>();
   #leading = false;
   #timer: Timer | undefined;
 
@@ -73,6 +82,8 @@ export class Reconciliation {
   stop(): void {
     this.#leading = false;
     this.#unknown = new Set();
+    for (const { timer } of this.#postponed.values()) timer.cancel();
+    this.#postponed.clear();
     this.#timer?.cancel();
     this.#timer = undefined;
   }
@@ -156,7 +167,9 @@ export class Reconciliation {
     this.#unknown = new Set(unknown);
     for (const node of unknown) {
       if (!this.#leading) return;
-      if (unknownBefore.has(node) && !overtaken.has(node)) await this.#tellFailure(node, this.#deregister(node, "reaped"));
+      if (!unknownBefore.has(node) || overtaken.has(node)) continue;
+      if (this.#options.identities.objection(lonelyMember(node, "", 0, {}), true) === undefined)
+        await this.#tellFailure(node, this.#deregister(node, "reaped"));
     }
   }
 
@@ -166,6 +179,7 @@ export class Reconciliation {
       logger.log("warn", "skipping reconcile of node", { member: member.name });
       return;
     }
+    if (this.#postpone({ member, reaped })) return;
     if (reaped) return this.#deregister(member.name, "reaped");
     switch (member.status) {
       case "alive":
@@ -177,6 +191,24 @@ export class Reconciliation {
       default:
         return;
     }
+  }
+
+  /** Returns true if the news must wait. */
+  #postpone(news: News): boolean {
+    const { clock, identities, logger } = this.#options;
+    const { name, address, status } = news.member;
+    const before = this.#postponed.get(name);
+    before?.timer.cancel();
+    this.#postponed.delete(name);
+    const objection = identities.objection(news.member, news.reaped);
+    if (objection === undefined) return false;
+    if (objection !== before?.objection && name !== this.#options.config.nodeName)
+      logger.log("warn", "not following gossip about a member", { member: name, address, status, reason: objection });
+    if (this.#leading && this.#postponed.size < postponedMax) {
+      const timer = clock.after(postponedInterval, () => void this.#tellFailure(name, this.#inTurn(news)));
+      this.#postponed.set(name, { objection, timer });
+    }
+    return true;
   }
 
   async #markAlive(member: Member): Promise<void> {

@@ -79,6 +79,8 @@ export class AntiEntropy {
   readonly #options: AntiEntropyOptions;
   readonly #state: LocalState;
   #nodeInSync = false;
+  /** True if the catalog had another ID or address under this name at the last comparison. */
+  #isNodeOfOther = false;
   #running = false;
   #wantsFull = false;
   #wantsChanges = false;
@@ -202,6 +204,9 @@ export class AntiEntropy {
     const remote = await this.#remote();
     if (this.#pauses > 0 || this.#stopped) throw interrupted;
     this.#nodeInSync = remote.node !== undefined && sameNode(remote.node, this.#options.node());
+    const { id, address } = this.#options.node();
+    this.#isNodeOfOther =
+      remote.node !== undefined && remote.node.id !== "" && (remote.node.id !== id || remote.node.address !== address);
     // Removals stay owed even if the answer lacks their subject, because ACLs may have hidden it.
     const { removedServices, removedChecks } = this.#state;
     const remoteServices = new Map(remote.services.map((service) => [service.id, service]));
@@ -232,6 +237,8 @@ export class AntiEntropy {
    */
   async #push(): Promise<void> {
     const { services, checks, owedServices, owedChecks, removedServices, removedChecks } = this.#state;
+    // If another agent holds this name, the servers refuse the node, and its services must stay.
+    if (this.#isNodeOfOther) await this.#pushNode();
     let refusal: AgentError | undefined;
     const attempt = async (act: () => Promise<void>): Promise<void> => {
       try {

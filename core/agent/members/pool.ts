@@ -38,7 +38,7 @@ export function createGossipPool(options: GossipPoolOptions): Pool {
     });
   const { memory, ...surroundings } = surroundingsOf(config, kind);
   const { nodeName, datacenter, rejoinAfterLeave } = config;
-  const self = { name: nodeName, id: nodeId, datacenter };
+  const self = { name: nodeName, id: nodeId, address: config.advertiseAddr, datacenter };
   return createPool({
     kind,
     clock: listeningClock(clock),

@@ -91,18 +91,21 @@ export function isAgent(role: string | undefined): boolean {
  */
 export function refuseInLan(
   members: readonly Member[],
-  self: { readonly name: string; readonly id: NodeId; readonly datacenter: string },
+  self: { readonly name: string; readonly id: NodeId; readonly address: string; readonly datacenter: string },
 ): string | undefined {
-  const names = new Map<NodeId, string>();
-  for (const { name, tags, status } of members) {
+  const holders = new Map<NodeId, Member>();
+  for (const member of members) {
+    const { name, address, tags, status } = member;
     // The same agent may be back under another name.
     if (status === "left") continue;
     const { id, dc, role } = tags;
     if (id !== undefined && id !== "") {
-      if (id === self.id && name !== self.name) return `Member '${name}' has conflicting node ID '${id}' with this agent's ID`;
-      const other = names.get(id);
-      if (other !== undefined && other !== name) return `Member '${name}' has conflicting node ID '${id}' with member '${other}'`;
-      names.set(id, name);
+      if (id === self.id && name !== self.name)
+        return `Member '${name}' has conflicting node ID '${id}' with this agent's ID (${address} and ${self.address})`;
+      const other = holders.get(id);
+      if (other !== undefined && other.name !== name)
+        return `Member '${name}' has conflicting node ID '${id}' with member '${other.name}' (${address} and ${other.address})`;
+      holders.set(id, member);
     }
     // Other programs may gossip here too. The catalog ignores them.
     if (isAgent(role) && dc !== self.datacenter) return `Member '${name}' part of wrong datacenter '${dc ?? ""}'`;

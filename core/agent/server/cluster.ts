@@ -12,6 +12,7 @@ import { removeServerCall, transferLeaderCall } from "../../endpoints/operator.t
 import type { LogIndex, NodeId } from "../../types/ids.ts";
 import type { Autopilot } from "../leader/autopilot.ts";
 import type { HealthWatch } from "../leader/health.ts";
+import type { Identities } from "../leader/identities.ts";
 import type { Members } from "../members/members.ts";
 import type { Datacenters } from "./datacenters.ts";
 import type { Group } from "./group.ts";
@@ -21,6 +22,7 @@ import type { ServerStore } from "./store.ts";
 export interface ClusterOptions {
   readonly nodeId: NodeId;
   readonly members: Members;
+  readonly identities: Pick<Identities, "servers">;
   readonly datacenters: Datacenters;
   readonly group: Pick<Group, "leader" | "isLeader" | "servers" | "handOver" | "transferLeadership">;
   readonly store: Pick<ServerStore, "fresh">;
@@ -84,15 +86,15 @@ export class Cluster implements RoleCluster {
   }
 
   async raftServers(options: ReadOptions): Promise<readonly RaftPeer[]> {
-    const { group, datacenters, members, store } = this.#options;
+    const { group, datacenters, identities, store } = this.#options;
     if (options.datacenter !== undefined) return datacenters.store(options.datacenter).raftServers(options);
     await store.fresh(options.consistency);
     // Without a leader, only a stale answer is possible, and nobody knows the ends of the logs.
     const logEnds = options.consistency === "stale" ? undefined : await this.#logEnds(options.token);
     const leader = group.leader();
-    const names = new Map(members.servers().map((server) => [server.id, server.name]));
+    const names = new Map(identities.servers().map(({ tags, name }) => [tags["id"], name]));
     return group.servers().map(({ id, address, voter }) => {
-      const peer = { id, node: names.get(id) ?? "(unknown)", address, voter, leader: id === leader };
+      const peer = { id, node: names.get(id) || "(unknown)", address, voter, leader: id === leader };
       const lastIndex = logEnds?.get(id) ?? 0;
       return lastIndex === 0 ? peer : { ...peer, lastIndex };
     });

@@ -4,7 +4,7 @@
  *   WAN gossip ──members──► datacenter ──► its servers ──► calls ──RPC──► one of them
  *                               │             ├─ joined, changed    asked in turn
  *                               │             ├─ failed             the others first; do any of them answer?
- *                               │             └─ left, reaped       not asked any more
+ *                               │             └─ left, reaped       not asked any more, once it fails to answer
  *                               └─ without servers: forgotten, with its connections
  *
  * The error for an unknown datacenter is `No path to datacenter`. If gossip reports all servers of
@@ -76,8 +76,10 @@ export class Datacenters {
       return;
     }
     logger.log("info", "Handled event for server in area", { event: `member-${change}`, server: member.name, area: areaId });
-    if (datacenter === this.#own || this.#stopping !== undefined) return;
-    this.#keepServers(datacenter);
+    if (this.#stopping !== undefined) return;
+    // An update may have taken the member away from another datacenter.
+    for (const changed of change === "update" ? new Set([datacenter, ...this.#others.keys()]) : [datacenter])
+      if (changed !== this.#own) this.#keepServers(changed);
     const servers = this.#others.get(datacenter);
     if (change === "failed") servers?.failed(member.name);
     else if (change === "join") servers?.revived();
@@ -136,7 +138,7 @@ export class Datacenters {
 
   /** Returns the names of all datacenters in the WAN pool, including this one, sorted. */
   names(): readonly string[] {
-    const names = new Set([this.#own]);
+    const names = new Set([this.#own, ...this.#others.keys()]);
     for (const { datacenter } of this.#present()) names.add(datacenter);
     return [...names].sort();
   }
@@ -155,6 +157,7 @@ export class Datacenters {
       if (known === undefined) trips.set(datacenter, [away]);
       else known.push(away);
     }
+    for (const datacenter of this.#others.keys()) if (!trips.has(datacenter)) trips.set(datacenter, [Number.POSITIVE_INFINITY]);
     const median = (datacenter: string): number => {
       const sorted = (trips.get(datacenter) as number[]).sort((left, right) => left - right);
       return sorted[Math.floor(sorted.length / 2)] as number;
@@ -226,14 +229,8 @@ export class Datacenters {
   /** Takes over the servers of a datacenter from gossip. */
   #keepServers(datacenter: string): void {
     const present = this.#present().flatMap(({ member }) => serverOf(member, datacenter) ?? []);
-    const known = this.#others.get(datacenter);
-    if (present.length > 0) {
-      const servers = known ?? this.#create(datacenter);
-      servers?.set(present);
-    } else if (known !== undefined) {
-      this.#others.delete(datacenter);
-      void known.stop(noPathToDatacenter());
-    }
+    const servers = this.#others.get(datacenter) ?? (present.length > 0 ? this.#create(datacenter) : undefined);
+    servers?.set(present);
   }
 
   #create(datacenter: string): ClientServers | undefined {
@@ -252,6 +249,10 @@ export class Datacenters {
       config: currentConfig,
       clusterSize: () => this.#present().length,
       connections: { idleTimeout, idleStreamsMax },
+      onEmpty: () => {
+        this.#others.delete(datacenter);
+        void servers.stop(noPathToDatacenter());
+      },
       refusal: () =>
         this.#others.get(datacenter) !== servers ? noPathToDatacenter() : servers.offline ? unreachable() : undefined,
     });

@@ -17,7 +17,14 @@ import type { AgentConfig } from "../../config/config.ts";
 import type { Peers } from "../../peers/peers.ts";
 import { type Address, formatAddress, type Logger, type Runtime, type Storage } from "../../ports/mod.ts";
 import { type LeaderEvent, loadRaft, RaftDriver } from "../../raft/driver.ts";
-import { entryCommand, entryPiece, type MembershipChange, type RaftServer, raftTiming } from "../../raft/messages.ts";
+import {
+  entryCommand,
+  entryPiece,
+  type MembershipChange,
+  type RaftMessage,
+  type RaftServer,
+  raftTiming,
+} from "../../raft/messages.ts";
 import { commandBytesMax, cut, wholeBytesMax } from "../../raft/pieces.ts";
 import type { RaftMachine } from "../../raft/raft.ts";
 import type { Lease } from "../../raft/reads.ts";
@@ -28,6 +35,7 @@ import { Turns } from "../../time/turns.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../types/ids.ts";
+import type { Identities } from "../leader/identities.ts";
 import { refusalForOlder } from "./older-servers.ts";
 import { recover, refuseForeignLog } from "./recovery.ts";
 import { ElectionLog } from "./election-log.ts";
@@ -40,6 +48,7 @@ const handOverMax: Millis = 5000;
 const handOverPause: Millis = 20;
 /** The number of times that further smaller commands may go before a large one. */
 const preludeRoundsMax = 10_000;
+const electionKinds: ReadonlySet<RaftMessage["kind"]> = new Set(["preVote", "preVoteReply", "vote", "voteReply"]);
 
 export interface GroupOptions {
   readonly runtime: Runtime;
@@ -49,7 +58,7 @@ export interface GroupOptions {
   /** False if the first start founds a group of this server alone. */
   readonly sockets: boolean;
   readonly logger: Logger;
-  readonly peers: Pick<Peers, "send" | "formatOf">;
+  readonly peers: Pick<Peers, "send" | "formatOf" | "lacksEntries">;
   readonly state: StateMachine;
 }
 
@@ -70,6 +79,9 @@ export class Group {
   #driver: RaftDriver | undefined;
   #machine: RaftMachine | undefined;
   #onStanding: (() => void) | undefined;
+  #identities: Pick<Identities, "refusalOf"> | undefined;
+  /** Unlike Raft's progress, this outlasts the other server's process and this one's leadership. */
+  readonly #acknowledged = new Map<NodeId, LogIndex>();
   #leading = false;
   #leader: NodeId | undefined;
 
@@ -81,6 +93,11 @@ export class Group {
   /** Sets the driver's `onStanding`. Must precede `start`. */
   onStanding(listener: () => void): void {
     this.#onStanding = listener;
+  }
+
+  /** From now on, {@link write} refuses commands that would take the identity of a live node. */
+  protect(identities: Pick<Identities, "refusalOf">): void {
+    this.#identities = identities;
   }
 
   /** `address`: where other servers reach this one. Rejects with `config-invalid` or `storage-failed`. */
@@ -142,7 +159,21 @@ export class Group {
    */
   receive(from: NodeId, bytes: Bytes): void {
     const message = decodeMessage(bytes);
-    if (message?.from === from) this.#driver?.receive(message);
+    if (message?.from !== from) return;
+    if (message.kind === "appendReply" && message.accepted && this.#leading) this.#acknowledged.set(from, message.index);
+    // A voter that has lost entries could help to elect a leader without them.
+    if (electionKinds.has(message.kind) && this.#options.peers.lacksEntries(from)) return;
+    this.#driver?.receive(message);
+  }
+
+  /** The last committed entry that another server has acknowledged while this one led. */
+  knownIndexOf(peer: NodeId): LogIndex {
+    return Math.min(this.#acknowledged.get(peer) ?? 0, this.commitIndex);
+  }
+
+  /** Entries up to here are committed and on this server's disk. */
+  get keptIndex(): LogIndex {
+    return Math.min(this.commitIndex, this.#machine?.durableIndex ?? 0);
   }
 
   /** Called when the process of another server has ended. */
@@ -179,6 +210,8 @@ export class Group {
     const { catalog } = this.#options.state;
     const refusal = catalog.refusalOf(command) ?? refusalForOlder(command, this.servers(), this.#options.peers);
     if (refusal !== undefined) return refusal;
+    const conflict = this.#identities?.refusalOf(command);
+    if (conflict !== undefined) return { kind: "rejected", message: conflict };
     const first = catalog.preludeTo(command);
     if (first.length > 0) await this.#writePrelude(command, first);
     return (await this.propose(data)).result as CommandResult;
@@ -383,6 +416,8 @@ export class Group {
     if (event.isLeader) log.onFollowers(this.lastIndex);
     if (event.isLeader !== this.#leading) {
       this.#leading = event.isLeader;
+      // Another leader may replace the entries that are not committed yet.
+      for (const peer of this.#acknowledged.keys()) this.#acknowledged.set(peer, this.knownIndexOf(peer));
       events.onLeading(event.isLeader);
     }
     if (event.leader === this.#leader) return;

@@ -23,10 +23,13 @@ import { Catalog } from "../../catalog/catalog.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { rpcEndpoints } from "../../endpoints/endpoints.ts";
 import { redemptionCall } from "../../endpoints/repair.ts";
+import { formatIp, parseSocketIp } from "../../go/ip.ts";
+import type { Report } from "../../peers/greeting.ts";
+import type { Location } from "../../peers/locator.ts";
 import { Peers } from "../../peers/peers.ts";
-import { type Address, formatAddress, type Logger, uuid } from "../../ports/mod.ts";
+import { type Address, formatAddress, type Logger, parseAddress, uuid } from "../../ports/mod.ts";
 import type { CallOutcome } from "../../serf/calls.ts";
-import type { Bytes } from "../../types/bytes.ts";
+import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
@@ -45,6 +48,7 @@ import { Autopilot } from "../leader/autopilot.ts";
 import { configEntryDuty } from "../leader/config-entries.ts";
 import { CaDuties } from "../leader/ca.ts";
 import { HealthWatch } from "../leader/health.ts";
+import { Identities } from "../leader/identities.ts";
 import { intentionDuty } from "../leader/intentions.ts";
 import { type Duty, LeaderDuties } from "../leader/leader.ts";
 import { Sessions } from "../leader/sessions.ts";
@@ -95,6 +99,7 @@ export class Server implements Role {
   readonly #parts: Parts;
   readonly #tellGauges: () => void;
   #hadLeader = false;
+  #isLeaving = false;
   /** Settles when this server has established its last leadership, or given it up. */
   #established: Promise<void> = Promise.resolve();
 
@@ -134,6 +139,8 @@ export class Server implements Role {
         members.doubt(peer);
       },
       onUnreachable: (peer) => group.peerUnreachable(peer),
+      report: () => this.#report(),
+      knownIndexOf: (peer) => group.knownIndexOf(peer),
     });
     const port = (await listener?.start())?.port;
     await members.start(
@@ -151,6 +158,7 @@ export class Server implements Role {
       onConfiguration: () => this.#connectServers(),
       onFatal: (error) => this.#onFatal(error),
     });
+    peers.announce();
     this.#connectServers();
     founding.start(() => this.#connectServers());
     this.#parts.agentTokens.start();
@@ -199,8 +207,11 @@ export class Server implements Role {
   }
 
   async leave(): Promise<void> {
-    const { group, members } = this.#parts;
+    const { group, members, peers } = this.#parts;
     this.#logger.log("info", "server starting leave");
+    // The leader believes gossip about a leave only if this server says the same.
+    this.#isLeaving = true;
+    peers.announce();
     await group.handOver();
     await members.leave();
   }
@@ -237,20 +248,28 @@ export class Server implements Role {
     return serverStats({ ...this.#parts, config: this.#options.currentConfig() });
   }
 
-  /**
-   * Keeps a connection to each server that gossip, the group's configuration or a founding names.
-   * Addresses from gossip are the newest.
-   */
+  /** Keeps a connection to each server that gossip, the group's configuration or a founding names. */
   #connectServers(): void {
     const { group, founding, members, peers } = this.#parts;
-    const all = new Map<NodeId, Address>();
+    const all = new Map<NodeId, Location & { readonly claimed: Address[] }>();
     const known = group.servers();
-    for (const { id, address } of known.length > 0 ? known : founding.enrolledWith) {
-      const at = parseAddress(address);
-      if (at !== undefined) all.set(id, at);
+    for (const { id, address, voter } of known.length > 0 ? known : founding.enrolledWith) {
+      const configured = parseAddress(address);
+      if (configured !== undefined) all.set(id, { configured, needsLog: voter && known.length > 0, claimed: [] });
     }
-    for (const { id, address, reachable } of members.servers()) if (reachable || all.has(id)) all.set(id, address);
+    for (const { id, address, reachable } of members.servers())
+      if (reachable && all.get(id)?.claimed.push(address) === undefined) all.set(id, { claimed: [address] });
     peers.connectTo(all);
+  }
+
+  #report(): Report {
+    const { group, members } = this.#parts;
+    const name = this.#options.config.nodeName;
+    const { host, port } = members.serverAddress();
+    // Others compare it with the address in gossip, which is in its canonical form.
+    const address = formatAddress({ host: formatIp(parseSocketIp(host) ?? emptyBytes) ?? host, port });
+    const { started: isLoaded, lastIndex, keptIndex } = group;
+    return { name, address, isLoaded, lastIndex: isLoaded ? lastIndex : 0, keptIndex, isLeaving: this.#isLeaving };
   }
 
   #onMember(member: Member, reaped: boolean): void {
@@ -328,6 +347,8 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const storeMetrics = new StoreMetrics(metrics);
   const state = new StateMachine({ catalog, clock, metrics: storeMetrics });
   const group = new Group({ ...given, peers, state });
+  const identities = new Identities({ ...given, catalog, group, members, peers });
+  group.protect(identities);
   const calls = new GroupCalls({ ...given, peers, group });
   const founding = new Founding({ ...given, random: random.fork("bootstrap"), files: storage.files, members, group, requests });
 
@@ -343,7 +364,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const acl = resolver === undefined ? withoutAcls : roleAcl(resolver, given.denials);
   const guard = resolver && new GuardedStore({ ...given, catalog, store, resolver, acl });
 
-  const caring = { ...given, logger: logger.child("autopilot"), catalog, group, members, peers, requests, calls };
+  const caring = { ...given, logger: logger.child("autopilot"), catalog, group, members, identities, peers, requests, calls };
   const autopilot = new Autopilot(caring);
   const health = new HealthWatch(caring);
   const replication = new AclReplicator({ ...given, catalog, group, store, datacenters });
@@ -355,13 +376,13 @@ function partsOf(given: ReturnType<typeof givenBy>) {
     caDuties,
     configEntryDuty({ ...given, group, store, datacenters }),
   ];
-  const duties = new LeaderDuties({ ...given, features, catalog, group, members, sessions, autopilot, health });
+  const duties = new LeaderDuties({ ...given, features, catalog, group, members, identities, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
   const agentTokens = new AgentTokenIssuer({ ...given, catalog, store, members });
 
   const core = { agentTokens, members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard, authority };
-  return { ...core, state, shared, sessions, store, autopilot, health, duties, aclDuties, replication };
+  return { ...core, identities, state, shared, sessions, store, autopilot, health, duties, aclDuties, replication };
 }
 
 /** Builds what others use: plugins, operators, and callers on the server port. */
@@ -396,12 +417,4 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
   });
   const listener = sockets ? createListener({ ...given, ...parts, endpoints, snapshots }) : undefined;
   return { cluster, autopilotOperations, keyring, invites, ca, queries, archives, snapshots, endpoints, listener, aclAdmin };
-}
-
-/** Reads "ip:port", as {@link formatAddress} writes it. */
-function parseAddress(text: string): Address | undefined {
-  const colon = text.lastIndexOf(":");
-  const port = Number(text.slice(colon + 1));
-  if (colon < 1 || !Number.isInteger(port)) return undefined;
-  return { host: text.slice(0, colon).replace(/^\[|\]$/g, ""), port };
 }

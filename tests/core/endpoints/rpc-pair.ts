@@ -164,6 +164,7 @@ export async function clientOf({ world }: ServedCatalog, hosts: readonly string[
         () => true,
         () => false,
       ),
+    knowsLeader: async () => true,
     clusterSize: () => 3,
   });
   servers.set(hosts.map((host) => ({ name: host, address: { host, port: 8300 } })));

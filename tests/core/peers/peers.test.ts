@@ -4,7 +4,7 @@
  */
 import { fc } from "../../support/property.ts";
 import { encodeFrame, FrameReader, frameType, Outbox } from "../../../core/peers/frames.ts";
-import { encodeHello, protocolVersion } from "../../../core/peers/greeting.ts";
+import { encodeHello, protocolVersion, type Report } from "../../../core/peers/greeting.ts";
 import { Peers } from "../../../core/peers/peers.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Address } from "../../../core/ports/net.ts";
@@ -171,6 +171,7 @@ async function side(
   more: {
     readonly datacenter?: string;
     readonly life?: string;
+    readonly report?: Partial<Report>;
     readonly log?: (message: string) => void;
     readonly answer?: (from: string, body: Bytes) => Promise<Bytes>;
   } = {},
@@ -195,6 +196,16 @@ async function side(
     onRequest: more.answer ?? (async (from, body) => utf8(`${from} said ${text(body)}`)),
     onGone: (peer) => void gone.push(peer),
     onUnreachable: (peer) => void resets.push(peer),
+    report: () => ({
+      name: id,
+      address: `${host}:1`,
+      isLoaded: true,
+      lastIndex: 9,
+      keptIndex: 9,
+      isLeaving: false,
+      ...more.report,
+    }),
+    knownIndexOf: () => 1,
   });
   const listener = await streams.listen({ host, port: 1 }, (stream) => {
     accepted.add(stream);
@@ -221,6 +232,7 @@ async function side(
 }
 
 const at = (host: string): Address => ({ host, port: 1 });
+const located = (host: string, ...claimed: string[]) => ({ configured: at(host), needsLog: true, claimed: claimed.map(at) });
 
 describe("two servers", () => {
   it("learn each other's data format, which is 1 if the greeting has none", async () => {
@@ -230,7 +242,7 @@ describe("two servers", () => {
     const hello = encodeHello({ version: protocolVersion, datacenter: "dc1", from: "old", to: "a", life: "1" });
     await world.streams("10.0.0.3").listen(at("10.0.0.3"), (stream) => void stream.write(encodeFrame(frameType.hello, hello)));
     const ids = ["b", "old", "absent"];
-    a.peers.connectTo(new Map(ids.map((id, number) => [id, at(`10.0.0.${number + 2}`)])));
+    a.peers.connectTo(new Map(ids.map((id, number) => [id, located(`10.0.0.${number + 2}`)])));
     await world.pass(100);
     assert.deepEqual(
       ids.map((id) => a.peers.formatOf(id)),
@@ -242,8 +254,8 @@ describe("two servers", () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2");
-    a.peers.connectTo(new Map([["b", at("10.0.0.2")]]));
-    b.peers.connectTo(new Map([["a", at("10.0.0.1")]]));
+    a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
+    b.peers.connectTo(new Map([["a", located("10.0.0.1")]]));
     a.peers.send("b", utf8("1"));
     await world.pass(100);
     b.peers.send("a", utf8("2"));
@@ -258,7 +270,7 @@ describe("two servers", () => {
     const a = await side(world, "a", "10.0.0.1");
     let code: "rate-limited" | "connection-refused" = "rate-limited";
     await side(world, "b", "10.0.0.2", { answer: () => Promise.reject(new AgentError(code, { message: "not now" })) });
-    a.peers.connectTo(new Map([["b", at("10.0.0.2")]]));
+    a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
     await world.pass(100);
     await assert.rejects(world.settle(a.peers.request("b", utf8("x"), 1000)), { code: "rate-limited", message: "not now" });
     code = "connection-refused";
@@ -273,7 +285,7 @@ describe("two servers", () => {
       const world = new VirtualWorld();
       const a = await side(world, "a", "10.0.0.1", more);
       const b = await side(world, "b", "10.0.0.2");
-      a.peers.connectTo(new Map([[to, at("10.0.0.2")]]));
+      a.peers.connectTo(new Map([[to, located("10.0.0.2")]]));
       a.peers.send(to, utf8("1"));
       await world.pass(1000);
       assert.equal(a.peers.isConnected(to), false);
@@ -287,8 +299,8 @@ describe("two servers", () => {
     const log = (message: string): void => void said.push(message);
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2", { log });
-    a.peers.connectTo(new Map([["c", at("10.0.0.2")]]));
-    b.peers.connectTo(new Map([["d", at("10.0.0.4")]]));
+    a.peers.connectTo(new Map([["c", located("10.0.0.2")]]));
+    b.peers.connectTo(new Map([["d", located("10.0.0.4")]]));
     await world.pass(30_000);
     assert.deepEqual(said.sort(), ["no connection to server", "turned away a server"]);
     await world.pass(60_000);
@@ -300,7 +312,7 @@ describe("two servers", () => {
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2", { answer: () => new Promise(() => {}) });
     await assert.rejects(a.peers.request("b", utf8("x"), 1000), { code: "connection-refused" });
-    a.peers.connectTo(new Map([["b", at("10.0.0.2")]]));
+    a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
     await world.pass(100);
     const slow = assert.rejects(a.peers.request("b", utf8("x"), 500), { code: "timeout" });
     const lost = assert.rejects(a.peers.request("b", utf8("x"), 5000), { code: "connection-closed" });
@@ -315,7 +327,7 @@ describe("two servers", () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2", { answer: () => new Promise(() => {}) });
-    a.peers.connectTo(new Map([["b", at("10.0.0.2")]]));
+    a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
     await world.pass(100);
     // More than the network takes at once: what comes later has to wait.
     const big = assert.rejects(a.peers.request("b", new Uint8Array(300_000), 5000), { code: "connection-closed" });
@@ -332,7 +344,7 @@ describe("the end of a server", () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2");
-    a.peers.connectTo(new Map([["b", at("10.0.0.2")]]));
+    a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
     await world.pass(1000);
     const before = world.now;
     await b.stop();
@@ -348,8 +360,8 @@ describe("the end of a server", () => {
     await side(world, "b", "10.0.0.2");
     a.peers.connectTo(
       new Map([
-        ["b", at("10.0.0.2")],
-        ["nobody", at("10.0.0.9")],
+        ["b", located("10.0.0.2")],
+        ["nobody", located("10.0.0.9")],
       ]),
     );
     await world.pass(1000);
@@ -363,7 +375,7 @@ describe("the end of a server", () => {
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2");
     const c = await side(world, "c", "10.0.0.3");
-    for (const { peers } of [a, c]) peers.connectTo(new Map([["b", at("10.0.0.2")]]));
+    for (const { peers } of [a, c]) peers.connectTo(new Map([["b", located("10.0.0.2")]]));
     await world.pass(1000);
     world.isolate("10.0.0.1");
     await world.pass(120_000);
@@ -376,7 +388,7 @@ describe("the end of a server", () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2");
-    a.peers.connectTo(new Map([["b", at("10.0.0.2")]]));
+    a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
     await world.pass(1000);
     const stopped = b.stop();
     const again = await side(world, "b", "10.0.0.2", { life: "another life" });
@@ -387,6 +399,46 @@ describe("the end of a server", () => {
     await world.pass(100);
     assert.deepEqual(again.messages, ["a: 7"]);
   });
+});
+
+describe("another address for a voter", () => {
+  /** The server a is connected to b, for which gossip then claims 10.0.0.3. */
+  async function claimed(report: Partial<Report>, others: readonly string[] = []) {
+    const world = new VirtualWorld();
+    const a = await side(world, "a", "10.0.0.1");
+    const b = await side(world, "b", "10.0.0.2");
+    const second = await side(world, "b", "10.0.0.3", { life: "second", report });
+    a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
+    await world.pass(1000);
+    a.peers.connectTo(new Map([["b", located("10.0.0.2", ...others, "10.0.0.3")]]));
+    await world.pass(1000);
+    return { world, a, b, second };
+  }
+
+  it("changes nothing while the first one answers, and its messages are not taken", async () => {
+    const { world, a, second } = await claimed({});
+    second.peers.connectTo(new Map([["a", located("10.0.0.1")]]));
+    second.peers.send("a", utf8("vote"));
+    await world.pass(60_000);
+    assert.deepEqual([a.peers.addressOf("b"), a.resets, a.messages], [at("10.0.0.2"), ["b"], []]);
+  });
+
+  const cases: readonly (readonly [string, Partial<Report>, string])[] = [
+    ["is taken if it has the log", {}, "10.0.0.3 connected"],
+    ["is not taken with an empty log", { lastIndex: 0 }, "10.0.0.2 replaced"],
+    ["is not taken with an older log", { lastIndex: 8 }, "10.0.0.2 replaced"],
+    ["is not judged before it has read its log", { isLoaded: false, lastIndex: 0 }, "10.0.0.2 down"],
+    ["is not taken if it only relays to another address", { address: "10.0.0.4:1" }, "10.0.0.2 down"],
+  ];
+  for (const [outcome, report, expected] of cases)
+    it(`${outcome}, after the first one has ended`, async () => {
+      const silentHosts = Array.from({ length: 9 }, (_, number) => `10.0.1.${number}`);
+      const { world, a, b } = await claimed(report, silentHosts);
+      await b.stop();
+      await world.pass(30_000);
+      const state = a.peers.isConnected("b") ? "connected" : a.peers.isReplaced("b") ? "replaced" : "down";
+      assert.equal(`${a.peers.addressOf("b")?.host} ${state}`, expected);
+    });
 });
 
 describe("a connection from anybody", () => {

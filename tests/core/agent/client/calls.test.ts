@@ -32,6 +32,8 @@ function createCalls(held: Millis, answers: number, elsewhere = false) {
   const servers = {
     first: () => order[0],
     size: 3,
+    answered() {},
+    unreachable() {},
     failed: () => void order.push(order.shift() as KnownServer),
   } as unknown as ServerList;
   const logger = { log: () => {} } as unknown as Logger;

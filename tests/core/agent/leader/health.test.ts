@@ -139,7 +139,7 @@ function watchOver(raftStats: (id: string) => Promise<RaftStats>): { readonly cl
     currentConfig: () => ({ autopilot: { ...settings, maxTrailingLogs: 250, minQuorum: 0 } }),
     catalog: { autopilot: undefined },
     group: { servers: () => servers, lastIndex, lastTerm },
-    members: { members: () => members },
+    identities: { servers: () => members },
     calls: { raftStats: ({ id }) => raftStats(id) },
   });
   return { clock, watch };

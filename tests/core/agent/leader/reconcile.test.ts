@@ -25,6 +25,7 @@ function world() {
     logger: silent,
     config: { datacenter: "dc1", nodeName: "s1" },
     members: { members: () => [...members] },
+    identities: { objection: () => undefined },
     group: { write },
   });
   const establish = async (): Promise<void> => {

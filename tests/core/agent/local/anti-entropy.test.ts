@@ -122,7 +122,7 @@ describe("anti-entropy", () => {
       for (const id of ["serfHealth", "old"])
         theirs.checks.set(id, { ...check(id), node: "n1", serviceName: "", serviceTags: [], ...indexes });
     });
-    assert.deepEqual(catalog.told, ["deregister stale", "deregister old", "register node"]);
+    assert.deepEqual(catalog.told, ["register node", "deregister stale", "deregister old"]);
   });
 
   it("mends within two minutes what somebody else changed in the catalog", async () => {

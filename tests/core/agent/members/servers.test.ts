@@ -4,14 +4,14 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { member, members } from "../described.ts";
 
 describe("members of the LAN pool", () => {
-  const self = { name: "a", id: "a", datacenter: "dc1" };
+  const self = { name: "a", id: "a", address: "10.0.0.97", datacenter: "dc1" };
   const cases: readonly (readonly [string, string | undefined])[] = [
     ["a b c", undefined],
     ["b c:alive:role=node", undefined],
     ["b:alive:dc=dc2", "Member 'b' part of wrong datacenter 'dc2'"],
-    ["b:alive:id=a", "Member 'b' has conflicting node ID 'a' with this agent's ID"],
-    ["b c:alive:id=b", "Member 'c' has conflicting node ID 'b' with member 'b'"],
-    ["b:failed:id=a", "Member 'b' has conflicting node ID 'a' with this agent's ID"],
+    ["b:alive:id=a", "Member 'b' has conflicting node ID 'a' with this agent's ID (10.0.0.98 and 10.0.0.97)"],
+    ["b c:alive:id=b", "Member 'c' has conflicting node ID 'b' with member 'b' (10.0.0.99 and 10.0.0.98)"],
+    ["b:failed:id=a", "Member 'b' has conflicting node ID 'a' with this agent's ID (10.0.0.98 and 10.0.0.97)"],
     // The member was renamed.
     ["b:left:id=a c:left:id=d d", undefined],
     // Consul lets a plain Serf agent gossip.

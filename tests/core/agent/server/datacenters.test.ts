@@ -100,14 +100,33 @@ describe("another datacenter", () => {
     await assert.rejects(datacenters.call("dc2", { method: "Status.Leader", args: {}, isRead: true }), noPath);
   });
 
-  it("is asked through a server that joined, and not any more when the last one left or was reaped", async () => {
+  it("is asked through a server that joined, and after it left or was reaped until it stops answering", async () => {
     for (const change of ["leave", "reap"] as const) {
       const federation = await Federation.create();
-      await federation.serve("b1.dc2");
-      assert.equal(await federation.leader("dc2"), "127.0.0.1:8300");
+      const server = await federation.serve("b1.dc2");
       federation.hear(change, member("b1.dc2", "left"));
+      await federation.served.world.pass(10_000);
+      assert.equal(await federation.leader("dc2"), "127.0.0.1:8300");
+      assert.deepEqual(federation.datacenters.byDistance(), ["dc1", "dc2"]);
+      await server.stop();
+      await federation.served.world.pass(2000);
       await assert.rejects(federation.leader("dc2"), noPath);
     }
+  });
+
+  it("is still asked through the server that answers when gossip names others that do not", async () => {
+    const federation = await Federation.create();
+    const { world } = federation.served;
+    await federation.serve("b1.dc2");
+    await federation.leader("dc2");
+    for (let number = 2; number < 9; number++) {
+      world.isolate(`10.0.2.${number}`);
+      federation.hear("join", member(`b${number}.dc2`));
+    }
+    federation.hear("failed", member("b1.dc2", "failed"));
+    federation.hear("leave", member("b1.dc2", "left"));
+    assert.equal(await federation.leader("dc2"), "127.0.0.1:8300");
+    assert.equal(federation.lines.filter((line) => line.includes("RPC failed")).length, 0);
   });
 
   it("is asked through the next server when one does not answer", async () => {
@@ -248,6 +267,7 @@ describe("the datacenters by distance", () => {
     federation.hear("failed", member("b1.dc2", "failed"));
     assert.deepEqual(federation.datacenters.byDistance(), ["dc1", "dc2"]);
     federation.hear("leave", member("b1.dc2", "left"));
+    await federation.served.world.pass(100);
     assert.deepEqual(federation.datacenters.byDistance(), ["dc1"]);
   });
 });

@@ -27,6 +27,7 @@ async function follower(formats = new Map<string, number>()) {
     sockets: true,
     logger: silent,
     peers: {
+      lacksEntries: () => false,
       formatOf: (id) => formats.get(id),
       send: (to, message) => void sent.push(`${decodeMessage(message)?.kind} to ${to}`),
     },

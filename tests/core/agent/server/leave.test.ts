@@ -97,7 +97,8 @@ describe("an operator who takes a server out", () => {
             changes.push(change);
           },
         },
-        members: { members: () => [], forceLeave: unused },
+        members: { forceLeave: unused },
+        identities: { servers: () => [] },
         peers: { isConnected: (id) => heard[id] !== Number.NEGATIVE_INFINITY },
         requests: { ask: unused },
       }),

@@ -1,0 +1,150 @@
+/**
+ * Decides who holds a node ID or a node name, where gossip and registrations disagree.
+ *
+ *   a server that answers the leader   its own report over the server connection counts
+ *   any other node                     the catalog's record counts, while gossip has that member alive
+ *
+ * Every holder of the gossip key can say anything about any member, and a cloned machine honestly
+ * claims the ID of its original. Neither may change Raft or the catalog while the holder is alive.
+ */
+import type { Member } from "../../api/cluster.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
+import type { Command } from "../../catalog/commands.ts";
+import type { NodeRecord } from "../../catalog/records.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import { formatIp, parseIp } from "../../go/ip.ts";
+import type { Peers } from "../../peers/peers.ts";
+import { type Address, type Clock, formatAddress, parseAddress } from "../../ports/mod.ts";
+import type { NodeId } from "../../types/ids.ts";
+import type { Members } from "../members/members.ts";
+import { serverOf } from "../members/servers.ts";
+import { lonelyMember } from "../members/tags.ts";
+import { isOutOfReach } from "./autopilot.ts";
+import type { LedGroup } from "./led-group.ts";
+
+export interface IdentitiesOptions {
+  readonly clock: Clock;
+  readonly nodeId: NodeId;
+  readonly config: Pick<AgentConfig, "datacenter" | "nodeName" | "raftMultiplier" | "devMode">;
+  readonly catalog: Pick<Catalog, "nodeNamed" | "nodeWithId">;
+  readonly group: Pick<LedGroup, "servers" | "progressOf">;
+  readonly members: Pick<Members, "members" | "self">;
+  readonly peers: Pick<Peers, "addressOf" | "isConnected" | "isReplaced" | "reportOf">;
+}
+
+type Claim = Pick<NodeRecord, "id" | "node" | "address">;
+
+export class Identities {
+  readonly #options: IdentitiesOptions;
+
+  constructor(options: IdentitiesOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns at most one member for each server that is connected or in the configuration. Claims of
+   * others are left out, and a server that answers the leader is alive.
+   */
+  servers(): readonly Member[] {
+    const { config, group, members, nodeId } = this.#options;
+    const configured = new Map(group.servers().map(({ id, address }) => [id, parseAddress(address)]));
+    const claims = new Map<NodeId, Member[]>([...configured.keys()].map((id) => [id, []]));
+    for (const member of members.members("lan")) {
+      const id = serverOf(member, config.datacenter)?.id;
+      if (id !== undefined && claims.get(id)?.push(member) === undefined) claims.set(id, [member]);
+    }
+    return [...claims].flatMap(([id, claimed]) =>
+      id === nodeId ? members.self() : (this.#server(id, claimed, configured.get(id)) ?? []),
+    );
+  }
+
+  /**
+   * Returns the reason why the catalog must not follow this news of gossip now, or undefined.
+   * `reaped` means that gossip has forgotten the member.
+   */
+  objection(member: Member, reaped: boolean): string | undefined {
+    const { catalog, config } = this.#options;
+    const id = member.tags["id"] ?? "";
+    const isAlive = member.status === "alive" && !reaped;
+    const holder = this.#answering(catalog.nodeNamed(member.name)?.id ?? "");
+    if (holder?.node.toLowerCase() === member.name.toLowerCase()) {
+      const claimed = serverOf(member, config.datacenter)?.address;
+      if (!isAlive || id !== holder.id || claimed === undefined || formatAddress(claimed) !== formatAddress(holder.at))
+        return `the server ${holder.node} still answers at ${formatAddress(holder.at)}`;
+    }
+    return isAlive ? this.#conflict({ id, node: member.name, address: member.address }) : undefined;
+  }
+
+  /** Returns the reason why a command would take the identity of a live node, or undefined. */
+  refusalOf(command: Command): string | undefined {
+    if (command.kind === "register") return this.#conflict(command);
+    if (command.kind !== "txn") return undefined;
+    for (const op of command.ops) {
+      const conflict = op.on === "node" && (op.verb === "set" || op.verb === "cas") ? this.#conflict(op.node) : undefined;
+      if (conflict !== undefined) return conflict;
+    }
+    return undefined;
+  }
+
+  #conflict(claim: Claim): string | undefined {
+    const owner = claim.id === "" ? undefined : this.#options.catalog.nodeWithId(claim.id);
+    if (owner === undefined || fits(claim, owner)) return undefined;
+    const holder = this.#answering(owner.id) ?? this.#aliveInGossip(owner);
+    if (holder === undefined || fits(claim, holder)) return undefined;
+    return `Node ID ${owner.id} is in use by the live node ${holder.node} (${holder.address}), so ${claim.node} (${claim.address}) cannot have it. A cloned machine needs its own node name, and a data directory without the file node-id`;
+  }
+
+  #aliveInGossip(owner: NodeRecord): Claim | undefined {
+    const member = this.#options.members.members("lan").find(({ name }) => name === owner.node);
+    const isAlive = member?.tags["id"] === owner.id && (member.status === "alive" || member.status === "leaving");
+    return isAlive ? { id: owner.id, node: member.name, address: member.address } : undefined;
+  }
+
+  /** Describes a server that answers this leader and does not leave, or this server itself. */
+  #answering(id: NodeId): (Claim & { readonly at: Address }) | undefined {
+    const { config, group, members, nodeId, peers } = this.#options;
+    if (id === nodeId) {
+      const at = serverOf(members.self(), config.datacenter)?.address;
+      return at && { id, node: config.nodeName, address: at.host, at };
+    }
+    const report = peers.reportOf(id);
+    if (report === undefined || report.isLeaving) return undefined;
+    if (group.progressOf(id) === undefined || isOutOfReach(this.#options, id)) return undefined;
+    const at = parseAddress(report.address);
+    return at && { id, node: report.name, address: at.host, at };
+  }
+
+  #server(id: NodeId, claimed: readonly Member[], configured: Address | undefined): Member | undefined {
+    const { config, peers } = this.#options;
+    const at = peers.isConnected(id) ? peers.addressOf(id) : configured;
+    if (at === undefined) return undefined;
+    const name = peers.reportOf(id)?.name;
+    const port = String(at.port);
+    const own = claimed.filter((member) =>
+      name === undefined ? member.address === at.host && member.tags["port"] === port : member.name === name,
+    );
+    // A server that was renamed is there twice.
+    const known = own.find(({ status }) => status === "alive") ?? own[0];
+    const described = (base: Member | undefined, status: Member["status"]): Member => ({
+      ...(base ?? lonelyMember(name ?? "", at.host, 0, {})),
+      address: at.host,
+      tags: { ...base?.tags, role: "consul", dc: config.datacenter, id, port },
+      status,
+    });
+    if (this.#answering(id) !== undefined) return described(known, "alive");
+    // The process that has the ID now can join as a new server once the voter is removed.
+    if (peers.isReplaced(id) && known?.status !== "alive") return described(known, "left");
+    return known && described(known, known.status);
+  }
+}
+
+/** A registration that keeps the node as it is need not name an address. */
+function fits(claim: Claim, holder: Claim): boolean {
+  return claim.node === holder.node && (claim.address === "" || isSameHost(claim.address, holder.address));
+}
+
+function isSameHost(one: string, other: string): boolean {
+  if (one === other) return true;
+  const [left, right] = [parseIp(one), parseIp(other)];
+  return left !== undefined && right !== undefined && formatIp(left) === formatIp(right);
+}

@@ -1,0 +1,230 @@
+/**
+ * Decides at which address the link to one server ends.
+ *
+ *   the configuration's address ──┬─► probe: connect and greet ──► refusal? ──no──► the link moves
+ *   addresses that gossip claims ─┘
+ *
+ * Every holder of the gossip key can claim an address, and a cloned machine has the ID and the
+ * certificate of its original. So a claim only causes a probe, over a connection of its own.
+ *
+ * Invariants
+ * - An open link moves only to the same process, or to the address in the configuration.
+ * - At any other address than the configuration's, a server must name that address as its own. A
+ *   relay to the real server therefore proves nothing.
+ * - There, a voter must also have a log, with all entries that this server knows it to have had.
+ */
+import type { Timer } from "../ports/clock.ts";
+import { type Address, formatAddress, parseAddress } from "../ports/net.ts";
+import type { ByteStream } from "../ports/streams.ts";
+import { AgentError } from "../types/errors.ts";
+import type { LogIndex, Millis } from "../types/ids.ts";
+import { FrameReader } from "./frames.ts";
+import { greet, type Hello, type Report } from "./greeting.ts";
+import { Link, type LinkOptions } from "./link.ts";
+
+const probeTimeout: Millis = 5000;
+/** The pause between two rounds of probes while the link is down, and while it is open. */
+const searchInterval: Millis = 1000;
+const recheckInterval: Millis = 30_000;
+/** The claims that are probed at one time. Further ones take turns. */
+const claimsProbedMax = 4;
+
+/** Where a server may be. At least one address must be given. */
+export interface Location {
+  /** Its address in the configuration of the group, or of a founding. */
+  readonly configured?: Address | undefined;
+  /** True if its vote rests on a log. */
+  readonly needsLog?: boolean;
+  /** The addresses that gossip claims for it. */
+  readonly claimed?: readonly Address[];
+}
+
+export interface LocatorOptions extends Omit<LinkOptions, "at" | "refusal" | "onReport"> {
+  /** The last committed entry that the server is known to have acknowledged. */
+  readonly knownIndex: () => LogIndex;
+}
+
+export class Locator {
+  readonly link: Link;
+  readonly #options: LocatorOptions;
+  #location: Location;
+  /** The process that last greeted this server on a connection of its own, and its address. */
+  #caller: { readonly life: string; readonly at: Address } | undefined;
+  /** The highest `keptIndex` that the server has reported. */
+  #keptIndex: LogIndex = 0;
+  /** The process that last reported, and the index that the ones before it had reached. */
+  #process = { life: "", indexBefore: 0 };
+  #isReplaced = false;
+  readonly #probes = new Map<string, ByteStream | undefined>();
+  #claimsProbed = 0;
+  #timer: Timer | undefined;
+  /** The process that the log last warned of. */
+  #reported = "";
+  #isClosed = false;
+
+  constructor(options: LocatorOptions, location: Location) {
+    this.#options = options;
+    this.#location = location;
+    this.link = new Link({
+      ...options,
+      at: (location.configured ?? location.claimed?.[0]) as Address,
+      refusal: (at, hello) => (isSame(at, this.#location.configured) ? undefined : this.#refusal(at, hello)),
+      onReport: (report, life) => this.#onReport(report, life),
+      onReset: () => {
+        options.onReset();
+        this.#search();
+      },
+    });
+    this.#search();
+  }
+
+  /** True if the link is down, and a process without the server's log answers under its ID. */
+  get isReplaced(): boolean {
+    return this.#isReplaced && !this.link.isOpen;
+  }
+
+  /**
+   * True if a voter has come back with less of the log than it had, and has not caught up since. At
+   * the configuration's address it is connected all the same, so that a leader can fill its log.
+   */
+  get lacksEntries(): boolean {
+    const { report } = this.link;
+    return this.#location.needsLog === true && report !== undefined && report.lastIndex < this.#process.indexBefore;
+  }
+
+  update(location: Location): void {
+    const before = this.#addresses().map(formatAddress).join();
+    this.#location = location;
+    const { configured, needsLog } = location;
+    if (needsLog !== true) {
+      this.#keptIndex = 0;
+      this.#isReplaced = false;
+    }
+    // The link may have been opened before this server knew that the other one has a vote.
+    else if (configured !== undefined && this.link.report?.lastIndex === 0 && this.#neededIndex() > 0)
+      this.link.setAddress(configured);
+    if (before !== this.#addresses().map(formatAddress).join()) this.#search();
+  }
+
+  /** Called when a process has greeted this server under the ID. It knows its address best. */
+  onGreeting({ life, report }: Hello): void {
+    const at = report && parseAddress(report.address);
+    this.link.poke();
+    if (at === undefined || life === this.#caller?.life) return;
+    this.#caller = { life, at };
+    this.#search();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.link.close();
+    for (const stream of this.#probes.values()) stream?.abort(probeEnded());
+  }
+
+  #onReport(report: Report, life: string): void {
+    const { knownIndex, logger, to } = this.#options;
+    const wasWarned = this.#reported === life;
+    if (life !== this.#process.life) this.#process = { life, indexBefore: Math.max(this.#keptIndex, knownIndex()) };
+    const { indexBefore } = this.#process;
+    if (this.#location.needsLog === true && report.isLoaded && report.lastIndex < indexBefore && !wasWarned) {
+      this.#reported = life;
+      const fields = { id: to, address: report.address, last_index: report.lastIndex, index_before: indexBefore };
+      logger.log("warn", "a voter has lost entries of its log; its votes count again when a leader has sent them", fields);
+    }
+    this.#keptIndex = Math.max(this.#keptIndex, report.keptIndex);
+    this.#isReplaced = false;
+  }
+
+  /** The index that a voter's log must have reached at a new address. */
+  #neededIndex(): LogIndex {
+    const { hello, knownIndex } = this.#options;
+    // Only before the first election do voters have no log.
+    const least = (hello().report?.lastIndex ?? 0) > 1 ? 1 : 0;
+    return Math.max(least, this.#keptIndex, knownIndex());
+  }
+
+  #addresses(): readonly Address[] {
+    const { configured, claimed = [] } = this.#location;
+    return [...(configured === undefined ? [] : [configured]), ...claimed];
+  }
+
+  #search(): void {
+    this.#timer?.cancel();
+    if (this.#isClosed) return;
+    const isOther = (at: Address | undefined): at is Address => at !== undefined && !isSame(at, this.link.at);
+    const claimed = (this.#location.claimed ?? []).filter(isOther);
+    // A flood of claims must not keep these two waiting. A greeting alone moves no link: a rolling
+    // restart would then outrun gossip, from which client agents learn the new addresses.
+    const trusted = [this.#location.configured, claimed.find((at) => isSame(at, this.#caller?.at))].filter(isOther);
+    if (trusted.length + claimed.length === 0) return;
+    for (const at of trusted) void this.#probe(at);
+    for (let tries = 0; tries < claimed.length && this.#probes.size < claimsProbedMax + trusted.length; tries++)
+      void this.#probe(claimed[this.#claimsProbed++ % claimed.length] as Address);
+    this.#timer = this.#options.clock.after(this.link.isOpen ? recheckInterval : searchInterval, () => this.#search());
+  }
+
+  /** Never rejects. */
+  async #probe(at: Address): Promise<void> {
+    const { clock, streams, hello } = this.#options;
+    const key = formatAddress(at);
+    if (this.#probes.has(key)) return;
+    this.#probes.set(key, undefined);
+    let timer: Timer | undefined;
+    try {
+      const stream = await streams.connect(at, { timeout: probeTimeout });
+      this.#probes.set(key, stream);
+      if (this.#isClosed) return;
+      timer = clock.after(probeTimeout, () => stream.abort(probeEnded()));
+      this.#judge(at, await greet(stream, new FrameReader(stream), hello()));
+    } catch {
+      // The server is not there. Anybody can cause such a probe, so the log does not tell.
+    } finally {
+      timer?.cancel();
+      this.#probes.get(key)?.abort(probeEnded());
+      this.#probes.delete(key);
+    }
+  }
+
+  #judge(at: Address, hello: Hello): void {
+    const { link } = this;
+    if (this.#isClosed || isSame(at, link.at)) return;
+    const isConfigured = isSame(at, this.#location.configured);
+    let refusal: string | undefined;
+    if (!link.isOpen) refusal = isConfigured ? undefined : this.#refusal(at, hello);
+    else if (hello.life === link.life) {
+      // One process has two addresses. The one that it advertises counts.
+      if (hello.report?.address !== formatAddress(at)) return;
+    } else refusal = isConfigured ? this.#refusal(at, hello) : "the first one still answers";
+    if (refusal === undefined) {
+      link.setAddress(at);
+      this.#search();
+    } else if (hello.report?.isLoaded !== false && hello.life !== this.#reported) {
+      this.#reported = hello.life;
+      const fields = { id: hello.from, address: formatAddress(link.at), claimant: formatAddress(at), reason: refusal };
+      this.#options.logger.log("warn", "ignoring a second address for the node ID of a server", fields);
+    }
+  }
+
+  /** Returns the reason why a greeting does not prove that the server is at this address. */
+  #refusal(at: Address, { report }: Hello): string | undefined {
+    // An earlier release cannot prove more than its ID, and must be able to move during an upgrade.
+    if (report === undefined) return undefined;
+    if (report.address !== formatAddress(at)) return `the server that answers there advertises ${report.address}`;
+    if (this.#location.needsLog !== true) return undefined;
+    if (!report.isLoaded) return "it has not read its log yet";
+    const needed = this.#neededIndex();
+    this.#isReplaced = report.lastIndex < needed;
+    return this.#isReplaced
+      ? `its log ends at index ${report.lastIndex}, but that of the voter had reached ${needed}`
+      : undefined;
+  }
+}
+
+function isSame(one: Address, other: Address | undefined): boolean {
+  return one.host === other?.host && one.port === other.port;
+}
+
+function probeEnded(): AgentError {
+  return new AgentError("cancelled", { message: "the probe has ended" });
+}

@@ -1,0 +1,13 @@
+/** Errors planted in who holds an identity. Forged gossip or a clone shows each of them. */
+import type { huntIdentities } from "./identity-swarm.ts";
+import { identityMutations, load } from "./mutants.ts";
+import { directory, found } from "./mutation-table.ts";
+
+const seeds = 40;
+
+found("an error planted in who holds an identity is found", identityMutations, seeds, async (mutation) => {
+  const module = (await load(mutation, "tests/sim/identity-swarm.ts", directory)) as {
+    readonly huntIdentities: typeof huntIdentities;
+  };
+  return module.huntIdentities(seeds);
+});

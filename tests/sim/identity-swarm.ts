@@ -1,0 +1,178 @@
+/**
+ * Three servers and a client agent, against forged gossip and cloned machines. The originals run
+ * on, so nothing may change: not the group, not the catalog, and no write of the client may fail.
+ */
+import type { SimHost } from "../../adapters/sim/host.ts";
+import { World } from "../../adapters/sim/world.ts";
+import type { Agent } from "../../core/agent/agent.ts";
+import type { Member } from "../../core/api/cluster.ts";
+import { parseIp } from "../../core/go/ip.ts";
+import { below, between, type Random } from "../../core/ports/random.ts";
+import { consulVersion } from "../../core/serf/config.ts";
+import { encodeSerf, encodeTags } from "../../core/serf/wire.ts";
+import { encodeMessage } from "../../core/swim/wire.ts";
+import type { Bytes } from "../../core/types/bytes.ts";
+import { messageOf } from "../../core/types/errors.ts";
+import { eventually, put, sleep, startAgent } from "./agent-swarm.ts";
+import type { Catch } from "./mutants.ts";
+
+export interface Machine {
+  readonly host: SimHost;
+  readonly agent: Agent;
+}
+
+export class Datacenter {
+  readonly world: World;
+  readonly servers: Machine[] = [];
+  /** The log of each machine, by its address. */
+  readonly logs = new Map<string, string[]>();
+
+  constructor(seed: number) {
+    this.world = new World(seed);
+  }
+
+  /** A new machine, with a copy of the disk of `original` if there is one. */
+  host(original?: SimHost): SimHost {
+    const lines: string[] = [];
+    const host = this.world.host(`m${this.world.hosts.length + 1}`, { logSink: (line) => void lines.push(line) });
+    this.logs.set(host.address, lines);
+    if (original !== undefined) host.disk.copyFrom(original.disk);
+    return host;
+  }
+
+  async start(host: SimHost, name: string, settings: object = {}): Promise<Machine> {
+    const others = this.world.hosts.filter((other) => other !== host && other.up).map(({ address }) => address);
+    return { host, agent: await startAgent(host, { node_name: name, retry_join: others, retry_interval: "2s", ...settings }) };
+  }
+
+  /** Starts s1, s2 and s3, and resolves when they vote. The first in `servers` leads. */
+  async found(settings: object = {}): Promise<[Machine, Machine, Machine]> {
+    const hosts = [this.host(), this.host(), this.host()];
+    const started = await Promise.all(
+      hosts.map((host, at) => this.start(host, `s${at + 1}`, { bootstrap_expect: 3, ...settings })),
+    );
+    for (const { agent } of started) await eventually(this.world, () => put(agent, "founded", "yes"));
+    await sleep(this.world, 3000);
+    this.servers.push(
+      ...started.toSorted((left, right) => Number(right.agent.cluster.isLeader()) - Number(left.agent.cluster.isLeader())),
+    );
+    return this.servers as [Machine, Machine, Machine];
+  }
+}
+
+/** The configuration as that server has it. A learner has a question mark. */
+export async function groupOf({ agent }: Machine): Promise<readonly string[]> {
+  const servers = (await agent.cluster.raftServers?.({ consistency: "stale" })) ?? [];
+  return servers.map(({ address, voter }) => `${address.split(":")[0]}${voter ? "" : "?"}`).sort();
+}
+
+/** Each instance of a service, with its node, address and health. */
+export async function instancesOf({ agent }: Machine, service: string): Promise<readonly string[]> {
+  const read = { consistency: "stale" } as const;
+  const { answer: nodes } = await agent.store.read<"nodes">({ kind: "nodes" }, read);
+  const found: string[] = [];
+  for (const { node, address } of nodes) {
+    const { answer } = await agent.store.read<"nodeServices">({ kind: "nodeServices", node }, read);
+    const { answer: checks } = await agent.store.read<"nodeChecks">({ kind: "nodeChecks", node }, read);
+    if (answer?.services.some(({ id }) => id === service)) found.push(`${node} ${address} ${checks.map(({ status }) => status)}`);
+  }
+  return found;
+}
+
+/** Lies about a server. `serial` must rise, so that each one is news. */
+function forgeries(victim: Member, serial: number): readonly (readonly Bytes[])[] {
+  const { name: node, tags } = victim;
+  const incarnation = 100 * serial;
+  const alive = (name: string, address: string, changed = {}): Bytes =>
+    encodeMessage({
+      kind: "alive",
+      node: name,
+      incarnation: incarnation + 1,
+      address: (parseIp(address) as Bytes).slice(-4),
+      port: 8301,
+      meta: encodeTags({ ...tags, ...changed }),
+      version: consulVersion,
+    });
+  const dead = (from: string): Bytes => encodeMessage({ kind: "dead", node, incarnation, from });
+  const leave = encodeMessage({ kind: "user", payload: encodeSerf({ kind: "leave", time: incarnation, node, prune: true }) });
+  const nowhere = `10.9.9.${serial}`;
+  return [
+    [alive(`zz${serial}`, nowhere)],
+    [alive(`zz${serial}`, victim.address)],
+    [alive(node, victim.address, { port: "8309" })],
+    [alive(node, victim.address, { id: "00000000-0000-0000-0000-000000000009" })],
+    [dead("somebody")],
+    [dead(node)],
+    [dead("somebody"), leave],
+    [dead(node), alive(node, nowhere)],
+  ];
+}
+
+/** Starts a machine with the ID of `original`, with no data or a copy, under either name. */
+async function clone(datacenter: Datacenter, original: Machine, random: Random): Promise<void> {
+  const { nodeId, config } = original.agent;
+  const host = datacenter.host(below(random, 2) === 0 ? original.host : undefined);
+  await sleep(datacenter.world, between(random, 0, 3000));
+  await datacenter.start(host, below(random, 2) === 0 ? config.nodeName : host.name, { node_id: nodeId, server: config.server });
+}
+
+/** Rejects with the first change that a forgery or a clone has caused. */
+async function runIdentitySwarm(seed: number): Promise<void> {
+  const datacenter = new Datacenter(seed);
+  const { world } = datacenter;
+  const random = world.random.fork("identity");
+  const pick = <Item>(items: readonly Item[]): Item => items[below(random, items.length)] as Item;
+  const run = async (): Promise<void> => {
+    const servers = await datacenter.found();
+    const client = await datacenter.start(datacenter.host(), "c1", { server: false, services: [{ name: "web" }] });
+    const forger = await datacenter.host().runtime.datagrams.bind({ host: "0.0.0.0", port: 0 }, () => {});
+    await sleep(world, 10_000);
+    const state = async (): Promise<string> => {
+      const [leader] = servers;
+      const groups = await Promise.all(servers.map(groupOf));
+      return JSON.stringify([groups, await instancesOf(leader, "consul"), await instancesOf(leader, "web")]);
+    };
+    const before = await state();
+    if (!before.includes("c1 10.0.0.4 passing")) throw new Error(`the datacenter did not start: ${before}`);
+    const victims = servers.map(({ agent }) => agent.cluster.self());
+    const end = world.now + 45_000;
+    const trouble = async (): Promise<void> => {
+      for (let serial = 1; serial <= 6; serial++) {
+        if (below(random, 3) === 0) await clone(datacenter, pick([...servers, client]), random);
+        else {
+          const kind = below(random, 8);
+          for (const victim of below(random, 2) === 0 ? victims : [pick(victims)])
+            for (const packet of forgeries(victim, 3 * serial + victims.indexOf(victim))[kind] ?? []) {
+              for (const { host } of [...servers, client]) forger.send({ host: host.address, port: 8301 }, packet);
+              await sleep(world, 2);
+            }
+        }
+        await sleep(world, between(random, 0, 4000));
+      }
+    };
+    const watch = async (): Promise<void> => {
+      while (world.now < end) {
+        const late = sleep(world, 1000).then(() => "a write of the client agent hangs");
+        const fault = await Promise.race([put(client.agent, "k", "v"), late]);
+        if (fault !== undefined) throw new Error(fault);
+        const now = await state();
+        if (now !== before) throw new Error(`${before} became ${now}`);
+        await sleep(world, 250);
+      }
+    };
+    await Promise.all([trouble(), watch()]);
+  };
+  await world.run(run(), 600_000);
+}
+
+/** Returns the first seed in which something changes. */
+export async function huntIdentities(seeds: number): Promise<Catch | undefined> {
+  for (let seed = 1; seed <= seeds; seed++) {
+    try {
+      await runIdentitySwarm(seed);
+    } catch (error) {
+      return { seed, failure: { checker: "a second claimant changes nothing", message: messageOf(error) } };
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,123 @@
+/** Forged gossip and cloned machines take no identity, and machines that really move keep theirs. */
+import { assert, describe, it } from "../support/harness.ts";
+import { eventually, get, put, sleep } from "./agent-swarm.ts";
+import { Datacenter, groupOf, huntIdentities, instancesOf, type Machine } from "./identity-swarm.ts";
+
+const seeds = Number(process.env["IDENTITY_SEEDS"] ?? 5);
+const web = { server: false, services: [{ name: "web" }] };
+
+function story(name: string, tell: (datacenter: Datacenter) => Promise<void>): void {
+  it(name, () => {
+    const datacenter = new Datacenter(1);
+    return datacenter.world.run(tell(datacenter), 600_000);
+  });
+}
+
+const nameOf = ({ agent }: Machine): string => agent.config.nodeName;
+const addressesOf = (...machines: Machine[]): string[] => machines.map(({ host }) => host.address).sort();
+
+function groupBecomes({ world }: Datacenter, at: Machine, expected: readonly string[]): Promise<void> {
+  return eventually(world, async () => assert.deepEqual(await groupOf(at), expected.toSorted()));
+}
+
+describe("while the originals run", () => {
+  it("forged gossip and clones change neither the group nor the catalog", async () => {
+    assert.equal(await huntIdentities(seeds), undefined);
+  });
+
+  for (const name of ["c1", "c2"])
+    story(
+      `a clone of the client c1 with the name ${name} leaves its services, and both logs name both addresses`,
+      async (datacenter) => {
+        const [leader] = await datacenter.found();
+        const original = await datacenter.start(datacenter.host(), "c1", web);
+        await sleep(datacenter.world, 10_000);
+        const clone = await datacenter.start(datacenter.host(), name, { server: false, node_id: original.agent.nodeId });
+        for (let second = 0; second < 45; second++) {
+          await sleep(datacenter.world, 1000);
+          assert.deepEqual(await instancesOf(leader, "web"), ["c1 10.0.0.4 passing"]);
+        }
+        const namesBoth = (line: string): boolean =>
+          /conflict/i.test(line) && addressesOf(original, clone).every((at) => line.includes(at));
+        for (const { host } of [original, clone]) assert.ok(datacenter.logs.get(host.address)?.some(namesBoth), host.address);
+      },
+    );
+});
+
+describe("a machine that starts again at another address", () => {
+  for (const how of ["process", "power"] as const)
+    story(`keeps its vote with its log, after the loss of its ${how}`, async (datacenter) => {
+      const [leader, second, third] = await datacenter.found({ autopilot: { cleanup_dead_servers: false } });
+      third.host.crash(how);
+      const moved = await datacenter.start(datacenter.host(third.host), nameOf(third));
+      await groupBecomes(datacenter, leader, addressesOf(leader, second, moved));
+      assert.ok(!datacenter.logs.get(leader.host.address)?.some((line) => line.includes("removed server")));
+      const listed = `${nameOf(third)} ${moved.host.address} passing`;
+      await eventually(datacenter.world, async () => assert.ok((await instancesOf(leader, "consul")).includes(listed)));
+    });
+
+  story("finds its group when all servers have moved at once", async (datacenter) => {
+    const before = await datacenter.found();
+    for (const { host } of before) host.crash("process");
+    const hosts = before.map(({ host }) => datacenter.host(host));
+    const after = await Promise.all(hosts.map((host, at) => datacenter.start(host, nameOf(before[at] as Machine))));
+    for (const server of after) await groupBecomes(datacenter, server, addressesOf(...after));
+    assert.equal(await get((after[0] as Machine).agent, "founded"), "yes");
+  });
+
+  story("keeps its services as a client with a new name", async (datacenter) => {
+    const [leader] = await datacenter.found();
+    const { host } = await datacenter.start(datacenter.host(), "c1", web);
+    await sleep(datacenter.world, 10_000);
+    host.crash("process");
+    await datacenter.start(datacenter.host(host), "c2", web);
+    await eventually(datacenter.world, async () => assert.deepEqual(await instancesOf(leader, "web"), ["c2 10.0.0.5 passing"]));
+  });
+});
+
+describe("a clone of a server that is gone", () => {
+  for (const log of ["empty", "older"] as const) {
+    story(`with an ${log} log begins as a learner`, async (datacenter) => {
+      const [leader, second, third] = await datacenter.found({ autopilot: { cleanup_dead_servers: false } });
+      const host = datacenter.host(log === "older" ? third.host : undefined);
+      await put(leader.agent, "k", "v");
+      await sleep(datacenter.world, 100);
+      third.host.crash("process");
+      const clone = await datacenter.start(host, "clone", { node_id: third.agent.nodeId });
+      await groupBecomes(datacenter, leader, [...addressesOf(leader, second), `${host.address}?`]);
+      await groupBecomes(datacenter, leader, addressesOf(leader, second, clone));
+    });
+
+    for (const place of ["another", "the same"])
+      story(`with an ${log} log at ${place} address elects no leader that lacks an acknowledged write`, async (datacenter) => {
+        const { world } = datacenter;
+        const [leader, behind, third] = await datacenter.found();
+        const host = datacenter.host(log === "older" ? third.host : undefined);
+        await put(leader.agent, "k", "old");
+        await sleep(world, 11_000);
+        world.network.faults.cut = (from, to) => from === behind.host.address || to === behind.host.address;
+        await put(leader.agent, "k", "acknowledged");
+        for (const lost of [leader, third]) lost.host.crash("power");
+        await sleep(world, 20_000);
+        world.network.faults.cut = () => false;
+        if (place === "the same") {
+          third.host.disk.copyFrom(host.disk);
+          third.host.restart();
+        }
+        await datacenter.start(place === "the same" ? third.host : host, "clone", { node_id: third.agent.nodeId });
+        await sleep(world, 90_000);
+        await assert.rejects(get(behind.agent, "k"), /No cluster leader/);
+        leader.host.restart();
+        await datacenter.start(leader.host, nameOf(leader));
+        assert.equal(await eventually(world, () => get(behind.agent, "k")), "acknowledged");
+      });
+  }
+});
+
+describe("a server that leaves", () => {
+  story("is removed although it still answers", async (datacenter) => {
+    const [leader, second, third] = await datacenter.found();
+    void third.agent.leave();
+    await groupBecomes(datacenter, leader, addressesOf(leader, second));
+  });
+});
