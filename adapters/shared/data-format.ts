@@ -6,6 +6,7 @@
  *   0   has no version file: directories from before format 1, and those of Consul's client agents
  *   1   adds the version file
  *   2   adds prepared queries, config entries, intentions, and an authority with several roots
+ *   3   keeps old values of keys only below the prefixes for which the history is switched on
  *
  * Raise the format when the previous release would misread anything that this one writes, such as
  * a new command in the log. tests/program/data-format.test.ts then asks for a sample of it.

@@ -45,7 +45,7 @@ import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } f
 import type { CaRecord } from "./ca-records.ts";
 import type { AutopilotRecord, NodeRecord } from "./records.ts";
 import { Refusal } from "./refusal.ts";
-import { remember, takeOffice } from "./remember.ts";
+import { purgeHistory, remember, setHistory, takeOffice } from "./remember.ts";
 import { preludeTo } from "./prelude.ts";
 import { NotedRows, premisesHold } from "./premises.ts";
 import { createSession, endSession } from "./sessions.ts";
@@ -253,6 +253,9 @@ export class Catalog {
       case "coordinates":
         updateCoordinates(tables, index, command.updates);
         return done;
+      case "kvHistorySet":
+        setHistory(tables, index, command);
+        return done;
       case "autopilot":
         return setAutopilot(tables, index, command) ? took : tookNot;
       case "inviteCreate":
@@ -307,6 +310,7 @@ export class Catalog {
     this.#offset = Math.max(this.#offset, outcome.lastIndex - this.#logIndex);
     outcome.tables.lastIndex = this.lastIndex;
     outcome.tables.changes.beginAt(this.lastIndex, this.#tables.changes);
+    purgeHistory(outcome.tables);
     this.#tables = outcome.tables;
     this.watches.abandon();
     return done;

@@ -88,15 +88,19 @@ export class ChangeLog {
   /**
    * `sharedKey` is an older string for the effect's key. The command's own would survive the young
    * generation here, and the garbage collector would have to copy one for each write.
+   *
+   * Values count even if they are not kept. So a page of changes stays within its size when current
+   * values are filled in, and servers of data format 2, which keep all values, forget the same
+   * changes.
    */
-  add(index: LogIndex, position: number, time: LeaderTime, effect: Effect, sharedKey?: string): void {
+  add(index: LogIndex, position: number, time: LeaderTime, effect: Effect, keepsValues: boolean, sharedKey?: string): void {
     const { changesMax, changesBytesMax } = this.retention;
     const track = this.#trackOf(effect);
     const bytes = changeBytes + bytesOf(effect);
     if (this.firstTime === 0) this.firstTime = time;
     this.lastTime = time;
     if (changesMax > 0 && bytes <= Math.min(changesBytesMax, changeBytesMax)) {
-      this.#push(index, position, time, bytes, effect, sharedKey);
+      this.#push(index, position, time, bytes, effect, keepsValues, sharedKey);
       track.filled += Math.max(1 / changesMax, bytes / changesBytesMax);
     } else {
       track.queue.forgetUpTo(index, time);
@@ -163,8 +167,16 @@ export class ChangeLog {
     this.#trackOf(change[4]).milestone = change[0];
   }
 
-  #push(index: LogIndex, position: number, time: LeaderTime, bytes: number, effect: Effect, sharedKey?: string): void {
-    this.#trackOf(effect).queue.push(index, position, time, bytes, effect, sharedKey);
+  #push(
+    index: LogIndex,
+    position: number,
+    time: LeaderTime,
+    bytes: number,
+    effect: Effect,
+    keepsValues: boolean,
+    sharedKey?: string,
+  ): void {
+    this.#trackOf(effect).queue.push(index, position, time, bytes, effect, keepsValues, sharedKey);
     this.#length++;
     this.#bytes += bytes;
   }

@@ -5,18 +5,29 @@ import type { Cursor, Effect } from "./changes.ts";
 import { KeptKeys } from "./kept-keys.ts";
 import type { LeaderTime } from "./records.ts";
 
-/** A change as the log keeps it. `bytes` is the memory that it counts for. */
-export type LoggedChange = readonly [index: LogIndex, position: number, time: LeaderTime, bytes: number, effect: Effect];
+/**
+ * A change as the log keeps it. `bytes` is the memory that it counts for. Unless `hasValues`, the
+ * values of a key are empty.
+ */
+export type LoggedChange = readonly [
+  index: LogIndex,
+  position: number,
+  time: LeaderTime,
+  bytes: number,
+  effect: Effect,
+  hasValues: boolean,
+];
 
 /** The changes of one moment. Must be released. */
 export interface FrozenChanges {
   readonly length: number;
+  indexAt(place: number): LogIndex;
   at(place: number): LoggedChange;
   release(): void;
 }
 
 /** The numbers of a slot. `before` and `after` are rows of kept keys. */
-const [indexAt, positionAt, timeAt, bytesAt, beforeAt, afterAt, slotLength] = [0, 1, 2, 3, 4, 5, 6];
+const [indexAt, positionAt, timeAt, bytesAt, beforeAt, afterAt, hasValuesAt, slotLength] = [0, 1, 2, 3, 4, 5, 6, 7];
 const noRow = -1;
 const slotsMin = 16;
 
@@ -43,7 +54,15 @@ export class ChangeQueue {
     return this.#bytes;
   }
 
-  push(index: LogIndex, position: number, time: LeaderTime, bytes: number, effect: Effect, sharedKey?: string): void {
+  push(
+    index: LogIndex,
+    position: number,
+    time: LeaderTime,
+    bytes: number,
+    effect: Effect,
+    keepsValues: boolean,
+    sharedKey?: string,
+  ): void {
     if (this.#end * slotLength === this.#slots.length) this.#makeRoom();
     const slots = this.#slots;
     const at = this.#end * slotLength;
@@ -52,8 +71,9 @@ export class ChangeQueue {
     slots[at + positionAt] = position;
     slots[at + timeAt] = time;
     slots[at + bytesAt] = bytes;
-    slots[at + beforeAt] = isKey && effect.before !== undefined ? this.#keys.add(effect.before, sharedKey) : noRow;
-    slots[at + afterAt] = isKey && effect.after !== undefined ? this.#keys.add(effect.after, sharedKey) : noRow;
+    slots[at + beforeAt] = isKey && effect.before !== undefined ? this.#keys.add(effect.before, sharedKey, keepsValues) : noRow;
+    slots[at + afterAt] = isKey && effect.after !== undefined ? this.#keys.add(effect.after, sharedKey, keepsValues) : noRow;
+    slots[at + hasValuesAt] = keepsValues ? 1 : 0;
     this.#effects[this.#end++] = isKey ? undefined : effect;
     this.#bytes += bytes;
   }
@@ -69,6 +89,23 @@ export class ChangeQueue {
     this.#bytes -= bytes;
     this.forgetUpTo(slots[at + indexAt] as LogIndex, slots[at + timeAt] as LeaderTime);
     return bytes;
+  }
+
+  /** Forgets the values in the changes of the keys that `isPurged` selects. The changes stay. */
+  purgeValues(isPurged: (key: string) => boolean): void {
+    if (this.#isShared) this.#slots = this.#slots.slice();
+    this.#isShared = false;
+    const slots = this.#slots;
+    for (let at = this.#first * slotLength; at < this.#end * slotLength; at += slotLength) {
+      if (slots[at + hasValuesAt] === 0) continue;
+      for (const side of [at + beforeAt, at + afterAt]) {
+        const id = slots[side] as RowId;
+        if (id === noRow || !isPurged(this.#keys.keyOf(id))) continue;
+        slots[side] = this.#keys.add(this.#keys.read(id), undefined, false);
+        slots[at + hasValuesAt] = 0;
+        this.#keys.remove(id);
+      }
+    }
   }
 
   forgetUpTo(index: LogIndex, time: LeaderTime): void {
@@ -95,10 +132,11 @@ export class ChangeQueue {
     const recordOf = (id: number) => (id === noRow ? undefined : read(id));
     return {
       length: effects.length,
+      indexAt: (place) => slots[(first + place) * slotLength + indexAt] as LogIndex,
       at(place) {
         const field = (offset: number): number => slots[(first + place) * slotLength + offset] as number;
         const effect = effects[place] ?? { kind: "key", before: recordOf(field(beforeAt)), after: recordOf(field(afterAt)) };
-        return [field(indexAt), field(positionAt), field(timeAt), field(bytesAt), effect];
+        return [field(indexAt), field(positionAt), field(timeAt), field(bytesAt), effect, field(hasValuesAt) === 1];
       },
       release,
     };

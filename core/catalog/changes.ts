@@ -7,7 +7,9 @@
  * Both are replicated state, and so are their limits. So every server gives a change the same ID,
  * and a reader can go on at any server, also after a restart. docs/changes.md has the user's side.
  *
- * Invariant: a reader gets every change after its cursor once and in order, or else a `reset`.
+ * Invariants
+ * - A reader gets every change after its cursor once and in order, or else a `reset`.
+ * - A replaced or deleted value of a key is kept only while the history is on for that key.
  */
 import { goQuote } from "../go/text.ts";
 import { AgentError } from "../types/errors.ts";
@@ -22,7 +24,7 @@ export interface ChangedRecords {
   /** A check of which only the output changed. That is frequent, and few readers care. */
   readonly output: CheckRecord;
   readonly session: SessionRecord;
-  readonly key: KvRecord;
+  readonly key: ChangedKey;
   /** All keys with a prefix were deleted, and they were too many to be listed. */
   readonly tree: { readonly prefix: string };
   readonly leader: Leader;
@@ -32,6 +34,11 @@ export interface ChangedRecords {
   readonly ready: never;
 }
 export type ChangeKind = keyof ChangedRecords;
+
+interface ChangedKey extends KvRecord {
+  /** `value` is empty, because the key has no history and this version is no longer current. */
+  readonly isValueOmitted?: true;
+}
 
 export interface Leader {
   /** The name of the server. */
@@ -142,6 +149,8 @@ export interface Retention {
   readonly versionsBytesMax: number;
   /** Exceptions to `versionsMax`, the longest prefix first. */
   readonly prefixes: readonly { readonly prefix: string; readonly versionsMax: number }[];
+  /** In dev mode, the history is on for the keys that no rule of kv-history.ts names. */
+  readonly isOnByDefault?: true;
 }
 
 export const defaultRetention: Retention = {

@@ -53,6 +53,8 @@ type BareCommand =
     }
   /** Drops KV tombstones up to and including `index`. */
   | { readonly kind: "tombstonesReap"; readonly index: LogIndex }
+  /** Switches the history of keys on or off for a prefix. Switching it off purges it. */
+  | { readonly kind: "kvHistorySet"; readonly prefix: string; readonly isEnabled: boolean }
   | AutopilotCommand
   | InviteCommand
   | RoutingCommand

@@ -1,5 +1,5 @@
 /**
- * The queries about the past: `changes` and `kvHistory`.
+ * The queries about the past: `changes`, `kvHistory` and `kvHistoryRules`.
  *
  *   cursor at or after the horizon    the selected changes after it, merged from their queues
  *   cursor before the horizon         reset, the selected records of the state, ready
@@ -23,7 +23,8 @@ import {
   type NamedRecord,
   serviceNameOf,
 } from "./changes.ts";
-import { versionsMaxOf } from "./kv-history.ts";
+import { isEnabledBy, versionsMaxOf } from "./kv-history.ts";
+import type { FrozenKv } from "./kv-table.ts";
 import { serfHealth } from "./check-ids.ts";
 import type { Answers, Evaluation, ItemOf, LongEvaluation, QueryOf, Topic } from "./queries.ts";
 import type { Tables } from "./tables.ts";
@@ -109,12 +110,13 @@ function needsReset(tables: Tables, { after, resets }: Asked, kinds: readonly Lo
 function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[], sight?: Sight): Source {
   const last = query.after === undefined ? query.last : undefined;
   const queues = last === 0 ? [] : kinds.map((kind) => tables.changes.tracks[kind].queue.freeze(query.after));
+  const current = kinds.includes("key") && last !== 0 ? tables.kv.freeze() : undefined;
   const matches = matcher(query);
   function* selected(): Generator<Change | undefined> {
     let silent = 0;
     let room = query.after === undefined ? Number.POSITIVE_INFINITY : changesPageBytes;
     let told: LogIndex = 0;
-    for (const [index, position, time, bytes, whole] of merged(queues)) {
+    for (const [[index, position, time, bytes, whole, hasValues], isFinal] of merged(queues)) {
       if (room <= 0 && index > told) {
         source.pageEnd = told;
         return;
@@ -123,7 +125,8 @@ function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[], sigh
       if (effect !== undefined && matches(effect)) {
         room -= bytes;
         told = index;
-        yield { id: `${index}-${position}`, index, time, isState: false, ...effect };
+        const filled = effect.kind === "key" && !hasValues ? withCurrentValue(effect, isFinal ? current : undefined) : effect;
+        yield { id: `${index}-${position}`, index, time, isState: false, ...filled };
       } else if (++silent % rowsBetweenPauses === 0) yield undefined;
     }
   }
@@ -131,19 +134,49 @@ function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[], sigh
     changes: last === undefined ? selected() : newest(selected(), last),
     release() {
       for (const queue of queues) queue.release();
+      current?.release();
     },
   };
   return source;
 }
 
-/** The changes of all queues in the order in which they happened. */
-function* merged(queues: readonly FrozenChanges[]): Generator<LoggedChange> {
-  const heads = queues.filter(({ length }) => length > 0).map((queue) => ({ queue, place: 0, change: queue.at(0) }));
+/** Fills in the value that a change wrote, if the key still has that version. */
+function withCurrentValue({ before, after }: Effect<"key">, current: FrozenKv | undefined): Effect<"key"> {
+  const found = after && current?.get(after.key);
+  return {
+    kind: "key",
+    before: before && { ...before, isValueOmitted: true },
+    after: found?.modifyIndex === after?.modifyIndex ? found : after && { ...after, isValueOmitted: true },
+  };
+}
+
+/**
+ * The changes of all queues in the order in which they happened. `isFinal` is false for the change
+ * of a key that the same command changes again.
+ */
+function* merged(queues: readonly FrozenChanges[]): Generator<readonly [change: LoggedChange, isFinal: boolean]> {
+  const heads = queues
+    .filter(({ length }) => length > 0)
+    .map((queue) => inOrder(queue))
+    .map((rest) => ({ rest, item: rest.next().value as readonly [LoggedChange, boolean] }));
   while (heads.length > 0) {
-    const head = heads.reduce((first, other) => (isBefore(other.change, first.change) ? other : first));
-    yield head.change;
-    if (++head.place < head.queue.length) head.change = head.queue.at(head.place);
-    else heads.splice(heads.indexOf(head), 1);
+    const head = heads.reduce((first, other) => (isBefore(other.item[0], first.item[0]) ? other : first));
+    yield head.item;
+    const next = head.rest.next();
+    if (next.done === true) heads.splice(heads.indexOf(head), 1);
+    else head.item = next.value;
+  }
+}
+
+/** Reads the changes of one command at a time, because the last one of each key must be known. */
+function* inOrder(queue: FrozenChanges): Generator<readonly [change: LoggedChange, isFinal: boolean], undefined> {
+  const keyOf = ([, , , , { kind, before, after }]: LoggedChange) => (kind === "key" ? (after ?? before)?.key : undefined);
+  for (let place = 0; place < queue.length; ) {
+    const index = queue.indexAt(place);
+    const ofCommand: LoggedChange[] = [];
+    while (place < queue.length && queue.indexAt(place) === index) ofCommand.push(queue.at(place++));
+    const finals = ofCommand.length === 1 ? undefined : new Map(ofCommand.map((change) => [keyOf(change), change]));
+    for (const change of ofCommand) yield [change, finals === undefined || finals.get(keyOf(change)) === change];
   }
 }
 
@@ -235,14 +268,26 @@ function emptied(change: Change & Effect<"key">): Change {
 
 export function kvHistory(tables: Tables, { key, version }: QueryOf<"kvHistory">): Evaluation<Answers["kvHistory"]> {
   const current = tables.kv.get(key);
-  // A limit that was lowered holds for readers at once, before the versions are forgotten.
-  const versionsMax = versionsMaxOf(tables.changes.retention, key);
+  const versionsMax = versionsMaxOf(tables, key);
   const earlier = tables.history.of(key).slice(0, current === undefined ? versionsMax : Math.max(0, versionsMax - 1));
   const all = current === undefined ? earlier : [current, ...earlier];
   return {
-    index: current?.modifyIndex ?? atLeastOne(tables.kvIndex),
+    index: atLeastOne(Math.max(current?.modifyIndex ?? tables.kvIndex, tables.maxIndex(topics.historyRules))),
     answer: version === undefined ? all : all.filter(({ modifyIndex }) => modifyIndex === version),
-    wakes: [topics.kvKey(key)],
+    wakes: [topics.kvKey(key), topics.historyRules],
+    stales: [topics.applied],
+  };
+}
+
+export function kvHistoryRules(tables: Tables): Evaluation<Answers["kvHistoryRules"]> {
+  const { rules } = tables.history;
+  const hasDefault = tables.changes.retention.isOnByDefault === true && isEnabledBy(rules, "") === undefined;
+  return {
+    index: atLeastOne(tables.maxIndex(topics.historyRules)),
+    answer: [...(hasDefault ? [{ prefix: "", isEnabled: true }] : []), ...rules].sort((one, other) =>
+      one.prefix < other.prefix ? -1 : 1,
+    ),
+    wakes: [topics.historyRules],
     stales: [topics.applied],
   };
 }

@@ -16,7 +16,7 @@ import { Refusal } from "./refusal.ts";
 import { atLeastOne } from "./at-least-one.ts";
 import { evaluateAcl } from "./evaluate-acl.ts";
 import { checksInState, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./evaluate-catalog.ts";
-import { changes, kvHistory } from "./evaluate-changes.ts";
+import { changes, kvHistory, kvHistoryRules } from "./evaluate-changes.ts";
 import { byAddress, checkedInstances, gatewayDump, serviceInstances } from "./evaluate-instances.ts";
 import { gatewayServices } from "./gateways.ts";
 import { checksSince } from "./since.ts";
@@ -55,6 +55,8 @@ function evaluateAny(tables: Tables, query: Query, sight?: Sight): Evaluation<An
       return kvList(tables, query.prefix, sight);
     case "kvKeys":
       return kvKeys(tables, query.prefix, query.separator, sight);
+    case "kvHistoryRules":
+      return kvHistoryRules(tables);
     case "kvHistory":
       return kvHistory(tables, query);
     case "changes":

@@ -22,8 +22,9 @@ export class KeptKeys {
   readonly #overlays = new Set<Map<RowId, KvRecord>>();
 
   /** Copies a small value. A large one is shared, so it must not be a view of a larger buffer. */
-  add(record: KvRecord, key: string = record.key): RowId {
-    const { value, flags, lockIndex, session } = record;
+  add(record: KvRecord, key: string = record.key, keepsValue = true): RowId {
+    const { flags, lockIndex, session } = record;
+    const value = keepsValue ? record.value : emptyBytes;
     const isShared = hasOwnSlab(value.length);
     const id = this.#rows.insert(record.createIndex, record.modifyIndex, record.time ?? 0, isShared ? emptyBytes : value);
     this.#keys[id] = key;
@@ -31,6 +32,10 @@ export class KeptKeys {
     if (isShared) this.#extras.set(id, { flags, lockIndex, session, value });
     else if (flags !== 0 || lockIndex !== 0 || session !== undefined) this.#extras.set(id, { flags, lockIndex, session });
     return id;
+  }
+
+  keyOf(id: RowId): string {
+    return this.#keys[id] as string;
   }
 
   read(id: RowId): KvRecord {

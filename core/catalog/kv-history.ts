@@ -1,6 +1,7 @@
 /**
  * The earlier versions of keys. The current version is in the table alone, so a key that is written
- * once costs nothing here.
+ * once costs nothing here. The history is off unless an operator has switched it on for a prefix,
+ * because programs such as Vault rely on a store that forgets.
  *
  * A version goes when its key has too many, or when it is the oldest of all and the bytes are used
  * up. So a key that is written all the time pushes out only its own versions.
@@ -28,7 +29,29 @@ export function isDeletion(version: KvRecord): boolean {
   return version.createIndex === 0;
 }
 
-export function versionsMaxOf({ prefixes, versionsMax }: Retention, key: string): number {
+/** Switches the history on or off for a prefix. The longest matching prefix counts. */
+export interface HistoryRule {
+  readonly prefix: string;
+  readonly isEnabled: boolean;
+}
+
+/** `rules` has the longest prefix first. Undefined if none matches. */
+export function isEnabledBy(rules: readonly HistoryRule[], key: string): boolean | undefined {
+  for (const rule of rules) if (key.startsWith(rule.prefix)) return rule.isEnabled;
+  return undefined;
+}
+
+export function longestFirst(rules: readonly HistoryRule[]): readonly HistoryRule[] {
+  return rules.toSorted((one, other) => other.prefix.length - one.prefix.length || (one.prefix < other.prefix ? -1 : 1));
+}
+
+/** How many versions of a key are kept, the current one included. 0 if it has no history. */
+export function versionsMaxOf(
+  { history, changes }: { readonly history: KvHistory; readonly changes: { readonly retention: Retention } },
+  key: string,
+): number {
+  const { prefixes, versionsMax, isOnByDefault } = changes.retention;
+  if ((isEnabledBy(history.rules, key) ?? isOnByDefault) !== true) return 0;
   for (const exception of prefixes) if (key.startsWith(exception.prefix)) return exception.versionsMax;
   return versionsMax;
 }
@@ -42,6 +65,8 @@ interface Chain {
 }
 
 export class KvHistory {
+  /** The longest prefix first. The list is replaced, never changed. */
+  rules: readonly HistoryRule[] = [];
   readonly #kept = new KeptKeys();
   /** No chain is empty. */
   readonly #byKey = new Map<string, Chain>();
@@ -80,6 +105,14 @@ export class KvHistory {
   trim(bytesMax: number, rowsMax: number): void {
     for (let left = rowsMax; left > 0 && this.#ages.weight > bytesMax; left--)
       this.#dropOldest(this.#chains[this.#ages.oldest] as Chain);
+  }
+
+  /** Forgets the oldest versions of each key that has more than `keptMaxOf` allows. */
+  purge(keptMaxOf: (key: string) => number): void {
+    for (const chain of this.#byKey.values()) {
+      const keptMax = Math.max(0, keptMaxOf(chain.key));
+      while (chain.length > keptMax) this.#dropOldest(chain);
+    }
   }
 
   /** Newest first. */

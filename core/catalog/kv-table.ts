@@ -29,6 +29,7 @@ export interface FrozenKv {
    * them would take a while.
    */
   tombstones(): Iterable<readonly [key: string, index: LogIndex]>;
+  get(key: string): KvRecord | undefined;
   /** The records whose key starts with `prefix`, in key order. All records when there is none. */
   records(prefix?: string): Iterable<KvRecord>;
   /** Like {@link records}, but without creating records. */
@@ -259,6 +260,10 @@ export class KvTable {
     const read = (key: string, id: RowId): KvRecord => overlay.get(id) ?? this.#read(key, id);
     const secondOf = (id: RowId): LogIndex => this.#rows.secondOf(id);
     return {
+      get(key) {
+        const id = ids.get(key);
+        return id === undefined ? undefined : read(key, id);
+      },
       *tombstones() {
         for (let at = from; at < to; at++) {
           const { key, index } = graves[at] as Grave;

@@ -9,6 +9,7 @@ import type { Steps } from "../types/steps.ts";
 import type { AclAnswers, AclQuery } from "./acl-records.ts";
 import type { Change, ChangeSelection, Cursor, Horizon } from "./changes.ts";
 import type { TxnOp, TxnResult } from "./commands.ts";
+import type { HistoryRule } from "./kv-history.ts";
 import type {
   CheckedInstance,
   CheckRecord,
@@ -49,6 +50,8 @@ export type Query =
   | { readonly kind: "kvKeys"; readonly prefix: string; readonly separator: string }
   /** The versions of a key, or only the one whose ModifyIndex is `version`. */
   | { readonly kind: "kvHistory"; readonly key: string; readonly version?: LogIndex | undefined }
+  /** The prefixes for which the history is switched on or off. */
+  | { readonly kind: "kvHistoryRules" }
   /** The changes after a cursor, or all that are remembered. `resets` asks for the state. */
   | ({ readonly kind: "changes"; readonly after?: Cursor | undefined; readonly resets?: boolean | undefined } & ChangeSelection)
   | ({ readonly kind: "nodes" } & Selection)
@@ -108,6 +111,8 @@ export interface Answers extends AclAnswers, RoutingAnswers {
   readonly kvKeys: readonly string[];
   /** Newest first. A version with the CreateIndex 0 says that the key was deleted. */
   readonly kvHistory: readonly KvRecord[];
+  /** Sorted by prefix. */
+  readonly kvHistoryRules: readonly HistoryRule[];
   readonly changes: readonly (Horizon | Change)[];
   readonly nodes: readonly NodeRecord[];
   /** Sorted by name. `tags` is the sorted union of all instances' tags. */

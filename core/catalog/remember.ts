@@ -1,12 +1,18 @@
 /** Puts the effects of a command into the log of changes and the history of keys (changes.ts). */
-import { forgottenPerEntryMax } from "../types/work-limits.ts";
+import { goQuote } from "../go/text.ts";
+import type { LogIndex } from "../types/ids.ts";
+import { sameData } from "../types/same.ts";
+import { forgottenPerEntryMax, historyPrefixesMax, historyPrefixLengthMax } from "../types/work-limits.ts";
 import type { Effect } from "./changes.ts";
 import type { BarrierCommand } from "./commands.ts";
 import { Departures } from "./departures.ts";
-import { deletion, versionsMaxOf } from "./kv-history.ts";
+import { deletion, type HistoryRule, isEnabledBy, longestFirst, versionsMaxOf } from "./kv-history.ts";
+import type { KvRecord } from "./records.ts";
+import { Refusal } from "./refusal.ts";
 import type { Rows } from "./rows.ts";
 import type { Tables } from "./tables.ts";
 import { signed } from "./authors.ts";
+import { topics } from "./watch.ts";
 
 /** Called after each command. A command that was undone has left no effects. */
 export function remember(tables: Tables, rows: Rows): void {
@@ -15,8 +21,11 @@ export function remember(tables: Tables, rows: Rows): void {
   if (effects.length === 0) return;
   for (let position = 0; position < effects.length; position++) {
     const effect = effects[position] as Effect;
-    const sharedKey = effect.kind === "key" ? keepVersion(tables, effect, effects.length === 1) : undefined;
-    changes.add(lastIndex, position, now, effect, sharedKey);
+    if (effect.kind === "key") {
+      const versionsMax = versionsMaxOf(tables, keyOf(effect));
+      const sharedKey = versionsMax > 0 ? keepVersion(tables, effect, versionsMax) : undefined;
+      changes.add(lastIndex, position, now, effect, versionsMax > 0, sharedKey);
+    } else changes.add(lastIndex, position, now, effect, false);
     changes.departures?.note(effect, lastIndex, rows);
   }
   const rowsMax = 2 * effects.length + forgottenPerEntryMax;
@@ -25,15 +34,18 @@ export function remember(tables: Tables, rows: Rows): void {
   tables.effects = [];
 }
 
+function keyOf({ before, after }: Effect<"key">): string {
+  return ((after ?? before) as KvRecord).key;
+}
+
 /** Returns the history's string for the key, if the effect has replaced a version. */
-function keepVersion(tables: Tables, { before, after }: Effect<"key">, isOnlyEffect: boolean): string | undefined {
+function keepVersion(tables: Tables, { before, after }: Effect<"key">, versionsMax: number): string | undefined {
   const { history, lastIndex, now } = tables;
   // A transaction may write a key several times. Nobody ever saw the versions in between.
   if (before === undefined || before.modifyIndex === lastIndex) return undefined;
   const { retention } = tables.changes;
-  const versionsMax = versionsMaxOf(retention, before.key);
   const sharedKey = history.add(before, versionsMax - 1, retention.versionsBytesMax);
-  const current = isOnlyEffect ? after : tables.kv.get(before.key);
+  const current = tables.effects.length === 1 ? after : tables.kv.get(before.key);
   if (current === undefined)
     history.add(signed(tables.author, deletion(before.key, lastIndex, now)), versionsMax, retention.versionsBytesMax);
   return sharedKey;
@@ -43,9 +55,38 @@ function keepVersion(tables: Tables, { before, after }: Effect<"key">, isOnlyEff
 export function takeOffice(tables: Tables, { office }: BarrierCommand): void {
   if (office === undefined) return;
   const { changes } = tables;
+  const hasNewLimits = !sameData(changes.retention, office.retention);
   changes.retention = office.retention;
+  if (hasNewLimits) purgeHistory(tables);
   if (changes.leader?.term === office.leader.term) return;
   tables.now = office.time;
   tables.note({ kind: "leader", before: changes.leader, after: office.leader });
   changes.leader = office.leader;
+}
+
+/**
+ * Switching a prefix off removes all rules below it. Switching it on keeps them, so that it never
+ * undoes an exception for secrets.
+ */
+export function setHistory(tables: Tables, index: LogIndex, { prefix, isEnabled }: HistoryRule): void {
+  if (prefix.length > historyPrefixLengthMax)
+    throw new Refusal(`Cannot switch the history: a prefix has at most ${historyPrefixLengthMax} characters`);
+  const { history, changes } = tables;
+  const others = history.rules.filter((rule) => (isEnabled ? rule.prefix !== prefix : !rule.prefix.startsWith(prefix)));
+  const needsRule = isEnabled || (isEnabledBy(others, prefix) ?? changes.retention.isOnByDefault) === true;
+  const rules = needsRule ? longestFirst([...others, { prefix, isEnabled }]) : others;
+  if (rules.length > historyPrefixesMax)
+    throw new Refusal(
+      `Cannot switch the history of ${goQuote(prefix)}: there are ${historyPrefixesMax} prefixes already. Switch another one off`,
+    );
+  if (sameData(rules, history.rules)) return;
+  history.rules = rules;
+  tables.bump(topics.historyRules, index);
+  if (!isEnabled) purgeHistory(tables);
+}
+
+/** Forgets the old values that the rules and the limits no longer allow. */
+export function purgeHistory(tables: Tables): void {
+  tables.history.purge((key) => versionsMaxOf(tables, key) - (tables.kv.get(key) === undefined ? 0 : 1));
+  tables.changes.tracks.key.queue.purgeValues((key) => versionsMaxOf(tables, key) === 0);
 }

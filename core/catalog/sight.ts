@@ -154,7 +154,7 @@ export class Sight {
   effect(effect: Effect): Effect | undefined {
     switch (effect.kind) {
       case "leader":
-        return effect;
+        return sides(effect, ({ node }) => this.#shows("node", node));
       case "tree":
         return sides(effect, ({ prefix }) => this.visibility.showsKeysBelow(prefix));
       case "key":

@@ -200,6 +200,7 @@ const objects: Readonly<Record<string, Shape>> = {
   checks: { ...check, ...indexed },
   sessions: { ...session, ...indexed },
   coordinates: coordinate,
+  historyRules: { prefix: text, isEnabled: flag },
   autopilot: { ...autopilot, ...indexed },
   ca: { root: shaped(earlyRoot), key: text, ...indexed },
   preparedQueries: { ...preparedQuery, ...indexed },

@@ -18,7 +18,7 @@ import { hasOwnSlab } from "../structures/packed-rows.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
-import { versionsPerKeyMax } from "../types/work-limits.ts";
+import { historyPrefixesMax, versionsPerKeyMax } from "../types/work-limits.ts";
 import type { Steps } from "../types/steps.ts";
 import { aclTableNames, putAclRecord } from "./acl-tables.ts";
 import type { ChangeLogHead } from "./change-log.ts";
@@ -26,6 +26,7 @@ import type { LoggedChange } from "./change-queue.ts";
 import type { Effect } from "./changes.ts";
 import type { CaRecord } from "./ca-records.ts";
 import { completeCa } from "./connect-ca.ts";
+import { type HistoryRule, isEnabledBy, longestFirst } from "./kv-history.ts";
 import type { KvRecord, SessionRecord } from "./records.ts";
 import { checksOf } from "./sessions.ts";
 import { sizeOf } from "./size.ts";
@@ -97,6 +98,8 @@ type ChangeRow = readonly [
   kind: string,
   before: unknown,
   after: unknown,
+  /** Absent in data format 2, so the values that it kept of all keys are dropped. */
+  hasValues?: boolean,
 ];
 
 /** The parts of a snapshot besides the tables. */
@@ -107,7 +110,8 @@ export interface SnapshotExtras {
   readonly restoring: readonly RestoringRow[];
   /**
    * Leaves out the latest changes, which mean nothing to the cluster that restores an archive, and
-   * the invites, because a restore would bring spent join codes back.
+   * the invites, because a restore would bring spent join codes back. Also leaves out the history
+   * that only dev mode keeps.
    */
   readonly isForArchive?: boolean;
 }
@@ -118,6 +122,7 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
   const { kvIndex, indexes } = tables.freezeIndexes();
   const kv = tables.kv.freeze();
   const history = tables.history.freeze();
+  const { rules } = tables.history;
   const log = extras.isForArchive === true ? undefined : tables.changes.freeze();
   const lockDelays = tables.lockDelays.entries();
   const plain = [
@@ -145,7 +150,8 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
         yield* batches("lockDelays", lockDelays.values());
         yield* batches("tombstones", kv.tombstones());
         yield* batches("kv", kvRows(kv.records()));
-        yield* batches("history", kvRows(history.records()));
+        yield* batches("historyRules", rules);
+        yield* batches("history", kvRows(log === undefined ? enabledBy(rules, history.records()) : history.records()));
         yield* batches("changeLog", log === undefined ? [] : [log.head]);
         yield* batches("changes", changeRows(log?.changes() ?? []));
         yield* batches("restoring", restoring);
@@ -160,6 +166,10 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
     }
   }
   return { lastIndex, release, [Symbol.iterator]: frames };
+}
+
+function* enabledBy(rules: readonly HistoryRule[], versions: Iterable<KvRecord>): Generator<KvRecord> {
+  for (const version of versions) if (isEnabledBy(rules, version.key) === true) yield version;
 }
 
 function* kvRows(records: Iterable<KvRecord>): Generator<KvRow> {
@@ -177,9 +187,9 @@ function kvRow(
 
 function* changeRows(changes: Iterable<LoggedChange>): Generator<ChangeRow> {
   const authors = new AuthorRuns();
-  for (const [index, position, time, bytes, { kind, before, after }] of changes) {
+  for (const [index, position, time, bytes, { kind, before, after }, hasValues] of changes) {
     if (kind === "key")
-      yield [index, position, time, bytes, kind, before && kvRow(before, authors), after && kvRow(after, authors)];
+      yield [index, position, time, bytes, kind, before && kvRow(before, authors), after && kvRow(after, authors), hasValues];
     else yield [index, position, time, bytes, kind, before, after];
   }
 }
@@ -292,6 +302,9 @@ export class SnapshotReader {
     this.#tables.restoreIndexes(this.#kvIndex, this.#indexes);
     this.#tables.lastIndex = this.#lastIndex;
     if (!this.#hasChanges) this.#tables.changes.beginAt(this.#lastIndex);
+    // Data format 2 kept a history of all keys, and has no rules.
+    const { history, changes } = this.#tables;
+    if (history.rules.length === 0 && changes.retention.isOnByDefault !== true) history.purge(() => 0);
     return { tables: this.#tables, lastIndex: this.#lastIndex, offset: this.#offset };
   }
 
@@ -367,6 +380,10 @@ export class SnapshotReader {
       case "kv":
         for (const row of value as KvRow[]) tables.kv.put(kvRecord(row, this.#authors));
         return;
+      case "historyRules":
+        tables.history.rules = longestFirst([...tables.history.rules, ...(value as HistoryRule[])]);
+        if (tables.history.rules.length > historyPrefixesMax) throw corrupt("the history has too many prefixes");
+        return;
       case "history":
         for (const row of value as KvRow[])
           tables.history.add(keptRecord(row, this.#authors), versionsPerKeyMax, Number.POSITIVE_INFINITY);
@@ -417,9 +434,9 @@ function keptRecord(row: KvRow, authors: AuthorRuns): KvRecord {
   return hasOwnSlab(record.value.length) ? { ...record, value: new Uint8Array(record.value) } : record;
 }
 
-function loggedChange([index, position, time, bytes, kind, before, after]: ChangeRow, authors: AuthorRuns): LoggedChange {
+function loggedChange([index, position, time, bytes, kind, before, after, hasValues = false]: ChangeRow, authors: AuthorRuns): LoggedChange {
   const recordOf = (row: unknown): unknown => (kind === "key" && row !== undefined ? keptRecord(row as KvRow, authors) : row);
-  return [index, position, time, bytes, { kind, before: recordOf(before), after: recordOf(after) } as Effect];
+  return [index, position, time, bytes, { kind, before: recordOf(before), after: recordOf(after) } as Effect, hasValues];
 }
 
 function wholeNumber(value: unknown): number {

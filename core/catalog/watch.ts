@@ -43,6 +43,7 @@ export const topics = {
   /** Its index is the reset index of the ACLs' bootstrap. */
   aclBootstrap: "acl-bootstrap",
   /** Tombstones were added or reaped. */
+  historyRules: "kv-history",
   tombstones: "tombstones",
   /** Changes when a service loses its last instance. */
   extinctions: "extinctions",

@@ -74,7 +74,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
     ...http(values),
     ...checks(values),
     ...queries(values),
-    ...raft(values),
+    ...raft(values, devMode),
     ...leaving(values),
     ...joining(values, options),
     ...gossip(values),
@@ -247,7 +247,7 @@ function queries(values: Values) {
   } satisfies Partial<AgentConfig>;
 }
 
-function raft(values: Values) {
+function raft(values: Values, devMode: boolean) {
   const raftMultiplier = values.number("performance.raft_multiplier");
   if (!(raftMultiplier >= 1 && raftMultiplier <= 10))
     throw refuse(`performance.raft_multiplier cannot be ${raftMultiplier}. Must be between 1 and 10`);
@@ -256,7 +256,7 @@ function raft(values: Values) {
     raftSnapshotThreshold: values.number("raft_snapshot_threshold") || raftSnapshotThresholdDefault,
     raftSnapshotInterval: values.millis("raft_snapshot_interval") || raftSnapshotIntervalDefault,
     raftTrailingLogs: values.number("raft_trailing_logs") || raftTrailingLogsDefault,
-    retention: retentionOf(values),
+    retention: retentionOf(values, devMode),
     acl: aclOf(values),
     autopilot: {
       cleanupDeadServers: values.flag("autopilot.cleanup_dead_servers"),

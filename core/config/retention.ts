@@ -5,7 +5,7 @@ import { historyPrefixesMax, rememberedBytesMax, rememberedChangesMax, versionsP
 import { refuse, type Values, within } from "./values.ts";
 
 /** Throws `config-invalid`. */
-export function retentionOf(values: Values): Retention {
+export function retentionOf(values: Values, isDevMode: boolean): Retention {
   const bounded = (key: string, max: number): number => within(key, values.number(key), max);
   return {
     changesMax: bounded("changes.max_count", rememberedChangesMax),
@@ -13,6 +13,7 @@ export function retentionOf(values: Values): Retention {
     versionsMax: bounded("kv_history.max_versions", versionsPerKeyMax),
     versionsBytesMax: bounded("kv_history.max_bytes", rememberedBytesMax),
     prefixes: prefixesOf(values),
+    ...(isDevMode && { isOnByDefault: true }),
   };
 }
 

@@ -1,8 +1,10 @@
-/** Internal.Changes and KVS.History: the catalog's memory. Consul has neither of them. */
+/** Internal.Changes and KVS.History…: the catalog's memory. Consul has none of these methods. */
 import { type Change, type ChangedRecords, type ChangeKind, type Horizon, requireKinds } from "../catalog/changes.ts";
+import type { CommandResult } from "../catalog/commands.ts";
+import type { HistoryRule } from "../catalog/kv-history.ts";
 import type { KvRecord } from "../catalog/records.ts";
 import type { Fields } from "../codec/fields.ts";
-import { refused } from "./method.ts";
+import { type Call, done, type NamedHandler, refused, type Served, write, writeCall } from "./method.ts";
 import { listAnswers, type ReadMethod } from "./read-method.ts";
 import {
   decodeCheck,
@@ -59,6 +61,36 @@ export const kvHistory: ReadMethod<"kvHistory"> = {
   ...listAnswers("Entries", encodeVersion, decodeVersion),
 };
 
+export const kvHistoryRules: ReadMethod<"kvHistoryRules"> = {
+  method: "KVS.HistoryRules",
+  kind: "kvHistoryRules",
+  encode: () => ({}),
+  decode: () => ({ kind: "kvHistoryRules" }),
+  ...listAnswers("Rules", encodeRule, decodeRule),
+};
+
+export function setHistoryCall(rule: HistoryRule): Call<CommandResult> {
+  return writeCall("KVS.HistorySet", encodeRule(rule), () => done);
+}
+
+export function setHistoryHandler(served: Served): NamedHandler {
+  return [
+    "KVS.HistorySet",
+    async (args, call) => {
+      await write(served, { kind: "kvHistorySet", ...decodeRule(args) }, args, call);
+      return true;
+    },
+  ];
+}
+
+function encodeRule({ prefix, isEnabled }: HistoryRule): Struct {
+  return { Prefix: prefix, Enabled: isEnabled };
+}
+
+function decodeRule(fields: Fields): HistoryRule {
+  return { prefix: exactText(fields, "Prefix"), isEnabled: fields.flag("Enabled") };
+}
+
 function optional<Value>(fields: Fields, name: string, read: (fields: Fields, name: string) => Value): Value | undefined {
   return fields.value(name) === null ? undefined : read(fields, name);
 }
@@ -91,7 +123,10 @@ const codecs: { readonly [Kind in ChangeKind]: Codec<ChangedRecords[Kind]> } = {
   check: [encodeCheck, decodeCheck],
   output: [encodeCheck, decodeCheck],
   session: [encodeSession, decodeSession],
-  key: [encodeVersion, decodeVersion],
+  key: [
+    (record) => ({ ...encodeVersion(record), ...(record.isValueOmitted && { ValueOmitted: true }) }),
+    (fields) => ({ ...decodeVersion(fields), ...(fields.flag("ValueOmitted") && { isValueOmitted: true }) }),
+  ],
   tree: [({ prefix }) => ({ Prefix: prefix }), (fields) => ({ prefix: exactText(fields, "Prefix") })],
   leader: [
     ({ node, term }) => ({ Node: node, Term: term }),

@@ -33,7 +33,7 @@ import type { GrantsSource } from "./acl-resolve.ts";
 import { type Enroller, enrolHandler } from "./auto-encrypt.ts";
 import { autopilotHandlers } from "./autopilot.ts";
 import { catalogHandlers } from "./catalog.ts";
-import { changes, kvHistory } from "./changes.ts";
+import { changes, kvHistory, kvHistoryRules, setHistoryHandler } from "./changes.ts";
 import { configEntryHandlers } from "./config-entry.ts";
 import { caHandlers, type ServedCa } from "./connect-ca.ts";
 import { type CoordinateServer, coordinateHandlers } from "./coordinate.ts";
@@ -102,7 +102,8 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...operatorHandlers(cluster),
     ...preparedQueryHandlers(options),
     ...(options.queries === undefined ? [] : executionHandlers(options.queries, clock)),
-    ...readHandlers(options, usage, changes, kvHistory, discoveryChain, gatewayServices, gatewayDump),
+    ...readHandlers(options, usage, changes, kvHistory, kvHistoryRules, discoveryChain, gatewayServices, gatewayDump),
+    setHistoryHandler(options),
     ...statusHandlers(options),
     ...(options.ca === undefined ? [] : [...caHandlers(options, options.ca), enrolHandler(options.ca)]),
     ...(autopilot === undefined ? [] : autopilotHandlers(autopilot)),

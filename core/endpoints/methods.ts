@@ -4,7 +4,7 @@ import { AgentError } from "../types/errors.ts";
 import { aclReadMethods } from "./acl-reads.ts";
 import { caRoots } from "./connect-ca.ts";
 import { deregisterCall, nodes, nodeServices, registerCall, serviceInstances, services } from "./catalog.ts";
-import { changes, kvHistory } from "./changes.ts";
+import { changes, kvHistory, kvHistoryRules, setHistoryCall } from "./changes.ts";
 import { configEntries, configEntry, deleteEntryCall, putEntryCall, serviceConfig } from "./config-entry.ts";
 import { coordinate, coordinateCall, coordinates } from "./coordinate.ts";
 import { discoveryChain } from "./discovery-chain.ts";
@@ -33,6 +33,7 @@ export const readMethods: {
   kvList,
   kvKeys,
   kvHistory,
+  kvHistoryRules,
   changes,
   configEntry,
   configEntries,
@@ -91,6 +92,8 @@ export function callsFor(command: Command): readonly Call<CommandResult>[] {
       return [intentionCall(command)];
     case "kv":
       return [kvCall(command.op)];
+    case "kvHistorySet":
+      return [setHistoryCall(command)];
     case "preparedQueryPut":
     case "preparedQueryDelete":
       return [preparedQueryCall(command)];

@@ -143,3 +143,4 @@ export const rememberedChangesMax = 1_000_000;
 export const rememberedBytesMax = 512 * 1024 * 1024;
 /** Each write of a key is compared with all prefixes that have their own number of versions. */
 export const historyPrefixesMax = 256;
+export const historyPrefixLengthMax = 1024;

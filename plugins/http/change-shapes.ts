@@ -12,7 +12,7 @@ const writers: { readonly [Kind in ChangeKind]: (record: ChangedRecords[Kind]) =
   check: checkJson,
   output: checkJson,
   session: sessionJson,
-  key: kvJson,
+  key: (record) => (record.isValueOmitted ? `{"ValueOmitted":true,${kvJson(record, "no value").slice(1)}` : kvJson(record)),
   tree: ({ prefix }) => `{"Prefix":${jsonString(prefix)}}`,
   leader: ({ node, term }) => `{"Node":${jsonString(node)},"Term":${term}}`,
   reset: () => "null",

@@ -95,6 +95,8 @@ describe("a cluster with ACLs", () => {
 
   it("names the author of each version of a key", async () => {
     const nameless = await newToken("-policy-name=shop");
+    await says("kv history -enable shop/", /^1 .*403/, { ...nameless, at: client });
+    await does("kv history -enable shop/", { at: client });
     await does("kv put shop/hours 9", nameless);
     await does("kv put shop/hours 10", await newToken("-policy-name=shop -description=Ada"));
     await says("kv history shop/hours", RegExp(`Author .*\\n.* Ada .*10.*\\n.* ${nameless.accessor} .*9`), { at: client });

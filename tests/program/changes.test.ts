@@ -53,6 +53,7 @@ describe("the memory of an agent", () => {
   });
 
   it("gives the state to a reader from another cluster, and to all after a restore", async () => {
+    await said("kv history -enable state/");
     await put("state/a");
     assert.deepEqual(named(await changes("prefix=state/&index=999999")), ["reset", "state/a", "ready"]);
     await put("state/a", "2");
@@ -61,6 +62,20 @@ describe("the memory of an agent", () => {
     await said(`snapshot restore ${folder}/saved`);
     assert.deepEqual(named(await take(stream, 3)), ["reset", "state/a", "ready"]);
     assert.equal((await versions("state/a")).length, 2, "an archive holds the history");
+  });
+
+  it("purges the history of a prefix that is switched off, and then omits replaced values", async () => {
+    for (const value of ["1", "2"]) await put("purged/a", value);
+    assert.match(await said("kv history -disable purged/"), /off and purged/);
+    assert.equal((await versions("purged/a")).length, 1);
+    const written = (await changes("prefix=purged/")).map(({ After }) => [After?.["Value"], After?.["ValueOmitted"]]);
+    assert.deepEqual(written, [
+      [null, true],
+      [btoa("2"), undefined],
+    ]);
+    assert.match(await said("kv history -prefixes"), /^Prefix +History\n\(all keys\) +on\npurged\/ +off\n/);
+    assert.match(await said("kv history -disable "), /^1: .*either by a prefix, or by -all/);
+    assert.equal((await agent.request("DELETE", "/v1/operator/kv-history?prefix=")).status, 400);
   });
 
   it("says how to mend a wrong request", async () => {

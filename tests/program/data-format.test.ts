@@ -3,6 +3,7 @@
  * server with the flags below, written by a release of that format and never again. Its snapshot
  * has the key "in/snapshot"; the key "in/log" and the service "web" came after that. From format 2
  * on, snapshot and log each have a prepared query, a config entry and an intention of their name.
+ * From format 3 on, each switches the history on for its key, which had the value "first" before.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -27,6 +28,8 @@ describe("a data directory", () => {
         const records = (await agent.json(path)) as { Name?: string; SourceName?: string }[];
         assert.deepEqual(records.map(({ Name, SourceName }) => Name ?? SourceName).sort(), format < 2 ? [] : ["log", "snapshot"]);
       }
+      for (const key of ["in/snapshot", "in/log"])
+        assert.equal(((await agent.json(`/v1/kv/${key}?history`)) as unknown[]).length, format < 3 ? 1 : 2);
       await agent.stop();
       assert.ok(readFileSync(join(folder, dataFormatFile), "utf8").startsWith(`format ${dataFormat} by Proconsul `));
     });

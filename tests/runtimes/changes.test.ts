@@ -10,6 +10,7 @@ const put = (agent: AgentHandle, path: string, body = "") => agent.fetch(`/v1/${
 describe("agent.changes()", () => {
   it("begins at the moment of the call, and resumes after an ID", async () => {
     await using agent = await createAgent({ listen: "none" });
+    await put(agent, "operator/kv-history?prefix=a");
     await put(agent, "kv/a", "past");
     const changes = agent.changes({ after: "now", prefix: "a" });
     for (const value of ["1", "2"]) await put(agent, "kv/a", value);
@@ -67,6 +68,9 @@ describe("agent.changes()", () => {
       (await take(changes, 2)).map(({ after }) => after === undefined),
       [false, true],
     );
+    assert.equal((await put(client, "operator/kv-history?prefix=k")).status, 200);
+    assert.equal(await (await client.fetch("/v1/operator/kv-history")).text(), '[{"Prefix":"k","Enabled":true}]');
+    for (const value of ["2", "3"]) await put(server, "kv/k", value);
     for (const path of [
       "changes?node=n&prefix=k",
       "changes?kind=leader",

@@ -133,6 +133,7 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   ],
   tombstonesReap: () => [[{ kind: "tombstonesReap", index: 1_000_000 }]],
   autopilot: () => [[{ kind: "autopilot", settings: autopilot, index: undefined }]],
+  kvHistorySet: () => [[{ kind: "kvHistorySet", prefix: "a", isEnabled: true }]],
   preparedQueryPut: () => [[putQuery("q")]],
   preparedQueryDelete: () => [[putQuery("q"), { kind: "preparedQueryDelete", id: "q" }]],
   configEntryPut: () => [[putDefaults("web")]],

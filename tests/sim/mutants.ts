@@ -158,10 +158,10 @@ export const mutations: readonly Mutation[] = [
     'id: "state", index, time',
     "id: String(index), index, time",
   ),
-  one("tell changes kind by kind", "core/catalog/evaluate-changes.ts", "isBefore(other.change, first.change)", "false"),
+  one("tell changes kind by kind", "core/catalog/evaluate-changes.ts", "isBefore(other.item[0], first.item[0])", "false"),
   one("tell the changes of a failed transaction", "core/catalog/tables.ts", "void this.effects.pop()", "{}"),
   one("leave the changes out of a snapshot", "core/catalog/snapshot.ts", "changeRows(log?.changes() ?? [])", "[]"),
-  one("leave the history out of a snapshot", "core/catalog/snapshot.ts", "kvRows(history.records())", "[]"),
+  one("leave the history out of a snapshot", "core/catalog/snapshot.ts", ": history.records()", ": []"),
   one(
     "save a change that was overwritten meanwhile",
     "core/catalog/kept-keys.ts",

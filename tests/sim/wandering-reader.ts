@@ -43,13 +43,15 @@ export class WanderingReader {
       () => visits++ < visitsAtEndMax && !this.#collected.some(({ kind, after }) => kind === "key" && after?.key === lastKey),
     );
     const indexes = new Map<string, number>();
+    let omitted = 0;
     for (const { id, kind, before, after } of this.#collected) {
       if (kind !== "key" || after === undefined) throw new Error(`the reader got a ${kind}, although nothing was forgotten`);
       if (before?.modifyIndex !== indexes.get(after.key)) throw new Error(`change ${id} does not begin where the last one ended`);
       indexes.set(after.key, after.modifyIndex);
-      this.#acknowledged.delete(text(after.value));
+      if (after.isValueOmitted) omitted++;
+      else this.#acknowledged.delete(text(after.value));
     }
-    if (this.#acknowledged.size > 0) throw new Error(`the reader missed the values ${[...this.#acknowledged]}`);
+    if (this.#acknowledged.size > omitted) throw new Error(`the reader missed some of the values ${[...this.#acknowledged]}`);
   }
 
   async #collect(agent: AgentApi, signal: CancelSource): Promise<void> {

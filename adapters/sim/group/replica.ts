@@ -63,7 +63,7 @@ const withoutGossip = {
 
 /** Memories are short, so that readers fall behind. Each leader brings other limits. */
 function configOf({ id, number }: ReplicaOptions) {
-  const retention = { ...defaultRetention, changesMax: 4 * number, versionsMax: 1 + number };
+  const retention = { ...defaultRetention, changesMax: 4 * number, versionsMax: 1 + number, isOnByDefault: true as const };
   return { config: { datacenter: "dc1", nodeName: id }, currentConfig: () => ({ autopilot: autopilotSettings, retention }) };
 }
 

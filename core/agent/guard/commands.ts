@@ -32,6 +32,9 @@ export function needsOfCommand(
   switch (command.kind) {
     case "kv":
       return [command.op.op === "deleteTree" ? toDeleteTree(command.op.prefix) : toWrite("key", command.op.key)];
+    case "kvHistorySet":
+      // It decides whether secrets outlive their deletion, and its purge deletes a whole tree's past.
+      return [{ resource: "operator", action: "write" }, toDeleteTree(command.prefix)];
     case "register":
       return needsOfRegister(command, rows, access);
     case "deregister":

@@ -75,6 +75,7 @@ export function termsOf(query: Query, demandsKeyList: boolean): Terms {
     case "nodeSessions":
       return { rows: ofSessions, about: ["session", query.node] };
     case "usage":
+    case "kvHistoryRules":
       return { demands: { resource: "operator", action: "read" }, rows: none };
     case "aclPolicy":
     case "aclPolicies":

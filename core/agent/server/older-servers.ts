@@ -28,6 +28,9 @@ const knownToAll: ReadonlySet<Command["kind"]> = new Set([
   "barrier",
 ]);
 
+/** An archive may hold records of the latest format. */
+const ofFormat3: ReadonlySet<Command["kind"]> = new Set(["kvHistorySet", "restoreBegin"]);
+
 /** A server that has not answered since this one started is no obstacle: it may be gone for good. */
 export function refusalForOlder(
   { kind }: Pick<Command, "kind">,
@@ -35,7 +38,8 @@ export function refusalForOlder(
   peers: Pick<Peers, "formatOf">,
 ): CommandResult | undefined {
   if (knownToAll.has(kind)) return undefined;
-  const older = servers.find(({ id }) => (peers.formatOf(id) ?? dataFormat) < dataFormat);
+  const needed = ofFormat3.has(kind) ? 3 : 2;
+  const older = servers.find(({ id }) => (peers.formatOf(id) ?? dataFormat) < needed);
   if (older === undefined) return undefined;
   return {
     kind: "rejected",

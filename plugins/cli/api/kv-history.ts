@@ -20,6 +20,8 @@ export type KvVersions = readonly [KvVersion, ...KvVersion[]];
 
 const keepsNone = "Error! This cluster keeps no history of keys. The agent and its servers must be Proconsul.";
 
+const howToEnable = '\nEarlier versions are kept only after "consul kv history -enable PREFIX".';
+
 /** Throws `CommandError` if the key has no versions, or the cluster keeps none. */
 export async function readVersions(api: Api, key: string): Promise<KvVersions> {
   if (key === "") throw new CommandError("Error! Missing KEY argument");
@@ -29,7 +31,7 @@ export async function readVersions(api: Api, key: string): Promise<KvVersions> {
   });
   const body = await orFail("Error querying Consul agent", reading);
   const [newest, ...earlier] = Array.isArray(body) ? body.map(versionOf) : [];
-  if (newest === undefined) throw new CommandError(`Error! No key exists, and no version is kept, at: ${key}`);
+  if (newest === undefined) throw new CommandError(`Error! No key exists, and no version is kept, at: ${key}${howToEnable}`);
   return [newest, ...earlier];
 }
 
@@ -50,5 +52,7 @@ export function findVersion(versions: KvVersions, wanted: string): KvVersion {
   const found = versions.find(({ modifyIndex }) => String(modifyIndex) === wanted);
   if (found !== undefined) return found;
   const kept = versions.map(({ modifyIndex }) => modifyIndex).join(", ");
-  throw new CommandError(`Error! ${versions[0].key} has no version ${wanted}. These are kept: ${kept}`);
+  throw new CommandError(
+    `Error! ${versions[0].key} has no version ${wanted}. These are kept: ${kept}${versions.length === 1 ? howToEnable : ""}`,
+  );
 }

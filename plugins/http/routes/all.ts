@@ -14,6 +14,7 @@ import { agentRegisterRoutes } from "./agent-register.ts";
 import { autopilotRoutes } from "./autopilot.ts";
 import { datacentersRoute } from "./catalog.ts";
 import { changesRoutes } from "./changes.ts";
+import { kvHistoryRoutes } from "./kv-history.ts";
 import { connectCaRoutes } from "./connect-ca.ts";
 import { wanCoordinatesRoute } from "./coordinate.ts";
 import { discoveryChainRoutes } from "./discovery-chain.ts";
@@ -49,6 +50,7 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...storeRoutes(context),
     datacentersRoute(context),
     ...needing("store", changesRoutes(context)),
+    ...needing("store", kvHistoryRoutes(context)),
     ...connectCaRoutes(context),
     wanCoordinatesRoute(context),
     ...needing("store", discoveryChainRoutes(context)),

@@ -7,6 +7,19 @@ import { limits, limitsKey, logo } from "../support/shop-keys.ts";
 import type { Site } from "../support/site.ts";
 
 export function values(site: () => Site): void {
+  it("loses its earlier versions by one button, and keeps new ones by the same", async () => {
+    for (const value of ["1", "2"]) await site().put("/v1/kv/switched/a", value);
+    await visit(site().url("kv/switched/a"), {}, async (page) => {
+      await page.locator(".past li").nth(1).waitFor();
+      await button(page, "Stop keeping versions of switched/*").click();
+      await button(page, "Delete earlier versions").click();
+      await page.locator(".past li").nth(1).waitFor({ state: "detached" });
+      await accessible(page);
+      await button(page, "Keep versions of switched/*").click();
+      await button(page, "Stop keeping versions of switched/*").waitFor();
+    });
+  });
+
   it("is created, checked, saved, renamed, deleted and brought back by keyboard alone", () =>
     visit(site().url("kv/"), { theme: "dark" }, async (page) => {
       const { keyboard } = page;

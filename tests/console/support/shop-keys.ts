@@ -36,6 +36,7 @@ const folders = {
 
 /** Writes about 400 keys. One of them, limits.json, gets five versions. */
 export async function fillKeys(site: Site): Promise<void> {
+  await site.put("/v1/operator/kv-history?all");
   const many = Object.entries(folders).flatMap(([folder, count]) =>
     Array.from({ length: count }, (_, at) => [`${folder}/entry-${at + 1}`, String(at)]),
   );

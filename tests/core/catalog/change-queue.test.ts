@@ -5,7 +5,7 @@ describe("a queue of changes", () => {
   it("uses its slots again, but not those of a frozen reader", () => {
     const queue = new ChangeQueue();
     const change = (index: number) =>
-      [index, 0, 0, 1, { kind: "tree", before: { prefix: `${index}` }, after: undefined }] as const;
+      [index, 0, 0, 1, { kind: "tree", before: { prefix: `${index}` }, after: undefined }, false] as const;
     const readers = [0, 100, 200].map((from) => {
       for (let index = from; index < from + 100; index++) {
         queue.push(...change(index));

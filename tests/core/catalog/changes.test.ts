@@ -4,6 +4,9 @@ import { type Change, defaultRetention, type Retention } from "../../../core/cat
 import type { Command, KvOp } from "../../../core/catalog/commands.ts";
 import { isDeletion } from "../../../core/catalog/kv-history.ts";
 import type { QueryOf } from "../../../core/catalog/queries.ts";
+import { Sight } from "../../../core/catalog/sight.ts";
+import { frame } from "../../../core/catalog/snapshot.ts";
+import { decodeInPlace } from "../../../core/codec/cbor.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
@@ -12,14 +15,14 @@ import { anyCommand } from "./random-commands.ts";
 
 type Asked = Omit<QueryOf<"changes">, "kind">;
 
-function remembering(limits: Partial<Retention> = {}) {
+function remembering(limits: Partial<Retention> = {}, byDefault: Partial<Retention> = { isOnByDefault: true }) {
   const catalog = new Catalog();
   const apply = (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
   const kv = (op: KvOp) => apply({ kind: "kv", op, now: 1000 });
   const retain = (retention: Partial<Retention>) =>
     apply({
       kind: "barrier",
-      office: { leader: { node: "s1", term: 1 }, time: 1, retention: { ...defaultRetention, ...retention } },
+      office: { leader: { node: "s1", term: 1 }, time: 1, retention: { ...defaultRetention, ...byDefault, ...retention } },
     });
   retain(limits);
   return {
@@ -27,6 +30,14 @@ function remembering(limits: Partial<Retention> = {}) {
     apply,
     kv,
     retain,
+    switchHistory: (prefix: string, isEnabled: boolean) => apply({ kind: "kvHistorySet", prefix, isEnabled }),
+    /** "before>after" for each change of a key. "?" is an omitted value. */
+    values: () =>
+      changesOf(catalog).flatMap((change) =>
+        change.kind === "key"
+          ? [[change.before, change.after].map((side) => (side?.isValueOmitted ? "?" : side && text(side.value))).join(">")]
+          : [],
+      ),
     put: (key: string, value: unknown = "") => kv({ op: "set", key, value: utf8(String(value)), flags: 0 }),
     told: (asked: Asked) => changesOf(catalog, asked).map(nameOf),
     versions: (key: string) =>
@@ -222,5 +233,103 @@ describe("the history of a key", () => {
     assert.deepEqual(versions("rare"), ["2", "1"]);
     for (const value of ["x".repeat(3000), ""]) put("large", value);
     assert.deepEqual([versions("rare"), versions("large").length], [["2"], 2]);
+  });
+});
+
+describe("a replaced or deleted value", () => {
+  const holds = (catalog: Catalog, reader: "server" | "operator", secret: string) =>
+    [...catalog.snapshot(reader)].some((frame) => Buffer.from(frame).includes(secret));
+
+  it("is in no answer and no snapshot by default, and the stream shows the current one", () => {
+    const { catalog, kv, put, versions, values } = remembering({}, {});
+    put("a", "secret-1");
+    put("a", "now");
+    put("b", "secret-2");
+    assert.deepEqual(values(), [">?", "?>now", ">secret-2"]);
+    put("large", "secret-3".repeat(20_000));
+    for (const key of ["b", "large"]) kv({ op: "delete", key });
+    assert.deepEqual(values(), [">?", "?>now", ">?", ">?", "?>", "?>"]);
+    assert.deepEqual([versions("a"), versions("b")], [["now"], []]);
+    assert.equal(holds(catalog, "server", "secret"), false);
+  });
+
+  it("is not mistaken for the current one if a transaction writes a key twice", () => {
+    const { apply, values } = remembering({}, {});
+    const set = (value: string) =>
+      ({ on: "kv", verb: "set", key: "a", value: utf8(value), flags: 0, index: 0, session: "" }) as const;
+    apply({ kind: "txn", ops: [set("first"), set("second")], now: 1 });
+    assert.deepEqual(values(), [">?", "?>second"]);
+  });
+
+  it("is kept below a prefix that is switched on, and purged when that is switched off", () => {
+    const { catalog, put, switchHistory, versions, values } = remembering({}, {});
+    switchHistory("app/keys/", true);
+    switchHistory("app/", true);
+    for (const value of ["secret", "now"]) put("app/keys/a", value);
+    for (const value of ["1", "2"]) put("app/b", value);
+    assert.deepEqual([versions("app/keys/a"), holds(catalog, "operator", "secret")], [["now", "secret"], true]);
+    switchHistory("app/keys/", false);
+    assert.deepEqual(values(), [">?", "?>now", ">1", "1>2"]);
+    assert.deepEqual([versions("app/b"), holds(catalog, "server", "secret")], [["2", "1"], false]);
+    switchHistory("app/", true);
+    put("app/keys/a", "later");
+    assert.deepEqual(versions("app/keys/a"), ["later"], "an exception outlasts the switch above it");
+    switchHistory("", false);
+    assert.deepEqual([catalog.evaluate({ kind: "kvHistoryRules" }).answer, catalog.past.versionsBytes], [[], 0]);
+  });
+
+  it("is purged by a limit of no versions", () => {
+    const { catalog, put, retain } = remembering();
+    for (const value of ["secret", "now"]) put("a", value);
+    retain({ prefixes: [{ prefix: "a", versionsMax: 0 }] });
+    assert.equal(holds(catalog, "server", "secret"), false);
+  });
+
+  it("stays out of a saved snapshot if only dev mode keeps it", () => {
+    const { catalog, put, versions } = remembering();
+    for (const value of ["secret", "now"]) put("a", value);
+    assert.deepEqual([versions("a"), holds(catalog, "operator", "secret")], [["now", "secret"], false]);
+  });
+
+  it("is dropped from a snapshot of data format 2, which gives the state that its log gives", () => {
+    /** That format kept all values, and marked neither this setting nor the changes. */
+    const ofFormat2 = (bytes: Uint8Array) => {
+      const [table, rows, ...rest] = decodeInPlace(bytes.subarray(4)) as [string, unknown[], ...unknown[]];
+      if (table === "changes") return frame([table, rows.map((row) => (row as unknown[]).slice(0, 7))]);
+      if (table === "changeLog")
+        return frame([table, [{ ...(rows[0] as object), retention: { ...defaultRetention, ...limits } }]]);
+      return frame([table, rows, ...rest]);
+    };
+    const limits = { changesMax: 30, changesBytesMax: 5000 };
+    fc.assert(
+      fc.property(commands, (all) => {
+        const [earlier, replayed] = [remembering(limits), remembering(limits, {})];
+        for (const command of all) for (const { apply } of [earlier, replayed]) apply(command);
+        const migrated = new Catalog();
+        const restore = migrated.restore();
+        for (const bytes of earlier.catalog.snapshot()) restore.push(ofFormat2(bytes));
+        restore.finish();
+        assert.equal(migrated.hash(), replayed.catalog.hash());
+      }),
+      { numRuns: 15 },
+    );
+  });
+});
+
+describe("a change of the leader", () => {
+  it("is shown only to a reader who may see that node", () => {
+    const { catalog } = remembering();
+    const seen = (isShown: boolean) => {
+      const sight = new Sight({ shows: () => isShown, showsKeysBelow: () => isShown, secretMask: "" });
+      const read = (resets: boolean) => catalog.evaluate<"changes">({ kind: "changes", resets }, sight).answer;
+      return [false, true].map((resets) => read(resets).some(({ kind }) => kind === "leader"));
+    };
+    assert.deepEqual(
+      [seen(true), seen(false)],
+      [
+        [true, true],
+        [false, false],
+      ],
+    );
   });
 });

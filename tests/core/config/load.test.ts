@@ -59,6 +59,7 @@ describe("defaults", () => {
       devMode: false,
       bootstrap: true,
       dataDir: "/var/x",
+      retention: { changesMax: 10_000, changesBytesMax: 33_554_432, versionsMax: 20, versionsBytesMax: 16_777_216, prefixes: [] },
       connect: { ...devConfig.connect, isEnabled: false },
       bindAddr: "0.0.0.0",
       advertiseAddr: "192.0.2.2",
@@ -606,7 +607,14 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
     initialManagement: "",
     tokens: { default: "", agent: "", recovery: "", replication: "", registration: "", dns: "" },
   },
-  retention: { changesMax: 10_000, changesBytesMax: 33_554_432, versionsMax: 20, versionsBytesMax: 16_777_216, prefixes: [] },
+  retention: {
+    changesMax: 10_000,
+    changesBytesMax: 33_554_432,
+    versionsMax: 20,
+    versionsBytesMax: 16_777_216,
+    prefixes: [],
+    isOnByDefault: true,
+  },
   autopilot: {
     cleanupDeadServers: true,
     lastContactThreshold: 200,

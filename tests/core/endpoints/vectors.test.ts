@@ -57,7 +57,16 @@ function withoutSource(value: Value): Value {
   return map;
 }
 
-const unrecorded = ["Coordinate.Node", "Txn.Read", "Operator.Usage", "KVS.History", "Internal.Changes", "Health.ChecksSince"];
+const unrecorded = [
+  "Coordinate.Node",
+  "Txn.Read",
+  "Operator.Usage",
+  "KVS.History",
+  "KVS.HistoryRules",
+  "KVS.HistorySet",
+  "Internal.Changes",
+  "Health.ChecksSince",
+];
 // The methods of ACLs and of routing have no recordings. tests/interop calls them at real agents.
 const reads = [...Object.values(readMethods), nodeServiceList].filter(
   ({ method }) =>

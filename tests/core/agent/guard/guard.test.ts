@@ -259,6 +259,7 @@ describe("the guard", () => {
 
   it("names the author of each version, which a snapshot keeps and nobody can forge", async () => {
     const rig = rigWith("key:a/1:write");
+    rig.apply({ kind: "kvHistorySet", prefix: "a/", isEnabled: true });
     rig.grant("u", "key:a/1:write", { description: `${"x".repeat(127)}😀` });
     await rig.guard.write({ ...set("a/1", "2"), author: "forged" } as Command, asT);
     await rig.guard.write(txn(kvOp("delete", "a/1")), { token: "u" });

@@ -57,8 +57,12 @@ describe("a server of a group", () => {
     assert.match(JSON.stringify(await group.write(later)), /rejected.*server b at b:8300 runs an earlier release/);
     // The others get as far as Raft, which has no leader.
     await assert.rejects(group.write({ kind: "tombstonesReap", index: 1 }), { code: "no-leader" });
-    formats.set("b", dataFormat);
+    formats.set("b", 2);
     await assert.rejects(group.write(later), { code: "no-leader" });
+    const latest = { kind: "kvHistorySet", prefix: "", isEnabled: true } as const;
+    assert.equal((await group.write(latest)).kind, "rejected");
+    formats.set("b", dataFormat);
+    await assert.rejects(group.write(latest), { code: "no-leader" });
     await group.stop();
   });
 

@@ -6,6 +6,7 @@
  *   save.ts        the check-and-set
  *   conflict.tsx   the merge, if somebody else was faster
  *   history.tsx    earlier versions, and facts about the key
+ *   history-switch.tsx   switches the history on or off
  *   validity.tsx   the result of the syntax check
  */
 import { useLayoutEffect, useRef } from "preact/hooks";
@@ -20,6 +21,7 @@ import { useEntry, useVersions } from "../store/store.ts";
 import { Conflict } from "./conflict.tsx";
 import { Editor } from "./editor.tsx";
 import { ChosenVersions, Facts, History } from "./history.tsx";
+import { HistorySwitch } from "./history-switch.tsx";
 import { Reader } from "./reader.tsx";
 import { t } from "./words.ts";
 
@@ -58,6 +60,7 @@ export function Value({ path }: { path: string }) {
       <div>
         {versions.length > 0 && <History entry={entry} versions={versions} />}
         {entry && <Facts entry={entry} />}
+        {features.value.changes && <HistorySwitch path={path} />}
       </div>
     </>
   );

@@ -41,6 +41,11 @@ export const t = words(
     merge: "Merge and save",
 
     history: "History",
+    historyIsOff: "Earlier values are not kept. With a history, a deleted secret stays readable, also in snapshots.",
+    historyOn: (keys: string) => `Keep versions of ${keys}`,
+    historyOff: (keys: string) => `Stop keeping versions of ${keys}`,
+    historyPurges: "All earlier versions of these keys are deleted for good. The current values stay.",
+    purge: "Delete earlier versions",
     selectVersion: "Select a version to compare it.",
     saveFirst: "Save or close to compare versions.",
     current: "current",
@@ -97,6 +102,11 @@ export const t = words(
     merge: "合并并保存",
 
     history: "历史",
+    historyIsOff: "不保留以前的值。启用历史后，已删除的机密仍可读取，快照中也是如此。",
+    historyOn: (keys) => `保留 ${keys} 的版本`,
+    historyOff: (keys) => `停止保留 ${keys} 的版本`,
+    historyPurges: "这些键以前的所有版本将被永久删除。当前值保持不变。",
+    purge: "删除以前的版本",
     selectVersion: "选择一个版本进行对比。",
     saveFirst: "保存或关闭后可对比版本。",
     current: "当前",

@@ -1,0 +1,55 @@
+/** /v1/operator/kv-history: the prefixes for which the servers keep earlier versions of keys. */
+import type { HistoryRule } from "../../../core/catalog/kv-history.ts";
+import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import { type ApiContext, serveShared } from "../context.ts";
+import type { HttpReply, HttpRequest, Route } from "../extension.ts";
+import { isPretty, readParameters, refuseNamespace, writeOptions } from "../query.ts";
+import { booleanReply, jsonBody, Refusal } from "../reply.ts";
+import { rendered } from "../shared.ts";
+
+export function kvHistoryRoutes(context: ApiContext): readonly Route[] {
+  return [
+    {
+      path: "/v1/operator/kv-history",
+      methods: ["GET", "PUT", "DELETE"],
+      handle(request) {
+        refuseNamespace(request);
+        return request.method === "GET" ? list(context, request) : set(context, request);
+      },
+    },
+  ];
+}
+
+function list(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  return serveShared<"kvHistoryRules">(context, request, {
+    query: { kind: "kvHistoryRules" },
+    parameters: readParameters(request, context.agent),
+    showConsistency: false,
+    errorsCarryIndex: false,
+    render: (rules, meta, pretty) => rendered(200, jsonBody(jsonArray(rules, ruleJson), pretty), meta, undefined),
+  });
+}
+
+function ruleJson({ prefix, isEnabled }: HistoryRule): string {
+  return `{"Prefix":${jsonString(prefix)},"Enabled":${isEnabled}}`;
+}
+
+async function set({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const command = { kind: "kvHistorySet", prefix: prefixOf(request), isEnabled: request.method === "PUT" } as const;
+  const result = await agent.store.write(command, writeOptions(request, agent));
+  if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
+  return booleanReply(true, isPretty(request, agent));
+}
+
+/** An empty prefix may be an unset variable of a script, so all keys need a parameter of their own. */
+function prefixOf({ query }: HttpRequest): string {
+  const [prefix = "", ...more] = query.all("prefix");
+  const isAll = query.has("all");
+  if (isAll && !["", "true"].includes(query.get("all")))
+    throw new Refusal(400, `Invalid all ${goQuote(query.get("all"))}: it takes no value`);
+  if (isAll ? query.has("prefix") : prefix === "" || more.length > 0)
+    throw new Refusal(400, "Name the keys either by one prefix, as in ?prefix=config/, or by ?all");
+  return prefix;
+}
