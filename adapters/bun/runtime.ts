@@ -1,15 +1,31 @@
+import type { Host } from "../../core/ports/host.ts";
+import type { Memory } from "../../core/ports/memory.ts";
+import { totalLimit } from "../node-api/memory.ts";
 import { createDatagrams } from "./datagrams.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
 
 /** No installed package declares it. `shrink` is deprecated, but `Bun.gc` keeps the freed pages. */
-declare const Bun: { shrink?(): void };
+declare const Bun: { shrink?(): void; gc(isSynchronous: boolean): void };
 
 /**
- * The runtime on Bun. Only the datagrams are its own; all other ports are those of node-api, which
+ * The runtime on Bun. Only datagrams and memory are its own; the other ports are node-api's, which
  * pass their contracts here. `Bun.serve` is not used. It answers `direct` routes more slowly than
  * node-api's server (12.1 instead of 10.2 µs of processor time for a KV read), and has no limits
  * for headers or connections.
  */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
-  return { ...createNodeApiRuntime({ name: "bun", createDatagrams }, options), releaseMemory: () => Bun.shrink?.() };
+  const runtime = createNodeApiRuntime({ name: "bun", createDatagrams }, options);
+  return { ...runtime, memory: createMemory(runtime.host), releaseMemory: () => Bun.shrink?.() };
+}
+
+/** JavaScriptCore has no limit for its heap, and counts buffers as a part of it. */
+function createMemory(host: Host): Memory {
+  return {
+    limits: () => ({ heap: Number.POSITIVE_INFINITY, total: totalLimit() }),
+    used() {
+      const { heapUsedBytes } = host.memory();
+      return { heap: heapUsedBytes, total: heapUsedBytes };
+    },
+    collect: () => Bun.gc(true),
+  };
 }

@@ -29,7 +29,7 @@ export async function countCores(host: Pick<Host, "env" | "readFile">, processor
 }
 
 /** "/a/b" gives "", "/a" and "/a/b". */
-function withParents(group: string | undefined): string[] {
+export function withParents(group: string | undefined): string[] {
   const names = group?.split("/") ?? [];
   return names.map((_, at) => names.slice(0, at + 1).join("/"));
 }

@@ -33,6 +33,7 @@ import { ask, createDatagrams, joinGroup } from "./datagrams.ts";
 import { createFileWatchOfDisk } from "./file-watch.ts";
 import { createHttpServer, type HttpServerParts } from "./http-server.ts";
 import { createHost } from "./host.ts";
+import { createV8Memory } from "./memory.ts";
 import { createNames } from "./names.ts";
 import type { OutletParts } from "./outlet.ts";
 import type { OpenListener } from "./listener.ts";
@@ -133,6 +134,7 @@ export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOption
     random: new LateRandom(crypto),
     crypto,
     host,
+    memory: createV8Memory(),
     fileWatch: createFileWatchOfDisk(clock, shortages),
     logger,
     logFollow: { follow: (options, take) => logger.addSink(take, options) },

@@ -38,6 +38,7 @@ import type { Departures } from "./departures.ts";
 import { evaluate } from "./evaluate.ts";
 import { evaluateLong, isLong } from "./evaluate-long.ts";
 import { refusalOf } from "./excess.ts";
+import { growsState } from "./growth.ts";
 import { applyInvite } from "./invites.ts";
 import { applyKv } from "./kv.ts";
 import { deregister, findNodeById, register } from "./nodes.ts";
@@ -71,6 +72,9 @@ const snapshotsMax = 8;
  * under a millisecond.
  */
 const sweptPerCommand = 1000;
+
+/** Estimates of the memory that the indexes of the tables take. */
+const [indexBytesOfRow, indexBytesOfKey] = [320, 96];
 
 const done: CommandResult = { kind: "done" };
 const took: CommandResult = { kind: "took", effect: true };
@@ -173,6 +177,18 @@ export class Catalog {
     const refusal = refusalOf(this.#tables, command);
     // A refusal may depend on rows, so the guard must first decide about them.
     return refusal === undefined || premisesHold(command, this.rows) ? refusal : outdated;
+  }
+
+  /** The memory that a restore of this state needs anew, because sharing.ts cannot share it. */
+  get unsharedBytes(): { readonly indexes: number; readonly values: number } {
+    const { nodes, services, checks, sessions, kv } = this.#tables;
+    const rows = nodes.size + services.size + checks.size + sessions.size;
+    return { indexes: rows * indexBytesOfRow + (kv.size + kv.tombstoneCount) * indexBytesOfKey, values: kv.valueBytes };
+  }
+
+  /** Whether a command would add a record or make one larger. */
+  isGrownBy(command: Command): boolean {
+    return growsState(this.#tables, this.rows, command);
   }
 
   /**
@@ -289,7 +305,7 @@ export class Catalog {
    */
   #restore(command: RestoreCommand): CommandResult {
     if (command.kind === "restoreBegin") {
-      this.#restoring = new Restoring(command.id, new Tables(this.watches));
+      this.#restoring = new Restoring(command.id, new Tables(this.watches), this.#tables);
       return done;
     }
     const restoring = this.#restoring;
@@ -366,12 +382,17 @@ export class Catalog {
    * methods throw `snapshot-corrupt`, and then leave the state as it was.
    */
   restore(): { push(chunk: Uint8Array): void; finish(): void } {
-    const reader = new SnapshotReader(new Tables(this.watches), "trusted");
+    const restored = new Tables(this.watches);
+    const reader = new SnapshotReader(restored, "trusted", this.#tables);
     let restoring: Restoring | undefined;
     return {
       push: (chunk) => {
         reader.push(chunk);
-        restoring = Restoring.resume(restoring, reader.takeRestoring(), () => new Tables(this.watches));
+        restoring = Restoring.resume(
+          restoring,
+          reader.takeRestoring(),
+          (id) => new Restoring(id, new Tables(this.watches), restored),
+        );
       },
       finish: () => {
         const { tables, lastIndex, offset } = reader.finish();

@@ -86,6 +86,11 @@ export class KvTable {
     this.#journal = journal;
   }
 
+  /** The memory of the values, which is outside of the heap. */
+  get valueBytes(): number {
+    return this.#rows.memory.live;
+  }
+
   get size(): number {
     return this.#ids.size;
   }

@@ -31,19 +31,23 @@ export class Restoring {
   readonly #chunks: Bytes[] = [];
   #length = 0;
 
-  constructor(id: string, emptyTables: Tables) {
+  constructor(id: string, emptyTables: Tables, replaced: Tables) {
     this.id = String(id).slice(0, idLengthMax);
-    this.#reader = new SnapshotReader(emptyTables, "untrusted");
+    this.#reader = new SnapshotReader(emptyTables, "untrusted", replaced);
   }
 
   /**
    * Rebuilds a restore from its {@link rows}. They arrive a few at a time, and `before` is the
    * result for the earlier ones.
    */
-  static resume(before: Restoring | undefined, rows: readonly RestoringRow[], emptyTables: () => Tables): Restoring | undefined {
+  static resume(
+    before: Restoring | undefined,
+    rows: readonly RestoringRow[],
+    begin: (id: string) => Restoring,
+  ): Restoring | undefined {
     let restoring = before;
     for (const [id, bytes] of rows) {
-      if (restoring === undefined) restoring = new Restoring(id, emptyTables());
+      if (restoring === undefined) restoring = begin(id);
       else restoring.push(restoring.#length, bytes);
     }
     return restoring;

@@ -27,8 +27,10 @@ import type { Effect } from "./changes.ts";
 import type { CaRecord } from "./ca-records.ts";
 import { completeCa } from "./connect-ca.ts";
 import { type HistoryRule, isEnabledBy, longestFirst } from "./kv-history.ts";
-import type { KvRecord, SessionRecord } from "./records.ts";
+import type { CheckRecord, KvRecord, SessionRecord } from "./records.ts";
 import { checksOf } from "./sessions.ts";
+import { shared } from "./sharing.ts";
+import { foldedKey } from "./table.ts";
 import { sizeOf } from "./size.ts";
 import { faultOf } from "./snapshot-rows.ts";
 import type { Tables } from "./tables.ts";
@@ -234,6 +236,7 @@ export interface ReadSnapshot extends Omit<SnapshotExtras, "restoring"> {
  */
 export class SnapshotReader {
   readonly #tables: Tables;
+  readonly #replaced: Tables | undefined;
   readonly #trusted: boolean;
   readonly #keepsKeys: boolean;
   readonly #authors = new AuthorRuns();
@@ -250,13 +253,16 @@ export class SnapshotReader {
   /** Index of the last tombstone. Infinity once one was older than the one before it. */
   #buriedAt: LogIndex = 0;
   #hasChanges = false;
+  #hasHistoryByDefault = false;
   #ended = false;
 
   /**
    * A server has written a `trusted` snapshot for itself. The rows of any other snapshot are
    * checked. `check-only` does the same, but saves memory: it keeps no keys, as no row names one.
+   * New rows share memory with the equal ones in `replaced`.
    */
-  constructor(emptyTables: Tables, source: "trusted" | "untrusted" | "check-only") {
+  constructor(emptyTables: Tables, source: "trusted" | "untrusted" | "check-only", replaced?: Tables) {
+    this.#replaced = replaced;
     this.#tables = emptyTables;
     this.#trusted = source === "trusted";
     this.#keepsKeys = source !== "check-only";
@@ -303,8 +309,8 @@ export class SnapshotReader {
     this.#tables.lastIndex = this.#lastIndex;
     if (!this.#hasChanges) this.#tables.changes.beginAt(this.#lastIndex);
     // Data format 2 kept a history of all keys, and has no rules.
-    const { history, changes } = this.#tables;
-    if (history.rules.length === 0 && changes.retention.isOnByDefault !== true) history.purge(() => 0);
+    const { history } = this.#tables;
+    if (history.rules.length === 0 && !this.#hasHistoryByDefault) history.purge(() => 0);
     return { tables: this.#tables, lastIndex: this.#lastIndex, offset: this.#offset };
   }
 
@@ -354,7 +360,7 @@ export class SnapshotReader {
         return;
       case "sessions":
         for (const row of value as SessionRecord[]) {
-          tables.sessions.put(row);
+          tables.sessions.put(this.#shared("sessions", row));
           for (const checkId of checksOf(row)) tables.sessionChecks.put({ node: row.node, checkId, session: row.id });
         }
         return;
@@ -366,7 +372,8 @@ export class SnapshotReader {
       case "authMethods":
       case "bindingRules":
       case "tokens":
-        for (const row of value as Parameters<typeof putAclRecord>[2][]) putAclRecord(tables.acl, table, row);
+        for (const row of value as Parameters<typeof putAclRecord>[2][])
+          putAclRecord(tables.acl, table, shared(row, this.#replaced?.acl[table].held(row as never)));
         return;
       case "lockDelays":
         for (const [key, until] of value as [string, number][]) tables.lockDelays.set(String(key), Number(until));
@@ -391,9 +398,11 @@ export class SnapshotReader {
       case "changeLog":
         this.#hasChanges = this.#trusted;
         if (this.#trusted) tables.changes.restoreHead(value[0] as ChangeLogHead);
+        this.#hasHistoryByDefault = tables.changes.retention.isOnByDefault === true;
         return;
       case "changes":
-        if (this.#trusted) for (const row of value as ChangeRow[]) tables.changes.restoreChange(loggedChange(row, this.#authors));
+        if (this.#trusted)
+          for (const row of value as ChangeRow[]) tables.changes.restoreChange(loggedChange(row, this.#authors, tables));
         return;
       case "restoring":
         // The frame's bytes may be reused, and these rows are the only ones that would keep them.
@@ -405,9 +414,17 @@ export class SnapshotReader {
       default: {
         const name = plainTables.find((plain) => plain === table);
         if (name === undefined) throw corrupt(`table ${table} is unknown: it was made by a later version`);
-        for (const row of value) tables[name].put(row as never);
+        for (const row of value) tables[name].put(this.#shared(name, row) as never);
       }
     }
+  }
+
+  #shared<Row>(table: (typeof plainTables)[number], row: Row): Row {
+    if (table === "checks") {
+      const check = row as { -readonly [Field in keyof CheckRecord]: CheckRecord[Field] };
+      check.serviceTags = shared(check.serviceTags, this.#tables.services.get(foldedKey(check.node, check.serviceId))?.tags);
+    }
+    return shared(row, this.#replaced?.[table].held(row as never));
   }
 }
 
@@ -434,8 +451,24 @@ function keptRecord(row: KvRow, authors: AuthorRuns): KvRecord {
   return hasOwnSlab(record.value.length) ? { ...record, value: new Uint8Array(record.value) } : record;
 }
 
-function loggedChange([index, position, time, bytes, kind, before, after, hasValues = false]: ChangeRow, authors: AuthorRuns): LoggedChange {
-  const recordOf = (row: unknown): unknown => (kind === "key" && row !== undefined ? keptRecord(row as KvRow, authors) : row);
+const tableOfChange: Readonly<Record<string, (typeof plainTables)[number]>> = {
+  node: "nodes",
+  service: "services",
+  check: "checks",
+  output: "checks",
+  session: "sessions",
+};
+
+function loggedChange(
+  [index, position, time, bytes, kind, before, after, hasValues = false]: ChangeRow,
+  authors: AuthorRuns,
+  tables: Tables,
+): LoggedChange {
+  const table = tableOfChange[kind];
+  const recordOf = (row: unknown): unknown => {
+    if (row === undefined) return undefined;
+    return kind === "key" ? keptRecord(row as KvRow, authors) : shared(row, table && tables[table].held(row as never));
+  };
   return [index, position, time, bytes, { kind, before: recordOf(before), after: recordOf(after) } as Effect, hasValues];
 }
 

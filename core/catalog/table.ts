@@ -45,6 +45,11 @@ export class Table<Row, Index extends string = never> {
     return this.#latestRow;
   }
 
+  /** The row that `row` would replace. */
+  held(row: Row): Row | undefined {
+    return this.get(this.#keyOf(row));
+  }
+
   /** Inserts, or replaces the row with the same key. */
   put(row: Row): void {
     const key = this.#keyOf(row);

@@ -109,6 +109,7 @@ const codes: ReadonlySet<string> = new Set<ErrorCode>([
   "too-large",
   "rate-limited",
   "not-supported",
+  "insufficient-memory",
   "no-leader",
   "no-datacenter",
   "timeout",

@@ -11,6 +11,7 @@ import type { Datagrams } from "./datagrams.ts";
 import type { FileWatch } from "./file-watch.ts";
 import type { Host } from "./host.ts";
 import type { HttpClient, HttpServer } from "./http.ts";
+import type { Memory } from "./memory.ts";
 import type { ProcessRunner } from "./process-runner.ts";
 import type { Random } from "./random.ts";
 import type { Storage } from "./storage.ts";
@@ -69,6 +70,7 @@ export interface Runtime {
   readonly httpServer?: HttpServer;
   readonly httpClient?: HttpClient;
   readonly host?: Host;
+  readonly memory?: Memory;
   readonly fileWatch?: FileWatch;
   readonly logFollow?: LogFollow;
   readonly compression?: Compression;

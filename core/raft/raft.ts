@@ -280,6 +280,11 @@ export class RaftMachine implements Machine<RaftInput> {
   get lastIndex(): LogIndex {
     return this.#raft.log.last;
   }
+  /** The size of the entries that are held in memory. */
+  get logBytes(): number {
+    const { log } = this.#raft;
+    return log.bytesBetween(log.purged, log.last, Number.POSITIVE_INFINITY);
+  }
   get lastTerm(): Term {
     return this.#raft.log.lastTerm;
   }

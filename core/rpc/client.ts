@@ -298,6 +298,7 @@ const codes: readonly (readonly [text: string, code: ErrorCode])[] = [
   ["ACL not found", "permission-denied"],
   ["RPC rate limit exceeded", "rate-limited"],
   ["too many unfinished messages", "rate-limited"],
+  ["Insufficient memory on the leader", "insufficient-memory"],
   ["Query not found", "not-found"],
   ["No join code has this ID", "not-found"],
   ["rpc: can't find", "not-supported"],

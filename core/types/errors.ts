@@ -15,6 +15,7 @@ export type ErrorCode =
   | "too-large" //            HTTP 413
   | "rate-limited" //         HTTP 429
   | "not-supported" //        a feature that is left out; HTTP 501
+  | "insufficient-memory" //  the leader has no room for a larger state; HTTP 507
   | "no-leader" //            "No cluster leader"; HTTP 500
   | "no-datacenter" //        "No path to datacenter"; HTTP 500
   | "not-here" //             a replica cannot do this; the main thread can

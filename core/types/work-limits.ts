@@ -144,3 +144,6 @@ export const rememberedBytesMax = 512 * 1024 * 1024;
 /** Each write of a key is compared with all prefixes that have their own number of versions. */
 export const historyPrefixesMax = 256;
 export const historyPrefixLengthMax = 1024;
+
+/** The longest output with which a check may change its status while the memory is full. */
+export const statusOutputLengthMax = 16 * 1024;

@@ -84,6 +84,7 @@ const statusOf: Readonly<Partial<Record<ErrorCode, number>>> = {
   "not-here": misdirected,
   "rate-limited": 429,
   "not-supported": 501,
+  "insufficient-memory": 507,
 };
 
 /**

@@ -25,6 +25,7 @@ const rows = [
   { files: /^clusters\/(?:pauses|disks)$/, once: "all", everywhere: "long" },
   { files: /^clusters\//, once: "all" },
   { files: /^program\/deno-/, once: "all", only: "deno" },
+  { files: /^program\/memory$/, once: "long", everywhere: "long" },
   // It asserts a duration, which a busy machine can exceed.
   { files: /^program\/turns$/, once: "long", everywhere: "long" },
   {

@@ -18,6 +18,7 @@ import type { Peers } from "../../peers/peers.ts";
 import { type Address, formatAddress, type Logger, type Runtime, type Storage } from "../../ports/mod.ts";
 import { type LeaderEvent, loadRaft, RaftDriver } from "../../raft/driver.ts";
 import {
+  defaultLimits,
   entryCommand,
   entryPiece,
   type MembershipChange,
@@ -60,6 +61,8 @@ export interface GroupOptions {
   readonly logger: Logger;
   readonly peers: Pick<Peers, "send" | "formatOf" | "lacksEntries">;
   readonly state: StateMachine;
+  /** The most bytes of entries between two snapshots, and also behind the newest one. */
+  readonly logBytesMax?: number;
 }
 
 export interface GroupEvents {
@@ -339,6 +342,11 @@ export class Group {
     return this.#machine?.lastIndex ?? 0;
   }
 
+  /** The size of the entries that are held in memory. */
+  get logBytes(): number {
+    return this.#machine?.logBytes ?? 0;
+  }
+
   /** The term of the last entry. */
   get lastTerm(): Term {
     return this.#machine?.lastTerm ?? 0;
@@ -374,7 +382,7 @@ export class Group {
       id: nodeId,
       random: runtime.random.fork("raft"),
       timing: raftTiming(config.raftMultiplier, config.devMode),
-      limits: limitsOf(config),
+      limits: limitsOf(config, this.#options.logBytesMax),
       ...(isAlone ? { bootstrap: { servers: [{ id: nodeId, address, voter: true }] } } : {}),
       now: runtime.clock.monotonic(),
       ...(config.dataDir === undefined
@@ -426,8 +434,13 @@ export class Group {
   }
 }
 
-function limitsOf({ raftSnapshotInterval, raftSnapshotThreshold, raftTrailingLogs }: AgentConfig) {
+function limitsOf(
+  { raftSnapshotInterval, raftSnapshotThreshold, raftTrailingLogs }: AgentConfig,
+  logBytesMax = Number.POSITIVE_INFINITY,
+) {
   return {
+    snapshotBytesThreshold: Math.min(defaultLimits.snapshotBytesThreshold, logBytesMax),
+    trailingBytesMax: Math.min(defaultLimits.trailingBytesMax, logBytesMax),
     snapshotInterval: raftSnapshotInterval > 0 ? raftSnapshotInterval : snapshotInterval,
     ...(raftSnapshotThreshold > 0 ? { snapshotThreshold: raftSnapshotThreshold } : {}),
     ...(raftTrailingLogs > 0 ? { trailingEntries: raftTrailingLogs } : {}),

@@ -65,6 +65,7 @@ import { Invites } from "./invites.ts";
 import { leaveFault } from "./leave.ts";
 import { createListener } from "./listener.ts";
 import { sharedReadsOf } from "./local-reads.ts";
+import { MemoryBudget } from "./memory-budget.ts";
 import { answerPeer } from "./peer-answers.ts";
 import { PeerRequests } from "./peer-requests.ts";
 import { PreparedQueries } from "./prepared-queries.ts";
@@ -241,6 +242,7 @@ export class Server implements Role {
 
   tellMetrics(): void {
     this.#tellGauges();
+    this.#parts.budget.tell();
     this.#parts.members.tellMetrics();
   }
 
@@ -346,7 +348,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const catalog = new Catalog();
   const storeMetrics = new StoreMetrics(metrics);
   const state = new StateMachine({ catalog, clock, metrics: storeMetrics });
-  const group = new Group({ ...given, peers, state });
+  const { group, budget } = groupOf(given, peers, state);
   const identities = new Identities({ ...given, catalog, group, members, peers });
   group.protect(identities);
   const calls = new GroupCalls({ ...given, peers, group });
@@ -354,7 +356,17 @@ function partsOf(given: ReturnType<typeof givenBy>) {
 
   const shared = sharedReadsOf({ config, catalog, clock, random, contact: contactOf(group), metrics: storeMetrics });
   const sessions = new Sessions({ ...given, clock: listeningClock(clock), catalog, group });
-  const store = new ServerStore({ ...given, catalog, group, shared, sessions, requests, datacenters, metrics: storeMetrics });
+  const store = new ServerStore({
+    ...given,
+    catalog,
+    group,
+    budget,
+    shared,
+    sessions,
+    requests,
+    datacenters,
+    metrics: storeMetrics,
+  });
   const authority = new Authority({ ...given, catalog, store });
   store.dependOn(authority);
   const { primaryDatacenter: primary } = config.acl;
@@ -376,13 +388,38 @@ function partsOf(given: ReturnType<typeof givenBy>) {
     caDuties,
     configEntryDuty({ ...given, group, store, datacenters }),
   ];
-  const duties = new LeaderDuties({ ...given, features, catalog, group, members, identities, sessions, autopilot, health });
+  const currentConfig = () => ({ ...given.currentConfig(), retention: budget.limited(given.currentConfig().retention) });
+  const duties = new LeaderDuties({
+    ...given,
+    currentConfig,
+    features,
+    catalog,
+    group,
+    members,
+    identities,
+    sessions,
+    autopilot,
+    health,
+  });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
   const agentTokens = new AgentTokenIssuer({ ...given, catalog, store, members });
 
   const core = { agentTokens, members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard, authority };
-  return { ...core, identities, state, shared, sessions, store, autopilot, health, duties, aclDuties, replication };
+  return { ...core, budget, identities, state, shared, sessions, store, autopilot, health, duties, aclDuties, replication };
+}
+
+/** The budget limits the group's log, and leaves that log out of its figures. */
+function groupOf(given: ReturnType<typeof givenBy>, peers: Peers, state: StateMachine) {
+  const budget = new MemoryBudget({
+    ...given,
+    memory: given.runtime.memory,
+    catalog: state.catalog,
+    catalogs: 1 + given.config.readThreads,
+    logBytes: () => group.logBytes,
+  });
+  const group: Group = new Group({ ...given, peers, state, logBytesMax: budget.logBytesMax });
+  return { group, budget };
 }
 
 /** Builds what others use: plugins, operators, and callers on the server port. */

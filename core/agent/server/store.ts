@@ -31,6 +31,7 @@ import type { Group } from "./group.ts";
 import { WriteReceiver, WriteSender } from "./large-writes.ts";
 import { forwardedPrefix, LeaderLine, mayTryAgain, noLeader } from "./leader-line.ts";
 import { type LeaderContact, LocalReads, type LocalReadsOptions, type Prerequisite } from "./local-reads.ts";
+import type { MemoryBudget } from "./memory-budget.ts";
 import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
 import { decodeCommand, encodeCommand } from "./state-machine.ts";
 
@@ -39,6 +40,7 @@ const writeTimeout: Millis = 30_000;
 
 export interface ServerStoreOptions extends Omit<LocalReadsOptions, "freshness" | "contact"> {
   readonly group: Group;
+  readonly budget: Pick<MemoryBudget, "admit">;
   readonly sessions: Pick<Sessions, "renew">;
   readonly requests: Pick<PeerRequests, "ask">;
 }
@@ -199,7 +201,8 @@ export class ServerStore implements StoreApi {
 
   /** `data` is the encoded command. */
   async #propose(command: Command, data: Bytes): Promise<unknown> {
-    const { group, clock, metrics } = this.#options;
+    const { group, budget, clock, metrics } = this.#options;
+    budget.admit(command, data.length);
     const begun = clock.monotonic();
     const result = await group.write(command, data);
     metrics.onRequest(command.kind, begun, clock.monotonic());

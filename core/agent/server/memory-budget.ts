@@ -1,0 +1,232 @@
+/**
+ * Keeps a server's data within its memory, so that it refuses writes instead of being killed.
+ *
+ *   live data ──► 70 % of the budget: a warning ──► 85 %: the leader refuses what grows the state
+ *
+ * A runtime tells only how much memory is in use, garbage included. That is an upper bound of the
+ * live data. So a low figure is believed at once, and a high one only after a full collection.
+ * Collections stop the thread, so they are forced only where the figure decides something.
+ */
+import type { Catalog } from "../../catalog/catalog.ts";
+import type { Retention } from "../../catalog/changes.ts";
+import type { Command } from "../../catalog/commands.ts";
+import type { Memory, MemorySizes } from "../../ports/memory.ts";
+import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+
+const [warningShare, fullShare] = [0.7, 0.85];
+/** V8 gives up before its heap is full, when collections free too little. */
+const budgetOfHeap = 0.85;
+/** A restore holds the old state, the new one and the snapshot's bytes at once. */
+const budgetOfTotal = 1 / 3;
+/** A restore is given up at these shares of the runtime's limits. */
+const restoreShares: MemorySizes = { heap: 0.9, total: 0.75 };
+/** Some engines do not know the container's limit, and let garbage grow beyond it. */
+const garbageShare = 1.5;
+/** The shares of the budget for each of the history and the changes, and for each half of the log. */
+const [pastShare, logShare] = [1 / 16, 1 / 6];
+/** A command is assumed to take at most so many times its size in memory, plus that of a row. */
+const [growthFactor, rowBytes] = [16, 1024];
+/** The writes between two measurements may take this share of the budget. */
+const stepShare = 0.02;
+/** The time between collections, in multiples of the last one's duration. */
+const [urgentSpacing, idleSpacing] = [5, 100];
+const idleSpacingMin: Millis = 2000;
+const warningInterval: Millis = 60_000;
+
+/** These can free memory, so a refusal that follows them needs a new collection. */
+function mayShrink(command: Command): boolean {
+  if (command.kind === "kv") return !("value" in command.op);
+  if (command.kind === "txn") return command.ops.some(({ verb }) => verb.startsWith("delete"));
+  return command.kind !== "register" && command.kind !== "coordinates" && command.kind !== "barrier";
+}
+
+const unlimited: MemorySizes = { heap: Number.POSITIVE_INFINITY, total: Number.POSITIVE_INFINITY };
+const remedy = "Delete keys or deregister services, or give the servers more memory";
+
+export interface MemoryBudgetOptions {
+  /** Without it, nothing is refused. */
+  readonly memory: Memory | undefined;
+  readonly clock: Pick<Clock, "monotonic">;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly catalog: Pick<Catalog, "isGrownBy" | "unsharedBytes">;
+  /** The threads that each hold a catalog. */
+  readonly catalogs: number;
+  /** The size of Raft's log in memory. It does not count, because no deletion makes it smaller. */
+  readonly logBytes: () => number;
+}
+
+export class MemoryBudget {
+  readonly #options: MemoryBudgetOptions;
+  readonly #limits: MemorySizes;
+  readonly #budget: MemorySizes;
+  /** The smaller of the two budgets. */
+  readonly #least: number;
+  /** The live data, as last known. */
+  #live: MemorySizes = { heap: 0, total: 0 };
+  /** The most by which writes may have grown the data since `#live` was known. */
+  #grown = 0;
+  /** The same since the last measurement. */
+  #unmeasured = 0;
+  #mayHaveShrunk = false;
+  #collectedAt: Millis = Number.NEGATIVE_INFINITY;
+  #collectionTook: Millis = 0;
+  /** The last time at which the memory in use was low, or at which garbage was collected. */
+  #knownAt: Millis;
+  #told = { level: 0, at: 0 };
+
+  /** Throws `config-invalid`. */
+  constructor(options: MemoryBudgetOptions) {
+    this.#options = options;
+    const { heap, total } = options.memory?.limits() ?? unlimited;
+    this.#limits = { heap, total: total / options.catalogs };
+    this.#budget = { heap: heap * budgetOfHeap, total: this.#limits.total * budgetOfTotal };
+    this.#least = Math.min(this.#budget.heap, this.#budget.total);
+    this.#knownAt = options.clock.monotonic();
+  }
+
+  get logBytesMax(): number {
+    return Math.floor(this.#least * logShare);
+  }
+
+  /** The past holds deleted records, so a deletion would free nothing if it could fill the budget. */
+  limited(retention: Retention): Retention {
+    const bytesMax = Math.floor(this.#least * pastShare);
+    const { changesBytesMax, versionsBytesMax } = retention;
+    return {
+      ...retention,
+      changesBytesMax: Math.min(changesBytesMax, bytesMax),
+      versionsBytesMax: Math.min(versionsBytesMax, bytesMax),
+    };
+  }
+
+  /** Call this before the leader proposes a client's command. Throws `insufficient-memory`. */
+  admit(command: Command, bytes: number): void {
+    if (this.#least === Number.POSITIVE_INFINITY) return;
+    if (command.kind === "restoreChunk") this.#admitRestore();
+    if (command.kind === "restoreEnd") this.#collectedAt = Number.NEGATIVE_INFINITY;
+    const growth = bytes * growthFactor + rowBytes;
+    this.#unmeasured += growth;
+    // Far from the limit, a write is assumed to grow the state, which spares a look at the tables.
+    const isFar = shareOf(this.#live, this.#budget) + (this.#grown + growth) / this.#least < warningShare;
+    const isGrowing = isFar || this.#options.catalog.isGrownBy(command);
+    if (isGrowing) this.#grown += growth;
+    else this.#mayHaveShrunk ||= mayShrink(command);
+    if (this.#unmeasured >= this.#least * stepShare) this.#measure();
+    if (isFar || !isGrowing || shareOf(this.#live, this.#budget) < fullShare) return;
+    if (this.#mayHaveShrunk && this.#mayCollect()) this.#collect();
+    if (shareOf(this.#live, this.#budget) < fullShare) return;
+    this.#options.metrics.counter("memory.refused_writes").add(1);
+    const { used, limit } = this.#tightest();
+    throw insufficient(
+      `its data takes ${inMebibytes(used)} of the ${inMebibytes(limit)} that it can hold, so writes that add data are refused. ${remedy}`,
+    );
+  }
+
+  /** Call this once a second, on every server. */
+  tell(): void {
+    if (this.#least === Number.POSITIVE_INFINITY) return;
+    const { clock, metrics } = this.#options;
+    const share = this.#measure();
+    if (share < warningShare) this.#knownAt = clock.monotonic();
+    else if (clock.monotonic() - this.#knownAt >= Math.max(idleSpacingMin, idleSpacing * this.#collectionTook)) this.#collect();
+    const { used, limit } = this.#tightest();
+    metrics.gauge("memory.used_bytes").set(used);
+    metrics.gauge("memory.limit_bytes").set(Math.floor(limit));
+    this.#log();
+  }
+
+  /** Returns the share of the budget that is in use, with the garbage unless it had to go. */
+  #measure(): number {
+    this.#unmeasured = 0;
+    const used = this.#used();
+    const [share, live] = [shareOf(used, this.#budget), shareOf(this.#live, this.#budget)];
+    if (share < warningShare || share <= live) {
+      this.#live = used;
+      this.#grown = 0;
+      return share;
+    }
+    const grown = this.#grown / this.#least;
+    const mayHaveCrossed = live < fullShare && share >= fullShare && live + grown >= fullShare && grown >= stepShare;
+    if (!mayHaveCrossed && !(share >= garbageShare && share - live >= warningShare && this.#mayCollect())) return share;
+    this.#collect();
+    return shareOf(this.#live, this.#budget);
+  }
+
+  #admitRestore(): void {
+    const limits = { heap: this.#limits.heap * restoreShares.heap, total: this.#limits.total * restoreShares.total };
+    const memory = this.#options.memory as Memory;
+    if (shareOf(memory.used(), limits) < 1) return;
+    this.#collect();
+    // Room for more than this chunk, or each of the next ones would need a collection.
+    if (shareOf(memory.used(), limits) < 1 - stepShare) return;
+    this.#mayHaveShrunk = true;
+    throw insufficient(
+      "the snapshot does not fit beside the current state, which is unchanged. Delete data first, restore into an empty cluster, or give the servers more memory",
+    );
+  }
+
+  #mayCollect(): boolean {
+    return this.#options.clock.monotonic() - this.#collectedAt >= urgentSpacing * this.#collectionTook;
+  }
+
+  #collect(): void {
+    const { memory, clock } = this.#options;
+    const begun = clock.monotonic();
+    memory?.collect();
+    this.#collectedAt = clock.monotonic();
+    this.#collectionTook = this.#collectedAt - begun;
+    this.#knownAt = this.#collectedAt;
+    this.#live = this.#used();
+    this.#grown = 0;
+    this.#mayHaveShrunk = false;
+    this.#log();
+  }
+
+  /**
+   * Counts twice what the reserve would not cover in a restore. The heap has little reserve, so that
+   * is its indexes. Of values there are four copies: two states, the uploaded file and its chunks.
+   */
+  #used(): MemorySizes {
+    const { memory, catalog, logBytes } = this.#options;
+    const { heap, total } = (memory as Memory).used();
+    const { indexes, values } = catalog.unsharedBytes;
+    return { heap: heap + indexes, total: Math.max(0, total - logBytes()) + values };
+  }
+
+  /** The figures of the budget that is nearer to its end. */
+  #tightest(): { readonly used: number; readonly limit: number } {
+    const [live, budget] = [this.#live, this.#budget];
+    const kind = live.heap / budget.heap > live.total / budget.total ? "heap" : "total";
+    return { used: live[kind], limit: budget[kind] };
+  }
+
+  #log(): void {
+    const { logger, clock } = this.#options;
+    const { used, limit } = this.#tightest();
+    const level = [warningShare, fullShare].filter((share) => used / limit >= share).length;
+    const now = clock.monotonic();
+    if (level === this.#told.level && (level === 0 || now - this.#told.at < warningInterval)) return;
+    this.#told = { level, at: now };
+    const fields = { used: inMebibytes(used), limit: inMebibytes(limit) };
+    if (level === 0) logger.log("info", "memory is sufficient again", fields);
+    else if (level === 1)
+      logger.log("warn", `memory is over 70 % full; at 85 % a leader refuses writes that add data. ${remedy}`, fields);
+    else logger.log("error", `memory is over 85 % full, so a leader refuses writes that add data. ${remedy}`, fields);
+  }
+}
+
+function shareOf(used: MemorySizes, limits: MemorySizes): number {
+  return Math.max(used.heap / limits.heap, used.total / limits.total);
+}
+
+function inMebibytes(bytes: number): string {
+  return `${Math.round(bytes / 2 ** 20)} MiB`;
+}
+
+/** Client agents find the code by the first words (core/rpc/client.ts). */
+function insufficient(reason: string): AgentError {
+  return new AgentError("insufficient-memory", { message: `Insufficient memory on the leader: ${reason}` });
+}

@@ -1,0 +1,129 @@
+/** The budget of a server's memory, before a runtime whose garbage the test controls. */
+import { MemoryBudget } from "../../../../core/agent/server/memory-budget.ts";
+import { Catalog } from "../../../../core/catalog/catalog.ts";
+import type { Command } from "../../../../core/catalog/commands.ts";
+import { type Logger, noMetrics } from "../../../../core/ports/mod.ts";
+import { utf8 } from "../../../../core/types/bytes.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
+
+const mebibyte = 2 ** 20;
+const refusal = { code: "insufficient-memory", message: /takes 90 MiB of the 100 MiB .* Delete keys/ };
+const put = (key: string, value: string): Command => ({
+  kind: "kv",
+  op: { op: "set", key, value: utf8(value), flags: 0 },
+  now: 0,
+});
+const remove: Command = { kind: "kv", op: { op: "delete", key: "a" }, now: 0 };
+const web = (status: string, output: string) =>
+  registration("n", { service: serviceFields("web"), checks: [checkFields("ping", { serviceId: "web", status, output })] });
+
+/** A container of 300 MiB, of which the data may take 100. Sizes are in MiB. */
+function server() {
+  const state = { live: 10, garbage: 0, log: 0, now: 0, collections: 0 };
+  const levels: string[] = [];
+  const catalog = new Catalog();
+  const budget = new MemoryBudget({
+    memory: {
+      limits: () => ({ heap: Number.POSITIVE_INFINITY, total: 300 * mebibyte }),
+      used: () => ({ heap: 0, total: (state.live + state.garbage + state.log) * mebibyte }),
+      collect: () => Object.assign(state, { garbage: 0, collections: state.collections + 1 }),
+    },
+    clock: { monotonic: () => state.now },
+    logger: { log: (level: string) => void levels.push(level) } as unknown as Logger,
+    metrics: noMetrics,
+    catalog,
+    catalogs: 1,
+    logBytes: () => state.log * mebibyte,
+  });
+  const tickAfter = (millis: number) => {
+    state.now += millis;
+    budget.tell();
+  };
+  return { state, levels, catalog, budget, tickAfter };
+}
+
+describe("the budget of memory", () => {
+  it("neither refuses nor warns because of garbage or the log", () => {
+    const { state, levels, budget, tickAfter } = server();
+    state.log = 80;
+    for (let round = 0; round < 20; round++) {
+      state.garbage = 120;
+      budget.admit(put(`${round}`, ""), mebibyte);
+      tickAfter(1000);
+    }
+    assert.deepEqual(levels, []);
+  });
+
+  it("forces no collection while little memory is in use", () => {
+    const { state, budget, tickAfter } = server();
+    state.garbage = 50;
+    for (let round = 0; round < 100; round++) budget.admit(put(`${round}`, ""), mebibyte);
+    tickAfter(60_000);
+    assert.equal(state.collections, 0);
+  });
+
+  it("warns at 70 %, refuses above 85 %, and takes writes again after a deletion", () => {
+    const { state, levels, budget, tickAfter } = server();
+    state.live = 75;
+    tickAfter(2000);
+    budget.admit(put("a", ""), mebibyte);
+    state.live = 90;
+    assert.throws(() => budget.admit(put("a", ""), mebibyte), refusal);
+    budget.admit(remove, 10);
+    Object.assign(state, { live: 40, garbage: 55 });
+    budget.admit(put("a", ""), 10);
+    assert.deepEqual(levels, ["warn", "error", "info"]);
+  });
+
+  it("lets a full cluster do all that adds no data", () => {
+    const { state, catalog, budget, tickAfter } = server();
+    for (const command of [put("a", "12"), web("passing", "ok")]) catalog.apply(catalog.lastIndex + 1, command);
+    state.live = 90;
+    tickAfter(2000);
+    const allowed: Command[] = [
+      remove,
+      put("a", "34"),
+      web("passing", "ok"),
+      web("critical", "connection refused"),
+      { kind: "deregister", node: "n", serviceId: "web", checkId: undefined, now: 0 },
+      { kind: "sessionDestroy", id: "s", now: 0 },
+    ];
+    for (const command of allowed) budget.admit(command, 10);
+    const refused = [
+      put("b", ""),
+      put("a", "123"),
+      registration("m"),
+      web("passing", "longer"),
+      web("critical", "x".repeat(20_000)),
+    ];
+    for (const command of refused) assert.throws(() => budget.admit(command, 10), refusal);
+  });
+
+  it("lets a restore use the reserve, and ends one that would exceed it", () => {
+    const { state, budget } = server();
+    const chunk: Command = { kind: "restoreChunk", id: "r", at: 0, bytes: utf8("") };
+    Object.assign(state, { live: 200, garbage: 90 });
+    budget.admit(chunk, 10);
+    state.live = 260;
+    assert.throws(() => budget.admit(chunk, 10), { code: "insufficient-memory", message: /restore into an empty cluster/ });
+  });
+});
+
+describe("a catalog that is read from a snapshot", () => {
+  it("shares its rows with its changes, and with the state that it replaces", () => {
+    const catalog = new Catalog();
+    catalog.apply(1, web("passing", "ok"));
+    const restoredInto = (target: Catalog) => {
+      const restore = target.restore();
+      for (const chunk of catalog.snapshot()) restore.push(chunk);
+      restore.finish();
+      return target.rows.check("n", "ping");
+    };
+    const other = new Catalog();
+    const check = restoredInto(other);
+    const changes = other.evaluate<"changes">({ kind: "changes", kinds: ["check"] }).answer;
+    assert.ok(changes.some((change) => change.kind === "check" && change.after === check));
+    assert.ok(restoredInto(other) === check);
+  });
+});
