@@ -281,14 +281,16 @@ export class AntiEntropy {
     const { node, clock } = this.#options;
     const isService = kind === "service";
     const removed = isService ? this.#state.removedServices : this.#state.removedChecks;
-    const token = this.#tokenOf(removed.get(id));
     const subject = { serviceId: isService ? id : undefined, checkId: isService ? undefined : id };
-    const denial = await this.#write({ kind: "deregister", node: node().node, ...subject, now: clock.wall() }, token).catch(
-      (error: unknown) => (alreadyGone.test(messageOf(error)) ? undefined : Promise.reject(error)),
-    );
+    let denial: Denial;
+    // The token may have ended with its service.
+    for (const token of new Set([this.#tokenOf(removed.get(id)), this.#tokenOf(undefined)])) {
+      denial = await this.#write({ kind: "deregister", node: node().node, ...subject, now: clock.wall() }, token).catch(
+        (error: unknown) => (alreadyGone.test(messageOf(error)) ? undefined : Promise.reject(error)),
+      );
+      if (denial === undefined) break;
+    }
     removed.delete(id);
-    // The token may have ended with its service. A comparison finds the leftover as a stray.
-    if (denial !== undefined && token !== this.#tokenOf(undefined)) this.#wantsFull = true;
     const denied = `${isService ? "Service" : "Check"} deregistration`;
     this.#report(denial, { done: `Deregistered ${kind}`, denied }, { [kind]: id });
   }
@@ -327,7 +329,7 @@ export class AntiEntropy {
     for (const sent of checks)
       if (this.#state.checks.get(sent.check.checkId) === sent) this.#state.markCheck(sent.check.checkId, true);
     this.#report(denial, { done: "Synced service", denied: "Service registration" }, { service: id });
-    if (denial !== undefined) for (const check of checks) await this.#pushFailure(check, token);
+    if (denial !== undefined) for (const check of checks) await this.#pushDenied(check, token);
   }
 
   async #pushCheck(id: string, entry: LocalCheck): Promise<void> {
@@ -335,26 +337,30 @@ export class AntiEntropy {
     const denial = await this.#register(undefined, [entry], token);
     if (this.#state.checks.get(id) === entry) this.#state.markCheck(id, true);
     this.#report(denial, { done: "Synced check", denied: "Check registration" }, { check: id });
-    if (denial !== undefined) await this.#pushFailure(entry, token);
+    if (denial !== undefined) await this.#pushDenied(entry, token);
   }
 
   /**
-   * Sends a failing check with other tokens than the denied one. If they are denied, too, as by
-   * servers of Consul, removes the service of a critical check, which `node:write` allows.
+   * Sends a check whose own token is denied: with the token of its service, or else a failure with
+   * the agent token. If that is denied, too, as by servers of Consul, removes the service of a
+   * critical check, which `node:write` allows.
    */
-  async #pushFailure(entry: LocalCheck, denied: string): Promise<void> {
+  async #pushDenied(entry: LocalCheck, denied: string): Promise<void> {
     const { checkId, serviceId, status } = entry.check;
-    if (status === "passing") return;
-    // After a restart every check is critical until it has run, and could not be made passing again.
-    if (this.#state.untestedChecks.has(checkId)) return this.#state.markCheck(checkId, false);
     const { logger, node, clock } = this.#options;
+    const service = this.#state.services.get(serviceId);
     const agentToken = this.#tokenOf(undefined);
     const remedy = "register the service again with a valid token";
+    const isSentWith = async (token: string): Promise<boolean> =>
+      token !== denied && (await this.#register(undefined, [entry], token)) === undefined;
     try {
-      for (const token of new Set([this.#tokenOf(this.#state.services.get(serviceId)), agentToken])) {
-        if (token === denied || (await this.#register(undefined, [entry], token)) !== undefined) continue;
+      if (service !== undefined && (await isSentWith(this.#tokenOf(service))))
+        return logger.log("info", "Synced check with the token of its service", { check: checkId });
+      if (status === "passing") return;
+      // After a restart every check is critical until it has run, and could not be made passing again.
+      if (this.#state.untestedChecks.has(checkId)) return this.#state.markCheck(checkId, false);
+      if (await isSentWith(agentToken))
         return logger.log("warn", `Synced a failing check with another token; ${remedy}`, { check: checkId });
-      }
       if (status !== "critical" || serviceId === "") return;
       const removal = { kind: "deregister", node: node().node, serviceId, checkId: undefined, now: clock.wall() } as const;
       if ((await this.#write(removal, agentToken)) === undefined)

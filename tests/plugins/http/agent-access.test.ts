@@ -145,7 +145,7 @@ describe("an agent that denies by default", () => {
     await revoke(token);
     await agent.local.deregisterService("web");
     await untilCatalogHas("consul");
-    assert.match(lines.join(), /Service deregistration blocked by ACLs/);
+    assert.doesNotMatch(lines.join(), /Service deregistration blocked by ACLs/);
   });
 
   it("tells a token, but not the anonymous one, that a list was narrowed", async () => {

@@ -331,6 +331,28 @@ describe("anti-entropy, after the token of a service has ended,", () => {
     assert.equal(await statusAfter("critical"), "removed");
   });
 
+  it("removes a deregistered service, even if the agent token may not read it", async () => {
+    const { state, catalog } = await ended();
+    catalog.read = async ({ kind }) => ({ answer: kind === "nodeChecks" ? [] : undefined });
+    state.removeService("web");
+    state.removeCheck("alive");
+    await settle();
+    assert.equal(catalog.services.has("web"), false);
+  });
+
+  it("lets a check recover once its service has a valid token again", async () => {
+    const { state, catalog, clock, statusAfter } = await ended(
+      (command, token) => token === "new" || (token === "agent" && !JSON.stringify(command).includes('"passing"')),
+    );
+    assert.equal(await statusAfter("critical"), "critical");
+    assert.equal(await statusAfter("passing"), "critical");
+    state.setService(service("web"), "new");
+    await clock.advance(200_000);
+    assert.equal(catalog.checks.get("alive")?.status, "passing");
+    assert.equal(await statusAfter("critical"), "critical");
+    assert.equal(await statusAfter("passing"), "passing");
+  });
+
   it("waits for the first result of a check that has just been loaded", async () => {
     const { state, catalog, clock, statusAfter } = await ended();
     state.setService(service("web"), "ended");
