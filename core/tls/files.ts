@@ -1,6 +1,7 @@
 /** Reads and checks the files that the configuration names. Errors begin with Consul's texts. */
 import { splitCertificates } from "../codec/pem.ts";
 import { filesBelow } from "../config/ca-path.ts";
+import type { AgentConfig } from "../config/config.ts";
 import type { SurfaceTls, TlsConfig } from "../config/tls.ts";
 import { refuse } from "../config/values.ts";
 import type { Host, Runtime, Tls } from "../ports/mod.ts";
@@ -33,14 +34,19 @@ export interface Loaded {
 
 export const noFiles: SurfaceFiles = { authorities: [], identity: undefined };
 
+/** The settings that decide where an agent shows its certificates. */
+type Uses = Pick<AgentConfig, "server" | "autoEncrypt" | "httpsAddrs" | "dnsTlsAddrs">;
+
 const fileBytesMax = 1024 * 1024;
 
 /** Rejects with `config-invalid`, also if a file is lacking that a `verify_*` key needs. */
-export async function loadFiles(runtime: Runtime, config: TlsConfig, isAutoEncrypted: boolean): Promise<Loaded> {
+export async function loadFiles(runtime: Runtime, config: TlsConfig, agent: Uses): Promise<Loaded> {
+  const isAutoEncrypted = agent.autoEncrypt.tls;
   // An agent that demands certificates is taken to be among agents that demand its own.
-  const sides: readonly TlsSide[] = config.rpc.verifyIncoming || config.https.verifyIncoming ? ["server", "client"] : ["server"];
-  const rpc = await loadSurface(runtime, config.rpc, sides);
-  const loaded = { config, rpc, https: await loadSurface(runtime, config.https, ["server"]) };
+  const dialing: readonly TlsSide[] = config.rpc.verifyIncoming || config.https.verifyIncoming ? ["client"] : [];
+  const rpc = await loadSurface(runtime, config.rpc, agent.server ? ["server", ...dialing] : dialing);
+  const isServing = agent.httpsAddrs.length + agent.dnsTlsAddrs.length > 0;
+  const loaded = { config, rpc, https: await loadSurface(runtime, config.https, isServing ? ["server"] : []) };
   if (config.verifyOutgoing && loaded.rpc.authorities.length === 0)
     throw refuse("VerifyOutgoing set, and no CA certificate provided! Set ca_file or ca_path");
   for (const surface of ["rpc", "https"] as const) {

@@ -68,7 +68,7 @@ export class AgentTls {
 
   /** Reads the files for {@link use}, and changes nothing. Rejects with `config-invalid`. */
   async load(config: TlsConfig): Promise<Loaded> {
-    const loaded = await loadFiles(this.#runtime, config, this.#config.autoEncrypt.tls);
+    const loaded = await loadFiles(this.#runtime, config, this.#config);
     requireLasting(loaded, this.#sources.loaded, this.#runtime.clock.wall());
     return loaded;
   }

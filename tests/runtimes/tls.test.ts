@@ -329,12 +329,12 @@ describe("an agent's certificates", () => {
     writeFileSync(key_file, privateKey.export({ type: "pkcs8", format: "pem" }));
     const signingAlgorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
     const signingKey = (await crypto.subtle.generateKey(signingAlgorithm, false, ["sign"])).privateKey;
-    async function startWith(subject: string, extensions: x509Types.Extension[], verify_incoming = true) {
+    async function startWith(subject: string, extensions: x509Types.Extension[], config: object = { verify_incoming: true }) {
       const signed = { subject, issuer: "O=Example", extensions, signingAlgorithm, signingKey };
       const spki = new Uint8Array(publicKey.export({ type: "spki", format: "der" }));
       const certificate = await x509.X509CertificateGenerator.create({ ...signed, publicKey: spki });
       writeFileSync(join(folder, "homemade"), certificate.toString("pem"));
-      return start({ cert_file: join(folder, "homemade"), key_file, verify_incoming });
+      return start({ cert_file: join(folder, "homemade"), key_file, ...config });
     }
     const forServers = new x509.Extension("2.16.840.1.113730.1.1", false, Uint8Array.of(3, 2, 6, 0x40));
     const table = [
@@ -344,7 +344,11 @@ describe("an agent's certificates", () => {
       ["CN=a", [forServers], /nsCertType lacks "client"/],
     ] as const;
     for (const [subject, extensions, message] of table) await assert.rejects(startWith(subject, [...extensions]), { message });
-    await startWith("CN=a", [forServers], false);
+    await startWith("CN=a", [forServers], {});
+    const forClients = new x509.Extension("2.16.840.1.113730.1.1", false, Uint8Array.of(3, 2, 7, 0x80));
+    const ofClient = { server: false, verify_outgoing: true };
+    await startWith("CN=a", [forClients], ofClient);
+    await assert.rejects(startWith("CN=a", [forClients], { ...ofClient, ports: { https: 0 } }), /nsCertType lacks "server"/);
   });
 
   scene("prevent the start if they cannot do what is asked", async ({ start, folder, files }) => {
