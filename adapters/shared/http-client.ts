@@ -74,13 +74,18 @@ function redirected(request: HttpClientRequest, response: HttpClientResponse): H
   const location = response.headers["location"];
   if (![301, 302, 303, 307, 308].includes(status) || location === undefined) return undefined;
   const from = parseHttpUrl(request.url);
-  const url = resolveLocation(from, location);
+  // The header was read as Latin-1, so each character is one byte.
+  const escaped = location.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
+  const url = resolveLocation(request.url, escaped);
   const to = parseHttpUrl(url);
   const { body, headers, ...rest } = request;
   // Secrets for one host are not sent to another.
   const secret = (name: string): boolean => /^(authorization|cookie|host|x-consul-token)$/i.test(name);
   const staysHere = to.authority === from.authority;
-  const kept = Object.fromEntries(Object.entries(headers ?? {}).filter(([name]) => staysHere || !secret(name)));
+  // As in Go, an absolute address names its own host.
+  const isAbsolute = /^[a-z][a-z0-9+.-]*:/i.test(location);
+  const isKept = (name: string): boolean => (staysHere || !secret(name)) && !(isAbsolute && /^host$/i.test(name));
+  const kept = Object.fromEntries(Object.entries(headers ?? {}).filter(([name]) => isKept(name)));
   const base = { ...rest, url, headers: kept };
   if (status === 307 || status === 308) return body === undefined ? base : { ...base, body };
   return { ...base, method: request.method === "HEAD" ? "HEAD" : "GET" };

@@ -51,16 +51,21 @@ export function parseHttpUrl(text: string): HttpUrl {
   };
 }
 
-/** Resolves the header `Location` of an answer from `base` (RFC 3986, section 5.2). */
-export function resolveLocation(base: HttpUrl, location: string): string {
-  const parts = /^([A-Za-z][A-Za-z0-9+.-]*:)?(\/\/[^/?#]*)?([^?#]*)(\?[^#]*)?/.exec(location) as RegExpExecArray;
-  const [, scheme = base.secure ? "https:" : "http:", authority, path = "", query = ""] = parts;
+/**
+ * Resolves the header `Location` of an answer from the URL `base` (RFC 3986, section 5.2). Without
+ * a host of its own, it keeps that of `base` as it is written, with the password and the zone.
+ */
+export function resolveLocation(base: string, location: string): string {
+  const [, baseScheme = "", baseAuthority = "", basePath = "", baseQuery = ""] = reference.exec(base) as RegExpExecArray;
+  const parts = reference.exec(location) as RegExpExecArray;
+  const [, scheme = baseScheme, authority, path = "", query = ""] = parts;
   if (parts[1] !== undefined || authority !== undefined) return scheme + (authority ?? "") + withoutDotSegments(path) + query;
-  const basePath = base.target.split("?")[0] as string;
-  if (path === "") return `${scheme}//${base.authority}${query === "" ? base.target : basePath + query}`;
-  const whole = path.startsWith("/") ? path : basePath.slice(0, basePath.lastIndexOf("/") + 1) + path;
-  return `${scheme}//${base.authority}${withoutDotSegments(whole)}${query}`;
+  if (path === "") return scheme + baseAuthority + basePath + (query || baseQuery);
+  const whole = path.startsWith("/") ? path : (basePath.slice(0, basePath.lastIndexOf("/") + 1) || "/") + path;
+  return scheme + baseAuthority + withoutDotSegments(whole) + query;
 }
+
+const reference = /^([A-Za-z][A-Za-z0-9+.-]*:)?(\/\/[^/?#]*)?([^?#]*)(\?[^#]*)?/;
 
 function withoutDotSegments(path: string): string {
   const kept: string[] = [];

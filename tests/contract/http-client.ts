@@ -141,6 +141,23 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       });
     });
 
+    claim(subject, "as in Go, only a relative redirect keeps the URL's password and a given Host", async () => {
+      const to = (location: string): string => `HTTP/1.1 302 Found\r\nLocation: ${location}\r\nContent-Length: 0\r\n\r\n`;
+      const answers = [to("/é"), "", ok];
+      await scripted(answers, async ({ url, asked }) => {
+        answers[1] = to(`${url}/c`);
+        await get(`${url.replace("//", "//u:p@")}/a`, { headers: { Host: "given" }, redirectsMax: 10 });
+        assert.deepEqual(
+          asked.map((request) => [request.split(" ")[1], request.includes("Basic dTpw"), request.includes("Host: given")]),
+          [
+            ["/a", true, true],
+            ["/%C3%A9", true, true],
+            ["/c", false, false],
+          ],
+        );
+      });
+    });
+
     claim(subject, "nobody listening is connection-refused, in Go's words", async () => {
       const listener = await streams.listen({ host: subject.address, port: await subject.port() }, () => {});
       await listener.close();

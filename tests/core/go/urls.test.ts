@@ -17,7 +17,7 @@ runBlocks("urls", () => (lines) => {
         return [proxy === undefined ? "directly" : `${proxy.kind} ${formatAddress(proxy)}${as(proxy.credentials)}`];
       }
       case "redirect":
-        return [resolveLocation(parseHttpUrl(line.split(" ")[1] ?? ""), location)];
+        return [resolveLocation(line.split(" ")[1] ?? "", location)];
       default:
         return [shown(given)];
     }
