@@ -4,9 +4,10 @@ import type { AgentConfig, ListenAddress } from "../config/config.ts";
 /** Undefined if the agent listens only on loopback, or has both ACLs and TLS. */
 export function exposureWarning(config: AgentConfig): string | undefined {
   const { acl, tls } = config;
-  const isMemberOpen = !isLoopback(config.bindAddr);
+  const isMemberOpen = ![config.bindAddr, config.serfLanBind, ...(config.server ? [config.serfWanBind] : [])].every(isLoopback);
   const isHttpOpen = config.httpAddrs.some(isOpen);
-  if (!isMemberOpen && !isHttpOpen && !config.httpsAddrs.some(isOpen)) return undefined;
+  if (!isMemberOpen && !isHttpOpen && ![...config.httpsAddrs, ...config.dnsAddrs, ...config.dnsTlsAddrs].some(isOpen))
+    return undefined;
   const hasRpcTls = tls.verifyOutgoing && (!config.server || tls.rpc.verifyIncoming);
   const lacks = [
     ...(acl.isEnabled && acl.defaultPolicy === "deny" ? [] : ["ACLs that deny by default"]),

@@ -18,6 +18,8 @@ describe("the warning about an exposed agent", () => {
     [[open, acls, tls], undefined],
     [[open, acls, tls, "server = true"], "TLS between agents"],
     [[open, acls, tls, "server = true verify_incoming = true"], undefined],
+    [[acls, 'serf_lan = "10.0.0.9"'], "TLS between agents"],
+    [['addresses { dns = "0.0.0.0" }'], "ACLs that deny by default"],
     [[acls, 'client_addr = "0.0.0.0"'], "TLS for the HTTP API"],
     [['addresses { https = "::" } ports { https = 8501 }'], "ACLs that deny by default"],
   ] as const)
