@@ -100,6 +100,15 @@ describe("the token of a join code", () => {
     assert.notEqual(await tokenFor(code, "web"), token);
   });
 
+  it("can be changed and cloned, even if Consul would refuse the name of its node", async () => {
+    await using at = await cluster();
+    const token = await at.json("GET", "acl/token/self", undefined, await tokenFor(await at.invite(), "Web.example.com"));
+    const put = async (change: object) => (await at.ask("PUT", `acl/token/${token.AccessorID}`, { ...token, ...change })).status;
+    assert.equal(await put({ ServiceIdentities: [{ ServiceName: "web" }] }), 200);
+    assert.equal((await at.ask("PUT", `acl/token/${token.AccessorID}/clone`, {})).status, 200);
+    assert.notEqual(await put({ NodeIdentities: [{ NodeName: "Other.example.com", Datacenter: "dc1" }] }), 200);
+  });
+
   it("needs a maker of the code who may write ACLs", async () => {
     await using at = await cluster();
     await at.ask("PUT", "acl/policy", { Name: "operator", Rules: 'operator = "write" keyring = "read"' });
@@ -128,6 +137,17 @@ describe("a join code under TLS and ACLs", () => {
     assert.equal((await second.fetch("/v1/kv/a")).status, 403);
     const { tls, autoEncrypt } = second.config;
     assert.deepEqual([tls.rpc.verifyIncoming, tls.verifyServerHostname, autoEncrypt.allowTls], [true, true, true]);
+  });
+
+  it("lets a client keep a token that replaces the issued one", async () => {
+    await using at = await cluster();
+    const options = { joinCode: await at.invite(), dataDir: join(at.folder, "c"), config: { node_name: "c" } };
+    {
+      await using client = await createAgent(options);
+      await client.api.tokens.set("agent", management);
+    }
+    await using restarted = await createAgent(options);
+    assert.equal(restarted.api.tokens.get("agent"), management);
   });
 
   it("stays unused if the servers sign no certificates", async () => {

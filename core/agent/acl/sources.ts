@@ -13,10 +13,12 @@ export const allowedCharacters = "Only alphanumeric characters, '-' and '_' are 
 interface Holder {
   readonly noun: "token" | "role";
   readonly isLocal: boolean;
+  /** The identities that the holder has already. Servers issue some whose names Consul refuses. */
+  readonly kept?: RuleSources["nodeIdentities"];
 }
 
 /** Returns the sources with complete links, and without duplicates. */
-export function checkedSources(ground: Ground, given: RuleSources, { noun, isLocal }: Holder): RuleSources {
+export function checkedSources(ground: Ground, given: RuleSources, { noun, isLocal, kept = [] }: Holder): RuleSources {
   const policies = checkedLinks(ground, "policies", given.policies);
   for (const { service, datacenters } of bounded("service identities", given.serviceIdentities)) {
     if (service === "") throw refused(`Service identity is missing the service name field on this ${noun}`);
@@ -27,7 +29,8 @@ export function checkedSources(ground: Ground, given: RuleSources, { noun, isLoc
   for (const { node, datacenter } of bounded("node identities", given.nodeIdentities)) {
     if (node === "") throw refused(`Node identity is missing the node name field on this ${noun}`);
     if (datacenter === "") throw refused(`Node identity is missing the datacenter field on this ${noun}`);
-    if (!isIdentityName(node)) throw refused(`Node identity has an invalid name. ${allowedCharacters}`);
+    if (!isIdentityName(node) && !kept.some((known) => known.node === node))
+      throw refused(`Node identity has an invalid name. ${allowedCharacters}`);
   }
   for (const templated of bounded("templated policies", given.templatedPolicies)) {
     const fault = templateFault(templated);

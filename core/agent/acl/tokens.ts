@@ -28,7 +28,8 @@ export function clonedToken(ground: Ground, { id, description }: AclRequestOf<"c
   if (original.authMethod !== "") throw refused("Cannot clone a token created from an auth method");
   if (original.legacy?.rules) throw refused("Cannot clone a legacy ACL with this endpoint");
   const { isLocal, expires } = original;
-  return newToken(ground, { ...rightsOf(ground, original), isLocal, expires, description: description || original.description });
+  const rights = rightsOf(ground, original, original.nodeIdentities);
+  return newToken(ground, { ...rights, isLocal, expires, description: description || original.description });
 }
 
 /** Checks an accessor or a secret that the user chose. Neither may be the other of any token. */
@@ -81,12 +82,12 @@ function replaced(ground: Ground, { record, ttl = 0 }: Draft): Token {
   if (record.authMethod !== "" && record.authMethod !== before.authMethod) throw refused(`Cannot change AuthMethod of ${id}`);
   if (ttl !== 0 || (record.expires ?? before.expires) !== before.expires) throw refused(`Cannot change expiration time of ${id}`);
   const { createIndex: _created, modifyIndex: _modified, legacy: _upgraded, ...kept } = before;
-  return hashed(ground.crypto, { ...kept, description, ...rightsOf(ground, record) });
+  return hashed(ground.crypto, { ...kept, description, ...rightsOf(ground, record, before.nodeIdentities) });
 }
 
-function rightsOf(ground: Ground, token: Token) {
+function rightsOf(ground: Ground, token: Token, kept: Token["nodeIdentities"] = []) {
   return {
-    ...checkedSources(ground, token, { noun: "token", isLocal: token.isLocal }),
+    ...checkedSources(ground, token, { noun: "token", isLocal: token.isLocal, kept }),
     roles: checkedLinks(ground, "roles", token.roles),
   };
 }

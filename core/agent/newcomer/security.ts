@@ -49,6 +49,8 @@ export function securitySettings({ acl, tls }: Grant, needs: Needs, node: string
     ...(acl?.issuesAgentTokens && isServer && { "acl.issue_agent_tokens": true }),
     // The token fits this name only, and a host name may change.
     ...(acl?.agentToken && { node_name: node, "acl.tokens.agent": acl.agentToken, "acl.tokens.dns": acl.agentToken }),
+    // Otherwise a restart would bring back the issued token after an operator has replaced it.
+    ...(acl?.agentToken && { "acl.enable_token_persistence": true }),
     ...(tls && {
       domain: tls.domain,
       verify_outgoing: true,
