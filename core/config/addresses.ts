@@ -69,7 +69,9 @@ export function expandHost(key: string, text: string, host: Expander, problems: 
  * these settings literally, so braces that call none of the Get functions stay as they are.
  */
 export function expandWithin(key: string, text: string, host: Expander, problems: string[]): string {
-  return text.replace(/\{\{[-\s(]*Get.*?\}\}/gs, (template) => {
+  // A loop, a condition or a variable reaches over several pairs of braces.
+  const isCompound = /\{\{[-\s]*(?:if\b|with\b|range\b|\$)[^}]*\bGet/.test(text);
+  return text.replace(isCompound ? /\{\{.*\}\}/gs : /\{\{[-\s(]*Get.*?\}\}/gs, (template) => {
     const known = problems.length;
     const words = expandWords(key, template, host, problems);
     if (words.length !== 1 && problems.length === known)

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NetworkAddress } from "../../../core/ports/host.ts";
 import { fc } from "../../support/property.ts";
+import { expandWithin } from "../../../core/config/addresses.ts";
 import { expandTemplate } from "../../../core/config/sockaddr.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { configHost } from "./host.ts";
@@ -89,5 +90,17 @@ describe("an address template", () => {
 
   it("of any text is filled in or refused, never crashed on", () => {
     fc.assert(fc.property(fc.string(), (text) => void expandTemplate(`{{${text}}}`, host)));
+  });
+});
+
+describe("a template within a longer text", () => {
+  it("may have conditions and variables, too", () => {
+    const problems: string[] = [];
+    const filled = (text: string) => expandWithin("http", text, configHost(), problems);
+    const lo = 'GetAllInterfaces | include "name" "lo"';
+    assert.equal(filled(`http://{{ with ${lo} }}{{ attr "address" . }}{{ end }}:80/`), "http://127.0.0.1:80/");
+    assert.equal(filled(`{{ $lo := ${lo} }}{{ attr "address" $lo }}`), "127.0.0.1");
+    assert.equal(filled("{{ if .Other }}a{{ end }}"), "{{ if .Other }}a{{ end }}");
+    assert.deepEqual(problems, []);
   });
 });
