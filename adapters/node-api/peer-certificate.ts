@@ -21,12 +21,29 @@ export const inspection: Pick<Tls, "expiryOf" | "isPair" | "usageProblem"> = {
       throw new Error(`an RSA key needs at least ${rsaBitsMin} bits`);
     return parse(certificatePem).checkPrivateKey(key);
   },
-  async usageProblem(certificatePem, sides) {
-    const certificate = parse(certificatePem);
+  async usageProblem(chainPem, authorities, sides) {
+    if (sides.length === 0) return undefined;
     const { usageProblem } = await import("../shared/x509-usage.ts");
-    return usageProblem(certificate.raw, sides, certificate.verify(certificate.publicKey));
+    const known = [...splitCertificates(chainPem).map(parse), ...parsedOnce(authorities)];
+    let link = known[0];
+    for (let depth = 0; link !== undefined && depth < chainLengthMax; depth++) {
+      const current = link;
+      const isSelfSigned = current.verify(current.publicKey);
+      const issuers = known.filter((other) => other.subject === current.issuer && current.verify(other.publicKey));
+      const issuer = issuers.find((other) => current.checkIssued(other));
+      const problem =
+        usageProblem(current.raw, sides, { isSelfSigned, isLeaf: depth === 0 }) ??
+        (isSelfSigned || issuers.length === 0 || issuer !== undefined ? undefined : issuerMismatch);
+      if (problem !== undefined)
+        return depth === 0 ? problem : `its authority ${current.subject.replaceAll("\n", ", ")} is at fault: ${problem}`;
+      link = isSelfSigned ? undefined : issuer;
+    }
+    return undefined;
   },
 };
+
+const issuerMismatch =
+  "its authorityKeyIdentifier names another certificate of its authority, or that may not sign certificates. Sign it again";
 
 /** A peer without a certificate, or with one that the handshake has not verified. */
 export const unverifiedPeer: PeerCertificate = { isFor: () => false, isFrom: () => false, uris: () => [] };

@@ -127,10 +127,10 @@ export interface Tls {
   /** Whether the key is that of the first certificate. Throws if either is unreadable or weak. */
   isPair(pair: { readonly certificatePem: string; readonly keyPem: string }): boolean;
   /**
-   * Says why peers would refuse the first certificate on one of `sides`, although Consul accepts
-   * it, and how to correct that. Undefined if there is no such reason.
+   * Says why peers that trust `authorities` would refuse a chain on one of `sides`, although Consul
+   * accepts it, and how to correct that. Undefined if there is no such reason.
    */
-  usageProblem(certificatePem: string, sides: readonly TlsSide[]): Promise<string | undefined>;
+  usageProblem(chainPem: string, authorities: readonly string[], sides: readonly TlsSide[]): Promise<string | undefined>;
 }
 
 export type TlsSide = "client" | "server";

@@ -92,7 +92,8 @@ async function loadSurface({ name, host, tls }: Runtime, config: SurfaceTls, sid
   const identity = await doing("Failed to load cert/key pair", async () =>
     identityOf(tls, { certificatePem: await read(host, certFile), keyPem: await read(host, keyFile) }),
   );
-  const problem = await doing(`Error loading from ${certFile}`, () => tls.usageProblem(identity.pem, sides));
+  const trusted = authorities.map(({ pem }) => pem);
+  const problem = await doing(`Error loading from ${certFile}`, () => tls.usageProblem(identity.pem, trusted, sides));
   if (problem !== undefined) throw refuse(`Peers would refuse the certificate in ${certFile}: ${problem}`);
   return { authorities, identity };
 }

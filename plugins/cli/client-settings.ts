@@ -147,7 +147,7 @@ async function readPair(
   const pair = { certificatePem: await readText(context, certificate, fail), keyPem: await readText(context, key, fail) };
   let reason: string | undefined = "tls: private key does not match public key";
   try {
-    if (context.tls?.isPair(pair) !== false) reason = await context.tls?.usageProblem(pair.certificatePem, ["client"]);
+    if (context.tls?.isPair(pair) !== false) reason = await context.tls?.usageProblem(pair.certificatePem, [], ["client"]);
   } catch (error) {
     reason = messageOf(error);
   }

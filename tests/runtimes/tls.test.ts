@@ -328,7 +328,8 @@ describe("an agent's certificates", () => {
     const key_file = join(folder, "homemade-key");
     writeFileSync(key_file, privateKey.export({ type: "pkcs8", format: "pem" }));
     const signingAlgorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
-    const signingKey = (await crypto.subtle.generateKey(signingAlgorithm, false, ["sign"])).privateKey;
+    const keys = await crypto.subtle.generateKey(signingAlgorithm, false, ["sign", "verify"]);
+    const signingKey = keys.privateKey;
     async function startWith(subject: string, extensions: x509Types.Extension[], config: object = { verify_incoming: true }) {
       const signed = { subject, issuer: "O=Example", extensions, signingAlgorithm, signingKey };
       const spki = new Uint8Array(publicKey.export({ type: "spki", format: "der" }));
@@ -349,6 +350,18 @@ describe("an agent's certificates", () => {
     const ofClient = { server: false, verify_outgoing: true };
     await startWith("CN=a", [forClients], ofClient);
     await assert.rejects(startWith("CN=a", [forClients], { ...ofClient, ports: { https: 0 } }), /nsCertType lacks "server"/);
+
+    async function startBelow(ofAuthority: x509Types.Extension[], extensions: x509Types.Extension[]) {
+      const all = [new x509.BasicConstraintsExtension(true), ...ofAuthority];
+      const fields = { name: "O=Example", keys, signingAlgorithm, extensions: all };
+      const authority = await x509.X509CertificateGenerator.createSelfSigned(fields);
+      writeFileSync(join(folder, "ca"), authority.toString("pem"));
+      return startWith("CN=a", extensions, { ca_file: join(folder, "ca") });
+    }
+    const forAll = new x509.ExtendedKeyUsageExtension(["2.5.29.37.0"]);
+    await assert.rejects(startBelow([forAll], []), /its authority O=Example is at fault: anyExtendedKeyUsage/);
+    const [newId, oldId] = [new x509.SubjectKeyIdentifierExtension("02"), new x509.AuthorityKeyIdentifierExtension("01")];
+    await assert.rejects(startBelow([newId], [oldId]), /names another certificate of its authority/);
   });
 
   scene("prevent the start if they cannot do what is asked", async ({ start, folder, files }) => {
@@ -372,7 +385,8 @@ describe("an agent's certificates", () => {
   });
 });
 
-describe("a server that has only TLS 1.0", { skip: "Deno" in globalThis && "Deno's library lacks it" }, () => {
+describe("a server that has only TLS 1.0", () => {
+  if ("Deno" in globalThis) return; // its library cannot be one, or reach one
   it("is reached only by a client that verifies nobody", async () => {
     const { cert, key } = await ours.issue({ role: "server" });
     const lowLevel = "Bun" in globalThis ? {} : { ciphers: "DEFAULT:@SECLEVEL=0" };
