@@ -182,9 +182,9 @@ async function start(
   logger.openGate();
   await agent.start();
   if (config.pidFile !== "")
-    await host
-      .writeFile(config.pidFile, utf8(`${host.pid}\n`), 0o644)
-      .catch((error: unknown) => Promise.reject(new Error(`Could not open pid file: ${messageOf(error)}`)));
+    await writePidFile(host, config.pidFile).catch((error: unknown) =>
+      Promise.reject(new Error(`Could not open pid file: ${messageOf(error)}`)),
+    );
   host.stdout("==> Consul agent running!\n");
   states.running();
   return agent;
@@ -297,4 +297,11 @@ async function openLogFile(config: AgentConfig, { host, logger, clock }: RunAgen
     },
     flushed: () => file.flushed(),
   };
+}
+
+/** Does not write through a link, which another user may have put into a shared folder. */
+async function writePidFile(host: Host, path: string): Promise<void> {
+  const content = utf8(`${host.pid}\n`);
+  if (await host.isLink(path)) await host.removeFile(path);
+  return (await host.stat(path)) === undefined ? host.createFile(path, content, 0o644) : host.writeFile(path, content);
 }

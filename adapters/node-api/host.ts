@@ -173,7 +173,9 @@ function fileDescriptorsMax(): number | undefined {
 async function stat(path: string): Promise<Awaited<ReturnType<Host["stat"]>>> {
   try {
     const found = await fs().promises.stat(path);
-    return { kind: found.isFile() ? "file" : found.isDirectory() ? "directory" : "other", size: found.size };
+    const kind = found.isFile() ? "file" : found.isDirectory() ? "directory" : "other";
+    const isForeignPipe = found.isFIFO() && found.uid !== 0 && found.uid !== process.getuid?.();
+    return { kind, size: found.size, ...(isForeignPipe && { isForeignPipe }) };
   } catch (error) {
     if (errnoOf(error) === "ENOENT") return undefined;
     throw error;

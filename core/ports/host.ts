@@ -46,7 +46,7 @@ export interface Host {
    */
   renameFile(from: string, to: string): Promise<void>;
   /** Undefined when nothing exists at `path`. Follows links. */
-  stat(path: string): Promise<{ readonly kind: "file" | "directory" | "other"; readonly size: number } | undefined>;
+  stat(path: string): Promise<FileStat | undefined>;
   /** Whether the last name in `path` is a symbolic link. False when nothing exists there. */
   isLink(path: string): Promise<boolean>;
   /** The names in the directory, sorted by bytes. */
@@ -114,4 +114,11 @@ export interface HostReport {
   readonly host: Readonly<Record<string, string | number>>;
   /** The root file system. */
   readonly disk: Readonly<Record<string, string | number>>;
+}
+
+interface FileStat {
+  readonly kind: "file" | "directory" | "other";
+  readonly size: number;
+  /** Set for a named pipe that belongs neither to this process's user nor to root. */
+  readonly isForeignPipe?: true;
 }

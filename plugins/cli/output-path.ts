@@ -1,5 +1,6 @@
 /** Decides how a command writes a secret to a path that the user has named. */
 import type { Host } from "../../core/ports/host.ts";
+import { CommandError } from "./command.ts";
 
 /** The system's own links, such as /dev/stdout. All users can write to the two exceptions. */
 const systemLink = /^\/(?:dev\/(?!shm\/|mqueue\/)|proc\/self\/fd\/)/;
@@ -9,5 +10,9 @@ const systemLink = /^\/(?:dev\/(?!shm\/|mqueue\/)|proc\/self\/fd\/)/;
  * replaced by a new file. That includes a link, because another user may have chosen its target.
  */
 export async function isStream(host: Pick<Host, "isLink" | "stat">, path: string): Promise<boolean> {
-  return (await host.isLink(path)) ? systemLink.test(path) : (await host.stat(path))?.kind === "other";
+  if (await host.isLink(path)) return systemLink.test(path);
+  const found = await host.stat(path);
+  if (found?.isForeignPipe)
+    throw new CommandError(`${path} is a pipe of another user, who would read the secret. Choose another path.`);
+  return found?.kind === "other";
 }

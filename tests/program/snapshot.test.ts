@@ -47,6 +47,10 @@ describe("consul snapshot", () => {
     const cases: readonly (readonly [line: string, stdout: RegExp, code: number])[] = [
       ["consul snapshot save /dev/stdout | wc -c", size, 0],
       ["mkfifo pipe; consul snapshot save pipe & wc -c < pipe; wait $!; [ -p pipe ]", size, 0],
+      // Only root can give a pipe away.
+      ...(process.getuid?.() === 0
+        ? [["mkfifo bait; chown 1234 bait; consul snapshot save bait 2>&1", /another user/, 1] as const]
+        : []),
       ["touch real; ln -s real link; consul snapshot save link && [ ! -s real ] && wc -c < link", size, 0],
       ["ln -s /dev/full device; consul snapshot save device && [ ! -L device ] && wc -c < device", size, 0],
       ["consul snapshot save /dev/full; echo $?; [ -c /dev/full ]", /^1$/m, 0],
