@@ -26,6 +26,8 @@ export interface Grant {
   /** From a rendezvous, like the token. */
   readonly infrastructure: string;
   readonly token: string;
+  /** The host names in a server's own `retry_join`. They outlast the addresses in `servers`. */
+  readonly hostNames?: readonly string[];
   /** From a server with ACLs. `agentToken` is "" unless the server has issued one. */
   readonly acl?: {
     readonly primaryDatacenter: string;
@@ -150,7 +152,10 @@ export async function openAnswer(
   if (content === undefined) return undefined;
   if (issuer.kind === "server") {
     const grant = grantOf(content);
-    return grant && { ...grant, ...securityOf(content) };
+    const { hostNames } = content;
+    return (
+      grant && { ...grant, ...securityOf(content), ...(Array.isArray(hostNames) && { hostNames: hostNames.filter(isHostName) }) }
+    );
   }
   // A rendezvous must not be able to choose the gossip key by leaving the deposit out.
   const deposit = await unseal(web, await derive(web, toHex(secret), "deposit"), content["deposit"]);
@@ -166,6 +171,11 @@ function grantOf({ datacenter, gossipKey = "", servers = [], infrastructure = ""
   const isAddress = (entry: unknown): boolean => typeof entry === "string" && /^[\da-f.:[\]]+$/.test(entry);
   if (!Array.isArray(servers) || !servers.every(isAddress)) return undefined;
   return { datacenter, gossipKey, servers, infrastructure, token };
+}
+
+/** False for an address and for a provider, which could run a program or hold a secret. */
+export function isHostName(entry: unknown): entry is string {
+  return typeof entry === "string" && /^(?!localhost\b|[\d.]+(?::|$))[\w.-]{1,253}(?::\d+)?$/.test(entry);
 }
 
 /** Only a server may say whom to trust. The loading of the configuration checks the values. */

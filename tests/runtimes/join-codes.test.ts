@@ -287,3 +287,15 @@ describe("a client agent", () => {
     assert.deepEqual([(await ask("PUT", "?uses=-1")).status, (await ask("DELETE", "/none")).status], [400, 404]);
   });
 });
+
+describe("the addresses that a server's code brings", () => {
+  it(
+    "include the host names of its retry_join, but no provider",
+    inScene(async (scene) => {
+      const retry_join = ["servers.localhost:1", `provider=file path=${join(scene.folder, "none")}`];
+      const server = await scene.agent({ config: { ...first, retry_join } });
+      const client = await scene.join("b", (await server.api.invites.create()).code);
+      assert.deepEqual(client.api.config.retryJoin, [server.joinAddress, "servers.localhost:1"]);
+    }),
+  );
+});

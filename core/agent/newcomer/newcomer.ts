@@ -80,10 +80,11 @@ async function keptOrRedeemed(
   return settings;
 }
 
-function settingsOf({ datacenter, gossipKey, servers, infrastructure, token }: Grant, { issuer }: JoinCode): Chosen {
+function settingsOf(grant: Grant, { issuer }: JoinCode): Chosen {
+  const { datacenter, gossipKey, servers, hostNames = [], infrastructure, token } = grant;
   // An agent that remembers the members comes back even if all of `servers` have been replaced.
   const common = { datacenter, encrypt: gossipKey, rejoin_after_leave: true };
-  if (issuer.kind === "server") return { ...common, retry_join: servers };
+  if (issuer.kind === "server") return { ...common, retry_join: [...servers, ...hostNames] };
   return { ...common, atlas_join: true, atlas_endpoint: issuer.url, atlas_infrastructure: infrastructure, atlas_token: token };
 }
 

@@ -12,6 +12,7 @@ import {
   createCode,
   type Grant,
   grantedServersMax,
+  isHostName,
   openRequest,
   type ProvenRequest,
   type RedeemAnswer,
@@ -149,14 +150,15 @@ export class Invites implements InvitesApi, Redeemer {
     };
   }
 
-  #grant(): Pick<Grant, "datacenter" | "gossipKey" | "servers"> {
+  #grant(): Pick<Grant, "datacenter" | "gossipKey" | "servers" | "hostNames"> {
     const { members, config } = this.#options;
     const servers = members
       .members("lan")
       .filter((member) => member.status === "alive" && serverOf(member, config.datacenter) !== undefined)
       .slice(0, grantedServersMax)
       .map(({ address, port }) => formatAddress({ host: address, port }));
-    return { datacenter: config.datacenter, gossipKey: members.gossipKey(), servers };
+    const hostNames = config.retryJoin.filter(isHostName).slice(0, grantedServersMax);
+    return { datacenter: config.datacenter, gossipKey: members.gossipKey(), servers, ...(hostNames.length > 0 && { hostNames }) };
   }
 
   async #find(id: string): Promise<Invite | undefined> {
