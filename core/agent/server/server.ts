@@ -356,17 +356,8 @@ function partsOf(given: ReturnType<typeof givenBy>) {
 
   const shared = sharedReadsOf({ config, catalog, clock, random, contact: contactOf(group), metrics: storeMetrics });
   const sessions = new Sessions({ ...given, clock: listeningClock(clock), catalog, group });
-  const store = new ServerStore({
-    ...given,
-    catalog,
-    group,
-    budget,
-    shared,
-    sessions,
-    requests,
-    datacenters,
-    metrics: storeMetrics,
-  });
+  const reading = { catalog, shared, metrics: storeMetrics };
+  const store = new ServerStore({ ...given, ...reading, group, budget, sessions, requests, datacenters });
   const authority = new Authority({ ...given, catalog, store });
   store.dependOn(authority);
   const { primaryDatacenter: primary } = config.acl;
@@ -389,18 +380,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
     configEntryDuty({ ...given, group, store, datacenters }),
   ];
   const currentConfig = () => ({ ...given.currentConfig(), retention: budget.limited(given.currentConfig().retention) });
-  const duties = new LeaderDuties({
-    ...given,
-    currentConfig,
-    features,
-    catalog,
-    group,
-    members,
-    identities,
-    sessions,
-    autopilot,
-    health,
-  });
+  const duties = new LeaderDuties({ ...caring, logger, currentConfig, features, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
   const agentTokens = new AgentTokenIssuer({ ...given, catalog, store, members });
