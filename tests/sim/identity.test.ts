@@ -42,6 +42,15 @@ describe("while the originals run", () => {
         for (const { host } of [original, clone]) assert.ok(datacenter.logs.get(host.address)?.some(namesBoth), host.address);
       },
     );
+
+  story("a clone under another name keeps no other agent from joining", async (datacenter) => {
+    const [leader] = await datacenter.found();
+    const original = await datacenter.start(datacenter.host(), "c1", web);
+    await datacenter.start(datacenter.host(), "c2", { server: false, node_id: original.agent.nodeId });
+    await sleep(datacenter.world, 3000);
+    const { agent } = await datacenter.start(datacenter.host(), "c3", { server: false, retry_join: [] });
+    assert.equal(await agent.cluster.join([leader.host.address], "lan"), 1);
+  });
 });
 
 describe("a machine that starts again at another address", () => {

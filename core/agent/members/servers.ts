@@ -88,25 +88,21 @@ export function isAgent(role: string | undefined): boolean {
 /**
  * Says why these members must not be in the LAN pool, or returns undefined. A join asks this with
  * all members of the other side, and an announcement with one. (Consul 1.8, agent/consul/merge.go)
+ *
+ * Two other members with one ID are no reason. They are in one pool already, so one clone or one
+ * forged message would make every later join fail.
  */
 export function refuseInLan(
   members: readonly Member[],
   self: { readonly name: string; readonly id: NodeId; readonly address: string; readonly datacenter: string },
 ): string | undefined {
-  const holders = new Map<NodeId, Member>();
   for (const member of members) {
     const { name, address, tags, status } = member;
     // The same agent may be back under another name.
     if (status === "left") continue;
     const { id, dc, role } = tags;
-    if (id !== undefined && id !== "") {
-      if (id === self.id && name !== self.name)
-        return `Member '${name}' has conflicting node ID '${id}' with this agent's ID (${address} and ${self.address})`;
-      const other = holders.get(id);
-      if (other !== undefined && other.name !== name)
-        return `Member '${name}' has conflicting node ID '${id}' with member '${other.name}' (${address} and ${other.address})`;
-      holders.set(id, member);
-    }
+    if (id === self.id && name !== self.name)
+      return `Member '${name}' has conflicting node ID '${id}' with this agent's ID (${address} and ${self.address})`;
     // Other programs may gossip here too. The catalog ignores them.
     if (isAgent(role) && dc !== self.datacenter) return `Member '${name}' part of wrong datacenter '${dc ?? ""}'`;
   }

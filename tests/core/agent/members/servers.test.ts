@@ -10,7 +10,7 @@ describe("members of the LAN pool", () => {
     ["b c:alive:role=node", undefined],
     ["b:alive:dc=dc2", "Member 'b' part of wrong datacenter 'dc2'"],
     ["b:alive:id=a", "Member 'b' has conflicting node ID 'a' with this agent's ID (10.0.0.98 and 10.0.0.97)"],
-    ["b c:alive:id=b", "Member 'c' has conflicting node ID 'b' with member 'b' (10.0.0.99 and 10.0.0.98)"],
+    ["b c:alive:id=b", undefined],
     ["b:failed:id=a", "Member 'b' has conflicting node ID 'a' with this agent's ID (10.0.0.98 and 10.0.0.97)"],
     // The member was renamed.
     ["b:left:id=a c:left:id=d d", undefined],
