@@ -362,6 +362,11 @@ class GossipPool implements Pool {
     const machine = this.#running();
     const { serf, name } = this.#options;
     this.#knownAtLeave ??= this.#alive();
+    // A leave names no address, so the others would apply it to the holder of the name.
+    if (machine.swim.isNameDisputed) {
+      this.#serfLogger.log("warn", `serf: Not announcing the leave, because another node has the name ${name}`);
+      return;
+    }
     const heard = machine.swim.members.some(
       (member) => member.name !== name && (member.condition === "alive" || member.condition === "suspect"),
     );

@@ -59,6 +59,7 @@ export class Membership {
   #nextDeadline: Millis | undefined = Number.POSITIVE_INFINITY;
   #incarnation: Incarnation = 0;
   #leaving = false;
+  #isNameDisputed = false;
 
   constructor(parts: MembershipParts) {
     this.#config = parts.config;
@@ -70,6 +71,19 @@ export class Membership {
 
   get leaving(): boolean {
     return this.#leaving;
+  }
+
+  /**
+   * True if others have this member's name at another address, and nobody has probed it here since.
+   * The holder of a name is probed about once in each interval, and a second claimant never.
+   */
+  get isNameDisputed(): boolean {
+    return this.#isNameDisputed;
+  }
+
+  /** Called when another member has probed this one. */
+  probed(): void {
+    this.#isNameDisputed = false;
   }
 
   get wakeAt(): Millis {
@@ -152,6 +166,7 @@ export class Membership {
           old_state: known.condition,
         },
       );
+      if (own) this.#isNameDisputed = true;
       this.#delegate.conflicted(known, alive);
       return;
     }

@@ -193,6 +193,11 @@ export class SwimMachine implements GossipMachine {
     return this.#leaveSent;
   }
 
+  /** Like {@link Membership.isNameDisputed}. */
+  get isNameDisputed(): boolean {
+    return this.#membership.isNameDisputed;
+  }
+
   /**
    * Gossip is a reason to wake up only when there is news and somebody to tell. It is then due at
    * once, if the last round is long past.
@@ -385,6 +390,7 @@ export class SwimMachine implements GossipMachine {
       this.#delegate.log("warn", `memberlist: Got ping for unexpected node '${ping.node}' from=${formatAddress(from)}`);
       return;
     }
+    this.#membership.probed();
     const to = replyAddress(ping.origin, from);
     const ack = encodeMessage({ kind: "ack", sequence: ping.sequence, payload: this.#delegate.ackPayload() });
     this.#post(to, [ack], this.#isNamedLike(to), true);

@@ -51,6 +51,20 @@ describe("while the originals run", () => {
     const { agent } = await datacenter.start(datacenter.host(), "c3", { server: false, retry_join: [] });
     assert.equal(await agent.cluster.join([leader.host.address], "lan"), 1);
   });
+
+  story("a second agent of the same name leaves without taking the services of the first", async (datacenter) => {
+    const [leader] = await datacenter.found();
+    const original = await datacenter.start(datacenter.host(), "c1", web);
+    await sleep(datacenter.world, 10_000);
+    const second = await datacenter.start(datacenter.host(), "c1", { server: false });
+    await sleep(datacenter.world, 10_000);
+    await second.agent.leave();
+    assert.deepEqual(await instancesOf(leader, "web"), ["c1 10.0.0.4 passing"]);
+    second.host.crash("process");
+    await sleep(datacenter.world, 10_000);
+    await original.agent.leave();
+    assert.deepEqual(await instancesOf(leader, "web"), []);
+  });
 });
 
 describe("a machine that starts again at another address", () => {
