@@ -1,6 +1,7 @@
 import type { Socket } from "node:net";
 import type { Clock } from "../../core/ports/clock.ts";
-import type { TlsOptions } from "../../core/ports/streams.ts";
+import type { ByteStream, TlsOptions } from "../../core/ports/streams.ts";
+import { meteredHandshake } from "../../core/time/metered-handshake.ts";
 import {
   handshakeCost,
   placesWithin,
@@ -51,7 +52,8 @@ export class HttpsHandshakes {
         throw new Error("the client does not speak TLS");
       }
       return await this.#time[options.verifyPeer ? "verified" : "public"].spend(host, handshakeCost, async (charge) => {
-        const shaken = await handshake(clock, stream, "server", { protocols: ["http/1.1"], ...options });
+        const shake = (over: ByteStream) => handshake(clock, over, "server", { protocols: ["http/1.1"], ...options });
+        const shaken = await (options.verifyPeer || options.asksPeer ? meteredHandshake(stream, charge, shake) : shake(stream));
         if (options.verifyPeer) charge.refund();
         return shaken;
       });

@@ -22,6 +22,7 @@ import type { Millis } from "../types/ids.ts";
 import { Places } from "../types/places.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import { inTime } from "../time/in-time.ts";
+import { meteredHandshake } from "../time/metered-handshake.ts";
 import { handshakeCost, placesWithin, StrangerPlaces, strangerShare, TimeBudget } from "../time/strangers.ts";
 import { SharedTurns } from "../time/turns.ts";
 import { encodeResponse, type RpcRequest, readRequest } from "./codec.ts";
@@ -216,7 +217,7 @@ class Server implements RpcServer {
   /** Like {@link #admit}, after a handshake. Only a handshake that leads nowhere costs budget. */
   #admitSecure(stream: ByteStream, rest: ByteStream): Promise<Opening | undefined> {
     return this.#strangerTime.spend(stream.remote.host, handshakeCost, async (charge) => {
-      const secure = await this.#secure(stream, rest, "rpc");
+      const secure = await meteredHandshake(rest, charge, (metered) => this.#secure(stream, metered, "rpc"));
       const admitted = secure && this.#admit(stream, await this.#firstByte(secure), secure.peer);
       if (admitted !== undefined) charge.refund();
       return admitted;

@@ -16,7 +16,7 @@ import type { Millis } from "../types/ids.ts";
 export const strangerShare = 0.2;
 /** The share at a listener that asks for no certificate, where every client is a stranger. */
 export const publicShare = 0.4;
-/** The time of a TLS handshake. It is spent inside the runtime, where it cannot be measured. */
+/** The time of a TLS handshake, which cannot be measured. metered-handshake.ts adds to it. */
 export const handshakeCost: Millis = 2;
 
 /** A budget that is not used saves up for this long. */
@@ -89,6 +89,10 @@ export class StrangerPlaces {
 
 /** The time that one piece of work is charged. */
 export interface Charge {
+  /** True if the work began without waiting, because its source proved its right the last time. */
+  readonly isWaived: boolean;
+  /** Waits until the budget has `time` more for this work. Rejects with `rate-limited`. */
+  add(time: Millis): Promise<void>;
   /** Charges the time that `part` takes instead of the estimate. It must not wait for others. */
   measure<Result>(part: () => Promise<Result>): Promise<Result>;
   /** Gives the time back, because the caller has proved its right. */
@@ -122,10 +126,11 @@ export class TimeBudget {
    * bounds how many run at once. Rejects with `rate-limited` if the work cannot begin in time.
    */
   async spend<Result>(source: string, estimate: Millis, work: (charge: Charge) => Promise<Result>): Promise<Result> {
-    let paid = this.#proven.has(source) ? 0 : estimate;
+    const isWaived = this.#proven.has(source);
+    let paid = isWaived ? 0 : estimate;
     if (paid > 0) await this.#reserve(source, paid);
     let measured: Millis | undefined;
-    let isRefunded = false;
+    let [added, isRefunded] = [0, false];
     const settle = (cost: Millis): void => {
       this.#add(paid - cost);
       paid = cost;
@@ -138,17 +143,23 @@ export class TimeBudget {
         if (!isRefunded) settle(measured);
       });
     };
+    const add = async (time: Millis): Promise<void> => {
+      await this.#reserve(source, time);
+      paid += time;
+      added += time;
+      if (isRefunded) settle(0);
+    };
     const refund = (): void => {
       isRefunded = true;
       this.#remember(source);
       settle(0);
     };
     try {
-      return await work({ measure, refund });
+      return await work({ isWaived, add, measure, refund });
     } finally {
       if (!isRefunded) {
         this.#proven.delete(source);
-        settle(measured ?? estimate);
+        settle((measured ?? estimate) + added);
       }
     }
   }

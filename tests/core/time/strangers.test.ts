@@ -1,4 +1,6 @@
 /** The places and the time that callers get before they have proved anything. */
+import type { ByteStream } from "../../../core/ports/streams.ts";
+import { meteredHandshake } from "../../../core/time/metered-handshake.ts";
 import { placesWithin, StrangerPlaces, TimeBudget } from "../../../core/time/strangers.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
@@ -69,5 +71,44 @@ describe("the time of strangers", () => {
       await clock.advance(10);
     }
     assert.equal(served.filter((source) => source === "member").length, 3);
+  });
+});
+
+describe("a handshake that asks for a certificate", () => {
+  /** The peer sends as much as it can. Its handshake ends when `end` is called. */
+  function flood(time: TimeBudget, source: string) {
+    const peer = { bytes: 0, end: () => {} };
+    const stream = { read: async () => new Uint8Array(10_000) } as ByteStream;
+    const handshake = async (metered: ByteStream): Promise<void> => {
+      const readOn = async (): Promise<void> => {
+        while (peer.bytes < 100_000) {
+          const chunk = await metered.read();
+          peer.bytes += chunk?.length ?? 0;
+        }
+      };
+      readOn().catch(() => {});
+      await new Promise<void>((resolve) => (peer.end = resolve));
+    };
+    void time.spend(source, 2, (charge) => meteredHandshake(stream, charge, handshake)).catch(() => {});
+    return peer;
+  }
+
+  it("gets 16 KiB, and loses none of the bytes that follow it", async () => {
+    const clock = new VirtualClock();
+    const peer = flood(new TimeBudget(clock, 0.2), "a");
+    await clock.advance(1000);
+    assert.equal(peer.bytes, 16 * 1024);
+    peer.end();
+    await clock.advance(1);
+    assert.equal(peer.bytes, 100_000);
+  });
+
+  it("gets its bytes only as the budget allows, however many have begun", async () => {
+    const clock = new VirtualClock();
+    const time = new TimeBudget(clock, 0.2);
+    const peers = Array.from({ length: 100 }, (_, at) => flood(time, `x${at}`));
+    await clock.advance(1000);
+    const bytes = peers.reduce((sum, peer) => sum + peer.bytes, 0);
+    assert.ok(bytes > 50_000 && bytes < 110_000, `${bytes} bytes`);
   });
 });
