@@ -11,7 +11,8 @@
  * - An open link moves only to the same process, or to the address in the configuration.
  * - At any other address than the configuration's, a server must name that address as its own. A
  *   relay to the real server therefore proves nothing.
- * - There, a voter must also have a log, with all entries that this server knows it to have had.
+ * - There, a voter must also have a log, with all entries that this server knows it to have had. It
+ *   must not have run at the same time as the process before it.
  */
 import type { Timer } from "../ports/clock.ts";
 import { type Address, formatAddress, parseAddress } from "../ports/net.ts";
@@ -28,6 +29,11 @@ const searchInterval: Millis = 1000;
 const recheckInterval: Millis = 30_000;
 /** The claims that are probed at one time. Further ones take turns. */
 const claimsProbedMax = 4;
+
+/** The second processes that are remembered. */
+const rivalsMax = 16;
+/** The first report after a rival was seen may have been sent before that one started. */
+const reportsOfOverlap = 2;
 
 /** Where a server may be. At least one address must be given. */
 export interface Location {
@@ -55,6 +61,8 @@ export class Locator {
   /** The process that last reported, and the index that the ones before it had reached. */
   #process = { life: "", indexBefore: 0 };
   #isReplaced = false;
+  /** For each other process that was seen under this ID, the reports of the linked one since. */
+  readonly #rivals = new Map<string, number>();
   readonly #probes = new Map<string, ByteStream | undefined>();
   #claimsProbed = 0;
   #timer: Timer | undefined;
@@ -115,6 +123,14 @@ export class Locator {
     this.#search();
   }
 
+  /** Called when another process than the one at the end of the open link has used the ID. */
+  onRival(life: string): void {
+    if (this.#rivals.has(life)) return;
+    if (this.#rivals.size >= rivalsMax) this.#rivals.delete(this.#rivals.keys().next().value as string);
+    this.#rivals.set(life, 0);
+    void this.link.ping().then(() => this.link.ping());
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -125,6 +141,8 @@ export class Locator {
   #onReport(report: Report, life: string): void {
     const { knownIndex, logger, to } = this.#options;
     const wasWarned = this.#reported === life;
+    this.#rivals.delete(life);
+    for (const [rival, reports] of this.#rivals) this.#rivals.set(rival, reports + 1);
     if (life !== this.#process.life) this.#process = { life, indexBefore: Math.max(this.#keptIndex, knownIndex()) };
     const { indexBefore } = this.#process;
     if (this.#location.needsLog === true && report.isLoaded && report.lastIndex < indexBefore && !wasWarned) {
@@ -191,6 +209,7 @@ export class Locator {
     if (this.#isClosed || isSame(at, link.at)) return;
     const isConfigured = isSame(at, this.#location.configured);
     let refusal: string | undefined;
+    if (link.isOpen && hello.life !== link.life && !isConfigured) this.onRival(hello.life);
     if (!link.isOpen) refusal = isConfigured ? undefined : this.#refusal(at, hello);
     else if (hello.life === link.life) {
       // One process has two addresses. The one that it advertises counts.
@@ -207,12 +226,16 @@ export class Locator {
   }
 
   /** Returns the reason why a greeting does not prove that the server is at this address. */
-  #refusal(at: Address, { report }: Hello): string | undefined {
+  #refusal(at: Address, { report, life }: Hello): string | undefined {
     // An earlier release cannot prove more than its ID, and must be able to move during an upgrade.
     if (report === undefined) return undefined;
     if (report.address !== formatAddress(at)) return `the server that answers there advertises ${report.address}`;
     if (this.#location.needsLog !== true) return undefined;
     if (!report.isLoaded) return "it has not read its log yet";
+    if ((this.#rivals.get(life) ?? 0) >= reportsOfOverlap) {
+      this.#isReplaced = true;
+      return "it has run at the same time as the voter, so it is a copy";
+    }
     const needed = this.#neededIndex();
     this.#isReplaced = report.lastIndex < needed;
     return this.#isReplaced

@@ -262,7 +262,10 @@ export class Peers {
       const frame = await reader.read(helloBytesMax);
       const hello = frame?.type === frameType.hello ? decodeHello(frame.body) : undefined;
       // After a restart, the link may not have noticed yet that the process before is gone.
-      if (hello !== undefined && this.#isSecond(hello)) await this.#link(hello.from)?.ping();
+      if (hello !== undefined && this.#isSecond(hello)) {
+        this.#locators.get(hello.from)?.onRival(hello.life);
+        await this.#link(hello.from)?.ping();
+      }
       const refusal = hello === undefined ? "no greeting" : this.#refusalOf(hello, stream.remote);
       if (hello !== undefined && refusal === undefined) {
         stream.write(encodeFrame(frameType.hello, encodeHello(this.#hello(hello.from))));

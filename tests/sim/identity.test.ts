@@ -43,6 +43,19 @@ describe("while the originals run", () => {
       },
     );
 
+  story("a full copy of a server gets no vote from a server that is then cut off with it", async (datacenter) => {
+    const { world } = datacenter;
+    const [leader, second, third] = await datacenter.found();
+    await sleep(world, 20_000);
+    const copy = await datacenter.start(datacenter.host(third.host), "clone");
+    await sleep(world, 5000);
+    const isCutOff = (address: string): boolean => addressesOf(second, copy).includes(address);
+    world.network.faults.cut = (from, to) => isCutOff(from) !== isCutOff(to);
+    await sleep(world, 90_000);
+    await put(leader.agent, "k", "majority");
+    await assert.rejects(put(second.agent, "k", "minority"), /No cluster leader/);
+  });
+
   story("a clone under another name keeps no other agent from joining", async (datacenter) => {
     const [leader] = await datacenter.found();
     const original = await datacenter.start(datacenter.host(), "c1", web);
