@@ -66,6 +66,13 @@ export function nextChange(view: CareView): CareStep | undefined {
     const mayGo = id !== self && member.status === "left" && server !== undefined && leavesQuorum(view, [id]);
     if (mayGo) return { change: { kind: "remove", id }, why: "left" };
   }
+  // Two servers cannot share an address, so a new ID there has replaced the old one.
+  const live = [...present.values()].filter(({ alive, id }) => alive && known.has(id));
+  const holders = new Set(live.map(({ address }) => formatAddress(address)));
+  for (const { id, address } of servers) {
+    const isReplaced = id !== self && present.get(id)?.alive !== true && holders.has(address);
+    if (isReplaced && leavesQuorum(view, [id])) return { change: { kind: "remove", id }, why: "left" };
+  }
   for (const server of servers) {
     const since = view.healthySince.get(server.id);
     if (server.voter || since === undefined || view.now - since < view.autopilot.serverStabilizationTime) continue;

@@ -46,6 +46,13 @@ describe("care for the servers", () => {
       assert.equal(shown, expected);
     });
 
+  it("removes a server whose address a new one has taken", () => {
+    const [a, b, c] = servers("a b c");
+    const group = [a, b, c, { ...c, id: "old" }] as ReturnType<typeof servers>;
+    const view = { now: 0, self: "a", datacenter: "dc1", autopilot, healthySince: new Map() };
+    assert.deepEqual(nextChange({ ...view, servers: group, members: members("a b c") })?.change, { kind: "remove", id: "old" });
+  });
+
   it("takes in a server without data, or of the same group, and no other", () => {
     assert.equal(belongs([], "c", servers("a b")), true);
     assert.equal(belongs(["a", "b", "c"], "c", servers("a b")), true);
