@@ -1,9 +1,11 @@
 /** Random rules and permissions. Their names are so few that they often meet. */
-import { type Permission, plainResources } from "../../core/acl/access.ts";
+import type { Permission } from "../../core/acl/access.ts";
 import { fc } from "./property.ts";
 
 const names = ["", "a", "ab", "abc", "ac", "b", "A"];
 const named = ["key", "service", "node", "agent", "session", "event", "query"] as const;
+/** Without "mesh", because these rules are compared with Consul 1.8. */
+const plainResources = ["acl", "keyring", "operator"] as const;
 const level = fc.constantFrom("read", "write", "deny");
 
 export const permissions: readonly Permission[] = [
