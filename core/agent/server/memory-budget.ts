@@ -30,6 +30,8 @@ const [pastShare, logShare] = [1 / 16, 1 / 6];
 const [growthFactor, rowBytes] = [16, 1024];
 /** The writes between two measurements may take this share of the budget. */
 const stepShare = 0.02;
+/** Changes of ACL records may take this share of the budget while it is full. */
+const aclReserveShare = 0.1;
 /** The time between collections, in multiples of the last one's duration. */
 const [urgentSpacing, idleSpacing] = [5, 100];
 const idleSpacingMin: Millis = 2000;
@@ -70,6 +72,8 @@ export class MemoryBudget {
   #grown = 0;
   /** The same since the last measurement. */
   #unmeasured = 0;
+  /** The most by which changes of ACL records may have grown the data since it became full. */
+  #aclGrown = 0;
   #mayHaveShrunk = false;
   #collectedAt: Millis = Number.NEGATIVE_INFINITY;
   #collectionTook: Millis = 0;
@@ -111,13 +115,18 @@ export class MemoryBudget {
     this.#unmeasured += growth;
     // Far from the limit, a write is assumed to grow the state, which spares a look at the tables.
     const isFar = shareOf(this.#live, this.#budget) + (this.#grown + growth) / this.#least < warningShare;
-    const isGrowing = isFar || this.#options.catalog.isGrownBy(command);
+    const { catalog } = this.#options;
+    const isGrowing = isFar || command.kind === "aclPut" || catalog.isGrownBy(command);
     if (isGrowing) this.#grown += growth;
     else this.#mayHaveShrunk ||= mayShrink(command);
     if (this.#unmeasured >= this.#least * stepShare) this.#measure();
     if (isFar || !isGrowing || shareOf(this.#live, this.#budget) < fullShare) return;
     if (this.#mayHaveShrunk && this.#mayCollect()) this.#collect();
     if (shareOf(this.#live, this.#budget) < fullShare) return;
+    if (command.kind === "aclPut" && !catalog.isGrownBy(command) && this.#aclGrown < this.#least * aclReserveShare) {
+      this.#aclGrown += growth;
+      return;
+    }
     this.#options.metrics.counter("memory.refused_writes").add(1);
     const { used, limit } = this.#tightest();
     throw insufficient(
@@ -133,6 +142,7 @@ export class MemoryBudget {
     if (share < warningShare) this.#knownAt = clock.monotonic();
     else if (clock.monotonic() - this.#knownAt >= Math.max(idleSpacingMin, idleSpacing * this.#collectionTook)) this.#collect();
     const { used, limit } = this.#tightest();
+    if (used / limit < fullShare) this.#aclGrown = 0;
     metrics.gauge("memory.used_bytes").set(used);
     metrics.gauge("memory.limit_bytes").set(Math.floor(limit));
     this.#log();

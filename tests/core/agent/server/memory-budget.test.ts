@@ -100,6 +100,27 @@ describe("the budget of memory", () => {
     for (const command of refused) assert.throws(() => budget.admit(command, 10), refusal);
   });
 
+  it("lets a full cluster change its ACL records, but not without end", () => {
+    const { state, catalog, budget, tickAfter } = server();
+    const record = { id: "p", name: "p", description: "", rules: "", datacenters: [], hash: utf8("") };
+    const change = { kind: "aclPut", table: "policies", record } as unknown as Command;
+    catalog.apply(1, change);
+    const fillTo = (live: number) => {
+      state.live = live;
+      tickAfter(2000);
+    };
+    const changeOften = () => {
+      for (let round = 0; round < 100; round++) budget.admit(change, mebibyte / 4);
+    };
+    fillTo(90);
+    budget.admit(change, mebibyte / 4);
+    assert.throws(changeOften, refusal);
+    fillTo(75);
+    changeOften();
+    fillTo(90);
+    budget.admit(change, mebibyte / 4);
+  });
+
   it("lets a restore use the reserve, and ends one that would exceed it", () => {
     const { state, budget } = server();
     const chunk: Command = { kind: "restoreChunk", id: "r", at: 0, bytes: utf8("") };
