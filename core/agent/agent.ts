@@ -501,6 +501,7 @@ export class Agent implements AgentApi {
       logger,
       clock,
       random: random.fork("registrations"),
+      admit: (bytes) => this.#role.admitRegistration?.(bytes),
       persisted,
       central: this.#central,
     });

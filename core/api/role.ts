@@ -54,6 +54,8 @@ export interface Role {
    * in line with the members of the pool by then.
    */
   ready(): Promise<void>;
+  /** Throws `insufficient-memory` if this agent has no room for so many more bytes of services and checks. */
+  admitRegistration?(bytes: number): void;
   /** Called after a reload. Never rejects. */
   reconfigure?(): Promise<void>;
   /** The reason why this agent must not leave unless it is forced to. Undefined if it may leave. */

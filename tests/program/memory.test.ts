@@ -46,6 +46,14 @@ describe("a server whose memory is full", () => {
       assert.deepEqual([refused.status, /Insufficient memory on the leader: .* Delete keys/.test(refused.body)], [507, true]);
       await server.said(/memory is over 85 % full/);
       await client.stop();
+      for (const kind of ["service", "check"]) {
+        const own = await server.request(
+          "PUT",
+          `/v1/agent/${kind}/register`,
+          `{"Name":"own"${kind === "check" ? ',"TTL":"1m"' : ""}}`,
+        );
+        assert.deepEqual([own.status, /Insufficient memory on this server/.test(own.body)], [507, true]);
+      }
 
       for (const verb of ["save", "restore"]) {
         const { code, stderr } = await server.consul(["snapshot", verb, join(folder, "full.snap")]);

@@ -22,6 +22,7 @@ import type { Clock, Random, Timer } from "../../ports/mod.ts";
 import { between } from "../../ports/random.ts";
 import type { Logger } from "../../ports/telemetry.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
+import { sizeOf } from "../../catalog/size.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import type { CentralConfig } from "./central-config.ts";
 import { checkFields, checksOf, requireAllowed, serviceFields } from "./definition.ts";
@@ -47,6 +48,8 @@ export interface RegistrationsOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly persisted: Persisted | undefined;
+  /** Throws if there is no room for a registration of this size. */
+  readonly admit?: (bytes: number) => void;
   readonly central?: Pick<CentralConfig, "settled"> | undefined;
 }
 
@@ -129,14 +132,20 @@ export class Registrations implements LocalApi {
     const accepted = this.#accept(given, "remote");
     const sidecar = this.#acceptSidecar(accepted, { services: this.#state.services, earlier: new Map() });
     const isNew = !this.#state.services.has(accepted.fields.id);
+    const services = sidecar === undefined ? [accepted] : [accepted, sidecar];
+    if (services.some((service) => this.#addsData(service))) this.#options.admit?.(sizeOf(given));
     try {
-      for (const service of sidecar === undefined ? [accepted] : [accepted, sidecar])
-        await this.#addAndPersist(service, replacesChecks);
+      for (const service of services) await this.#addAndPersist(service, replacesChecks);
     } catch (error) {
       // The client is told that it failed, and the next start would not find the service.
       if (isNew) await this.#deregisterService(accepted.fields.id);
       throw error;
     }
+  }
+
+  #addsData({ fields, checks }: AcceptedService): boolean {
+    const known = this.#state.services.get(fields.id)?.service;
+    return known === undefined || sizeOf(fields) > sizeOf(known) || checks.some(({ id }) => !this.#state.checks.has(id));
   }
 
   async #addAndPersist(accepted: AcceptedService, replacesChecks: boolean): Promise<void> {
@@ -196,6 +205,7 @@ export class Registrations implements LocalApi {
   async #registerCheck(given: CheckDefinition): Promise<void> {
     const definition = this.#acceptCheck(given, "remote", this.#state.services);
     const isNew = !this.#state.checks.has(definition.id);
+    if (isNew) this.#options.admit?.(sizeOf(definition));
     this.#addCheck(definition);
     try {
       await this.#options.persisted?.saveCheck(definition);

@@ -111,7 +111,7 @@ export class MemoryBudget {
     if (this.#least === Number.POSITIVE_INFINITY) return;
     if (command.kind === "restoreChunk") this.#admitRestore();
     if (command.kind === "restoreEnd") this.#collectedAt = Number.NEGATIVE_INFINITY;
-    const growth = bytes * growthFactor + rowBytes;
+    const growth = growthOf(bytes);
     this.#unmeasured += growth;
     // Far from the limit, a write is assumed to grow the state, which spares a look at the tables.
     const isFar = shareOf(this.#live, this.#budget) + (this.#grown + growth) / this.#least < warningShare;
@@ -120,18 +120,25 @@ export class MemoryBudget {
     if (isGrowing) this.#grown += growth;
     else this.#mayHaveShrunk ||= mayShrink(command);
     if (this.#unmeasured >= this.#least * stepShare) this.#measure();
-    if (isFar || !isGrowing || shareOf(this.#live, this.#budget) < fullShare) return;
-    if (this.#mayHaveShrunk && this.#mayCollect()) this.#collect();
-    if (shareOf(this.#live, this.#budget) < fullShare) return;
+    if (isFar || !isGrowing || !this.#isFull()) return;
     if (command.kind === "aclPut" && !catalog.isGrownBy(command) && this.#aclGrown < this.#least * aclReserveShare) {
       this.#aclGrown += growth;
       return;
     }
-    this.#options.metrics.counter("memory.refused_writes").add(1);
-    const { used, limit } = this.#tightest();
-    throw insufficient(
-      `its data takes ${inMebibytes(used)} of the ${inMebibytes(limit)} that it can hold, so writes that add data are refused. ${remedy}`,
-    );
+    throw insufficient(this.#refuse());
+  }
+
+  /**
+   * Call this before the server's own agent adds a service or a check, which it would keep even if
+   * the catalog refused it. Throws `insufficient-memory`.
+   */
+  admitRegistration(bytes: number): void {
+    const growth = growthOf(bytes);
+    this.#unmeasured += growth;
+    this.#grown += growth;
+    if (this.#unmeasured >= this.#least * stepShare) this.#measure();
+    if (this.#isFull())
+      throw new AgentError("insufficient-memory", { message: `Insufficient memory on this server: ${this.#refuse()}` });
   }
 
   /** Call this once a second, on every server. */
@@ -146,6 +153,19 @@ export class MemoryBudget {
     metrics.gauge("memory.used_bytes").set(used);
     metrics.gauge("memory.limit_bytes").set(Math.floor(limit));
     this.#log();
+  }
+
+  #isFull(): boolean {
+    if (shareOf(this.#live, this.#budget) < fullShare) return false;
+    if (this.#mayHaveShrunk && this.#mayCollect()) this.#collect();
+    return shareOf(this.#live, this.#budget) >= fullShare;
+  }
+
+  /** Counts a refusal, and returns its reason. */
+  #refuse(): string {
+    this.#options.metrics.counter("memory.refused_writes").add(1);
+    const { used, limit } = this.#tightest();
+    return `its data takes ${inMebibytes(used)} of the ${inMebibytes(limit)} that it can hold, so writes that add data are refused. ${remedy}`;
   }
 
   /** Returns the share of the budget that is in use, with the garbage unless it had to go. */
@@ -226,6 +246,10 @@ export class MemoryBudget {
       logger.log("warn", `memory is over 70 % full; at 85 % a leader refuses writes that add data. ${remedy}`, fields);
     else logger.log("error", `memory is over 85 % full, so a leader refuses writes that add data. ${remedy}`, fields);
   }
+}
+
+function growthOf(bytes: number): number {
+  return bytes * growthFactor + rowBytes;
 }
 
 function shareOf(used: MemorySizes, limits: MemorySizes): number {

@@ -240,6 +240,10 @@ export class Server implements Role {
     await Promise.all([members.stop(), calls.stop(), listener?.stop()]);
   }
 
+  admitRegistration(bytes: number): void {
+    this.#parts.budget.admitRegistration(bytes);
+  }
+
   tellMetrics(): void {
     this.#tellGauges();
     this.#parts.budget.tell();
