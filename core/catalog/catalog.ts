@@ -183,7 +183,8 @@ export class Catalog {
   get unsharedBytes(): { readonly indexes: number; readonly values: number } {
     const { nodes, services, checks, sessions, kv } = this.#tables;
     const rows = nodes.size + services.size + checks.size + sessions.size;
-    return { indexes: rows * indexBytesOfRow + (kv.size + kv.tombstoneCount) * indexBytesOfKey, values: kv.valueBytes };
+    const indexes = rows * indexBytesOfRow + (kv.size + kv.tombstoneCount) * indexBytesOfKey + kv.nameLength;
+    return { indexes, values: kv.valueBytes + kv.nameLength };
   }
 
   /** Whether a command would add a record or make one larger. */

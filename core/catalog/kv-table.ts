@@ -79,6 +79,7 @@ export class KvTable {
    */
   #graves: Grave[] = [];
   #reaped = 0;
+  #nameLength = 0;
   readonly #overlays = new Set<Map<RowId, KvRecord>>();
   readonly #deletedTrees: DeletedTree[] = [];
 
@@ -89,6 +90,11 @@ export class KvTable {
   /** The memory of the values, which is outside of the heap. */
   get valueBytes(): number {
     return this.#rows.memory.live;
+  }
+
+  /** The length of all keys together, with tombstones and rows that are not swept yet. */
+  get nameLength(): number {
+    return this.#nameLength;
   }
 
   get size(): number {
@@ -214,9 +220,11 @@ export class KvTable {
     const before = this.#tombstones.get(key);
     this.#tombstones.set(key, index);
     this.#graves.push({ index, key });
+    this.#nameLength += key.length;
     if (!this.#journal.open) return;
     this.#journal.record(() => {
       this.#graves.pop();
+      this.#nameLength -= key.length;
       if (before === undefined) this.#tombstones.delete(key);
       else this.#tombstones.set(key, before);
     });
@@ -232,6 +240,7 @@ export class KvTable {
     for (; this.#reaped < this.#graves.length; this.#reaped++) {
       const grave = this.#graves[this.#reaped] as Grave;
       if (grave.index > index) break;
+      this.#nameLength -= grave.key.length;
       // If the key was deleted again since then, its newer tombstone stays.
       if (this.#tombstones.get(grave.key) === grave.index) this.#tombstones.delete(grave.key);
     }
@@ -324,6 +333,7 @@ export class KvTable {
       this.#rows.remove(id);
       this.#extras.delete(id);
       this.#ids.delete(key);
+      this.#nameLength -= key.length;
       this.#lastId = undefined;
     }
     const held = before?.session;
@@ -336,6 +346,7 @@ export class KvTable {
     if (id === undefined) {
       this.#lastId = this.#rows.insert(createIndex, modifyIndex, time, value);
       this.#ids.set(key, this.#lastId);
+      this.#nameLength += key.length;
     } else this.#rows.replace(id, createIndex, modifyIndex, time, value);
     this.#authors.set(this.#lastId as RowId, record.author);
     if (flags !== 0 || lockIndex !== 0 || session !== undefined) {
@@ -348,6 +359,7 @@ export class KvTable {
     if (held !== undefined && this.get(key)?.session !== held) this.#moveLock(key, held, undefined);
     this.#extras.delete(id);
     this.#rows.remove(id);
+    this.#nameLength -= key.length;
   }
 
   #moveLock(key: string, from: string | undefined, to: string | undefined): void {

@@ -131,6 +131,21 @@ describe("the budget of memory", () => {
   });
 });
 
+describe("the memory that a restore needs anew", () => {
+  it("includes the names of keys until their tombstones are reaped", () => {
+    const catalog = new Catalog();
+    const key = "k".repeat(5000);
+    const counted = (command: Command) => {
+      catalog.apply(catalog.lastIndex + 1, command);
+      return Math.round(catalog.unsharedBytes.values / key.length);
+    };
+    assert.equal(counted(put(key, "")), 1);
+    assert.equal(counted(put(key, "x")), 1);
+    assert.equal(counted({ kind: "kv", op: { op: "delete", key }, now: 0 }), 1);
+    assert.equal(counted({ kind: "tombstonesReap", index: catalog.lastIndex }), 0);
+  });
+});
+
 describe("a catalog that is read from a snapshot", () => {
   it("shares its rows with its changes, and with the state that it replaces", () => {
     const catalog = new Catalog();
