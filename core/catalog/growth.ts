@@ -2,6 +2,7 @@
  * Tells the commands that make the state larger from those that a cluster needs while its memory is
  * full. The answer is for the leader alone, and may be outdated when the command is applied.
  */
+import { wellFormed } from "../go/text.ts";
 import { unreachable } from "../types/errors.ts";
 import { statusOutputLengthMax } from "../types/work-limits.ts";
 import type { Command, RegisterCommand, TxnOp } from "./commands.ts";
@@ -62,6 +63,19 @@ export function growsState(tables: Tables, rows: Rows, command: Command): boolea
   }
 }
 
+/** Shortens the outputs of the checks in a command, so that their status fits a full memory. */
+export function withShortOutputs(command: Command): Command {
+  const shortened = <Check extends CheckFields>(check: Check): Check =>
+    check.output.length > statusOutputLengthMax
+      ? { ...check, output: wellFormed(check.output.slice(0, statusOutputLengthMax - cutMark.length)) + cutMark }
+      : check;
+  if (command.kind === "register") return { ...command, checks: command.checks.map(shortened) };
+  if (command.kind !== "txn") return command;
+  return { ...command, ops: command.ops.map((op) => (op.on === "check" ? { ...op, check: shortened(op.check) } : op)) };
+}
+
+const cutMark = " ... (cut: the servers' memory is full)";
+
 function growsKey(tables: Tables, { key, value }: { readonly key: string; readonly value: Uint8Array }): boolean {
   return value.length > (tables.kv.get(key)?.value.length ?? -1);
 }
@@ -98,7 +112,7 @@ function growsCheck(rows: Rows, node: string, check: CheckFields): boolean {
   const known = rows.check(node, check.checkId || check.name);
   if (known === undefined) return true;
   const bringsStatus =
-    (check.status || "critical") !== known.status && check.status.length + check.output.length <= statusOutputLengthMax;
+    (check.status || "critical") !== known.status && Math.max(check.status.length, check.output.length) <= statusOutputLengthMax;
   return isLarger(check, bringsStatus ? { ...known, status: check.status, output: check.output } : known);
 }
 

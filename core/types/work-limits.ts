@@ -146,4 +146,4 @@ export const historyPrefixesMax = 256;
 export const historyPrefixLengthMax = 1024;
 
 /** The longest output with which a check may change its status while the memory is full. */
-export const statusOutputLengthMax = 16 * 1024;
+export const statusOutputLengthMax = 128;

@@ -10,6 +10,7 @@
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Retention } from "../../catalog/changes.ts";
 import type { Command } from "../../catalog/commands.ts";
+import { withShortOutputs } from "../../catalog/growth.ts";
 import type { Memory, MemorySizes } from "../../ports/memory.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
@@ -106,9 +107,12 @@ export class MemoryBudget {
     };
   }
 
-  /** Call this before the leader proposes a client's command. Throws `insufficient-memory`. */
-  admit(command: Command, bytes: number): void {
-    if (this.#least === Number.POSITIVE_INFINITY) return;
+  /**
+   * Call this before the leader proposes a client's command. Returns the command to propose, in
+   * which the outputs of checks may be shorter. Throws `insufficient-memory`.
+   */
+  admit(command: Command, bytes: number): Command {
+    if (this.#least === Number.POSITIVE_INFINITY) return command;
     if (command.kind === "restoreChunk") this.#admitRestore();
     if (command.kind === "restoreEnd") this.#collectedAt = Number.NEGATIVE_INFINITY;
     const growth = growthOf(bytes);
@@ -120,11 +124,13 @@ export class MemoryBudget {
     if (isGrowing) this.#grown += growth;
     else this.#mayHaveShrunk ||= mayShrink(command);
     if (this.#unmeasured >= this.#least * stepShare) this.#measure();
-    if (isFar || !isGrowing || !this.#isFull()) return;
+    if (isFar || !isGrowing || !this.#isFull()) return command;
     if (command.kind === "aclPut" && !catalog.isGrownBy(command) && this.#aclGrown < this.#least * aclReserveShare) {
       this.#aclGrown += growth;
-      return;
+      return command;
     }
+    const shortened = withShortOutputs(command);
+    if (shortened !== command && !catalog.isGrownBy(shortened)) return shortened;
     throw insufficient(this.#refuse());
   }
 

@@ -202,9 +202,9 @@ export class ServerStore implements StoreApi {
   /** `data` is the encoded command. */
   async #propose(command: Command, data: Bytes): Promise<unknown> {
     const { group, budget, clock, metrics } = this.#options;
-    budget.admit(command, data.length);
+    const admitted = budget.admit(command, data.length);
     const begun = clock.monotonic();
-    const result = await group.write(command, data);
+    const result = await group.write(admitted, admitted === command ? data : encodeCommand(admitted));
     metrics.onRequest(command.kind, begun, clock.monotonic());
     return result;
   }

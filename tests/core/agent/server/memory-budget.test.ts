@@ -90,14 +90,10 @@ describe("the budget of memory", () => {
       { kind: "sessionDestroy", id: "s", now: 0 },
     ];
     for (const command of allowed) budget.admit(command, 10);
-    const refused = [
-      put("b", ""),
-      put("a", "123"),
-      registration("m"),
-      web("passing", "longer"),
-      web("critical", "x".repeat(20_000)),
-    ];
+    const refused = [put("b", ""), put("a", "123"), registration("m"), web("passing", "longer")];
     for (const command of refused) assert.throws(() => budget.admit(command, 10), refusal);
+    const cut = `${"x".repeat(89)} ... (cut: the servers' memory is full)`;
+    assert.deepEqual(budget.admit(web("critical", "x".repeat(4096)), 10), web("critical", cut));
   });
 
   it("lets a full cluster change its ACL records, but not without end", () => {
