@@ -67,7 +67,7 @@ class Follower {
       meta: (index) => this.store.meta(index),
     });
     this.store = new ServerStore({
-      budget: { admit: (command) => command },
+      budget: { admit: (command: Command) => command },
       catalog,
       clock,
       shared,
@@ -156,7 +156,7 @@ describe("a leader's renewal of a session", () => {
     const renewed: string[] = [];
     const group = { isLeader: () => true, leader: () => "self", leaseValid: () => leaseValid, readIndex };
     const store = new ServerStore({
-      budget: { admit: (command) => command },
+      budget: { admit: (command: Command) => command },
       clock,
       group: group as unknown as ServerStoreOptions["group"],
       sessions: { renew: (id: string) => renewed.push(id) > 0 },
@@ -202,7 +202,7 @@ describe("a write that reaches the leader through another server", () => {
     const clock = new VirtualClock();
     const proposed: unknown[] = [];
     const store = new ServerStore({
-      budget: { admit: (command) => command },
+      budget: { admit: (command: Command) => command },
       clock,
       catalog: new Catalog(),
       metrics: new StoreMetrics(),
@@ -478,7 +478,7 @@ describe("a leader whose disk is behind those of its followers", () => {
       };
       Object.defineProperty(raft, "appliedIndex", { get: () => this.applied });
       this.store = new ServerStore({
-        budget: { admit: (command) => command },
+        budget: { admit: (command: Command) => command },
         catalog: follower.catalog,
         clock: follower.clock,
         shared: {} as ServerStoreOptions["shared"],
