@@ -10,6 +10,9 @@
  *              address takes the name
  *   self       refute unless an echo        refute                     refute unless leaving
  *
+ * Anybody with the key can forge a leave. So before a new address takes the name of a member that
+ * has just left, that member is told, and has `probeTimeout` to refute it.
+ *
  * Invariants: this member's own incarnation never falls · a suspicion exists exactly while its
  * member is suspect.
  */
@@ -43,6 +46,8 @@ export interface MembershipParts {
   readonly queue: GossipQueue;
   readonly awareness: Awareness;
   readonly delegate: SwimDelegate;
+  /** Sends `dead` to the member's own address, with a ping whose answer can carry a refutation. */
+  readonly challenge: (member: MemberState, dead: Dead) => void;
 }
 
 const heard: Grounds = { kind: "gossip" };
@@ -55,7 +60,10 @@ export class Membership {
   readonly #awareness: Awareness;
   readonly #delegate: SwimDelegate;
   readonly #suspicions = new Map<string, Suspicion>();
-  /** The earliest deadline of all suspicions; undefined when it must be computed again. */
+  readonly #challenge: MembershipParts["challenge"];
+  /** By name, the claims of new addresses that wait for the old one to refute its leave. */
+  readonly #takeovers = new Map<string, { readonly alive: Alive; readonly deadline: Millis }>();
+  /** The earliest deadline of suspicions and takeovers; undefined until it is computed again. */
   #nextDeadline: Millis | undefined = Number.POSITIVE_INFINITY;
   #incarnation: Incarnation = 0;
   #leaving = false;
@@ -67,6 +75,7 @@ export class Membership {
     this.#queue = parts.queue;
     this.#awareness = parts.awareness;
     this.#delegate = parts.delegate;
+    this.#challenge = parts.challenge;
   }
 
   get leaving(): boolean {
@@ -90,6 +99,7 @@ export class Membership {
     if (this.#nextDeadline === undefined) {
       let next = Number.POSITIVE_INFINITY;
       for (const suspicion of this.#suspicions.values()) next = Math.min(next, suspicion.deadline);
+      for (const { deadline } of this.#takeovers.values()) next = Math.min(next, deadline);
       this.#nextDeadline = next;
     }
     return this.#nextDeadline;
@@ -102,6 +112,11 @@ export class Membership {
   /** Declares suspected members dead when their time is up. */
   wake(now: Millis): void {
     if (now < this.wakeAt) return;
+    for (const [name, { alive, deadline }] of [...this.#takeovers]) {
+      if (deadline > now) continue;
+      this.#takeovers.delete(name);
+      this.alive(now, alive, "waited");
+    }
     for (const [name, suspicion] of [...this.#suspicions]) {
       if (suspicion.deadline > now) continue;
       const member = this.#table.get(name);
@@ -140,7 +155,7 @@ export class Membership {
     this.#adopt(now, alive);
   }
 
-  alive(now: Millis, alive: Alive): void {
+  alive(now: Millis, alive: Alive, timing?: "waited"): void {
     const own = alive.node === this.#config.name;
     if ((own && this.#leaving) || !this.#isSane(alive)) return;
     const known = this.#table.get(alive.node);
@@ -170,8 +185,21 @@ export class Membership {
       this.#delegate.conflicted(known, alive);
       return;
     }
+    // Later, a live member would have learnt of its leave in a push-pull exchange.
+    const isLeaveRecent = known.condition === "left" && now - known.goneAt < 2 * this.#config.pushPullInterval;
     if (own) this.#hearOfSelf(known, alive);
+    else if (takesOver && isLeaveRecent && timing !== "waited") this.#holdTakeover(now, known, alive);
     else this.#adopt(now, alive);
+  }
+
+  #holdTakeover(now: Millis, holder: MemberState, alive: Alive): void {
+    const { name, incarnation } = holder;
+    const held = this.#takeovers.get(name);
+    if (held === undefined) this.#challenge(holder, { kind: "dead", node: name, incarnation, from: name });
+    else if (alive.incarnation <= held.alive.incarnation) return;
+    const deadline = held?.deadline ?? now + this.#config.probeTimeout;
+    this.#takeovers.set(name, { alive, deadline });
+    this.#dueBy(deadline);
   }
 
   suspect(now: Millis, suspect: Suspect, grounds: Grounds = heard): void {

@@ -150,7 +150,18 @@ export class SwimMachine implements GossipMachine {
       memberCount: () => this.#table.size,
       entriesMax: () => Math.max(queueEntriesMin, 2 * this.#table.size),
     });
-    this.#membership = new Membership({ config, table: this.#table, queue: this.#queue, awareness: this.#awareness, delegate });
+    this.#membership = new Membership({
+      config,
+      table: this.#table,
+      queue: this.#queue,
+      awareness: this.#awareness,
+      delegate,
+      challenge: (member, dead) => {
+        // No probe has the sequence number 0, so only what rides on the answer counts.
+        const ping: Ping = { kind: "ping", sequence: 0, node: member.name, origin: undefined };
+        this.#post(addressOf(member, config.port), [dead, ping].map(encodeMessage), false, false);
+      },
+    });
     this.#probe = new Probe({
       config,
       table: this.#table,

@@ -1,4 +1,9 @@
 /** Forged gossip and cloned machines take no identity, and machines that really move keep theirs. */
+import { parseIp } from "../../core/go/ip.ts";
+import { consulVersion } from "../../core/serf/config.ts";
+import { encodeTags } from "../../core/serf/wire.ts";
+import { encodeMessage } from "../../core/swim/wire.ts";
+import type { Bytes } from "../../core/types/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { eventually, get, put, sleep } from "./agent-swarm.ts";
 import { Datacenter, groupOf, huntIdentities, instancesOf, type Machine } from "./identity-swarm.ts";
@@ -54,6 +59,26 @@ describe("while the originals run", () => {
     await sleep(world, 90_000);
     await put(leader.agent, "k", "majority");
     await assert.rejects(put(second.agent, "k", "minority"), /No cluster leader/);
+  });
+
+  story("a forged leave does not hand the name of a client to another address", async (datacenter) => {
+    const { world } = datacenter;
+    const servers = await datacenter.found();
+    const original = await datacenter.start(datacenter.host(), "c1", web);
+    await sleep(world, 10_000);
+    const thief = await datacenter.start(datacenter.host(), "c1", { ...web, node_id: original.agent.nodeId });
+    await sleep(world, 10_000);
+    const socket = await datacenter.host().runtime.datagrams.bind({ host: "0.0.0.0", port: 0 }, () => {});
+    const claim = { address: parseIp(thief.host.address) as Bytes, port: 8301, version: consulVersion };
+    for (const message of [
+      { kind: "dead", node: "c1", incarnation: 100, from: "c1" },
+      { kind: "alive", node: "c1", incarnation: 101, meta: encodeTags(original.agent.cluster.self().tags), ...claim },
+    ] as const) {
+      for (const { host } of servers) socket.send({ host: host.address, port: 8301 }, encodeMessage(message));
+      await sleep(world, 3);
+    }
+    await sleep(world, 150_000);
+    assert.deepEqual(await instancesOf(servers[0], "web"), [`c1 ${original.host.address} passing`]);
   });
 
   story("a clone under another name keeps no other agent from joining", async (datacenter) => {
