@@ -7,6 +7,7 @@
  * live data. So a low figure is believed at once, and a high one only after a full collection.
  * Collections stop the thread, so they are forced only where the figure decides something.
  */
+import { archiveBytesMax } from "../../archive/format.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Retention } from "../../catalog/changes.ts";
 import type { Command } from "../../catalog/commands.ts";
@@ -115,6 +116,7 @@ export class MemoryBudget {
     if (this.#least === Number.POSITIVE_INFINITY) return command;
     if (command.kind === "restoreChunk") this.#admitRestore();
     if (command.kind === "restoreEnd") this.#collectedAt = Number.NEGATIVE_INFINITY;
+    this.#admitValues(command);
     const growth = growthOf(bytes);
     this.#unmeasured += growth;
     // Far from the limit, a write is assumed to grow the state, which spares a look at the tables.
@@ -189,6 +191,16 @@ export class MemoryBudget {
     if (!mayHaveCrossed && !(share >= garbageShare && share - live >= warningShare && this.#mayCollect())) return share;
     this.#collect();
     return shareOf(this.#live, this.#budget);
+  }
+
+  /** Values may not compress, and a server must be able to save and restore what it holds. */
+  #admitValues(command: Command): void {
+    const { catalog, metrics } = this.#options;
+    const bytesMax = fullShare * archiveBytesMax;
+    if (catalog.unsharedBytes.values < bytesMax || (command.kind !== "kv" && command.kind !== "txn")) return;
+    if (!catalog.isGrownBy(command)) return;
+    metrics.counter("memory.refused_writes").add(1);
+    throw insufficient(`its keys take ${inMebibytes(bytesMax)}, and more would not fit into a snapshot. Delete keys`);
   }
 
   #admitRestore(): void {

@@ -96,6 +96,13 @@ describe("the budget of memory", () => {
     assert.deepEqual(budget.admit(web("critical", "x".repeat(4096)), 10), web("critical", cut));
   });
 
+  it("refuses keys beyond the size of a snapshot, however much memory there is", () => {
+    const { catalog, budget } = server();
+    Object.defineProperty(catalog, "unsharedBytes", { value: { indexes: 0, values: 440 * mebibyte } });
+    assert.throws(() => budget.admit(put("a", ""), 10), /would not fit into a snapshot/);
+    budget.admit(remove, 10);
+  });
+
   it("lets a full cluster change its ACL records, but not without end", () => {
     const { state, catalog, budget, tickAfter } = server();
     const record = { id: "p", name: "p", description: "", rules: "", datacenters: [], hash: utf8("") };
