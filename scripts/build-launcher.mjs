@@ -18,9 +18,7 @@ const asShortCommands = {
   ...asScript,
   // launcher.sh sends the commands that need these files to the whole program.
   external: [
-    ...["compose/run-agent", "compose/plugins", "compose/discover", "node-api/threads", "shared/x509"].map(
-      (name) => `./adapters/${name}.ts`,
-    ),
+    ...["compose/run-agent", "compose/plugins", "compose/discover", "shared/x509"].map((name) => `./adapters/${name}.ts`),
     "reflect-metadata",
     // Only Deno loads this one.
     "./adapters/shared/x509-form.ts",

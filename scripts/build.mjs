@@ -20,7 +20,6 @@ for (const runtime of ["node", "bun", "deno"]) {
   for (const [name, file] of [
     ["consul", "main"],
     ["embed", "embed"],
-    ["replica", "replica"],
   ]) {
     const source = `adapters/${runtime}/${file}.ts`;
     if (existsSync(source)) entryPoints[`${name}-${runtime}`] = source;

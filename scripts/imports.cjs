@@ -8,7 +8,7 @@ const floors = [
   ["core/types", "core/version[.]ts", "core/globals[.]d[.]ts", "adapters/client"],
   ["core/ports", "core/go", "core/structures", "core/codec", "core/machine[.]ts"],
   ["core/time", "core/invites"],
-  ["core/dns", "core/connect", "core/threads"],
+  ["core/dns", "core/connect"],
   ["core/mesh"],
   ["core/hcl", "core/raft", "core/swim", "core/catalog", "core/peers", "adapters/shared"],
   ["core/acl", "core/rpc", "core/definitions", "core/watch", "adapters/node-api/http-connection", "adapters/sim/judges"],
@@ -18,12 +18,12 @@ const floors = [
   ["core/api", "adapters/sim/gossip"],
   ["core/agent/guard", "core/agent/collectors", "core/agent/login"],
   ["core/plugin", "core/endpoints", "core/agent/cache", "core/agent/events", "core/agent/leaves", "core/agent/members"],
-  ["core/agent/acl", "core/agent/ca", "core/front"],
+  ["core/agent/acl", "core/agent/ca"],
   ["core/archive", "core/agent/local", "core/agent/leader", "core/agent/founding", "core/agent/repair", "plugins/dns"],
   ["core/agent/client", "core/agent/newcomer", "plugins/http", "adapters/sim/group"],
   ["core/agent/server", "plugins/watches", "plugins/ui", "plugins/auto-join"],
   ["core/agent", "plugins/cli"],
-  ["core/agent/replicas", "adapters/compose/loading"],
+  ["adapters/compose/loading"],
   ["adapters/compose"],
   ["adapters/compose/cluster"],
   ["adapters/node", "adapters/node/launcher", "adapters/bun", "adapters/deno", "adapters/web"],
@@ -71,7 +71,7 @@ module.exports = {
     rule("the catalog sees no port", { path: "^core/catalog/" }, { path: "^core/(ports|time)/" }),
     rule(
       "runtimes know only ports",
-      { path: "^adapters/(?!compose/|edge/|mesh/|playground/|sim/)([^/]+)/(?!commands\\.ts|main\\.ts|embed\\.ts|replica\\.ts)" },
+      { path: "^adapters/(?!compose/|edge/|mesh/|playground/|sim/)([^/]+)/(?!commands\\.ts|main\\.ts|embed\\.ts)" },
       { path: "^(core/(?!ports/|types/|codec/|time/|go/|dns/|version[.]ts)|plugins/|adapters/(?!$1/|shared/|node-api/))" },
     ),
     rule("the page's base looks down", { path: `${page}base/` }, { path: `${page}(?!base/)` }),
@@ -86,7 +86,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(acl|api|plugin|catalog|config|connect|mesh|definitions|watch|invites|go|hcl|codec|dns|ports|types|time|threads|archive/(format|tar|verify)\\.ts|version\\.ts)",
+          "^core/(acl|api|plugin|catalog|config|connect|mesh|definitions|watch|invites|go|hcl|codec|dns|ports|types|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
       },
     ),
     rule(

@@ -3,7 +3,7 @@ import type { Datagrams, DatagramSocket, Packet } from "../../core/ports/datagra
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { createDatagrams as createNodeDatagrams, fromSocketHost, toSocketHost } from "../node-api/datagrams.ts";
+import { fromSocketHost, toSocketHost } from "../node-api/datagrams.ts";
 import { datagramsOver, type Reuse } from "../node-api/every-address.ts";
 import { bindErrorCode, errnoOf, goText } from "../node-api/go-errors.ts";
 
@@ -52,8 +52,6 @@ const answersPerBatchMax = 32;
 export function createDatagrams(clock: Clock): Datagrams {
   return {
     bind(at, receive, options) {
-      // Bun's own sockets cannot share an address.
-      if (options?.isShared === true) return createNodeDatagrams(clock).bind(at, receive, options);
       const batchMax = options?.answers === true ? answersPerBatchMax : 1;
       return datagramsOver(clock, (...socket) => open(clock, batchMax, ...socket)).bind(at, receive, options);
     },

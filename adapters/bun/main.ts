@@ -3,4 +3,4 @@ import { runConsul } from "../compose/main.ts";
 import { createRuntime } from "./runtime.ts";
 
 // This file is also built as a script, which cannot `await`.
-void runConsul(createRuntime({ gated: true }), () => new URL("./replica-bun.mjs", import.meta.url));
+void runConsul(createRuntime({ gated: true }));

@@ -27,7 +27,6 @@ import { captureHttp } from "../shared/capture-http.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import { compose } from "./container.ts";
 import { requestFor } from "../shared/request-for.ts";
-import { chooseThreads } from "./thread-count.ts";
 import { withJoinCode } from "./join-code.ts";
 import { type GivenCheck, type GivenService, parseCheck, parseService } from "./given-definitions.ts";
 import { exactJson, refuseUnknownOptions } from "./known-options.ts";
@@ -147,8 +146,6 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
   const { config, others } = await configure(parts, options, listen, runtime);
   if (options.log !== undefined) runtime.logger.setLevel(config.logLevel);
   const plugins = await pluginsOf(parts, options, config, runtime);
-  // An embedded agent has no threads. This says so if its configuration asks for some.
-  await chooseThreads(config, runtime.logger.child("agent"));
   let fatal: AgentError | undefined;
   const agent = await compose({ ...runtime, httpServer: http }, config, plugins, {
     sockets: listen !== "none",

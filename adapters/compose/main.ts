@@ -5,21 +5,17 @@
 import { runCommandLine } from "../../plugins/cli/command-line.ts";
 import { becomeProgram } from "../node-api/program.ts";
 import type { FullRuntime } from "../node-api/runtime.ts";
-import type { ThreadProgram } from "../node-api/threads.ts";
 
-/**
- * Runs the command with which the runtime's host was started, then exits. `replica` finds the
- * program for an agent's further threads.
- */
-export async function runConsul(runtime: FullRuntime, replica?: () => ThreadProgram): Promise<void> {
+/** Runs the command with which the runtime's host was started, then exits. */
+export async function runConsul(runtime: FullRuntime): Promise<void> {
   becomeProgram("consul", runtime.host.argv);
-  const code = await runCommand(runtime, replica);
+  const code = await runCommand(runtime);
   await runtime.host.outputWritten();
   runtime.host.exit(code);
 }
 
 /** Runs the command in the host's arguments, and resolves with its exit code. */
-export function runCommand(runtime: FullRuntime, replica?: () => ThreadProgram): Promise<number> {
+export function runCommand(runtime: FullRuntime): Promise<number> {
   return runCommandLine({
     argv: runtime.host.argv,
     host: runtime.host,
@@ -49,8 +45,7 @@ export function runCommand(runtime: FullRuntime, replica?: () => ThreadProgram):
     discovery: async (plugins) => (await import("./discover.ts")).cliDiscovery(runtime, plugins),
     runAgent: async ({ flags }) => {
       const [{ runAgent }, { ourPlugins }] = await Promise.all([import("./run-agent.ts"), import("./plugins.ts")]);
-      const openThreads = replica && (async () => (await import("../node-api/threads.ts")).openThreads(runtime, replica));
-      return runAgent({ runtime, flags, plugins: ourPlugins, openThreads });
+      return runAgent({ runtime, flags, plugins: ourPlugins });
     },
   });
 }

@@ -23,7 +23,6 @@ import { type ConfigSources, loadConfig } from "../../core/config/load.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { LogLevel, Runtime } from "../../core/ports/mod.ts";
-import type { OpenThreads } from "../../core/ports/threads.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -36,7 +35,6 @@ import { compose } from "./container.ts";
 import { withJoinCode } from "./join-code.ts";
 import { followBySyslog } from "./syslog.ts";
 import { ServiceStates } from "./service-state.ts";
-import { chooseThreads } from "./thread-count.ts";
 
 const gracefulLeaveMax: Millis = 15_000;
 /**
@@ -55,7 +53,6 @@ export interface RunAgentOptions {
   readonly plugins: readonly AnyPlugin[];
   /** The flags as on the command line, in the same order. */
   readonly flags: readonly { readonly name: string; readonly value: string }[];
-  readonly openThreads?: OpenThreads | undefined;
 }
 
 /**
@@ -159,15 +156,9 @@ interface Start {
   readonly onEnd: (code: number) => void;
 }
 
-async function start(
-  { runtime, plugins, openThreads }: RunAgentOptions,
-  { sources, config, files, states, onEnd }: Start,
-): Promise<Agent> {
+async function start({ runtime, plugins }: RunAgentOptions, { sources, config, files, states, onEnd }: Start): Promise<Agent> {
   const { host, logger } = runtime;
-  const chosen = await chooseThreads(config, logger.child("agent"), openThreads);
-  const threads = chosen && (await import("./threads.ts")).composeThreads(runtime, chosen.threads, chosen.count);
-  const agent = await compose(runtime, config, threads === undefined ? plugins : [...plugins, threads.plugin], {
-    ...(threads && { replicas: threads.replicas }),
+  const agent = await compose(runtime, config, plugins, {
     sockets: true,
     readConfig: () => loadConfig(sources, host),
     configFiles: sources.files,

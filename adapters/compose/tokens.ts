@@ -3,7 +3,6 @@
  * type.
  */
 import type { Agent } from "../../core/agent/agent.ts";
-import type { Replicas } from "../../core/agent/replicas/replicas.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { LogLevel, Runtime, Storage } from "../../core/ports/mod.ts";
@@ -23,7 +22,6 @@ export const AGENT = token<Agent>("Agent");
 /** How the program around an agent controls it. */
 export interface AgentLife {
   readonly sockets: boolean;
-  readonly replicas?: Replicas;
   readonly readConfig?: () => Promise<AgentConfig>;
   readonly configFiles?: readonly string[];
   readonly setLogLevel?: (level: LogLevel) => void;

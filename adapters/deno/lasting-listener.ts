@@ -3,8 +3,6 @@
  * accept a connection because the system has no file descriptor to spare. Nothing but a connection
  * that is not accepted shows this. So when a listener has been quiet for a while, this module
  * connects to it, and replaces the listener if nothing arrives.
- *
- * At a shared port, the system may give that connection to another thread, so trials are repeated.
  */
 import type { Server, Socket } from "node:net";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
@@ -24,15 +22,8 @@ const quietInterval: Millis = 10_000;
  * The wait for a listener to accept the connection that tries it. Deno needs several turns of the
  * event loop for that, however long they take, and each pause lets at least one pass.
  */
-const fullTrial: Trial = { pausesMax: 50, pause: 10 };
-/** With 64 threads, all these trials miss a healthy listener once in ten million looks. */
-const sharedTrialsMax = 1024;
-const sharedTrial: Trial = { pausesMax: 2, pause: 2 };
-
-interface Trial {
-  readonly pausesMax: number;
-  readonly pause: Millis;
-}
+const trialPausesMax = 50;
+const trialPause: Millis = 10;
 
 export function lastingListeners(clock: Clock): OpenListener {
   return async (at, make, accept) => {
@@ -68,10 +59,6 @@ class LastingListener {
     return this.#local ?? { path: "" };
   }
 
-  get #isShared(): boolean {
-    return this.#at !== undefined && "port" in this.#at && this.#at.isShared === true;
-  }
-
   async open(at: Place): Promise<void> {
     const server = this.#make((socket) => {
       if (this.#trial?.connecting === true) setImmediate(() => this.#pass(socket));
@@ -79,8 +66,7 @@ class LastingListener {
     });
     server.on("connection", () => {
       this.#accepted++;
-      // Threads would keep each other busy with their trials.
-      if (this.#isQuiet && !this.#isShared) this.#lookAfter(busyInterval);
+      if (this.#isQuiet) this.#lookAfter(busyInterval);
     });
     await listen(server, at);
     this.#server = server;
@@ -112,19 +98,13 @@ class LastingListener {
     const isBusy = this.#accepted !== this.#acceptedAtLastLook;
     if (!isBusy && !(await this.#accepts())) await this.#replace();
     this.#acceptedAtLastLook = this.#accepted;
-    if (!this.#closed) this.#lookAfter(isBusy && !this.#isShared ? busyInterval : quietInterval);
-  }
-
-  async #accepts(): Promise<boolean> {
-    for (let left = this.#isShared ? sharedTrialsMax : 0; left > 0; left--)
-      if (this.#closed || (await this.#acceptsWithin(sharedTrial))) return true;
-    return this.#acceptsWithin(fullTrial);
+    if (!this.#closed) this.#lookAfter(isBusy ? busyInterval : quietInterval);
   }
 
   /**
    * Tries the listener. Also returns true if this machine cannot make a connection at the moment.
    */
-  async #acceptsWithin({ pausesMax, pause }: Trial): Promise<boolean> {
+  async #accepts(): Promise<boolean> {
     const before = this.#accepted;
     let isTried = true;
     const trial = net().connect(reachable(this.local));
@@ -132,8 +112,8 @@ class LastingListener {
       isTried = !isShortage(error);
     });
     this.#trial = trial;
-    for (let pauses = 0; pauses < pausesMax && this.#accepted === before; pauses++)
-      await new Promise<void>((resolve) => void this.#clock.after(pause, resolve));
+    for (let pauses = 0; pauses < trialPausesMax && this.#accepted === before; pauses++)
+      await new Promise<void>((resolve) => void this.#clock.after(trialPause, resolve));
     trial.destroy();
     this.#trial = undefined;
     return this.#accepted !== before || !isTried;
@@ -147,9 +127,7 @@ class LastingListener {
     if (this.#closed || this.#server === undefined) return;
     void closed(this.#server);
     if ("path" in this.local) await removeLeftSocket(this.local.path);
-    await this.open("path" in this.local ? (this.#at ?? this.local) : { ...this.local, isShared: this.#isShared }).catch(
-      () => {},
-    );
+    await this.open("path" in this.local ? (this.#at ?? this.local) : this.local).catch(() => {});
   }
 }
 

@@ -10,4 +10,4 @@ if (!requestPermission({ name: "env" })) {
   process.exit(1);
 }
 closeDebuggerAtSignal();
-await runConsul(createRuntime({ gated: true }), () => new URL("./replica-deno.mjs", import.meta.url));
+await runConsul(createRuntime({ gated: true }));

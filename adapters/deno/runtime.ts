@@ -1,8 +1,4 @@
-import type { Clock } from "../../core/ports/clock.ts";
-import type { Datagrams } from "../../core/ports/datagrams.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { AgentError } from "../../core/types/errors.ts";
-import { createDatagrams } from "../node-api/datagrams.ts";
 import type { OutputDescriptor } from "../node-api/outlet.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
 import { aesGcm } from "../shared/aes-gcm.ts";
@@ -17,21 +13,7 @@ const outlet = { write, hidesPartialWrites: true };
  * request, and supports neither client certificates nor limits.
  */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
-  return createNodeApiRuntime(
-    { name: "deno", aes192: aesGcm, createDatagrams: unsharedDatagrams, createListeners: lastingListeners, outlet },
-    options,
-  );
-}
-
-/** Deno gives all datagrams for an address to the socket that was bound last. */
-function unsharedDatagrams(clock: Clock): Datagrams {
-  const datagrams = createDatagrams(clock);
-  return {
-    bind: (at, receive, options) =>
-      options?.isShared === true
-        ? Promise.reject(new AgentError("not-supported", { message: "Deno cannot spread datagrams over several sockets" }))
-        : datagrams.bind(at, receive, options),
-  };
+  return createNodeApiRuntime({ name: "deno", aes192: aesGcm, createListeners: lastingListeners, outlet }, options);
 }
 
 /** The part of Deno's own API that is used here. No installed package declares it. */

@@ -1,4 +1,4 @@
-import { type Elsewhere, nowhereElse, Places } from "../../core/types/places.ts";
+import { Places } from "../../core/types/places.ts";
 import type { Shortages } from "./shortage.ts";
 
 /**
@@ -9,16 +9,12 @@ const descriptorsAssumed = 8192;
 /** Most descriptors that are kept back for the agent's own work. */
 const keptBackMax = 1024;
 
-/** Everything that clients hold in the other threads. */
-export type Holdings = Readonly<Record<"descriptors" | "httpConnections" | "requestBytes", Elsewhere>>;
-
 /**
  * Admits connections from others, at whatever port, so that they never take the last file
  * descriptors. A third of all, up to 1,024, is kept back for the log, snapshots, health checks and
  * connections to others. And no client can take so many that none are left for another.
  */
 export class Admission {
-  #elsewhere: Holdings = { descriptors: nowhereElse, httpConnections: nowhereElse, requestBytes: nowhereElse };
   readonly #descriptorsMax: () => number | undefined;
   readonly #shortages: Pick<Shortages, "tell">;
   #places: Places | undefined;
@@ -34,7 +30,8 @@ export class Admission {
    * Otherwise `leave` must follow when it has ended.
    */
   take(client: string): boolean {
-    if (this.#allPlaces().take(client)) return true;
+    this.#places ??= new Places(this.placesMax);
+    if (this.#places.take(client)) return true;
     this.#shortages.tell(
       "Closing connections, because too few file descriptors are left for their client. A higher limit may help (ulimit -n)",
       { client },
@@ -53,21 +50,6 @@ export class Admission {
   get placesMax(): number {
     this.#placesMax ??= placesOf(this.descriptorsMax);
     return this.#placesMax;
-  }
-
-  get elsewhere(): Holdings {
-    return this.#elsewhere;
-  }
-
-  /** See `FullRuntime.shareLimits`. */
-  shareWith(elsewhere: Holdings): void {
-    this.#elsewhere = elsewhere;
-    this.#allPlaces().shareWith(elsewhere.descriptors);
-  }
-
-  #allPlaces(): Places {
-    this.#places ??= new Places(this.placesMax);
-    return this.#places;
   }
 }
 

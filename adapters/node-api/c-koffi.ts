@@ -1,13 +1,14 @@
-import { createRequire } from "node:module";
+import { createRequire, isBuiltin } from "node:module";
 import { messageOf } from "../../core/types/errors.ts";
 import { builtin } from "./builtin.ts";
 import { type CLibrary, type CType, signatures } from "./c-signatures.ts";
-import { executableAsset } from "./executable-asset.ts";
 
 type Koffi = Pick<typeof import("koffi"), "load" | "errno">;
 
 const fs = builtin<typeof import("node:fs")>("node:fs");
 const os = builtin<typeof import("node:os")>("node:os");
+// Deno has no types for this module.
+const sea = builtin<{ isSea(): boolean; getAsset(name: string): ArrayBuffer }>("node:sea");
 
 const inC: Readonly<Record<CType, string>> = {
   i32: "int",
@@ -19,8 +20,7 @@ const inC: Readonly<Record<CType, string>> = {
 };
 
 export function openWithKoffi(): CLibrary {
-  const embedded = executableAsset("koffi.node");
-  const koffi = embedded === undefined ? installedKoffi() : embeddedKoffi(embedded);
+  const koffi = isBuiltin("node:sea") && sea().isSea() ? embeddedKoffi() : installedKoffi();
   const library = koffi.load(null);
   const functions = Object.entries(signatures).map(([name, { parameters, result }]) => [
     name,
@@ -38,11 +38,11 @@ function installedKoffi(): Koffi {
 }
 
 /** Native code loads only from a file. It lies for a moment in a folder of this user alone. */
-function embeddedKoffi(code: Uint8Array): Koffi {
+function embeddedKoffi(): Koffi {
   const folder = fs().mkdtempSync(`${os().tmpdir()}/consul-`);
   try {
     const file = `${folder}/koffi.node`;
-    fs().writeFileSync(file, code);
+    fs().writeFileSync(file, new Uint8Array(sea().getAsset("koffi.node")));
     const addon = { exports: {} };
     process.dlopen(addon, file);
     return addon.exports as Koffi;

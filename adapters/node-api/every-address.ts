@@ -25,8 +25,6 @@ import { isGranted } from "./permissions.ts";
 export interface Reuse {
   /** Sockets at other addresses, and members of a multicast group. */
   readonly reuseAddr?: boolean;
-  /** Sockets at any address that set this, too. Those at the same address split its senders. */
-  readonly reusePort?: boolean;
 }
 
 /** Opens one socket. */
@@ -46,11 +44,7 @@ export function datagramsOver(clock: Clock, open: OpenSocket): Datagrams {
   return {
     bind(at, receive, options) {
       const everywhere = (at.host === "0.0.0.0" || at.host === "::") && process.platform !== "win32";
-      const reusePort = options?.isShared === true;
-      if (options?.answers !== true || !everywhere) return open(at, receive, { reusePort });
-      return reusePort
-        ? new EverySocket(clock, open, receive, { reusePort }).start(at)
-        : bindEverywhere(clock, open, at, receive);
+      return options?.answers === true && everywhere ? bindEverywhere(clock, open, at, receive) : open(at, receive, {});
     },
   };
 }
@@ -67,7 +61,7 @@ async function bindEverywhere(
   await probe.close();
   for (let attempt = 1; ; attempt++) {
     try {
-      return await new EverySocket(clock, open, receive, { reuseAddr: true }).start({ host: at.host, port });
+      return await new EverySocket(clock, open, receive).start({ host: at.host, port });
     } catch (error) {
       // Deno sometimes reports that the probe is closed while it still has the port.
       if (!(error instanceof AgentError && error.code === "address-in-use") || attempt === rebindAttemptsMax) throw error;
@@ -98,7 +92,6 @@ class EverySocket implements DatagramSocket {
   readonly #clock: Clock;
   readonly #open: OpenSocket;
   readonly #receive: (packet: Packet) => void;
-  readonly #reuse: Reuse;
   readonly #own = new Map<string, DatagramSocket>();
   #any: DatagramSocket | undefined;
   #listedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -107,8 +100,7 @@ class EverySocket implements DatagramSocket {
   #searches = 0;
   #closed = false;
 
-  constructor(clock: Clock, open: OpenSocket, receive: (packet: Packet) => void, reuse: Reuse) {
-    this.#reuse = reuse;
+  constructor(clock: Clock, open: OpenSocket, receive: (packet: Packet) => void) {
     this.#clock = clock;
     this.#open = open;
     this.#receive = receive;
@@ -119,7 +111,7 @@ class EverySocket implements DatagramSocket {
   }
 
   async start(at: Address): Promise<this> {
-    this.#any = await this.#open(at, (packet) => this.#deliver(packet, undefined), this.#reuse);
+    this.#any = await this.#open(at, (packet) => this.#deliver(packet, undefined), { reuseAddr: true });
     await this.#newSockets();
     return this;
   }
@@ -184,7 +176,7 @@ class EverySocket implements DatagramSocket {
     const known = this.#own.get(host);
     if (known !== undefined || this.#own.size >= addressesMax || this.#closed) return known;
     const deliver = (packet: Packet): void => this.#deliver(packet, socket);
-    const socket = await this.#open({ host, port: this.local.port }, deliver, this.#reuse).catch(() => undefined);
+    const socket = await this.#open({ host, port: this.local.port }, deliver, { reuseAddr: true }).catch(() => undefined);
     if (socket === undefined) return undefined;
     const other = this.#own.get(host);
     if (other !== undefined || this.#closed) await socket.close();

@@ -66,7 +66,7 @@ export function createHttpServer(
       if ("path" in options.at && (await removeLeftSocket(options.at.path)))
         logger.child("agent").log("warn", "Replacing socket", { path: options.at.path });
       const listener = await open(
-        "path" in options.at ? { ...options.at, access: options.socketAccess } : { ...options.at, isShared: options.isShared },
+        "path" in options.at ? { ...options.at, access: options.socketAccess } : options.at,
         createServer,
         (socket) => connections.accept(socket),
       );

@@ -6,9 +6,7 @@ import { connectionErrorCode, goText } from "./go-errors.ts";
 import { requireNetwork } from "./permissions.ts";
 
 /** An address, or the path of a Unix socket and who may use it. */
-export type Place =
-  | (Address & { readonly isShared?: boolean | undefined })
-  | { readonly path: string; readonly access?: SocketAccess | undefined };
+export type Place = Address | { readonly path: string; readonly access?: SocketAccess | undefined };
 
 /** Creates a server that passes on each connection. It must not listen yet. */
 export type MakeServer = (accept: (socket: Socket) => void) => Server;
@@ -42,16 +40,13 @@ function bind(server: Server, at: Place): Promise<void> {
     const refuse = (error: Error): void =>
       reject(new AgentError(connectionErrorCode(error), { message: `${described}: bind: ${goText(error)}`, cause: error }));
     server.once("error", refuse);
-    server.listen(
-      "path" in at ? { path: at.path } : { host: at.host, port: at.port, exclusive: true, reusePort: at.isShared === true },
-      () => {
-        server.off("error", refuse);
-        // Any later error concerns a single accept (no file descriptor was left, for example). The
-        // listener continues.
-        server.on("error", () => {});
-        resolve();
-      },
-    );
+    server.listen("path" in at ? { path: at.path } : { host: at.host, port: at.port, exclusive: true }, () => {
+      server.off("error", refuse);
+      // Any later error concerns a single accept (no file descriptor was left, for example). The
+      // listener continues.
+      server.on("error", () => {});
+      resolve();
+    });
   });
 }
 

@@ -2,7 +2,6 @@
 import type { Memory } from "../../core/ports/memory.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { builtin } from "./builtin.ts";
-import { withParents } from "./cores.ts";
 import { grantedEnvironment, isGranted, optionalText } from "./permissions.ts";
 
 const os = builtin<typeof import("node:os")>("node:os");
@@ -60,4 +59,10 @@ export function controlGroupLimit(read: (path: string) => string | undefined): n
   ];
   // A group without a limit has "max", a huge number or no file.
   return Math.min(...files.map((file) => Number(read(`/sys/fs/cgroup${file}`))).filter((bytes) => bytes > 0));
+}
+
+/** "/a/b" gives "", "/a" and "/a/b". */
+function withParents(group: string | undefined): string[] {
+  const names = group?.split("/") ?? [];
+  return names.map((_, at) => names.slice(0, at + 1).join("/"));
 }

@@ -18,14 +18,14 @@ import type { ProcessRunner } from "../../core/ports/process-runner.ts";
 import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
-import type { LogFollow, Logger, LogLevel } from "../../core/ports/telemetry.ts";
+import type { LogFollow, LogLevel } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { certificates } from "../shared/certificates.ts";
 import { createHttpClient } from "../shared/http-client.ts";
 import { createRandom, seedFromBytes } from "../shared/random.ts";
 import { createTelemetry, type LogSink, type MetricsReader, type RootLogger } from "../shared/telemetry.ts";
 import { proxiesOf } from "../../core/go/http-proxy.ts";
-import { Admission, type Holdings } from "./admission.ts";
+import { Admission } from "./admission.ts";
 import { createClock } from "./clock.ts";
 import { compression } from "./compression.ts";
 import { createCrypto } from "./crypto.ts";
@@ -71,10 +71,6 @@ export interface FullRuntime extends Runtime {
   readonly host: Host;
   readonly fileWatch: FileWatch;
   readonly openStorage: (dataDirectory: string | undefined) => Promise<Storage>;
-  /** Makes the limits for clients count other threads, too. Call it before serving HTTP. */
-  shareLimits(elsewhere: Holdings): void;
-  /** The sockets of this runtime report their troubles to this logger from now on. */
-  divertLog(to: Logger): void;
   /** Returns unused memory to the system. Absent where the engine does that by itself. */
   releaseMemory?(): void;
 }
@@ -96,9 +92,7 @@ export interface RuntimeParts {
 export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOptions): FullRuntime {
   const clock = createClock();
   const crypto = createCrypto(parts.aes192);
-  let diverted: Logger | undefined;
-  const socketLog: Logger = lateLogger(() => diverted ?? logger);
-  const shortages = new Shortages(clock, socketLog);
+  const shortages = new Shortages(clock, { log: (level, message, fields) => logger.log(level, message, fields) });
   const host = createHost(clock, shortages, parts.outlet);
   const telemetry = createTelemetry({
     clock,
@@ -145,7 +139,7 @@ export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOption
     datagrams,
     streams,
     processes: createProcesses(clock, shortages),
-    httpServer: createHttpServer(clock, socketLog, admission, { open: listeners, useReadBuffer: parts.useReadBuffer }),
+    httpServer: createHttpServer(clock, logger, admission, { open: listeners, useReadBuffer: parts.useReadBuffer }),
     httpClient: createHttpClient({
       clock,
       tls,
@@ -157,18 +151,6 @@ export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOption
       const { openStorage } = await import("./storage.ts");
       return openStorage({ dataDirectory, clock, crypto, logger });
     },
-    shareLimits: (elsewhere) => admission.shareWith(elsewhere),
-    divertLog(to) {
-      diverted = to;
-    },
-  };
-}
-
-function lateLogger(current: () => Logger): Logger {
-  return {
-    log: (level, message, fields) => current().log(level, message, fields),
-    enabled: (level) => current().enabled(level),
-    child: (name) => current().child(name),
   };
 }
 

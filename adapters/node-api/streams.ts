@@ -10,7 +10,7 @@ import { dial, type DialOptions } from "../shared/dial.ts";
 import type { Admission } from "./admission.ts";
 import { builtin } from "./builtin.ts";
 import { connectionErrorCode, errnoOf, goText } from "./go-errors.ts";
-import { type OpenListener, openListener, type Place } from "./listener.ts";
+import { type OpenListener, openListener } from "./listener.ts";
 import { requireNetwork } from "./permissions.ts";
 import { lacksDescriptor, type Shortages } from "./shortage.ts";
 import { SocketStream } from "./socket-stream.ts";
@@ -35,7 +35,7 @@ export function createStreams({ clock, names, admission, shortages, open = openL
       ),
     resolve: (name) => names().resolve(name),
     portOf: (service, network) => names().port(service, network),
-    listen: (at, accept, options) => listen({ ...at, ...options }, admission, open, accept),
+    listen: (at, accept) => listen(at, admission, open, accept),
   };
 }
 
@@ -147,7 +147,7 @@ function socketOptions(to: Address, from: string | undefined): TcpNetConnectOpts
 }
 
 async function listen(
-  at: Address & Place,
+  at: Address,
   admission: Admission,
   open: OpenListener,
   accept: (stream: ByteStream) => void,

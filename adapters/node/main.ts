@@ -1,10 +1,6 @@
 /** The program `consul` on Node. */
 import { runConsul } from "../compose/main.ts";
-import { executableAsset } from "../node-api/executable-asset.ts";
 import { createRuntime } from "./runtime.ts";
 
 // This file is also built as a script, which cannot `await`.
-void runConsul(
-  createRuntime({ gated: true }),
-  () => executableAsset("replica.cjs")?.toString() ?? new URL("./replica-node.mjs", import.meta.url),
-);
+void runConsul(createRuntime({ gated: true }));

@@ -114,15 +114,6 @@ function textOf(value: unknown): string {
   return String(value);
 }
 
-/** The fields as JSON data, which can be sent to another thread. */
-export function plainFields(fields: LogRecord["fields"]): LogRecord["fields"] {
-  const plain = (value: unknown): unknown => {
-    if (typeof value === "object") return JSON.parse(JSON.stringify(value, (_, inner) => jsonValue(inner)));
-    return typeof value === "function" || typeof value === "symbol" ? String(value) : value;
-  };
-  return fields && Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, plain(value)]));
-}
-
 function jsonValue(value: unknown): unknown {
   if (value instanceof Error) return value.message;
   return typeof value === "bigint" ? value.toString() : value;

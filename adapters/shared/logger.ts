@@ -12,11 +12,6 @@ export interface RootLogger extends Logger {
   openGate(): void;
   setLevel(level: LogLevel): void;
   level(): LogLevel;
-  /**
-   * Tells the lowest level that any destination wants: now, and whenever it may have changed. The
-   * returned function ends that.
-   */
-  watchLevel(watcher: (level: LogLevel) => void): () => void;
   setJson(json: boolean): void;
   /** The message as a line in the format of the main destination, without logging it. */
   line(level: LogLevel, module: string, message: string, fields?: LogRecord["fields"]): string;
@@ -42,14 +37,13 @@ export interface LoggerOptions {
  */
 const gatedLinesMax = 512;
 
-export const ranks: Readonly<Record<LogLevel, number>> = { trace: 0, debug: 1, info: 2, warn: 3, error: 4 };
+const ranks: Readonly<Record<LogLevel, number>> = { trace: 0, debug: 1, info: 2, warn: 3, error: 4 };
 
 export function createLogger(options: LoggerOptions): RootLogger {
   const hub = new LogHub(options);
   const levers: Omit<RootLogger, keyof Logger> = {
     openGate: () => hub.openGate(),
-    setLevel: (level) => hub.setLevel(level),
-    watchLevel: (watcher) => hub.watchLevel(watcher),
+    setLevel: (level) => hub.main.setLevel(level),
     level: () => hub.main.level,
     setJson: (json) => {
       hub.main.json = json;
@@ -84,7 +78,6 @@ class Output {
 class LogHub {
   readonly main: Output;
   readonly #clock: Pick<Clock, "wall" | "zone">;
-  readonly #watchers = new Set<(level: LogLevel) => void>();
   #outputs: readonly Output[];
   #waiting: { readonly line: string; readonly output: Output }[] | undefined;
 
@@ -131,27 +124,9 @@ class LogHub {
   add(sink: LogSink, options?: { readonly level?: LogLevel; readonly json?: boolean }): () => void {
     const output = new Output(sink, options?.level ?? this.main.level, options?.json ?? this.main.json);
     this.#outputs = [...this.#outputs, output];
-    this.#tellLevel();
     return () => {
       this.#outputs = this.#outputs.filter((other) => other !== output);
-      this.#tellLevel();
     };
-  }
-
-  setLevel(level: LogLevel): void {
-    this.main.setLevel(level);
-    this.#tellLevel();
-  }
-
-  watchLevel(watcher: (level: LogLevel) => void): () => void {
-    this.#watchers.add(watcher);
-    this.#tellLevel();
-    return () => void this.#watchers.delete(watcher);
-  }
-
-  #tellLevel(): void {
-    const { level } = this.#outputs.reduce((lowest, output) => (output.rank < lowest.rank ? output : lowest));
-    for (const watcher of this.#watchers) watcher(level);
   }
 
   #send(output: Output, line: string): void {
@@ -164,14 +139,11 @@ class LogHub {
   }
 }
 
-type Hub = Pick<LogHub, "log" | "enabled">;
-
-/** Adds its name to each message, and passes it to `hub`. */
-export class NamedLogger implements Logger {
-  readonly #hub: Hub;
+class NamedLogger implements Logger {
+  readonly #hub: LogHub;
   readonly #name: string;
 
-  constructor(hub: Hub, name: string) {
+  constructor(hub: LogHub, name: string) {
     this.#hub = hub;
     this.#name = name;
   }

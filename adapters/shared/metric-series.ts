@@ -87,9 +87,6 @@ export class GaugeCell {
   kept: boolean;
   attached = false;
   touchedAt: Millis = 0;
-  /** The parts of the value: that of this thread, and the sum of all others. */
-  own = 0;
-  shares = 0;
   #epoch = -1;
   #value = 0;
   #lastEpoch = -1;

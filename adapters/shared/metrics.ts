@@ -30,13 +30,6 @@ import { GaugeCell, Series } from "./metric-series.ts";
 export interface MetricsReader extends ReadableMetrics {
   configure(settings: MetricsSettings): void;
   snapshot(): Snapshot;
-  gaugeShares(): GaugeShares;
-}
-
-/** The gauges of another thread. They are added to those of the same name, until `withdraw`. */
-interface GaugeShares {
-  set(name: string, labels: Labels, value: number): void;
-  withdraw(): void;
 }
 
 interface Snapshot extends MetricsSnapshot {
@@ -122,34 +115,13 @@ class MemoryMetrics implements MetricsReader {
     return {
       set: (value) => {
         if (!cell.attached) cell = this.#again(this.#gauges, cell);
-        cell.own = value;
-        this.#show(cell);
+        if (!cell.kept || !cell.attached) return;
+        const now = this.#clock.monotonic();
+        if (now - this.#epochAt >= intervalMillis) this.#turn(now);
+        cell.set(Math.fround(value), this.#epoch, now);
+        if (this.#tap !== undefined) this.#tap("gauge", this.#names.fullGauge(name), labels, value);
       },
     };
-  }
-
-  gaugeShares(): GaugeShares {
-    const shares = new WeakMap<GaugeCell, number>();
-    const share = (cell: GaugeCell, value: number): void => {
-      cell.shares += value - (shares.get(cell) ?? 0);
-      shares.set(cell, value);
-      this.#show(cell);
-    };
-    return {
-      set: (name, labels, value) => share(this.#cell(name, labels), value),
-      withdraw: () => {
-        for (const cell of this.#gauges.values()) if (shares.has(cell)) share(cell, 0);
-      },
-    };
-  }
-
-  #show(cell: GaugeCell): void {
-    if (!cell.kept || !cell.attached) return;
-    const now = this.#clock.monotonic();
-    if (now - this.#epochAt >= intervalMillis) this.#turn(now);
-    const value = cell.own + cell.shares;
-    cell.set(Math.fround(value), this.#epoch, now);
-    if (this.#tap !== undefined) this.#tap("gauge", this.#names.fullGauge(cell.name), cell.labels, value);
   }
 
   snapshot(): Snapshot {

@@ -13,7 +13,6 @@
  *   members/  gossip                          server/ or client/  the role    leader/, founding/  parts of a server
  *   repair/   changes at another agent        newcomer/  a join code, before the start      cache/  answers kept in memory
  *   leaves/   the certificates of services    collectors/  metrics for statsd and its kin
- *   replicas/ threads that answer reads; replicated.ts is all that this file knows of them
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.
@@ -73,7 +72,6 @@ import { type ChangesOptions, iterateChanges } from "../api/changes.ts";
 import type { Change } from "../catalog/changes.ts";
 import type { Role, RoleCluster, RoleOptions } from "../api/role.ts";
 import { Server } from "./server/server.ts";
-import type { AgentReplicas } from "./replicated.ts";
 import { agentStats } from "./stats.ts";
 import { createSinks, type Sink, tapOf } from "./collectors/collectors.ts";
 import { AgentTokens } from "./tokens.ts";
@@ -86,8 +84,6 @@ export interface AgentDependencies {
   readonly plugins: readonly AnyPlugin[];
   /** False: the agent has no gossip and no RPC listener, and serves its own process alone. */
   readonly sockets: boolean;
-  /** Threads that answer reads. Only a server can have them. */
-  readonly replicas?: AgentReplicas | undefined;
   /**
    * Reads the configuration sources again. If this is missing, a reload keeps the configuration,
    * and only reads the registrations again.
@@ -175,11 +171,17 @@ export class Agent implements AgentApi {
     this.#role = this.#createRole(events);
     const { cluster } = this.#role;
     const { autopilot, snapshots, keyring, invites, ca, queries } = guardedOperations(this, this.#role);
-    const store = this.#createStore();
+    // The servers of a client may have ACLs although the client has not.
+    const needsTokens = config.acl.isEnabled || !config.server;
+    const store = new LimitedStore(
+      needsTokens ? withDefaultToken(this.#role.store, this.tokens) : this.#role.store,
+      clock,
+      () => this.#config.limits,
+      metrics,
+    );
     this.store = store;
     this.acl = config.acl.isEnabled ? agentAcl(this.#role.acl, { ...runtime, config, tokens: this.tokens }) : withoutAcls;
-    const caching = { random: random.fork("cache"), store, acl: this.acl, memos: dependencies.replicas?.memos };
-    this.cache = new AgentCache({ ...given, ...caching, config: () => this.#config });
+    this.cache = new AgentCache({ ...given, random: random.fork("cache"), store, acl: this.acl, config: () => this.#config });
     this.aclAdmin = agentAdmin(this.#role.aclAdmin, this.tokens);
     this.cluster = cluster;
     this.events = events;
@@ -247,7 +249,6 @@ export class Agent implements AgentApi {
       await this.#role.start();
       this.#central?.start();
       this.#metrics.start();
-      await this.#dependencies.replicas?.start();
       await this.#plugins.start();
       if (!this.#config.snapshotCopy) this.#startSyncing();
       await this.#joins.start();
@@ -309,7 +310,7 @@ export class Agent implements AgentApi {
   }
 
   async #reload(): Promise<void> {
-    const { readConfig, setLogLevel, replicas } = this.#dependencies;
+    const { readConfig, setLogLevel } = this.#dependencies;
     const before = this.#config;
     let next = before;
     if (readConfig !== undefined) {
@@ -330,14 +331,13 @@ export class Agent implements AgentApi {
       });
     } catch (error) {
       this.#config = before;
-      void replicas?.onSettings(); // one may have fetched the refused configuration meanwhile
       throw error;
     }
     this.tls.use(certificates);
     setLogLevel?.(this.#config.logLevel);
     this.#configureMetrics();
     this.hooks.notify("configReloaded", this.#config);
-    await Promise.all([replicas?.onSettings(), this.#role.reconfigure?.()]);
+    await this.#role.reconfigure?.();
   }
 
   changes(options: ChangesOptions = {}): AsyncIterableIterator<Change> {
@@ -373,12 +373,7 @@ export class Agent implements AgentApi {
     return agentStats({
       version: this.version,
       localState: this.#localState,
-      role: {
-        ...this.#role.stats(),
-        ...discoveryStats(this.discovered()),
-        ...this.tls.expiry.stats(),
-        ...this.#dependencies.replicas?.stats(),
-      },
+      role: { ...this.#role.stats(), ...discoveryStats(this.discovered()), ...this.tls.expiry.stats() },
       runtime: { os: this.#dependencies.runtime.host?.platform ?? "", version: this.#dependencies.runtime.name },
     });
   }
@@ -406,9 +401,7 @@ export class Agent implements AgentApi {
     this.#central?.stop();
     this.cache.stop();
     this.#role.quiesce();
-    this.#dependencies.replicas?.quiesce();
     await this.#plugins.stop(pluginStopDeadline);
-    await this.#dependencies.replicas?.stop();
     const { clock } = this.#dependencies.runtime;
     const deadline = clock.monotonic() + storageStopMax;
     await endsBy(
@@ -427,17 +420,8 @@ export class Agent implements AgentApi {
       this.#onTokenSet?.();
       this.#antiEntropy.syncFull();
       this.#central?.refresh();
-      void this.#dependencies.replicas?.onSettings();
     };
     return new AgentTokens({ config: () => this.#config.acl, files, logger, onSet });
-  }
-
-  #createStore(): LimitedStore {
-    const { config, runtime, replicas } = this.#dependencies;
-    // The servers of a client may have ACLs although the client has not.
-    const needsTokens = config.acl.isEnabled || !config.server;
-    const store = needsTokens ? withDefaultToken(this.#role.store, this.tokens) : this.#role.store;
-    return new LimitedStore(store, runtime.clock, () => this.#config.limits, runtime.metrics, replicas?.rateLimit);
   }
 
   #createEvents(): Events {
@@ -454,14 +438,13 @@ export class Agent implements AgentApi {
   }
 
   #createRole(events: Events): Role {
-    const { config, sockets, onEnd, replicas } = this.#dependencies;
+    const { config, sockets, onEnd } = this.#dependencies;
     const options: RoleOptions = {
       ...this.#dependencies,
       sockets: sockets && !config.snapshotCopy,
       tls: this.tls,
       currentConfig: () => this.#config,
       tokens: this.tokens,
-      memos: replicas?.memos,
       denials: new Denials(this.#dependencies.runtime.clock),
       logger: this.#logger,
       onMember: (member) => this.#onMember(member),
@@ -474,19 +457,7 @@ export class Agent implements AgentApi {
       onCatalogDoubtful: () => this.#antiEntropy.syncFull(),
       onEnd: (code) => onEnd?.(code),
     };
-    return config.server ? this.#createServer(options) : new Client(options);
-  }
-
-  #createServer(options: RoleOptions): Server {
-    const { replicas, nodeId } = this.#dependencies;
-    const server = new Server(options);
-    replicas?.attach({
-      ...server.replicated,
-      denials: options.denials,
-      settings: () => ({ config: this.#config, nodeId, tokens: this.tokens.all(), tls: this.tls.sources }),
-    });
-    this.tls.onChange(() => void replicas?.onSettings());
-    return server;
+    return config.server ? new Server(options) : new Client(options);
   }
 
   /** Also creates the driver that runs the checks. */

@@ -15,25 +15,19 @@ import { RateLimit } from "../time/rate-limit.ts";
 
 export class LimitedStore implements StoreApi {
   readonly #store: StoreApi;
-  readonly #clock: Pick<Clock, "monotonic">;
+  readonly #clock: Clock;
   readonly #limits: () => AgentConfig["limits"];
-  readonly #limit: Pick<RateLimit, "take">;
+  readonly #limit: RateLimit;
   readonly #calls: Counter;
   readonly #exceeded: Counter;
 
-  constructor(
-    store: StoreApi,
-    clock: Pick<Clock, "monotonic">,
-    limits: () => AgentConfig["limits"],
-    metrics: Metrics = noMetrics,
-    limit: Pick<RateLimit, "take"> = new RateLimit(limits().rpcMaxBurst, clock.monotonic()),
-  ) {
+  constructor(store: StoreApi, clock: Clock, limits: () => AgentConfig["limits"], metrics: Metrics = noMetrics) {
     this.#store = store;
     this.#clock = clock;
     this.#limits = limits;
     this.#calls = metrics.counter("client.rpc");
     this.#exceeded = metrics.counter("client.rpc.exceeded");
-    this.#limit = limit;
+    this.#limit = new RateLimit(limits().rpcMaxBurst, clock.monotonic());
   }
 
   now(): number {

@@ -77,13 +77,10 @@ export class AgentTokens implements AgentTokensApi {
     this.#options.onSet();
   }
 
-  /** The result of `get` for each kind. */
-  all(): AclConfig["tokens"] {
-    return Object.fromEntries(kinds.map((kind) => [kind, this.get(kind)])) as AclConfig["tokens"];
-  }
-
   toSend(given: string | undefined): string {
-    return secretToSend(this, this.#options.config(), given);
+    const secret = given || this.get("default");
+    if (this.#options.config().isEnabled && isRecovery(this, secret)) throw unknownToken();
+    return secret;
   }
 
   set(kind: AgentTokenKind, secret: string): Promise<void> {
@@ -97,13 +94,6 @@ export class AgentTokens implements AgentTokensApi {
     this.#last = turn.catch(() => undefined); // the caller gets the error
     return turn;
   }
-}
-
-/** Like {@link AgentTokensApi.toSend}. */
-export function secretToSend(tokens: Pick<AgentTokensApi, "get">, config: AclConfig, given: string | undefined): string {
-  const secret = given || tokens.get("default");
-  if (config.isEnabled && isRecovery(tokens, secret)) throw unknownToken();
-  return secret;
 }
 
 function encodeFile(secrets: Secrets): Bytes {

@@ -13,7 +13,6 @@
  *   prepared-queries.ts   executes prepared queries
  *   changes.ts   the stream of changes
  *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts · ca.ts
- *   replicas.ts  the part of this interface that threads for reads have
  *   role.ts      a server or a client, as the agent uses it
  */
 import type { StringMap } from "../types/json.ts";

@@ -20,7 +20,6 @@ import type { CallOutcome } from "../serf/calls.ts";
 import type { Logger, Runtime, Storage } from "../ports/mod.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
-import type { Memos } from "../types/memos.ts";
 
 export interface Role {
   /** Here and in `store`, a caller without a secret is anonymous. The agent adds its own tokens. */
@@ -90,7 +89,6 @@ export interface RoleOptions {
   readonly nodeId: string;
   readonly tokens: AgentTokensApi;
   readonly denials: Denials;
-  readonly memos?: Memos | undefined;
   /** False for an agent without gossip and without an RPC listener. */
   readonly sockets: boolean;
   readonly logger: Logger;

@@ -56,7 +56,6 @@ import { foldedKey } from "./table.ts";
 import { Tables } from "./tables.ts";
 import { runTxn, TreeRoom } from "./txn.ts";
 import { appliedTreesMax } from "../types/work-limits.ts";
-import { finish, type Steps } from "../types/steps.ts";
 import { topics, Watches } from "./watch.ts";
 import type { Sight } from "./sight.ts";
 import { applyRouting } from "./routing.ts";
@@ -408,11 +407,6 @@ export class Catalog {
 
   /** Equal on two servers exactly when their states are equal. Reads the whole state. */
   hash(): string {
-    return finish(this.hashing());
-  }
-
-  /** Like `hash`, of the state at the first step. All steps must be taken. */
-  hashing(): Steps<string> {
     return stateHash(this.#tables, { offset: this.#offset, restoring: this.#restoring?.rows() ?? [] });
   }
 }

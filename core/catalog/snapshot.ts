@@ -19,7 +19,6 @@ import { type Bytes, concat } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { historyPrefixesMax, versionsPerKeyMax } from "../types/work-limits.ts";
-import type { Steps } from "../types/steps.ts";
 import { aclTableNames, putAclRecord } from "./acl-tables.ts";
 import type { ChangeLogHead } from "./change-log.ts";
 import type { LoggedChange } from "./change-queue.ts";
@@ -485,7 +484,7 @@ function corrupt(what: string, cause?: unknown): AgentError {
  * A hash of 64 bits over the bytes of a snapshot without its last index, as 16 hex digits. It
  * detects servers that have diverged, but gives no protection against attacks.
  */
-export function* stateHash(tables: Tables, extras: Omit<SnapshotExtras, "lastIndex">): Steps<string> {
+export function stateHash(tables: Tables, extras: Omit<SnapshotExtras, "lastIndex">): string {
   let low = 0x811c9dc5;
   let high = 0x9e3779b9;
   for (const bytes of takeSnapshot(tables, { ...extras, lastIndex: 0 }, () => {})) {
@@ -494,7 +493,6 @@ export function* stateHash(tables: Tables, extras: Omit<SnapshotExtras, "lastInd
       high = Math.imul(high ^ byte, 0x85ebca6b);
       high ^= low >>> 15;
     }
-    yield;
   }
   const hex = (lane: number): string => (lane >>> 0).toString(16).padStart(8, "0");
   return hex(high) + hex(low);

@@ -1,5 +1,4 @@
 import type { Bytes } from "../types/bytes.ts";
-import { type Elsewhere, nowhereElse } from "../types/places.ts";
 import { Malformed } from "./msgpack.ts";
 import type { ByteSource } from "./value-stream.ts";
 
@@ -30,22 +29,18 @@ export class ByteBudget {
    * A part of the budget for one of several users. A user never holds more than what is left for
    * all others. So a single one can hold half of the budget, and two can hold a third each. A new
    * user always finds as much left as any of them has (Choudhury and Hahne, "Dynamic Queue Length
-   * Thresholds for Shared-Memory Packet Switches"). If other threads have the same budget,
-   * `elsewhere` knows this user as `client`.
+   * Thresholds for Shared-Memory Packet Switches").
    */
-  share(elsewhere: Elsewhere = nowhereElse, client = ""): ByteAllowance {
+  share(): ByteAllowance {
     let held = 0;
     return {
       take: (length) => {
-        const left = this.#bytesMax - this.#used - elsewhere.heldByAll();
-        if (held + elsewhere.heldBy(client) + length > left - length) return false;
+        if (held + length > this.#bytesMax - this.#used - length) return false;
         held += length;
-        elsewhere.note(client, length);
         return this.take(length);
       },
       give: (length) => {
         held -= length;
-        elsewhere.note(client, -length);
         this.give(length);
       },
     };

@@ -26,7 +26,7 @@ import { expandTemplate } from "./sockaddr.ts";
 import { messageOf } from "../types/errors.ts";
 import { isDiscovery, parseDiscovery } from "./discovery-text.ts";
 import { retentionOf } from "./retention.ts";
-import { refuse, Values, within } from "./values.ts";
+import { refuse, Values } from "./values.ts";
 
 export interface BuildOptions {
   readonly host: Expander & AtlasOptions["host"] & { hostname(): string };
@@ -400,13 +400,10 @@ function logging(values: Values) {
   } satisfies Partial<AgentConfig>;
 }
 
-const readThreadsMax = 64;
-
 function switches(values: Values) {
   return {
     snapshotCopy: values.flag("snapshot_copy"),
     autoReloadConfig: values.flag("auto_reload_config"),
-    readThreads: within("read_threads", values.number("read_threads"), readThreadsMax),
     pidFile: values.text("pid_file"),
     enableDebug: values.flag("enable_debug"),
     disableUpdateCheck: values.flag("disable_update_check"),

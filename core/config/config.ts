@@ -212,8 +212,6 @@ export interface AgentConfig {
   readonly logRotateMaxFiles: number;
   /** Whether the agent reads its configuration files again when one of them changes. */
   readonly autoReloadConfig: boolean;
-  /** How many threads should answer reads beside the main one. The machine may allow fewer. */
-  readonly readThreads: number;
   /** See snapshot-copy.ts. Implies `server` and `bootstrap`. */
   readonly snapshotCopy: boolean;
   readonly pidFile: string;

@@ -469,7 +469,7 @@ const ownRows: readonly Row[] = [
   ["kv_history.max_versions", "int", defaultRetention.versionsMax, "yes", "built"],
   ["kv_history.prefixes[].max_versions", "int", none, "yes", "built"],
   ["kv_history.prefixes[].prefix", "string", none, "yes", "built"],
-  ["read_threads", "int", 0, "no", "built"],
+  ["read_threads", "int", 0, "no", "left-out"],
   ["snapshot_copy", "bool", false, "no", "built", "snapshot-copy"],
   ["reported_version", "string", consulVersion, "no", "built"],
 ];

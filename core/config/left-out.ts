@@ -73,6 +73,7 @@ export const gaps: readonly Gap[] = [
     ],
     missing: "has no effect; this agent keeps its log in a format of its own, with checksums",
   },
+  { keys: ["read_threads"], missing: "has no effect; to answer more reads, add servers with read_replica = true" },
   { keys: ["experiments"], missing: "Consul's experiments are left out" },
   {
     keys: ["limits.request_limits.mode"],

@@ -2,7 +2,7 @@
 import type { Retention } from "../catalog/changes.ts";
 import { goQuote } from "../go/text.ts";
 import { historyPrefixesMax, rememberedBytesMax, rememberedChangesMax, versionsPerKeyMax } from "../types/work-limits.ts";
-import { refuse, type Values, within } from "./values.ts";
+import { refuse, type Values } from "./values.ts";
 
 /** Throws `config-invalid`. */
 export function retentionOf(values: Values, isDevMode: boolean): Retention {
@@ -34,4 +34,9 @@ function prefixesOf(values: Values): Retention["prefixes"] {
   return [...limits]
     .map(([prefix, versionsMax]) => ({ prefix, versionsMax }))
     .sort((one, other) => other.prefix.length - one.prefix.length);
+}
+
+function within(name: string, value: number, max: number): number {
+  if (value >= 0 && value <= max) return value;
+  throw refuse(`${name} cannot be ${value}. Must be between 0 and ${max}`);
 }

@@ -85,9 +85,3 @@ export class Values {
 export function refuse(message: string): AgentError {
   return new AgentError("config-invalid", { message });
 }
-
-/** Returns `value`. Throws `config-invalid` unless it lies between 0 and `max`. */
-export function within(name: string, value: number, max: number): number {
-  if (value >= 0 && value <= max) return value;
-  throw refuse(`${name} cannot be ${value}. Must be between 0 and ${max}`);
-}

@@ -41,11 +41,6 @@ interface BindOptions {
    * protocol that takes silence for a failure.
    */
   readonly inBatches?: boolean;
-  /**
-   * Other shared sockets may have the same address, and the system spreads senders over all of
-   * them. Only where there are `Threads`. Rejects with `not-supported` if it would not spread them.
-   */
-  readonly isShared?: boolean;
 }
 
 /**

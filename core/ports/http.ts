@@ -34,8 +34,6 @@ export interface SocketAccess {
 export interface HttpServeOptions {
   /** An address, or the path of a Unix socket. Port 0 picks a free port. */
   readonly at: Address | { readonly path: string };
-  /** As in `Streams.listen`. Not for Unix sockets. */
-  readonly isShared?: boolean;
   /** Used if `at` is a Unix socket. */
   readonly socketAccess?: SocketAccess;
   /** Called for each handshake, so certificates can change while the listener runs. */
@@ -49,7 +47,7 @@ export interface HttpServeOptions {
    * undefined, `fetch` handles the request. On a runtime that can answer only through `fetch`, the
    * same function is called from there, so that both ways return the same bytes.
    */
-  readonly direct?: (request: DirectRequest) => DirectAnswer;
+  readonly direct?: (request: DirectRequest) => DirectResponse | Promise<DirectResponse> | undefined;
   readonly limits: HttpLimits;
 }
 
@@ -71,8 +69,6 @@ export interface DirectRequest {
   readonly target: string;
   /** `name` must be in lower case. */
   header(name: string): string | undefined;
-  /** Name, value, name, value… as sent. Every request that came through a socket has it. */
-  headers?(): readonly string[];
   readonly from: Address;
   /**
    * The whole body. Rejects with `too-large` beyond `bytesMax`, and with `connection-closed` when
@@ -82,9 +78,6 @@ export interface DirectRequest {
   /** Aborted when the client disconnects. Created on first use. */
   readonly cancel: Cancel;
 }
-
-/** Undefined leaves the request to `fetch`, also if it comes later. */
-export type DirectAnswer = DirectResponse | Promise<DirectResponse | undefined> | undefined;
 
 export interface DirectResponse {
   readonly status: number;

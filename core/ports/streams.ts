@@ -24,15 +24,7 @@ export interface Streams {
    */
   readonly edition?: () => number;
   /** Port 0 picks a free port. Rejects with `address-in-use`. */
-  listen(at: Address, accept: (stream: ByteStream) => void, options?: ListenOptions): Promise<StreamListener>;
-}
-
-interface ListenOptions {
-  /**
-   * Other shared listeners may have the same address, and the system spreads connections over all
-   * of them. Only where there are `Threads`.
-   */
-  readonly isShared?: boolean;
+  listen(at: Address, accept: (stream: ByteStream) => void): Promise<StreamListener>;
 }
 
 interface ConnectOptions {

@@ -80,11 +80,6 @@ export interface RaftDriverOptions {
   /** Sends a message, on a best-effort basis. Takes ownership of it. */
   readonly send: (message: RaftMessage) => void;
   readonly onLeader: (event: LeaderEvent) => void;
-  /**
-   * The role, the lease or an index may have changed. Called before any other server can learn of
-   * it, so that other threads of this one stop relying on a lease in time.
-   */
-  readonly onStanding?: (() => void) | undefined;
   /** The current configuration changed. It need not be committed yet. */
   readonly onConfiguration?: (configuration: Configuration, index: LogIndex) => void;
   /**
@@ -357,7 +352,6 @@ export class RaftDriver {
       for (const event of this.#machine.takeEvents()) this.#onEvent(event);
       if (this.#writing === undefined) this.#write();
       this.#apply();
-      this.#options.onStanding?.();
       this.#arm();
     } catch (error) {
       this.#fail(error);
@@ -365,7 +359,6 @@ export class RaftDriver {
   };
 
   #send(messages: readonly RaftMessage[]): void {
-    this.#options.onStanding?.();
     const now = this.#clock.monotonic();
     for (const message of messages) {
       this.#metrics.onSent(message, now);
@@ -568,7 +561,6 @@ export class RaftDriver {
   #halt(code: ErrorCode, message: string): void {
     if (!this.#running) return;
     this.#running = false;
-    this.#options.onStanding?.();
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#snapshotAgain?.cancel();

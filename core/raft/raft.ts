@@ -46,7 +46,7 @@ import {
   type Role,
   type SnapshotPoint,
 } from "./messages.ts";
-import { flushReads, type Lease, leaseHolds, leaseOf, majorityIsSilent, requestRead, sendHeartbeats } from "./reads.ts";
+import { flushReads, leaseValid, majorityIsSilent, requestRead, sendHeartbeats } from "./reads.ts";
 import { type Recovered, restoredMembership } from "./recovery.ts";
 import {
   configurationChanged,
@@ -334,18 +334,7 @@ export class RaftMachine implements Machine<RaftInput> {
    * after `now`.
    */
   leaseValid(now: Millis, wall: EpochMillis): boolean {
-    const { lease } = this;
-    return lease !== undefined && leaseHolds(lease, now, wall);
-  }
-
-  /** The leader's lease, which may have run out. */
-  get lease(): Lease | undefined {
-    return leaseOf(this.#raft);
-  }
-
-  /** The moment at which this server last heard from a leader. */
-  get lastLed(): Millis {
-    return this.#raft.lastLed;
+    return leaseValid(this.#raft, now, wall);
   }
 
   /**

@@ -101,36 +101,21 @@ export function flushReads(raft: RaftState): void {
   if (leadership !== undefined && first !== undefined && first.round > leadership.round) sendHeartbeats(raft);
 }
 
-/** The end of a lease by the monotonic clock, and how far the wall clock was ahead at its round. */
-export type Lease = Readonly<Pick<Leadership, "leaseUntil" | "leaseLead">>;
-
-const endless: Lease = { leaseUntil: Number.POSITIVE_INFINITY, leaseLead: 0 };
-
-/** Returns the leader's lease, which may have run out. */
-export function leaseOf(raft: RaftState): Lease | undefined {
-  const { leadership } = raft;
-  if (leadership === undefined || raft.log.committed < leadership.firstIndex) return undefined;
-  if (raft.isSoleVoter) return endless;
-  return leadership.handedOver ? undefined : leadership;
-}
-
-/** True for the lease of a sole voter, which depends on no clock. */
-export function isEndless(lease: Lease): boolean {
-  return lease.leaseUntil === Number.POSITIVE_INFINITY;
-}
-
 /** True while the lease holds. `wall` is the wall-clock time, read after `now`. */
-export function leaseHolds(lease: Lease, now: Millis, wall: EpochMillis): boolean {
-  return isEndless(lease) || (now < lease.leaseUntil && clocksAgree(lease, now, wall));
+export function leaseValid(raft: RaftState, now: Millis, wall: EpochMillis): boolean {
+  const { leadership } = raft;
+  if (leadership === undefined || raft.log.committed < leadership.firstIndex) return false;
+  if (!raft.isSoleVoter && !clocksAgree(leadership, now, wall)) return false;
+  return raft.isSoleVoter || (now < leadership.leaseUntil && !leadership.handedOver);
 }
 
 /**
  * True when the wall clock has not been set back since the lease's round, and also says that the
  * lease has not ended.
  */
-function clocksAgree(lease: Lease, now: Millis, wall: EpochMillis): boolean {
-  const byWall = wall - lease.leaseLead;
-  return byWall < lease.leaseUntil && byWall >= now - wallBackMax;
+function clocksAgree(leadership: Leadership, now: Millis, wall: EpochMillis): boolean {
+  const byWall = wall - leadership.leaseLead;
+  return byWall < leadership.leaseUntil && byWall >= now - wallBackMax;
 }
 
 /** When this leader last heard from a majority. A sole voter always hears itself. */

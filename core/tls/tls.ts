@@ -44,7 +44,7 @@ export class AgentTls {
   #sources: PolicySources;
   #policy: Policy;
   #edition = 0;
-  readonly #listeners: (() => void)[] = [];
+  #onChange: (() => void) | undefined;
   #unfollow: (() => void) | undefined;
   #isStopped = false;
 
@@ -98,16 +98,6 @@ export class AgentTls {
     this.#change({ callerRoots });
   }
 
-  /** Plain data, from which `policyOf` makes the current policy in another thread. */
-  get sources(): PolicySources {
-    return this.#sources;
-  }
-
-  /** Calls `listener` whenever there is a new policy. */
-  onChange(listener: () => void): void {
-    this.#listeners.push(listener);
-  }
-
   /** The authorities that vouch for servers, as PEM. */
   get authorities(): readonly string[] {
     return this.#policy.dialing.caPem;
@@ -145,7 +135,9 @@ export class AgentTls {
         return options.certificatePem === undefined ? undefined : this.#port.wrap(stream, "server", options);
       },
       refusal: ({ protocol, peer }) => refusalOf(this.#policy, peer, protocol === firstByte.ownRaft ? serverName : undefined),
-      onChange: (changed) => this.onChange(changed),
+      onChange: (changed) => {
+        this.#onChange = changed;
+      },
     };
   }
 
@@ -201,6 +193,6 @@ export class AgentTls {
     this.#policy = after;
     if (!sameData(before.dialing, after.dialing) || before.verifyServerHostname !== after.verifyServerHostname) this.#edition++;
     this.expiry.follow(sources.loaded, sources.adopted?.identity);
-    for (const listener of this.#listeners) listener();
+    this.#onChange?.();
   }
 }

@@ -18,7 +18,6 @@ export type ErrorCode =
   | "insufficient-memory" //  the leader has no room for a larger state; HTTP 507
   | "no-leader" //            "No cluster leader"; HTTP 500
   | "no-datacenter" //        "No path to datacenter"; HTTP 500
-  | "not-here" //             a replica cannot do this; the main thread can
   | "config-invalid" //       a configuration file or flag is wrong
   | "address-in-use"
   | "exhausted" //            this machine has no file descriptors or memory to spare at the moment

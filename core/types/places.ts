@@ -1,14 +1,3 @@
-/** The amounts of something limited that clients hold in the other threads of this process. */
-export interface Elsewhere {
-  heldBy(client: string): number;
-  heldByAll(): number;
-  /** Tells the other threads that a client holds more in this thread or, if negative, less. */
-  note(client: string, change: number): void;
-}
-
-/** For a limit that only one thread counts. */
-export const nowhereElse: Elsewhere = { heldBy: () => 0, heldByAll: () => 0, note() {} };
-
 /**
  * A number of places for which clients compete, such as connections.
  *
@@ -19,7 +8,6 @@ export const nowhereElse: Elsewhere = { heldBy: () => 0, heldByAll: () => 0, not
 export class Places {
   readonly #placesMax: number;
   readonly #perClientMax: () => number;
-  #elsewhere: Elsewhere = nowhereElse;
   readonly #taken = new Map<string, number>();
   #takenByAll = 0;
 
@@ -31,16 +19,10 @@ export class Places {
     this.#perClientMax = typeof perClientMax === "number" ? () => perClientMax : perClientMax;
   }
 
-  /** From now on, other threads give away the same places. */
-  shareWith(elsewhere: Elsewhere): void {
-    this.#elsewhere = elsewhere;
-    for (const [client, taken] of this.#taken) elsewhere.note(client, taken);
-  }
-
   /** Whether the client could take a place. */
   hasRoom(client: string): boolean {
-    const taken = (this.#taken.get(client) ?? 0) + this.#elsewhere.heldBy(client);
-    return taken < this.#perClientMax() && taken < this.#placesMax - this.#takenByAll - this.#elsewhere.heldByAll();
+    const taken = this.#taken.get(client) ?? 0;
+    return taken < this.#perClientMax() && taken < this.#placesMax - this.#takenByAll;
   }
 
   /** Takes a place, unless the client has too many. If this returns true, `leave` must follow. */
@@ -48,7 +30,6 @@ export class Places {
     if (!this.hasRoom(client)) return false;
     this.#taken.set(client, (this.#taken.get(client) ?? 0) + 1);
     this.#takenByAll++;
-    this.#elsewhere.note(client, 1);
     return true;
   }
 
@@ -57,6 +38,5 @@ export class Places {
     if (left > 0) this.#taken.set(client, left);
     else this.#taken.delete(client);
     this.#takenByAll--;
-    this.#elsewhere.note(client, -1);
   }
 }

@@ -6,9 +6,8 @@
 import { type Executed, type Execution, executionKey } from "../../core/api/prepared-queries.ts";
 import type { Answers, QueryKind, QueryOf } from "../../core/catalog/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
-import type { ReadingAgent } from "../../core/api/replicas.ts";
 import { sizeOf } from "../../core/catalog/size.ts";
-import { type CacheApi, stalenessOf } from "../../core/api/cache.ts";
+import { stalenessOf } from "../../core/api/cache.ts";
 import { readKey } from "../../core/api/read-key.ts";
 import type { Consistency } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
@@ -21,7 +20,7 @@ import type { ServiceTarget } from "./names.ts";
 import type { Settings } from "./settings.ts";
 
 export interface CatalogParts {
-  readonly agent: ReadingAgent & Pick<AgentApi, "queries"> & { readonly cache: Omit<CacheApi, "read" | "follow"> };
+  readonly agent: AgentApi;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;

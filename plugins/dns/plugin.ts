@@ -9,8 +9,6 @@
  *                       packet ◄─ fit ◄─ records (instances, prepared)
  *                                (size, writer)
  *
- * sockets.ts puts these parts together: here, and with `read_threads` in each replica (replica.ts).
- *
  * Invariants:
  *
  *   - No packet can cause an exception outside the server.
@@ -19,12 +17,13 @@
  *   - Names that do not exist leave nothing in the store, and displace no replies for other names.
  */
 import type { ListenAddress } from "../../core/config/config.ts";
-import { type Listening, offer } from "../../core/plugin/listening.ts";
-import type { ExtensionPoint, Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
-import type { Address } from "../../core/ports/mod.ts";
-import { AgentError, failedWith } from "../../core/types/errors.ts";
-import type { Answer } from "./server.ts";
-import { createAnswer, createSockets, type DnsSockets } from "./sockets.ts";
+import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
+import type { Address, ByteStream, Datagrams, DatagramSocket, Packet, StreamListener } from "../../core/ports/mod.ts";
+import { AgentError, assert, failedWith } from "../../core/types/errors.ts";
+import { Lookup } from "./lookup.ts";
+import { Recursors } from "./recursors.ts";
+import { DnsServer } from "./server.ts";
+import { TcpConnections } from "./tcp.ts";
 
 /**
  * The system chooses a free UDP port for port 0, but the same TCP port may be taken. This is how
@@ -32,40 +31,62 @@ import { createAnswer, createSockets, type DnsSockets } from "./sockets.ts";
  */
 const portAttemptsMax = 16;
 
-/** The plugin extends this point before it opens its first address. Replicas forward to it. */
-export const dnsEntrances: ExtensionPoint<Answer> = { name: "dns.entrances" };
-
-type Open = (kind: keyof DnsSockets, at: Address) => Promise<Listening>;
-
 export const dnsPlugin: Plugin = {
   name: "dns",
   needs: ["datagrams", "streams"],
   setup(context: PluginContext<undefined>): Lifecycle {
-    const listening: Listening[] = [];
+    const { agent, logger, runtime } = context;
+    const { name, clock, crypto, datagrams, metrics, streams, tls } = runtime;
+    assert(datagrams !== undefined && streams !== undefined, "the host checks what a plugin needs");
+    const listening: (DatagramSocket | StreamListener)[] = [];
     return {
       async start() {
-        const { dnsAddrs, dnsTlsAddrs } = context.agent.config;
-        const answer = createAnswer(context);
-        const sockets = createSockets(context, answer);
-        const open: Open = (kind, at) => offer(context, { kind, at, listen: sockets[kind] });
-        context.extend(dnsEntrances, answer);
-        for (const at of dnsAddrs) {
-          const [udp, tcp] = await openBoth(withPort(at), open);
+        const parts = { agent, clock, logger, metrics, random: runtime.random.fork("dns") };
+        const recursors = new Recursors({ ...parts, datagrams, streams, crypto, random: runtime.random.fork("recursors") });
+        const lookup = new Lookup({ ...parts, resolve: (name, types, settings) => recursors.resolve(name, types, settings) });
+        const server = new DnsServer({ ...parts, lookup, recursors });
+        const connections = new TcpConnections({
+          clock,
+          logger,
+          metrics,
+          descriptorsMax: runtime.host?.fileDescriptorsMax(),
+          answer: (packet, host) => server.answer(packet, "tcp", host),
+        });
+        for (const at of agent.config.dnsAddrs) {
+          const [udp, tcp] = await openBoth(withPort(at), {
+            udp: (address) => bind(datagrams, address, server),
+            tcp: (address) => streams.listen(address, (stream) => connections.accept(stream)),
+          });
           listening.push(udp, tcp);
           context.announce("dns", udp.local, ["udp", "tcp"]);
         }
-        for (const at of dnsTlsAddrs) {
-          const listener = await open("dns_tls", withPort(at));
+        for (const at of agent.config.dnsTlsAddrs) {
+          if (tls === undefined)
+            throw new AgentError("config-invalid", { message: `The runtime "${name}" has no TLS: set ports.dns_tls to -1` });
+          const secure = (stream: ByteStream) => tls.wrap(stream, "server", { ...agent.tls.serving("dns"), protocols: ["dot"] });
+          const listener = await streams.listen(withPort(at), (stream) => connections.accept(stream, secure));
           listening.push(listener);
           context.announce("dns_tls", listener.local);
         }
       },
       async stop() {
-        await Promise.all(listening.splice(0).map((listener) => listener.close(0)));
+        await Promise.all(listening.splice(0).map((listener) => listener.close()));
       },
     };
   },
 };
+
+async function bind(datagrams: Datagrams, at: Address, server: DnsServer): Promise<DatagramSocket> {
+  let socket: DatagramSocket | undefined;
+  const receive = ({ from, payload }: Packet): void => {
+    const reply = server.answer(payload, "udp", from.host);
+    // `answer` never rejects. A socket that is already closed drops the reply.
+    if (reply instanceof Promise) void reply.then((later) => later !== undefined && socket?.send(from, later));
+    else if (reply !== undefined) socket?.send(from, reply);
+  };
+  socket = await datagrams.bind(at, receive, { answers: true, inBatches: true });
+  return socket;
+}
 
 function withPort(at: ListenAddress): Address {
   if ("path" in at) throw new AgentError("config-invalid", { message: `DNS address cannot be a unix socket: ${at.path}` });
@@ -76,13 +97,16 @@ function withPort(at: ListenAddress): Address {
  * Listens on one port with UDP and TCP. With port 0 the system chooses the port. Rejects with
  * `address-in-use`.
  */
-async function openBoth(at: Address, open: Open): Promise<readonly [udp: Listening, tcp: Listening]> {
+async function openBoth(
+  at: Address,
+  open: { udp(at: Address): Promise<DatagramSocket>; tcp(at: Address): Promise<StreamListener> },
+): Promise<readonly [DatagramSocket, StreamListener]> {
   for (let attempt = 1; ; attempt++) {
-    const udp = await open("dns_udp", at);
+    const udp = await open.udp(at);
     try {
-      return [udp, await open("dns_tcp", { host: at.host, port: udp.local.port })];
+      return [udp, await open.tcp({ host: at.host, port: udp.local.port })];
     } catch (error) {
-      await udp.close(0);
+      await udp.close();
       const anotherMayBeFree = at.port === 0 && failedWith(error, "address-in-use");
       if (!anotherMayBeFree || attempt === portAttemptsMax) throw error;
     }

@@ -1,9 +1,9 @@
 /** Answers one DNS packet, which arrived over UDP or TCP. */
-import type { ReadingAgent } from "../../core/api/replicas.ts";
+import type { AgentApi } from "../../core/api/agent.ts";
 import type { Clock, Logger, Metrics, Random, Sample } from "../../core/ports/mod.ts";
 import { below } from "../../core/ports/random.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { failedWith, messageOf } from "../../core/types/errors.ts";
+import { messageOf } from "../../core/types/errors.ts";
 import { Places } from "../../core/types/places.ts";
 import { type Eventually, then } from "./eventually.ts";
 import { depthMax, type Lookup, type Outcome, rcodeOf } from "./lookup.ts";
@@ -24,19 +24,14 @@ const flagRecursionAvailable = 0x0080;
  */
 const waitingMax = 4096;
 
-/** See {@link DnsServer.answer}. */
-export type Answer = (packet: Bytes, transport: Transport, host: string) => Eventually<Bytes | undefined>;
-
 export interface ServerParts {
-  readonly agent: ReadingAgent;
+  readonly agent: AgentApi;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly random: Random;
   readonly lookup: Lookup;
   readonly recursors: Recursors;
-  /** Answers the questions whose look-up fails with `not-here`. */
-  readonly forward?: Answer | undefined;
 }
 
 export class DnsServer {
@@ -85,7 +80,7 @@ export class DnsServer {
       if (!(reply instanceof Promise)) return reply;
       return this.#later(reply, retain(decoded.query), client, settings);
     } catch (error) {
-      return this.#failed(error, decoded.query, client, settings);
+      return this.#failed(error, decoded.query, transport, settings);
     } finally {
       draws.begin();
     }
@@ -106,7 +101,7 @@ export class DnsServer {
     try {
       return await reply;
     } catch (error) {
-      return await this.#failed(error, query, client, settings);
+      return this.#failed(error, query, client.transport, settings);
     } finally {
       if (counts) this.#waiting.leave(client.host);
     }
@@ -182,9 +177,7 @@ export class DnsServer {
     return undefined;
   }
 
-  #failed(error: unknown, query: DnsQuery, { transport, host }: Client, settings: Settings): Eventually<Bytes | undefined> {
-    const { forward } = this.#parts;
-    if (forward !== undefined && failedWith(error, "not-here")) return forward(query.packet, transport, host);
+  #failed(error: unknown, query: DnsQuery, transport: Transport, settings: Settings): Bytes {
     const rcode = rcodeOf(error);
     if (rcode === rcodes.nameError)
       return this.#write(query, flagAuthoritative, this.#parts.lookup.missing(settings), transport, settings);

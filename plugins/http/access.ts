@@ -2,7 +2,6 @@
 import type { Permission } from "../../core/acl/access.ts";
 import { anonymous, type Caller } from "../../core/acl/acl.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
-import type { ReadingAgent } from "../../core/api/replicas.ts";
 import { checkPermission } from "../../core/api/local-access.ts";
 import type { HttpRequest, Needs, Route } from "./extension.ts";
 import { readToken } from "./query.ts";
@@ -16,7 +15,7 @@ export function needing(needs: Needs, routes: readonly Route[]): readonly Route[
 }
 
 /** Rejects with `permission-denied` if the token is unknown or cannot be checked. */
-export function callerOf(agent: ReadingAgent, request: HttpRequest): Promise<Caller> {
+export function callerOf(agent: AgentApi, request: HttpRequest): Promise<Caller> {
   return agent.acl.resolve(readToken(request), request.cancel);
 }
 
@@ -31,7 +30,7 @@ export function seesCheck(agent: AgentApi, { access }: Caller, id: string): bool
 }
 
 /** The permission to demand before the route runs. Undefined if the route sees to that itself. */
-export function permissionFor({ config }: ReadingAgent, route: Route, method: string): Permission | undefined {
+export function permissionFor({ config }: AgentApi, route: Route, method: string): Permission | undefined {
   if (!config.acl.isEnabled) return undefined;
   const needs = route.needs ?? (route.kind === "page" ? "open" : method === "GET" ? agentRead : agentWrite);
   if (typeof needs === "string") return undefined;
@@ -40,7 +39,7 @@ export function permissionFor({ config }: ReadingAgent, route: Route, method: st
 
 /** Passes a stream on, and ends it as soon as the request's token lacks the permission. */
 export function guardedStream(
-  agent: ReadingAgent,
+  agent: AgentApi,
   request: HttpRequest,
   permission: Permission,
   stream: ReadableStream<Uint8Array>,

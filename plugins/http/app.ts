@@ -17,7 +17,7 @@ import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import { isBlocked, mayWrite } from "../../core/config/http-access.ts";
 import { escapePath } from "../../core/go/url.ts";
 import { callerOf, guardedStream, permissionFor } from "./access.ts";
-import type { ReadContext } from "./context.ts";
+import type { ApiContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./extension.ts";
 import { FetchRequest } from "./fetch-request.ts";
 import { acceptsGzip, gzip, gzipRendered } from "./gzip.ts";
@@ -61,7 +61,7 @@ const writeNotRedirected =
 const noQuery = parseQueryString("") as QueryValues;
 
 export class HttpApp {
-  readonly #context: ReadContext;
+  readonly #context: ApiContext;
   readonly #hono: Hono<{ Bindings: Bindings }>;
   /** The key is the route's pattern in Hono's router. */
   readonly #routes: ReadonlyMap<string, Route>;
@@ -69,7 +69,7 @@ export class HttpApp {
   readonly #metrics: ReadonlyMap<Route, RouteMetrics>;
   #lastHeaders: Readonly<Record<"own" | "extra" | "all", readonly string[]>> | undefined;
 
-  constructor(context: ReadContext, routes: readonly Route[]) {
+  constructor(context: ApiContext, routes: readonly Route[]) {
     this.#context = context;
     const { metrics, agent } = context;
     const counted = routes.filter((route) => route.kind !== "page");
@@ -270,7 +270,7 @@ function inOrder(routes: readonly Route[]): Route[] {
   });
 }
 
-type Config = ReadContext["agent"]["config"];
+type Config = ApiContext["agent"]["config"];
 const extras = new WeakMap<Config, { readonly api: readonly string[]; readonly page: readonly string[] }>();
 
 /**

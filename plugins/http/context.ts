@@ -2,7 +2,6 @@
 import type { Cancel } from "../../core/types/cancel.ts";
 import type { Answers, ItemOf, QueryKind, QueryOf } from "../../core/catalog/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
-import type { ReadingAgent } from "../../core/api/replicas.ts";
 import { stalenessOf } from "../../core/api/cache.ts";
 import { readKey } from "../../core/api/read-key.ts";
 import type { Blocking, Consistency, ReadMeta, ReadOptions } from "../../core/api/store.ts";
@@ -29,30 +28,23 @@ import {
   unknownMeta,
 } from "./shared.ts";
 
-/** The parts that a replica has, too. */
-export interface ReadContext {
-  readonly agent: ReadingAgent & Pick<AgentApi, "cache">;
+export interface ApiContext {
+  readonly agent: AgentApi;
   readonly clock: Clock;
   readonly compression: Compression | undefined;
   readonly crypto: Crypto;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly hot: HotReads;
+  /** Absent if the runtime cannot measure the machine. */
+  readonly host?: Pick<Host, "report" | "profiler" | "memory">;
+  /** Absent if the runtime does not give access to its log. */
+  readonly logFollow?: LogFollow;
   /**
    * Aborted when the agent stops. It ends requests from inside the process, which have no
    * connection that could close.
    */
   readonly closing?: Cancel;
-}
-
-export interface ApiContext extends ReadContext {
-  readonly agent: AgentApi;
-  /** Absent if the runtime cannot measure the machine. */
-  readonly host?: Pick<Host, "report" | "profiler" | "memory">;
-  /** Absent if the runtime does not give access to its log. */
-  readonly logFollow?: LogFollow;
-  /** Absent if all metrics arise in this thread. */
-  readonly collectMetrics?: (() => Promise<void>) | undefined;
 }
 
 export interface SharedOptions<Kind extends QueryKind> {
@@ -99,7 +91,7 @@ export interface SharedOptions<Kind extends QueryKind> {
  * asks for rights, and neither query nor rendering may depend on the caller.
  */
 export async function serveShared<Kind extends QueryKind>(
-  context: ReadContext,
+  context: ApiContext,
   request: HttpRequest,
   options: SharedOptions<Kind>,
 ): Promise<HttpReply> {
@@ -148,7 +140,7 @@ interface Source {
 const fromLeader: Source = { consistency: "default", said: "default", isCached: false };
 
 function sharedRead<Kind extends QueryKind>(
-  context: ReadContext,
+  context: ApiContext,
   request: HttpRequest,
   options: SharedOptions<Kind>,
   { consistency, said, isCached }: Source,
@@ -176,7 +168,7 @@ function sharedRead<Kind extends QueryKind>(
   );
 }
 
-function remember(context: ReadContext, request: HttpRequest, read: ReplyRead): void {
+function remember(context: ApiContext, request: HttpRequest, read: ReplyRead): void {
   const split = splitBlocking(request.target);
   // The target alone does not say what a request with a body has asked.
   if (split !== undefined && request.method === "GET") context.hot.remember(split.target, read);

@@ -20,7 +20,7 @@ import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { extraHeaders, type Found, type HttpApp } from "./app.ts";
-import type { ReadContext } from "./context.ts";
+import type { ApiContext } from "./context.ts";
 import type { HttpReply, HttpRequest } from "./extension.ts";
 import { tooLarge } from "./fetch-request.ts";
 import { splitBlocking } from "./hot-reads.ts";
@@ -42,7 +42,7 @@ const kvNumber = /^(flags|cas)=(\d{1,15})$/;
 const kvSession = /^(acquire|release)=([0-9a-fA-F-]{36})$/;
 
 export class DirectApi {
-  readonly #context: ReadContext;
+  readonly #context: ApiContext;
   readonly #app: HttpApp;
   /** Found at the first write, because the first match compiles the router. */
   #kvMetrics: RouteMetrics | undefined;
@@ -51,7 +51,7 @@ export class DirectApi {
   /** False if the configuration limits writes or blocks endpoints. */
   #writesOpen = false;
 
-  constructor(context: ReadContext, app: HttpApp) {
+  constructor(context: ApiContext, app: HttpApp) {
     this.#context = context;
     this.#app = app;
     this.#follow(context.agent.config);

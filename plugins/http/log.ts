@@ -60,7 +60,6 @@ const unlogged: ReadonlySet<ErrorCode> = new Set([
   "not-found",
   "too-large",
   "not-supported",
-  "not-here",
   "cancelled",
   "connection-closed",
 ]);

@@ -9,16 +9,14 @@
  * into JSON. The core decides what is allowed and what it means. Reads are shared (shared.ts): all
  * clients that ask the same question between two changes get the same bytes, which are made once.
  * Texts, statuses, the order of fields and the form of empty fields are those of Consul 1.8.7.
- * tests/cases/http has recordings of them. origin.ts keeps foreign web pages away. With
- * `read_threads`, replicas listen in place of this plugin (threads/threads.ts).
+ * tests/cases/http has recordings of them. origin.ts keeps foreign web pages away.
  *
  * Limits: bodies (`jsonBodyBytesMax`, `kv_max_value_size`, `txn_max_req_len`), headers
  * (`headerBytesMax`), connections per client (`http_max_conns_per_client`) and remembered targets
  * (`hotTargetsMax`). The core limits waiting requests and renderings.
  */
 import { CancelSource } from "../../core/time/cancel-source.ts";
-import type { ListenAddress } from "../../core/config/config.ts";
-import { fronts, offer } from "../../core/plugin/listening.ts";
+import { connectionsMax, type ListenAddress } from "../../core/config/config.ts";
 import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse, HttpListener, HttpServer } from "../../core/ports/http.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -28,10 +26,15 @@ import type { ApiContext } from "./context.ts";
 import { DirectApi } from "./direct.ts";
 import { httpRoutes, innerApi, type Route } from "./extension.ts";
 import { HotReads } from "./hot-reads.ts";
-import { httpEntrances, type ListenerParts, listenOverTcp, type MainEntrance, serve } from "./listener.ts";
 import { redact } from "./log.ts";
 import { refuseForeignPage } from "./origin.ts";
 import { apiRoutes } from "./routes/all.ts";
+
+/**
+ * The maximum size of the request line and the headers together. Go's server has the same limit: 1
+ * MiB and a buffer.
+ */
+const headerBytesMax = 1024 * 1024 + 4096;
 
 export const httpPlugin: Plugin = {
   name: "http",
@@ -61,23 +64,14 @@ class HttpSurface implements Lifecycle {
       metrics: runtime.metrics,
       hot: new HotReads(),
       closing: this.#closing,
-      collectMetrics: this.#context.extensions(fronts)[0]?.collectMetrics,
       ...(runtime.host === undefined ? {} : { host: runtime.host }),
       ...(runtime.logFollow === undefined ? {} : { logFollow: runtime.logFollow }),
     };
-    const extensions = this.#context.extensions(httpRoutes);
-    this.#handlers = createHandlers(api, extensions);
-    const { app, direct } = this.#handlers;
-    const entrance: MainEntrance = {
-      direct: (request, scheme) => refuseForeignPage(agent.config, request, scheme) ?? direct.handle(request),
-      fetch: (request, from) => app.fetch(request, from),
-      paths: () => ({ all: app.paths, ofPlugins: extensions.map((route) => route.path) }),
-    };
-    this.#context.extend(httpEntrances, entrance);
+    const handlers = createHandlers(api, this.#context.extensions(httpRoutes));
+    this.#handlers = handlers;
     hooks.onNotify("configReloaded", () => api.hot.clear());
-    const parts = { server: runtime.httpServer as HttpServer, agent, entrance };
-    for (const at of agent.config.httpAddrs) await this.#listen({ ...parts, scheme: "http" }, at);
-    for (const at of agent.config.httpsAddrs) await this.#listen({ ...parts, scheme: "https" }, at);
+    for (const at of agent.config.httpAddrs) await this.#listen(runtime.httpServer as HttpServer, "http", at, handlers);
+    for (const at of agent.config.httpsAddrs) await this.#listen(runtime.httpServer as HttpServer, "https", at, handlers);
   }
 
   async stop(deadline: Millis): Promise<void> {
@@ -92,11 +86,20 @@ class HttpSurface implements Lifecycle {
     throw new AgentError("not-supported", { message: `${redact(request.target)} streams its answer` });
   }
 
-  async #listen(parts: ListenerParts, at: ListenAddress): Promise<void> {
-    const kind = parts.scheme;
-    const listener = await ("path" in at ? serve(parts, at) : offer(this.#context, { kind, at, listen: listenOverTcp(parts) }));
+  async #listen(server: HttpServer, surface: "http" | "https", at: ListenAddress, { app, direct }: Handlers): Promise<void> {
+    const { agent } = this.#context;
+    const tls = () => ({ ...agent.tls.serving("https"), timeout: agent.config.limits.httpsHandshakeTimeout });
+    const listener = await server.serve({
+      at,
+      ...(surface === "https" && { tls }),
+      socketAccess: agent.config.unixSockets,
+      fetch: (request, from) => app.fetch(request as Request, from),
+      // `direct` sees every request from a socket first, and none from inside the process.
+      direct: (request) => refuseForeignPage(agent.config, request, surface) ?? direct.handle(request),
+      limits: { headerBytesMax, connectionsPerClientMax: () => connectionsMax(agent.config.limits.httpMaxConnsPerClient) },
+    });
     this.#listeners.push(listener);
-    this.#context.announce(kind, listener.local);
+    this.#context.announce(surface, listener.local);
   }
 }
 

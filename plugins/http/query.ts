@@ -4,7 +4,7 @@
  */
 import { parseDuration } from "../../core/go/duration.ts";
 import { goQuote } from "../../core/go/text.ts";
-import type { ReadingAgent } from "../../core/api/replicas.ts";
+import type { AgentApi } from "../../core/api/agent.ts";
 import type { Blocking, Consistency, ReadOptions, WriteOptions } from "../../core/api/store.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -32,11 +32,7 @@ export interface ReadParameters {
  * Throws {@link Refusal}. The scope "discovery" is for catalog and health reads, to which
  * `discovery_max_stale` applies.
  */
-export function readParameters(
-  request: HttpRequest,
-  agent: ReadingAgent,
-  scope: "discovery" | "other" = "other",
-): ReadParameters {
+export function readParameters(request: HttpRequest, agent: AgentApi, scope: "discovery" | "other" = "other"): ReadParameters {
   const { query } = request;
   const { consistency, cached, maxStale } = readConsistency(request, agent, scope);
   // Only cached reads use this header, but Consul refuses an invalid one everywhere.
@@ -58,7 +54,7 @@ export function readParameters(
   };
 }
 
-function readConsistency(request: HttpRequest, agent: ReadingAgent, scope: "discovery" | "other") {
+function readConsistency(request: HttpRequest, agent: AgentApi, scope: "discovery" | "other") {
   const { query } = request;
   let stale = query.has("stale");
   const consistent = query.has("consistent");
@@ -108,13 +104,13 @@ export function parseWait(wait: string): Millis {
  * Returns undefined for the agent's own datacenter. Consul accepts the long name since 1.16. Before
  * that it ignored it, and the wrong datacenter answered.
  */
-export function readDatacenter(request: Pick<HttpRequest, "query">, agent: ReadingAgent): string | undefined {
+export function readDatacenter(request: HttpRequest, agent: AgentApi): string | undefined {
   const datacenter = request.query.get("dc") || request.query.get("datacenter");
   return datacenter === "" || datacenter === agent.config.datacenter ? undefined : datacenter;
 }
 
 /** Reads the datacenter and the token of a write. */
-export function writeOptions(request: HttpRequest, agent: ReadingAgent): WriteOptions {
+export function writeOptions(request: HttpRequest, agent: AgentApi): WriteOptions {
   const datacenter = readDatacenter(request, agent);
   const token = readToken(request);
   return {
@@ -162,7 +158,7 @@ function isDefault(name: string | undefined): boolean {
   return name === undefined || name === "" || name === "default";
 }
 
-export function isPretty(request: HttpRequest, agent: ReadingAgent): boolean {
+export function isPretty(request: HttpRequest, agent: AgentApi): boolean {
   return agent.config.devMode || request.query.has("pretty");
 }
 
@@ -185,7 +181,7 @@ export function readNodeMeta(request: HttpRequest): Readonly<Record<string, stri
  * Reads `near=node`. "_agent" stands for the agent that answers. Returns undefined if the parameter
  * is missing.
  */
-export function readNear(request: HttpRequest, agent: ReadingAgent): string | undefined {
+export function readNear(request: HttpRequest, agent: AgentApi): string | undefined {
   const near = request.query.get("near");
   if (near === "") return undefined;
   return near === "_agent" ? agent.config.nodeName : near;

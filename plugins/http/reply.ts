@@ -73,15 +73,11 @@ export class Refusal extends Error {
   }
 }
 
-/** No client sees this status: a replica passes such a request on to the main thread. */
-export const misdirected = 421;
-
 const statusOf: Readonly<Partial<Record<ErrorCode, number>>> = {
   "bad-request": 400,
   "permission-denied": 403,
   "not-found": 404,
   "too-large": 413,
-  "not-here": misdirected,
   "rate-limited": 429,
   "not-supported": 501,
   "insufficient-memory": 507,

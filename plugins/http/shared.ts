@@ -55,7 +55,7 @@ export interface ReplyRead {
 }
 
 export function replyRead<Kind extends QueryKind>(
-  { store, cache }: Pick<AgentApi, "store" | "cache">,
+  { store, cache }: AgentApi,
   { onError, isCached }: { readonly onError: ReplyRead["onError"]; readonly isCached: boolean },
   shared: SharedRead<Kind, RenderedBody>,
 ): ReplyRead {

@@ -7,7 +7,7 @@ import { ownTarget, programName } from "./targets.mjs";
 /** Compiles dist/, because Bun orders the sources so that tsyringe runs before its polyfill. */
 export function buildWithBun({ target, scratch, output }) {
   const args = [
-    ...["build", resolve("dist/consul-bun.mjs"), resolve("dist/replica-bun.mjs"), `--outfile=${output}`],
+    ...["build", resolve("dist/consul-bun.mjs"), `--outfile=${output}`],
     ...["--compile", "--bytecode", "--format=esm", "--splitting", "--keep-names", ...noAutoload],
   ];
   if (target !== ownTarget) args.push(`--target=bun-${target}`, `--compile-executable-path=${fetchBun(target, scratch)}`);

@@ -23,13 +23,11 @@ export async function buildWithNode({ target, scratch, output }) {
   const { build } = await import("esbuild");
   const { asScript } = await import("../build-launcher.mjs");
 
+  const outfile = join(scratch, "consul.cjs");
   await build({
     ...asScript,
-    entryPoints: { consul: "dist/consul-node.mjs", replica: "dist/replica-node.mjs" },
-    outdir: scratch,
-    outExtension: { ".js": ".cjs" },
-    // The script of a thread has no file.
-    define: { "import.meta.url": "process.execPath" },
+    entryPoints: ["dist/consul-node.mjs"],
+    outfile,
     minifyWhitespace: true,
     banner: { js: quietRequire },
     logLevel: "error",
@@ -39,7 +37,7 @@ export async function buildWithNode({ target, scratch, output }) {
     output: "program.blob",
     useCodeCache: true,
     disableExperimentalSEAWarning: true,
-    assets: target.startsWith("linux") ? { "replica.cjs": "replica.cjs", "koffi.node": koffiFor(target) } : {},
+    assets: target.startsWith("linux") ? { "koffi.node": koffiFor(target) } : {},
   };
   writeFileSync(join(scratch, "settings.json"), JSON.stringify(settings));
   run(process.execPath, ["--experimental-sea-config", "settings.json"], { cwd: scratch });

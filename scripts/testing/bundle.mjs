@@ -17,12 +17,9 @@ export function filesEndingWith(suffix) {
 export async function bundleTests(names, outdir) {
   // A new clone has esbuild only after its packages have been installed.
   const [{ build }, { common }] = await Promise.all([import("esbuild"), import("../build-options.mjs")]);
-  // Tests start these programs in threads, and find them in their own folder.
-  const folderOf = (name) => join(name, "..");
-  const threads = filesEndingWith(".thread.ts").filter((thread) => names.some((name) => folderOf(name) === folderOf(thread)));
   const { metafile } = await build({
     ...common,
-    entryPoints: [...names.map((name) => `tests/${name}.test.ts`), ...threads.map((name) => `tests/${name}.thread.ts`)],
+    entryPoints: names.map((name) => `tests/${name}.test.ts`),
     outdir,
     outbase: "tests",
     sourcemap: true,

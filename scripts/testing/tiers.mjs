@@ -15,7 +15,7 @@ const rows = [
   // These are the slowest files whose subject also has a quicker test in --all.
   { files: /^interop\/(?:go-client|gossip-encryption|metrics|federation)$/, once: "long" },
   { files: /^console\/(?:keys|night|traps|limits)$/, once: "long" },
-  { files: /^clusters\/(?:tutorials|threads|large-writes)$/, once: "long" },
+  { files: /^clusters\/(?:tutorials|large-writes)$/, once: "long" },
 
   { files: /^(?:interop|targets)\//, once: "all" },
   { files: /^console\//, once: "all" },
@@ -71,7 +71,7 @@ const drivenByNode = /^(?:program|clusters|interop|console|targets)\//;
 const ownNetwork = /^(?:clusters\/partition|program\/(?:mdns|data-format))$/;
 
 /** These tests also run with single executables. They cover what such a file could lack. */
-const ofExecutables = /^program\/(?:server|plugins|console-page|process|threads)$/;
+const ofExecutables = /^program\/(?:server|plugins|console-page|process)$/;
 
 const defaultGates = ["types", "lint", "style"];
 
@@ -120,9 +120,7 @@ function executableJobs(test, tier) {
   if (!ofExecutables.test(test)) return [];
   // Deno downloads the runtime of its executables from its makers, unless this variable names it.
   const runtimes = runtimeNames.filter((name) => name !== "deno" || process.env.DENORT_BIN);
-  const hasThreads = (name) => name !== "node" || Number.parseInt(process.versions.node, 10) >= 24;
   return runtimes
-    .filter((name) => test !== "program/threads" || hasThreads(name))
     .map((name) => testJob(test, name, tier))
     .map((job) => ({ ...job, title: `${test} (executable of ${job.runtime})`, env: { ...job.env, CONSUL_AS_ONE_FILE: "1" } }));
 }

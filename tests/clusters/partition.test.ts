@@ -9,7 +9,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { read } from "../support/group.ts";
 import { Network } from "../support/network.ts";
 import { insist } from "../support/patience.ts";
-import { needsDig, type Response, run, RunningAgent, temporaryFolder, testReadThreads } from "../support/program.ts";
+import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 
 const missing = Network.missing();
@@ -69,7 +69,6 @@ if (missing === undefined) {
           agents[number] = await RunningAgent.start({
             address,
             command,
-            readThreads: isServer ? testReadThreads : 0,
             args: [
               ...(isServer ? ["-server", "-bootstrap-expect=3"] : []),
               `-node=${nameOf(number)}`,

@@ -5,23 +5,12 @@ import { assert, describe, it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
 import { type Row, readRows, Subject } from "../support/permission-table.ts";
 import { RunningAgent } from "../support/program.ts";
-import { checkReplicasRead } from "../support/replicas.ts";
-import { skipWithoutThreads } from "../support/threads.ts";
 
 const found = findPeer("consul");
 const skip = "missing" in found ? found.missing : false;
 if (skip !== false) console.log(`SKIPPED: ${skip}`);
 
 const encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
-const acl = `acl { enabled = true default_policy = "deny" tokens { master = "${managementSecret}" agent = "${managementSecret}" } }`;
-const args = [
-  "-dev",
-  "-node=n1",
-  `-encrypt=${encrypt}`,
-  "-grpc-port=-1",
-  "-log-level=info",
-  `-hcl=disable_update_check = true ${acl}`,
-];
 const config = { connect: { enabled: true }, ...aclConfig, encrypt, node_name: "n1" };
 
 async function holds(fetch: Fetch, rows: readonly Row[]): Promise<void> {
@@ -37,7 +26,18 @@ async function holds(fetch: Fetch, rows: readonly Row[]): Promise<void> {
 
 describe("every call with every kind of rule", { concurrency: true }, () => {
   it("at Consul 1.8.7", { skip }, async (test) => {
-    const agent = await RunningAgent.start({ command: "path" in found ? found.path : "", args });
+    const acl = `acl { enabled = true default_policy = "deny" tokens { master = "${managementSecret}" agent = "${managementSecret}" } }`;
+    const agent = await RunningAgent.start({
+      command: "path" in found ? found.path : "",
+      args: [
+        "-dev",
+        "-node=n1",
+        `-encrypt=${encrypt}`,
+        "-grpc-port=-1",
+        "-log-level=info",
+        `-hcl=disable_update_check = true ${acl}`,
+      ],
+    });
     test.after(() => agent.stop());
     const rows = readRows().filter(({ ofConsul }) => ofConsul[0] !== "lacks it");
     await holds(
@@ -50,13 +50,6 @@ describe("every call with every kind of rule", { concurrency: true }, () => {
     const server = await createAgent({ config });
     test.after(() => server.stop());
     await holds((path, init) => fetch(`${server.url}${path}`, init), readRows());
-  });
-
-  it("at the replicas of our server", { skip: skipWithoutThreads() }, async (test) => {
-    const agent = await RunningAgent.start({ args, readThreads: 2 });
-    test.after(() => agent.stop());
-    await holds((path, init) => fetch(`http://127.0.0.1:${agent.ports.http}${path}`, init), readRows());
-    await checkReplicasRead(agent);
   });
 
   it("at our client agent, which has no keyring", async (test) => {

@@ -3,8 +3,6 @@
  * headers as they are on the wire, bodies as text, DNS records with flags and sizes, and the output
  * and exit codes of commands.
  *
- * A second agent of ours has replicas, and must give the same answers.
- *
  * Values that must differ between two agents are paired (differential/likeness.ts). Deliberate
  * differences are marked in the case file, and the test checks that they exist.
  * differential/steps.ts explains the notation of tests/cases/differential. If DIFFERENTIAL_REPORT
@@ -18,8 +16,6 @@ import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/patience.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
-import { checkReplicasRead } from "../support/replicas.ts";
-import { skipWithoutThreads } from "../support/threads.ts";
 import { Likeness, maskPorts } from "./differential/likeness.ts";
 import { Side, secondSync } from "./differential/side.ts";
 import { readSteps, type Step } from "./differential/steps.ts";
@@ -28,7 +24,6 @@ const found = findPeer("consul");
 const skip = "missing" in found ? found.missing : false;
 if (skip !== false) console.log(`SKIPPED: ${skip}`);
 const consul = "path" in found ? found.path : "";
-const withoutThreads = skipWithoutThreads();
 
 const settings = [
   "-dev",
@@ -46,27 +41,20 @@ const files = readdirSync(cases)
 describe("our agent and Consul 1.8.7, asked the same", { skip }, () => {
   let theirs: Side;
   let ours: Side;
-  let threaded: Side | undefined;
-  let compared: readonly { readonly side: Side; readonly likeness: Likeness }[] = [];
+  let likeness: Likeness;
 
   before(async () => {
-    const start = async (command: string, readThreads?: number) => {
-      const agent = await RunningAgent.start({ command, args: settings, readThreads });
+    const start = async (command: string) => {
+      const agent = await RunningAgent.start({ command, args: settings });
       await agent.said(/Synced node info/);
       if (command === consul) await agent.said(secondSync);
       return new Side(agent, command, temporaryFolder());
     };
-    [theirs, ours, threaded] = await Promise.all([
-      start(consul),
-      start(consulPath),
-      withoutThreads ? undefined : start(consulPath, 2),
-    ]);
+    [theirs, ours] = await Promise.all([start(consul), start(consulPath)]);
     const party = async (side: Side) => ({ ports: { ...side.agent.ports }, startIndex: await side.started() });
-    const original = await party(theirs);
-    const sides = threaded === undefined ? [ours] : [ours, threaded];
-    compared = await Promise.all(sides.map(async (side) => ({ side, likeness: new Likeness(original, await party(side)) })));
+    likeness = new Likeness(await party(theirs), await party(ours));
   });
-  after(() => Promise.all([theirs, ours, threaded].map((side) => side?.agent.stop())));
+  after(() => Promise.all([theirs?.agent.stop(), ours?.agent.stop()]));
 
   it("start: what the log tells, it tells in Consul's words, and in its order", async () => {
     // Our server is alone and need not wait for a heartbeat, so its election happens while its
@@ -90,28 +78,25 @@ describe("our agent and Consul 1.8.7, asked the same", { skip }, () => {
     await insist(told, ({ said, expected }) => isDeepStrictEqual(said, expected));
   });
 
-  const compare = async (step: Step): Promise<string[]> => {
+  const compare = async (step: Step): Promise<string | undefined> => {
     const failed = (error: unknown) => `failed: ${error instanceof Error ? error.message : error}`;
-    const answer = (side: Side) => side.answer(step).catch(failed);
-    const [left, ...answers] = await Promise.all([answer(theirs), ...compared.map(({ side }) => answer(side))]);
+    const [left, right] = await Promise.all([theirs.answer(step).catch(failed), ours.answer(step).catch(failed)]);
     if (step.act.kind === "command" && step.act.words[0] === "lock") await theirs.endLockSessions();
-    return compared.flatMap(({ side, likeness }, at) => {
-      const right = answers[at] as string;
-      const hasFailed = left.startsWith("failed: ") || right.startsWith("failed: ");
-      const flaw = hasFailed ? `${step.at}: ${step.text}\ntheirs: ${left}\nours: ${right}` : likeness.flaw(step, left, right);
-      return flaw === undefined ? [] : [side === threaded ? `with replicas, ${flaw}` : flaw];
-    });
+    if (left.startsWith("failed: ") || right.startsWith("failed: "))
+      return `${step.at}: ${step.text}\ntheirs: ${left}\nours: ${right}`;
+    return likeness.flaw(step, left, right);
   };
 
   for (const file of files)
     for (const { title, steps } of readSteps(file, readFileSync(join(cases, file), "utf8")))
       it(`${file.slice(0, -4)}: ${title} (${steps.length} steps)`, async () => {
         const flaws: string[] = [];
-        for (const step of steps) flaws.push(...(await compare(step)));
+        for (const step of steps) {
+          const difference = await compare(step);
+          if (difference !== undefined) flaws.push(difference);
+        }
         const report = process.env["DIFFERENTIAL_REPORT"];
         if (report !== undefined && flaws.length > 0) appendFileSync(report, `== ${title}\n${flaws.join("\n")}\n`);
         assert.ok(flaws.length === 0, `\n${flaws.join("\n")}`);
       });
-
-  it("replicas have answered reads themselves", { skip: withoutThreads }, () => checkReplicasRead((threaded as Side).agent));
 });

@@ -10,16 +10,7 @@ import { delimiter, dirname, join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { patience } from "../support/patience.ts";
 import { findGoTests, findPeer } from "../support/peer.ts";
-import {
-  consulPath,
-  type Finished,
-  missingProgram,
-  root,
-  run,
-  temporaryFolder,
-  testReadThreads,
-  withReadThreads,
-} from "../support/program.ts";
+import { consulPath, type Finished, missingProgram, root, run, temporaryFolder } from "../support/program.ts";
 import { missingNamespaces } from "../support/throwaway-system.ts";
 
 /** Go's helper always waits two seconds for an agent. Other tests fill that time. */
@@ -36,14 +27,11 @@ const consul = process.env["GO_AGAINST"] === "real" ? findPeer("consul") : { pat
  */
 function runAlone(tests: string, name: string, agent: string): Promise<Finished> {
   const apart = ["--net", "--pid", "--mount-proc", "--kill-child", "sh", "-c", 'ip link set lo up && "$@"; exit', "sh"];
-  const { flags, env } = withReadThreads(agent === consulPath ? testReadThreads : 0);
   return run("unshare", [...apart, tests, "-test.v", `-test.timeout=${patience}ms`, `-test.run=^${name}$`], {
     cwd: dirname(tests),
     env: {
-      ...env,
-      PATH: join(root, "tests/interop/go-path") + delimiter + (env["PATH"] ?? process.env["PATH"]),
+      PATH: join(root, "tests/interop/go-path") + delimiter + process.env["PATH"],
       GO_CONSUL: agent,
-      GO_CONSUL_FLAGS: flags.join(" "),
       // The certificates of the tests name their host as Go before 1.15 allowed.
       GODEBUG: "x509ignoreCN=0",
       TMPDIR: temporaryFolder(),

@@ -1,8 +1,8 @@
 /**
  * The scripts of tests/cases/differential/mesh, with Connect and central configuration on. Each
- * step goes to the agent n1 of six clusters:
+ * step goes to the agent n1 of five clusters:
  *
- *   a real server                      is compared with   our server, without and with replicas
+ *   a real server                      is compared with   our server
  *   a real client of a real server     is compared with   a real client of our server
  *                                                         our client of a real server
  *
@@ -15,7 +15,6 @@ import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
-import { skipWithoutThreads } from "../support/threads.ts";
 import { Likeness, type Party } from "./differential/likeness.ts";
 import { Side, secondSync } from "./differential/side.ts";
 import { readSteps, type Step } from "./differential/steps.ts";
@@ -48,14 +47,14 @@ interface Comparison {
   readonly likeness: Likeness;
 }
 
-async function start(command: string, args: readonly string[], ready: RegExp, readThreads?: number): Promise<RunningAgent> {
-  const agent = await RunningAgent.start({ command, args: [...settings, ...args], ready, readThreads });
+async function start(command: string, args: readonly string[], ready: RegExp): Promise<RunningAgent> {
+  const agent = await RunningAgent.start({ command, args: [...settings, ...args], ready });
   running.push(agent);
   return agent;
 }
 
-async function alone(command: string, readThreads?: number): Promise<Cluster> {
-  const agent = await start(command, asked, command === real ? secondSync : /Synced node info/, readThreads);
+async function alone(command: string): Promise<Cluster> {
+  const agent = await start(command, asked, command === real ? secondSync : /Synced node info/);
   return atRest(agent, command, {});
 }
 
@@ -88,12 +87,6 @@ async function compared(name: string, isPool: boolean, clusters: readonly Promis
   return { name, isPool, theirs: theirs.side, ours: ours.side, likeness: new Likeness(theirs, ours) };
 }
 
-function servers(): Promise<Comparison>[] {
-  const original = alone(real);
-  const plain = compared("our server", false, [original, alone(consulPath)]);
-  return skipWithoutThreads() ? [plain] : [plain, compared("our server with replicas", false, [original, alone(consulPath, 2)])];
-}
-
 function pools(): Promise<Comparison>[] {
   if (process.env["MESH_POOLS"] === "off") return [];
   const original = pool({ client: real, server: real });
@@ -114,7 +107,7 @@ function flawOf(step: Step, { isPool, likeness }: Comparison, [theirs, ours]: re
 describe("the mesh of our agents and of Consul 1.8.7, asked the same", { skip }, () => {
   let comparisons: readonly Comparison[];
   before(async () => {
-    comparisons = await Promise.all([...servers(), ...pools()]);
+    comparisons = await Promise.all([compared("our server", false, [alone(real), alone(consulPath)]), ...pools()]);
   });
   after(() => Promise.all(running.map((agent) => agent.stop())));
 

@@ -145,13 +145,6 @@ describe("with the permissions of docs/deno.md, the command", () => {
     assert.match(agent.output, /Loaded plugin: plugin=hello/);
   });
 
-  it("starts read threads", { skip: skipOutsideLinux }, async () => {
-    const flags = [...flagsFor("`consul agent -dev`"), ...flagsFor("`read_threads`")];
-    const agent = await startAgent(flags, ["-dev", "-hcl=read_threads=1"], { CONSUL_CORES: "2" });
-    const threads = () => agent.json("/v1/internal/threads") as Promise<readonly { State: string }[]>;
-    await insist(threads, (all) => all[1]?.State === "serving");
-  });
-
   it("notifies systemd", { skip: skipOutsideLinux }, async () => {
     const { NotifySocket } = await import("../support/notify-socket.ts");
     const socket = new NotifySocket(join(temporaryFolder(), "notify"));

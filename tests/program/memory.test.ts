@@ -30,7 +30,7 @@ describe("a server whose memory is full", () => {
     it(`of ${name} refuses more, restores and restarts with them, and takes writes again after deletions`, async () => {
       const folder = temporaryFolder();
       const args = ["-server", "-bootstrap", "-node=s", "-bind=127.0.0.1", `-data-dir=${folder}/data`];
-      const start = () => RunningAgent.start({ args, env: { CONSUL_MEMORY_MIB: "200" }, readThreads: 0 });
+      const start = () => RunningAgent.start({ args, env: { CONSUL_MEMORY_MIB: "200" } });
       let server = await start();
       await server.insist(["kv", "put", "ready"]);
       const client = await RunningAgent.start({

@@ -2,7 +2,6 @@
 import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { simThreads } from "../../adapters/sim/threads.ts";
 import { World } from "../../adapters/sim/world.ts";
 import { compression } from "../../adapters/node-api/compression.ts";
 import { clockContract } from "../contract/clock.ts";
@@ -18,8 +17,6 @@ import { processesContract } from "../contract/processes.ts";
 import { randomContract } from "../contract/random.ts";
 import { streamsContract } from "../contract/streams.ts";
 import { telemetryContract } from "../contract/telemetry.ts";
-import { echo } from "../contract/thread-program.ts";
-import { threadsContract } from "../contract/threads.ts";
 import { tlsContract } from "../contract/tls.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { otherLoopback } from "../support/system.ts";
@@ -103,10 +100,3 @@ fileWatchContract(
 );
 streamsContract(simulated);
 httpClientContract(simulated);
-threadsContract(
-  simulated,
-  simThreads(host.runtime.clock, (channel) => {
-    channel.onMessage((message) => echo(channel, message));
-    return () => {};
-  }),
-);

@@ -11,11 +11,9 @@ import {
   mutated,
   mutations,
 } from "./mutants.ts";
-import { replicaMutations } from "./replica-mutants.ts";
 
 const lists = [mutations, diskMutations, logMutations, driverMutations, agentMutations, identityMutations];
 
 it("the text that each planted error replaces is in its file exactly once", () => {
-  for (const mutation of [...lists, foundingMutations, gossipMutations, replicaMutations].flat())
-    assert.doesNotThrow(() => mutated(mutation));
+  for (const mutation of [...lists, foundingMutations, gossipMutations].flat()) assert.doesNotThrow(() => mutated(mutation));
 });

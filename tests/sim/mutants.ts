@@ -105,9 +105,17 @@ export const mutations: readonly Mutation[] = [
   {
     name: "stale lease",
     file: "core/raft/reads.ts",
-    edits: [["return leadership.handedOver ? undefined : leadership;", "return endless;"]],
+    edits: [
+      ["if (!raft.isSoleVoter && !clocksAgree(leadership, now, wall)) return false;", ""],
+      ["return raft.isSoleVoter || (now < leadership.leaseUntil && !leadership.handedOver);", "return true;"],
+    ],
   },
-  one("a lease by the clock that stood still", "core/raft/reads.ts", " && clocksAgree(lease, now, wall)", ""),
+  one(
+    "a lease by the clock that stood still",
+    "core/raft/reads.ts",
+    "if (!raft.isSoleVoter && !clocksAgree(leadership, now, wall)) return false;",
+    "",
+  ),
   {
     name: "keep the lease while handing over",
     file: "core/raft/transfer.ts",

@@ -24,11 +24,11 @@ function row({ name, profile, rare }: Mutation, caught: Catch | undefined): stri
   return `| ${name.padEnd(54)} | ${(profile ?? "any").padEnd(9)} | ${rule.padEnd(32)} | ${String(seed).padStart(5)} |`;
 }
 
-export function found<Planted extends Mutation>(
+export function found(
   title: string,
-  list: readonly Planted[],
+  list: readonly Mutation[],
   budget: number,
-  search: (mutation: Planted) => Promise<Catch | undefined>,
+  search: (mutation: Mutation) => Promise<Catch | undefined>,
 ): void {
   describe(title, () => {
     const table = [...head];

@@ -56,7 +56,6 @@ export interface GroupOptions {
   readonly raftMultiplier?: number;
   /** Added to the settings that make elections quick. */
   readonly hcl?: string;
-  readonly readThreads?: number;
   /** Names to use instead of s0, s1 and s2. */
   readonly names?: readonly string[];
   /** Data directories to use instead of new ones, by the server's number. */
@@ -73,10 +72,8 @@ export class Group {
   readonly servers: Server[] = [];
   readonly root = temporaryFolder();
   readonly #hcl: string;
-  readonly #readThreads: number | undefined;
 
   private constructor(options: GroupOptions) {
-    this.#readThreads = options.readThreads;
     this.#hcl = `performance { raft_multiplier = ${options.raftMultiplier ?? 1} } ${quick} ${options.hcl ?? ""}`;
   }
 
@@ -123,7 +120,6 @@ export class Group {
     return RunningAgent.start({
       args: [...own, `-hcl=${this.#hcl}`, ...(extra ?? [])],
       ports,
-      readThreads: this.#readThreads,
       ready: /Consul agent running!/,
       ...(command === undefined ? {} : { command }),
     });

@@ -12,7 +12,6 @@ import { after } from "node:test";
 import { freePorts } from "./free-ports.ts";
 import { insist } from "./patience.ts";
 import { type Finished, missingProgram, root, run, temporaryFolder } from "./system.ts";
-import { environmentWithThreads } from "./threads.ts";
 
 export { freePorts };
 export * from "./system.ts";
@@ -76,17 +75,6 @@ export interface StartOptions {
    * are then in the leader's catalog.
    */
   readonly ready?: RegExp;
-  /** The key `read_threads`. Default: {@link testReadThreads} for our servers, otherwise 0. */
-  readonly readThreads?: number | undefined;
-}
-
-/** TEST_READ_THREADS=2 gives two replicas to each of our servers that runs as a program. */
-export const testReadThreads = Number(process.env["TEST_READ_THREADS"] ?? 0);
-
-/** The flags and the environment that give a server `count` replicas, even on few cores. */
-export function withReadThreads(count: number): { readonly flags: readonly string[]; readonly env: Record<string, string> } {
-  if (count === 0) return { flags: [], env: {} };
-  return { flags: [`-hcl=read_threads=${count}`], env: { ...environmentWithThreads(), CONSUL_CORES: String(count + 1) } };
 }
 
 /** Processes to kill at the end, so that none outlives the tests. */
@@ -111,14 +99,12 @@ const consulPorts: Ports = { http: 8500, dns: 8600, server: 8300, serfLan: 8301,
 export class RunningAgent {
   readonly ports: Ports;
   readonly address: string;
-  readonly readThreads: number;
   readonly #child: ChildProcess;
   readonly #exit: Promise<{ code: number | null; signal: string | null }>;
   #output = "";
   #watchers: { readonly pattern: RegExp; readonly from: number; readonly resolve: () => void }[] = [];
 
-  constructor(child: ChildProcess, ports: Ports, address = "127.0.0.1", readThreads = 0) {
-    this.readThreads = readThreads;
+  constructor(child: ChildProcess, ports: Ports, address = "127.0.0.1") {
     this.ports = ports;
     this.address = address;
     this.#child = child;
@@ -137,11 +123,7 @@ export class RunningAgent {
 
   /** Starts an agent. Resolves when it runs and is ready. */
   static async start(options: StartOptions = {}): Promise<RunningAgent> {
-    const { address, command = consulPath, args = ["-dev"] } = options;
-    const isOurServer =
-      !args.includes("-hcl=server = false") && command === consulPath && (args.includes("-dev") || args.includes("-server"));
-    const readThreads = options.readThreads ?? (isOurServer ? testReadThreads : 0);
-    const threads = withReadThreads(readThreads);
+    const { address } = options;
     const [http, dns, server, serfLan, serfWan] = (await freePorts(5)) as [number, number, number, number, number];
     const ports = address === undefined ? (options.ports ?? { http, dns, server, serfLan, serfWan }) : consulPorts;
     const flags =
@@ -154,12 +136,12 @@ export class RunningAgent {
             `-serf-wan-port=${ports.serfWan}`,
           ]
         : [`-bind=${address}`, `-client=${address}`];
-    const child = spawn(command, ["agent", ...threads.flags, ...args, ...flags], {
+    const child = spawn(options.command ?? consulPath, ["agent", ...(options.args ?? ["-dev"]), ...flags], {
       cwd: options.cwd ?? tmpdir(),
-      env: { ...process.env, ...threads.env, ...options.env },
+      env: { ...process.env, ...options.env },
       stdio: ["ignore", "pipe", "pipe"],
     });
-    const agent = new RunningAgent(child, ports, address, readThreads);
+    const agent = new RunningAgent(child, ports, address);
     startedHere.add(child);
     child.once("close", () => startedHere.delete(child));
     await Promise.race([
@@ -168,8 +150,6 @@ export class RunningAgent {
         throw new Error(`the agent ended with code ${code} before it ran:\n${agent.output}`);
       }),
     ]);
-    // Such a server would pass every test, with its main thread.
-    if (readThreads > 0 && /\[WARN\].*read_threads/.test(agent.output)) throw new Error(`replicas are missing:\n${agent.output}`);
     return agent;
   }
 

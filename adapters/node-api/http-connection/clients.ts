@@ -1,6 +1,6 @@
 import { type ByteAllowance, ByteBudget } from "../../../core/codec/byte-budget.ts";
 import type { Address } from "../../../core/ports/net.ts";
-import type { Elsewhere, Places } from "../../../core/types/places.ts";
+import type { Places } from "../../../core/types/places.ts";
 import type { Client } from "./http-connection.ts";
 
 /**
@@ -17,10 +17,9 @@ export interface AdmittedClient extends Client {
   left(): void;
 }
 
-/** The places that connections at all ports share, and what clients hold in other threads. */
+/** The places that connections at all ports share. */
 interface SharedPlaces extends Pick<Places, "take" | "leave"> {
   readonly placesMax: number;
-  readonly elsewhere: Readonly<Record<"httpConnections" | "requestBytes", Elsewhere>>;
 }
 
 interface Usage {
@@ -49,19 +48,9 @@ export class Clients {
    */
   admit(address: Address, connectionsMax: number): AdmittedClient | undefined {
     const { host } = address;
-    const { httpConnections, requestBytes } = this.#admission.elsewhere;
-    const usage = this.#usages.get(host) ?? { connections: 0, allowance: this.#budget.share(requestBytes, host) };
-    // Noting comes before looking, so that two threads cannot both give away the last place.
-    httpConnections.note(host, 1);
-    const isFull = this.#connections + httpConnections.heldByAll() >= placesShareMax * this.#admission.placesMax;
-    if (
-      isFull ||
-      (host !== "" && usage.connections + httpConnections.heldBy(host) >= connectionsMax) ||
-      !this.#admission.take(host)
-    ) {
-      httpConnections.note(host, -1);
-      return undefined;
-    }
+    const usage = this.#usages.get(host) ?? { connections: 0, allowance: this.#budget.share() };
+    const isFull = this.#connections >= placesShareMax * this.#admission.placesMax;
+    if (isFull || (host !== "" && usage.connections >= connectionsMax) || !this.#admission.take(host)) return undefined;
     usage.connections++;
     this.#connections++;
     this.#usages.set(host, usage);
@@ -70,7 +59,6 @@ export class Clients {
 
   #left(host: string, usage: Usage): void {
     this.#admission.leave(host);
-    this.#admission.elsewhere.httpConnections.note(host, -1);
     usage.connections--;
     this.#connections--;
     if (usage.connections === 0) this.#usages.delete(host);

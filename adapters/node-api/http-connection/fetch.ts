@@ -3,7 +3,7 @@ import type { PeerCertificate } from "../../../core/ports/streams.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import { type Bytes, concat, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { headersOf } from "./head.ts";
+import { valueIn } from "./head.ts";
 import type { IncomingRequest } from "./request.ts";
 
 const bodyBytesMaxDefault = 16_777_216;
@@ -106,6 +106,16 @@ function piecesOf(early: Bytes[], reading: Reading, reader: ReadableStreamDefaul
     },
     cancel: () => reader.cancel(),
   };
+}
+
+function headersOf(lines: string): [string, string][] {
+  return lines
+    .split("\r\n")
+    .slice(0, -1)
+    .map((line) => {
+      const colon = line.indexOf(":");
+      return [line.slice(0, colon), valueIn(line, colon + 1, line.length)];
+    });
 }
 
 /** Writes the name of a header as Go does: "Content-Type" instead of "content-type". */

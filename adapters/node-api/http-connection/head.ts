@@ -109,17 +109,6 @@ function search(lines: string, name: string): string | undefined {
   return undefined;
 }
 
-/** The name and the value of each header line. */
-export function headersOf(lines: string): [string, string][] {
-  return lines
-    .split("\r\n")
-    .slice(0, -1)
-    .map((line) => {
-      const colon = line.indexOf(":");
-      return [line.slice(0, colon), valueIn(line, colon + 1, line.length)];
-    });
-}
-
 /**
  * The part of `text` between two positions, without the blanks around it. Only spaces and tabs are
  * blanks in HTTP, whereas `trim` removes much else.

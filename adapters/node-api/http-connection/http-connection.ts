@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import type { ByteAllowance } from "../../../core/codec/byte-budget.ts";
-import type { DirectAnswer, DirectRequest, DirectResponse } from "../../../core/ports/http.ts";
+import type { DirectRequest, DirectResponse } from "../../../core/ports/http.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -26,7 +26,7 @@ const batchedBytesMax = 4096;
 
 /** The parts of the server that all connections share. */
 export interface ConnectionOwner {
-  readonly direct: (request: DirectRequest) => DirectAnswer;
+  readonly direct: (request: DirectRequest) => DirectResponse | Promise<DirectResponse> | undefined;
   /** Answers requests that `direct` has declined. */
   readonly fetch: (request: IncomingRequest) => Promise<FetchAnswer>;
   readonly headerBytesMax: number;
@@ -301,11 +301,9 @@ export class HttpConnection implements BodySource, BatchMember {
     return body;
   }
 
-  async #answerLater(request: IncomingRequest, answer: Promise<DirectResponse | undefined>): Promise<void> {
+  async #answerLater(request: IncomingRequest, answer: Promise<DirectResponse>): Promise<void> {
     try {
-      const response = await answer;
-      if (response !== undefined) this.#answer(request, response);
-      else if (this.#request === request) return this.#answerByFetch(request, this.#owner.fetch(request));
+      this.#answer(request, await answer);
     } catch (error) {
       this.#fail(request, error);
     }

@@ -5,7 +5,7 @@ import type { Cancel } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { type RequestBody, tooLarge } from "./body.ts";
-import { headerIn, headersOf, type RequestHead } from "./head.ts";
+import { headerIn, type RequestHead } from "./head.ts";
 
 /** Most bytes that a body may keep in memory besides itself. That is enough for a usual head. */
 const keptAlongMax = 1024;
@@ -48,10 +48,6 @@ export class IncomingRequest implements DirectRequest {
 
   header(name: string): string | undefined {
     return headerIn(this, name);
-  }
-
-  headers(): readonly string[] {
-    return headersOf(this.lines).flat();
   }
 
   body(bytesMax: number): Promise<Bytes> {

@@ -57,7 +57,7 @@ export class Authority {
 
   /** Whether the store must wait for {@link prepare} before it answers such a query. */
   holdsBack(kind: QueryKind): boolean {
-    if (!needsAuthority(kind)) return false;
+    if (kind !== "caRoots" && kind !== "discoveryChain") return false;
     const { catalog, currentConfig } = this.#options;
     this.#hasReaders = currentConfig().connect.isEnabled;
     return !this.#hasReaders || catalog.ca === undefined;
@@ -145,9 +145,4 @@ function uninitialised(): AgentError {
     "CA is uninitialized and unable to sign certificates yet: the primary datacenter has not signed for this one. " +
       "The leader's log says why",
   );
-}
-
-/** True for the queries whose first reader makes the authority come into being. */
-export function needsAuthority(kind: QueryKind): boolean {
-  return kind === "caRoots" || kind === "discoveryChain";
 }

@@ -19,7 +19,6 @@ import type { Answers, QueryKind, QueryOf } from "../../catalog/queries.ts";
 import { sizeOf } from "../../catalog/size.ts";
 import type { Counter, Metrics } from "../../ports/telemetry.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
-import type { Memos } from "../../types/memos.ts";
 import { cacheKeyLengthMax } from "../../types/work-limits.ts";
 import { secretOrAnonymous } from "../guard/resolver.ts";
 import { FetchedValues } from "./fetched.ts";
@@ -29,8 +28,6 @@ import { type SizedRead, type WatchedParts, WatchedReads } from "./watched.ts";
 export interface CacheParts extends WatchedParts {
   readonly tokens: Pick<AgentTokensApi, "get">;
   readonly metrics: Metrics;
-  /** Lets an answer count as a hit that another thread has given before. */
-  readonly memos?: Memos | undefined;
 }
 
 export class AgentCache implements CacheApi {
@@ -70,19 +67,13 @@ export class AgentCache implements CacheApi {
     const { server, datacenter } = this.#parts.config();
     const isHere = server && (options.datacenter || datacenter) === datacenter;
     const secret = this.#secretOf(options.token);
-    const memos = isHere ? this.#parts.memos : undefined;
-    const memoKey = memos === undefined ? "" : `cached ${JSON.stringify(secret)}${key}`;
-    const [given] = memos?.get(memoKey) ?? [];
     const isStale = isHere || this.#stopping.aborted;
     const isWatched = !isStale && key.length + secret.length <= cacheKeyLengthMax;
     const asked = isStale ? { ...request, options: { ...options, consistency: "stale" as const } } : request;
     const shared = await (isWatched
       ? this.#watched.wait(secret, request as unknown as SizedRead, blocking)
       : this.#parts.store.readShared(asked, blocking));
-    const { index } = shared.meta;
-    if (index !== given) memos?.set(memoKey, [index]);
-    const isHit = index === given && index > blocking.minIndex;
-    return this.#counted({ meta: shared.meta, rendered: shared.rendered as Rendered, isHit, age: 0 });
+    return this.#counted({ meta: shared.meta, rendered: shared.rendered as Rendered, isHit: false, age: 0 });
   }
 
   sharedNow<Rendered extends object>(key: string, token?: string): Cached<Rendered> | undefined {

@@ -7,7 +7,7 @@ import type { Grants } from "../../catalog/acl-records.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { type Follower, topics } from "../../catalog/watch.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, failedWith, messageOf } from "../../types/errors.ts";
+import { AgentError, messageOf } from "../../types/errors.ts";
 import { CallerWatches } from "./caller-watches.ts";
 import { Callers, type CallersOptions, hasExpired } from "./callers.ts";
 import { attemptsMax, type Resolver, rightsKeepChanging } from "./resolver.ts";
@@ -80,8 +80,7 @@ export class CatalogResolver implements Resolver {
     try {
       if (!isCache || store.hasLeader()) await store.fresh("default", cancel);
     } catch (cause) {
-      // A replica that is behind has no outage: the main thread can check the token.
-      if (cancel?.aborted === true || failedWith(cause, "not-here")) throw cause;
+      if (cancel?.aborted === true) throw cause;
       if (isCache) return this.#require(secret);
       if (downPolicy === "allow") return this.#callers.withoutRules("allow");
       const message = `Permission denied: cannot check the token (${messageOf(cause)}). Only acl.tokens.agent_recovery works without a leader`;

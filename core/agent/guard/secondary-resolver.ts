@@ -45,13 +45,11 @@ class SecondaryResolver implements Resolver {
     return this.#current().watch(caller, onChange);
   }
 
+  /** Only replication brings the anonymous token into this catalog. */
   #current(): Resolver {
-    this.#hadCopy ||= hasCopyOfTokens(this.#options.config, this.#options.catalog);
+    const { config, catalog } = this.#options;
+    this.#hadCopy ||=
+      config.acl.replicatesTokens && catalog.evaluate({ kind: "aclToken", id: anonymous.accessor }).answer !== undefined;
     return this.#hadCopy ? this.#own : this.#primary;
   }
-}
-
-/** For a secondary datacenter, into whose catalog only replication brings the anonymous token. */
-export function hasCopyOfTokens(config: CatalogResolverOptions["config"], catalog: Options["catalog"]): boolean {
-  return config.acl.replicatesTokens && catalog.evaluate({ kind: "aclToken", id: anonymous.accessor }).answer !== undefined;
 }

@@ -18,7 +18,6 @@ import type { Clock, Crypto } from "../../ports/mod.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import type { Memos } from "../../types/memos.ts";
 import { hiddenSecret } from "./catalog-resolver.ts";
 import { lastDeparted } from "./departed.ts";
 import { isLeftOut, veiled } from "./gets.ts";
@@ -38,14 +37,12 @@ export interface ViewsOptions {
   readonly clock: Clock;
   readonly crypto: Crypto;
   readonly config: Pick<AgentConfig, "acl" | "datacenter">;
-  /** By default, the views keep memos of their own. */
-  readonly memos?: Memos | undefined;
 }
 
 /** The memory of all views, by rights and query. */
 interface Shown {
   /** The index of the last answer, the catalog's index at that time, and the answer's digest. */
-  readonly answers: Memos;
+  readonly answers: BoundedMap<string, readonly number[]>;
   /** An answer's index is not held below these, until the answer has been made again. */
   readonly floors: BoundedMap<string, LogIndex>;
 }
@@ -65,7 +62,7 @@ export class Views {
 
   constructor(options: ViewsOptions) {
     this.#options = options;
-    this.#shown = { answers: options.memos ?? new BoundedMap(shownMax), floors: new BoundedMap(shownMax) };
+    this.#shown = { answers: new BoundedMap(shownMax), floors: new BoundedMap(shownMax) };
   }
 
   of(caller: Caller): View {
@@ -208,7 +205,7 @@ export class View implements CatalogView, Visibility {
     const isHeld = held >= floor;
     if (isHeld && digest.every((number, at) => Object.is(number, heldDigest[at]))) return held;
     const own = Math.max(sight.latest, sight.indexMin, departed() ?? whole);
-    // Another thread has shown a later state. Its index would promise changes that this answer lacks.
+    // A later state was shown meanwhile. Its index would promise changes that this answer lacks.
     if (heldAt > lastIndex) return own;
     // A hidden node can change an answer, by making the beginning of a visible ID ambiguous.
     const index = isHeld && own <= held ? Math.max(held, whole) : own;
@@ -247,7 +244,6 @@ export class View implements CatalogView, Visibility {
   }
 }
 
-/** The same in every thread. */
 function rightsOf({ access, accessor }: Caller): string {
   return `${access.id} ${accessor === anonymous.accessor}`;
 }

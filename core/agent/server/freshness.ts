@@ -98,7 +98,7 @@ export class Freshness {
  * entry before the leader has stored it. Followers then show it first, and the leader must not
  * answer from a catalog without it.
  */
-export function hasApplied(group: Pick<Group, "appliedIndex" | "commitIndex">): boolean {
+function hasApplied(group: Pick<Group, "appliedIndex" | "commitIndex">): boolean {
   return group.appliedIndex >= group.commitIndex;
 }
 

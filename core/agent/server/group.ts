@@ -28,7 +28,6 @@ import {
 } from "../../raft/messages.ts";
 import { commandBytesMax, cut, wholeBytesMax } from "../../raft/pieces.ts";
 import type { RaftMachine } from "../../raft/raft.ts";
-import type { Lease } from "../../raft/reads.ts";
 import type { Held } from "../../raft/recovery.ts";
 import type { RaftStatus } from "../../raft/status.ts";
 import { decodeMessage, encodeMessage } from "../../raft/wire.ts";
@@ -81,7 +80,6 @@ export class Group {
   readonly #logger: Logger;
   #driver: RaftDriver | undefined;
   #machine: RaftMachine | undefined;
-  #onStanding: (() => void) | undefined;
   #identities: Pick<Identities, "refusalOf"> | undefined;
   /** Unlike Raft's progress, this outlasts the other server's process and this one's leadership. */
   readonly #acknowledged = new Map<NodeId, LogIndex>();
@@ -91,11 +89,6 @@ export class Group {
   constructor(options: GroupOptions) {
     this.#options = options;
     this.#logger = options.logger.child("raft");
-  }
-
-  /** Sets the driver's `onStanding`. Must precede `start`. */
-  onStanding(listener: () => void): void {
-    this.#onStanding = listener;
   }
 
   /** From now on, {@link write} refuses commands that would take the identity of a live node. */
@@ -125,7 +118,6 @@ export class Group {
         events.onConfiguration();
       },
       onLeader: (event) => this.#onLeader(event, log, events),
-      onStanding: this.#onStanding,
       onFatal: events.onFatal,
     });
     log.onStart();
@@ -313,16 +305,6 @@ export class Group {
    */
   leaseValid(): boolean {
     return this.#driver?.leaseValid() === true;
-  }
-
-  /** Returns the lease by which {@link leaseValid} judges. */
-  lease(): Lease | undefined {
-    return this.isLeader() ? this.#machine?.lease : undefined;
-  }
-
-  /** The moment from which {@link lastContact} counts on a server that does not lead. */
-  get lastLed(): Millis {
-    return this.#machine?.lastLed ?? Number.NEGATIVE_INFINITY;
   }
 
   /** Returns the time since the last contact with the leader. 0 on the leader. */

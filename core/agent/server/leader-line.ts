@@ -20,7 +20,7 @@ import type { Group } from "./group.ts";
 import { LeaderQuestions } from "./leader-questions.ts";
 
 /** How many requests may wait for a leader. Further ones are refused at once. */
-export const heldMax = 10_000;
+const heldMax = 10_000;
 /** The pause between attempts to reach a leader that is known. */
 const againAfter: Millis = 50;
 /** The prefix for errors from another server (Consul 1.8). */

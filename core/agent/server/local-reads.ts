@@ -1,7 +1,4 @@
-/**
- * The reading half of a store whose catalog is in the same thread. A server and its replicas use
- * it alike, and differ only in how they learn that their catalog is fresh enough.
- */
+/** The reading half of a server's store. */
 import { readKey } from "../../api/read-key.ts";
 import {
   narrowedIf,

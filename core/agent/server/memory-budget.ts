@@ -56,8 +56,6 @@ export interface MemoryBudgetOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly catalog: Pick<Catalog, "isGrownBy" | "unsharedBytes">;
-  /** The threads that each hold a catalog. */
-  readonly catalogs: number;
   /** The size of Raft's log in memory. It does not count, because no deletion makes it smaller. */
   readonly logBytes: () => number;
 }
@@ -87,8 +85,8 @@ export class MemoryBudget {
   constructor(options: MemoryBudgetOptions) {
     this.#options = options;
     const { heap, total } = options.memory?.limits() ?? unlimited;
-    this.#limits = { heap, total: total / options.catalogs };
-    this.#budget = { heap: heap * budgetOfHeap, total: this.#limits.total * budgetOfTotal };
+    this.#limits = { heap, total };
+    this.#budget = { heap: heap * budgetOfHeap, total: total * budgetOfTotal };
     this.#least = Math.min(this.#budget.heap, this.#budget.total);
     this.#knownAt = options.clock.monotonic();
   }

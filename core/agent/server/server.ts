@@ -76,13 +76,6 @@ import { StoreMetrics } from "./store-metrics.ts";
 
 const redemptionTimeout: Millis = 5000;
 
-/** The parts of a server from which its replicas are fed. */
-export interface ServerState {
-  readonly state: StateMachine;
-  readonly group: Group;
-  readonly store: ServerStore;
-}
-
 export class Server implements Role {
   readonly acl: AclApi;
   readonly store: StoreApi;
@@ -122,11 +115,6 @@ export class Server implements Role {
     this.ca = parts.ca;
     this.queries = parts.queries;
     this.snapshots = parts.snapshots;
-  }
-
-  get replicated(): ServerState {
-    const { state, group, store } = this.#parts;
-    return { state, group, store };
   }
 
   async start(): Promise<void> {
@@ -390,7 +378,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const agentTokens = new AgentTokenIssuer({ ...given, catalog, store, members });
 
   const core = { agentTokens, members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard, authority };
-  return { ...core, budget, identities, state, shared, sessions, store, autopilot, health, duties, aclDuties, replication };
+  return { ...core, budget, identities, shared, sessions, store, autopilot, health, duties, aclDuties, replication };
 }
 
 /** The budget limits the group's log, and leaves that log out of its figures. */
@@ -399,7 +387,6 @@ function groupOf(given: ReturnType<typeof givenBy>, peers: Peers, state: StateMa
     ...given,
     memory: given.runtime.memory,
     catalog: state.catalog,
-    catalogs: 1 + given.config.readThreads,
     logBytes: () => group.logBytes,
   });
   const group: Group = new Group({ ...given, peers, state, logBytesMax: budget.logBytesMax });

@@ -26,7 +26,7 @@ import { isUint64 } from "../../types/uint64.ts";
 import type { StoreMetrics } from "./store-metrics.ts";
 
 /** How much of a snapshot is written or read in one turn. It takes some milliseconds. */
-export const bytesBetween = 256 * 1024;
+const bytesBetween = 256 * 1024;
 
 /** Encodes a command for the log. Throws `bad-request`. */
 export function encodeCommand(command: Command): Bytes {
@@ -56,21 +56,12 @@ export interface StateMachineOptions {
 
 export type AppliedListener = (command: Command, result: CommandResult) => void;
 
-/** Learns of each change of the catalog in the same turn, before anybody else does. */
-interface Tap {
-  /** `data` is the whole encoded command. */
-  onCommand(index: LogIndex, data: Bytes): void;
-  /** A snapshot has replaced the state. */
-  onReplaced(): void;
-}
-
 export class StateMachine implements SnapshotContent {
   readonly catalog: Catalog;
   readonly #clock: Clock;
   readonly #metrics: Pick<StoreMetrics, "onApplied">;
   readonly #assembler = new Assembler();
   readonly #listeners: AppliedListener[] = [];
-  #tap: Tap | undefined;
   #sweeping = false;
   #waking = false;
 
@@ -78,10 +69,6 @@ export class StateMachine implements SnapshotContent {
     this.catalog = catalog;
     this.#clock = clock;
     this.#metrics = metrics;
-  }
-
-  tap(tap: Tap): void {
-    this.#tap = tap;
   }
 
   /** Calls `listener` after each command, in the order of the log. */
@@ -99,7 +86,6 @@ export class StateMachine implements SnapshotContent {
       if (entry.type !== entryCommand) return undefined;
       const command = decodeCommand(entry.data);
       const result = this.catalog.apply(entry.index, command, entry.index >= awaitedFrom);
-      this.#tap?.onCommand(entry.index, entry.data);
       for (const listener of this.#listeners) listener(command, result);
       const now = this.#clock.monotonic();
       this.#metrics.onApplied(command, begun, now);
@@ -140,7 +126,6 @@ export class StateMachine implements SnapshotContent {
     const restoring = this.catalog.restore();
     for await (const chunk of givingWay(this.#clock, content)) restoring.push(chunk);
     restoring.finish();
-    this.#tap?.onReplaced();
     this.#assembler.reset();
     if (!this.#waking) this.#wake();
   }

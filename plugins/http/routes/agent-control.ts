@@ -144,8 +144,7 @@ async function host(context: ApiContext, request: HttpRequest): Promise<HttpRepl
   );
 }
 
-async function metrics(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  await context.collectMetrics?.();
+function metrics(context: ApiContext, request: HttpRequest): HttpReply {
   const accept = request.header("accept") ?? "";
   const { metrics: readable } = context;
   const prometheus = request.query.get("format") === "prometheus" || /openmetrics|version=0\.0\.4/.test(accept);

@@ -12,22 +12,28 @@ import { agentHealthRoutes } from "./agent-health.ts";
 import { agentLocalRoutes } from "./agent-local.ts";
 import { agentRegisterRoutes } from "./agent-register.ts";
 import { autopilotRoutes } from "./autopilot.ts";
-import { datacentersRoute } from "./catalog.ts";
+import { catalogRoutes } from "./catalog.ts";
 import { changesRoutes } from "./changes.ts";
 import { kvHistoryRoutes } from "./kv-history.ts";
+import { configRoutes } from "./config.ts";
 import { connectCaRoutes } from "./connect-ca.ts";
-import { wanCoordinatesRoute } from "./coordinate.ts";
+import { coordinateRoutes } from "./coordinate.ts";
 import { discoveryChainRoutes } from "./discovery-chain.ts";
 import { emptyListRoutes } from "./empty-lists.ts";
 import { eventRoutes } from "./event.ts";
 import { debugRoutes } from "./debug.ts";
+import { healthRoutes } from "./health.ts";
+import { intentionRoutes } from "./intentions.ts";
+import { internalUiRoutes } from "./internal-ui.ts";
 import { inviteRoutes } from "./invites.ts";
 import { keyringRoutes } from "./keyring.ts";
+import { kvRoutes } from "./kv.ts";
 import { leftOutRoutes } from "./left-out.ts";
-import { storeRoutes } from "./of-store.ts";
 import { operatorRoutes } from "./operator.ts";
 import { queryRoutes } from "./query.ts";
 import { repairRoutes } from "./repair.ts";
+import { serviceIntentionsView } from "./service-intentions.ts";
+import { sessionRoutes } from "./session.ts";
 import { sinceRoutes } from "./since.ts";
 import { snapshotRoutes } from "./snapshot.ts";
 import { statusRoutes } from "./status.ts";
@@ -47,19 +53,24 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...needing("inside", agentRegisterRoutes(context)),
     ...needing("inside", authorizeRoutes(context)),
     ...needing("inside", autopilotRoutes(context)),
-    ...storeRoutes(context),
-    datacentersRoute(context),
+    ...needing("store", catalogRoutes(context)),
     ...needing("store", changesRoutes(context)),
     ...needing("store", kvHistoryRoutes(context)),
+    ...needing("store", configRoutes(context, new Map([serviceIntentionsView(context)]))),
     ...connectCaRoutes(context),
-    wanCoordinatesRoute(context),
+    ...needing("store", coordinateRoutes(context)),
     ...needing("store", discoveryChainRoutes(context)),
     ...needing("inside", eventRoutes(context)),
+    ...needing("store", healthRoutes(context)),
+    ...needing("store", intentionRoutes(context)),
+    ...needing("store", internalUiRoutes(context)),
     ...needing("inside", inviteRoutes(context)),
     ...needing("inside", keyringRoutes(context)),
+    ...needing("store", kvRoutes(context)),
     ...needing("inside", operatorRoutes(context)),
     ...needing("store", queryRoutes(context)),
     ...needing("inside", repairRoutes(context)),
+    ...needing("store", sessionRoutes(context)),
     ...needing("inside", sinceRoutes(context)),
     ...needing("inside", snapshotRoutes(context)),
     ...needing("open", statusRoutes(context)),

@@ -19,7 +19,7 @@ import {
   text,
 } from "../bodies.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
-import { type ApiContext, type ReadContext, serveShared } from "../context.ts";
+import { type ApiContext, serveShared } from "../context.ts";
 import { cacheControlOf, cacheHeaders } from "../cache.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import type { DecodedFields } from "../../../core/go/json-decode.ts";
@@ -31,7 +31,7 @@ import { rendered } from "../shared.ts";
 import { translation } from "./translate.ts";
 import { readInstances, readSelection, requiredName } from "./selection.ts";
 
-export function catalogRoutes(context: ReadContext): readonly Route[] {
+export function catalogRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
   const discovery = (request: HttpRequest): ReadParameters => {
     const parameters = readParameters(request, agent, "discovery");
@@ -41,6 +41,18 @@ export function catalogRoutes(context: ReadContext): readonly Route[] {
   return [
     { path: "/v1/catalog/register", methods: ["PUT"], handle: (request) => register(context, request) },
     { path: "/v1/catalog/deregister", methods: ["PUT"], handle: (request) => deregister(context, request) },
+    {
+      path: "/v1/catalog/datacenters",
+      needs: "open",
+      methods: ["GET"],
+      async handle(request) {
+        const load = async () => (await agent.cluster.currentDatacenters?.()) ?? agent.cluster.datacenters();
+        const isCached = request.query.has("cached") && readParameters(request, agent).cached;
+        if (!isCached) return jsonReply(jsonStrings(await load()), isPretty(request, agent));
+        const found = await agent.cache.fetch("datacenters", cacheControlOf(request), load);
+        return jsonReply(jsonStrings(found.value), isPretty(request, agent), 200, cacheHeaders(found));
+      },
+    },
     // This is the only read of the catalog that accepts a namespace, because nodes do not belong to
     // one.
     {
@@ -69,7 +81,7 @@ export function catalogRoutes(context: ReadContext): readonly Route[] {
   ];
 }
 
-function nodes(context: ReadContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+function nodes(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const selection = readSelection(context, request, parameters);
   const seen = translation(context.agent, parameters);
   return serveShared<"nodes">(context, request, {
@@ -83,7 +95,7 @@ function nodes(context: ReadContext, request: HttpRequest, parameters: ReadParam
   });
 }
 
-function services(context: ReadContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+function services(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const nodeMeta = readNodeMeta(request);
   return serveShared<"services">(context, request, {
     query: { kind: "services", filter: parameters.filter, ...(nodeMeta === undefined ? {} : { nodeMeta }) },
@@ -103,7 +115,7 @@ function serviceTagsJson({ service, tags }: ItemOf<"services">): string {
 }
 
 function instances(
-  context: ReadContext,
+  context: ApiContext,
   request: HttpRequest,
   parameters: ReadParameters,
   through: "" | "connect",
@@ -122,7 +134,7 @@ function instances(
   });
 }
 
-function gatewayServices(context: ReadContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+function gatewayServices(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   return serveShared<"gatewayServices">(context, request, {
     query: { kind: "gatewayServices", gateway: requiredName(request, "Missing gateway name") },
     parameters,
@@ -138,12 +150,7 @@ function linkJson({ link, createIndex, modifyIndex }: ItemOf<"gatewayServices">)
   return `${shapedJson(linkShape, link).slice(0, -1)},"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}}`;
 }
 
-function node(
-  context: ReadContext,
-  request: HttpRequest,
-  parameters: ReadParameters,
-  layout: "map" | "list",
-): Promise<HttpReply> {
+function node(context: ApiContext, request: HttpRequest, parameters: ReadParameters, layout: "map" | "list"): Promise<HttpReply> {
   const name = requiredName(request, "Missing node name");
   const { filter } = parameters;
   const seen = translation(context.agent, parameters);
@@ -179,7 +186,7 @@ function nodeList({ node, services }: NodeServices, filtered: boolean): JsonPart
   return nodeListParts(node, services);
 }
 
-async function register(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+async function register(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const body = await readBody(request, registerRequest, { unknownFields: "refuse" });
   const { agent } = context;
@@ -216,7 +223,7 @@ function registeredCheck(given: DecodedFields) {
   };
 }
 
-async function deregister(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+async function deregister(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const body = await readBody(request, deregisterRequest, { unknownFields: "refuse" });
   const { agent } = context;
@@ -235,25 +242,9 @@ async function deregister(context: ReadContext, request: HttpRequest): Promise<H
 }
 
 /** The datacenter comes only from the body. Consul 1.8 ignores `?dc` here. */
-function target(context: ReadContext, request: HttpRequest, body: DecodedFields): WriteOptions {
+function target(context: ApiContext, request: HttpRequest, body: DecodedFields): WriteOptions {
   const datacenter = text(body["Datacenter"]);
   const token = readToken(request);
   const here = token === undefined ? { cancel: request.cancel } : { cancel: request.cancel, token };
   return datacenter === "" || datacenter === context.agent.config.datacenter ? here : { ...here, datacenter };
-}
-
-/** The list of datacenters comes from gossip, not from the store. */
-export function datacentersRoute({ agent }: ApiContext): Route {
-  return {
-    path: "/v1/catalog/datacenters",
-    needs: "open",
-    methods: ["GET"],
-    async handle(request) {
-      const load = async () => (await agent.cluster.currentDatacenters?.()) ?? agent.cluster.datacenters();
-      const isCached = request.query.has("cached") && readParameters(request, agent).cached;
-      if (!isCached) return jsonReply(jsonStrings(await load()), isPretty(request, agent));
-      const found = await agent.cache.fetch("datacenters", cacheControlOf(request), load);
-      return jsonReply(jsonStrings(found.value), isPretty(request, agent), 200, cacheHeaders(found));
-    },
-  };
 }

@@ -16,7 +16,7 @@ import type { LogIndex } from "../../../core/types/ids.ts";
 import type { Json } from "../../../core/types/json.ts";
 import { jsonBodyMax } from "../../../core/types/work-limits.ts";
 import { jsonBodyBytesMax, rejected } from "../bodies.ts";
-import { type ReadContext, serveShared } from "../context.ts";
+import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty, readParameters, refuseNamespace, writeOptions } from "../query.ts";
 import { booleanReply, jsonBody, jsonReply, Refusal, textHeaders } from "../reply.ts";
@@ -39,7 +39,7 @@ const laterKinds: ReadonlySet<string> = new Set(
 );
 
 /** `views` has the kinds that are kept in another table. */
-export function configRoutes(context: ReadContext, views: ReadonlyMap<string, EntryView>): readonly Route[] {
+export function configRoutes(context: ApiContext, views: ReadonlyMap<string, EntryView>): readonly Route[] {
   const viewOf = (kind: string, code: "bad-request" | "rejected"): EntryView => {
     const view = isEntryKind(kind) ? storedView(context, kind) : views.get(kind);
     if (view === undefined) throw new AgentError(code, { message: `invalid config entry kind: ${kind}` });
@@ -96,7 +96,7 @@ function notFound(kind: string, name: string): string {
   return `Config entry not found for ${goQuote(kind)} / ${goQuote(name)}`;
 }
 
-function storedView(context: ReadContext, entryKind: EntryKind): EntryView {
+function storedView(context: ApiContext, entryKind: EntryKind): EntryView {
   const { agent } = context;
   async function write(request: HttpRequest, command: RoutingCommand, index: LogIndex | undefined): Promise<boolean> {
     const result = await agent.store.write({ ...command, ...(index !== undefined && { index }) }, writeOptions(request, agent));
@@ -122,7 +122,7 @@ function storedView(context: ReadContext, entryKind: EntryKind): EntryView {
   };
 }
 
-function list(context: ReadContext, request: HttpRequest, entryKind: EntryKind | ""): Promise<HttpReply> {
+function list(context: ApiContext, request: HttpRequest, entryKind: EntryKind | ""): Promise<HttpReply> {
   return serveShared<"configEntries">(context, request, {
     ...reading(context, request),
     query: { kind: "configEntries", entryKind, filter: request.query.get("filter") },
@@ -132,7 +132,7 @@ function list(context: ReadContext, request: HttpRequest, entryKind: EntryKind |
 }
 
 /** The options of a shared read that has no header about its consistency. */
-export function reading({ agent }: ReadContext, request: HttpRequest) {
+export function reading({ agent }: ApiContext, request: HttpRequest) {
   return { parameters: readParameters(request, agent), showConsistency: false, errorsCarryIndex: false };
 }
 

@@ -3,7 +3,7 @@ import type { CoordinateEntry } from "../../../core/catalog/queries.ts";
 import type { Coordinate } from "../../../core/catalog/records.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
 import { coordinateUpdate, fields, number, readBody, rejected, text } from "../bodies.ts";
-import { type ApiContext, type ReadContext, serveShared } from "../context.ts";
+import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import type { Decoded } from "../../../core/go/json-decode.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
@@ -12,13 +12,25 @@ import { emptyReply, jsonBody, jsonReply, Refusal } from "../reply.ts";
 import { coordinateEntryJson } from "../shapes.ts";
 import { rendered, withoutIndex } from "../shared.ts";
 
-export function coordinateRoutes(context: ReadContext): readonly Route[] {
+export function coordinateRoutes(context: ApiContext): readonly Route[] {
+  const refuseDisabled = (): void => {
+    if (context.agent.config.disableCoordinates) throw new Refusal(401, "Coordinate support disabled");
+  };
   return [
+    {
+      path: "/v1/coordinate/datacenters",
+      needs: "open",
+      methods: ["GET"],
+      handle(request) {
+        refuseDisabled();
+        return datacenters(context, request);
+      },
+    },
     {
       path: "/v1/coordinate/nodes",
       methods: ["GET"],
       handle(request) {
-        refuseDisabled(context);
+        refuseDisabled();
         return entries(context, request, undefined);
       },
     },
@@ -26,7 +38,7 @@ export function coordinateRoutes(context: ReadContext): readonly Route[] {
       path: "/v1/coordinate/node/",
       methods: ["GET"],
       handle(request) {
-        refuseDisabled(context);
+        refuseDisabled();
         return entries(context, request, request.rest);
       },
     },
@@ -34,28 +46,11 @@ export function coordinateRoutes(context: ReadContext): readonly Route[] {
       path: "/v1/coordinate/update",
       methods: ["PUT"],
       handle(request) {
-        refuseDisabled(context);
+        refuseDisabled();
         return update(context, request);
       },
     },
   ];
-}
-
-/** These coordinates come from gossip, not from the store. */
-export function wanCoordinatesRoute(context: ApiContext): Route {
-  return {
-    path: "/v1/coordinate/datacenters",
-    needs: "open",
-    methods: ["GET"],
-    handle(request) {
-      refuseDisabled(context);
-      return datacenters(context, request);
-    },
-  };
-}
-
-function refuseDisabled({ agent }: ReadContext): void {
-  if (agent.config.disableCoordinates) throw new Refusal(401, "Coordinate support disabled");
 }
 
 /** Lists the servers of each datacenter in the WAN pool, with their coordinates. */
@@ -69,7 +64,7 @@ async function datacenters(context: ApiContext, request: HttpRequest): Promise<H
   return jsonReply(json, isPretty(request, agent));
 }
 
-function entries(context: ReadContext, request: HttpRequest, node: string | undefined): Promise<HttpReply> {
+function entries(context: ApiContext, request: HttpRequest, node: string | undefined): Promise<HttpReply> {
   const parameters = readParameters(request, context.agent);
   const segment = request.query.get("segment");
   const inSegment = (found: readonly CoordinateEntry[]): readonly CoordinateEntry[] =>
@@ -99,7 +94,7 @@ function entries(context: ReadContext, request: HttpRequest, node: string | unde
 /** The number of dimensions in Consul's `coordinate.DefaultConfig`. */
 const dimensions = 8;
 
-async function update(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+async function update(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const body = await readBody(request, coordinateUpdate, { unknownFields: "refuse" });
   const { agent } = context;
   const coordinate = coordinateOf(body["Coord"]);

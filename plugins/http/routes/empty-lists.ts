@@ -5,7 +5,7 @@
  * Programs such as consul-template follow these lists with `index` and `wait`, so the reads wait
  * like all others.
  */
-import { type ReadContext, serveShared } from "../context.ts";
+import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { readParameters, refuseNamespace } from "../query.ts";
 import { jsonBody } from "../reply.ts";
@@ -13,11 +13,11 @@ import { rendered } from "../shared.ts";
 
 const emptyLists = ["/v1/exported-services", "/v1/imported-services", "/v1/peerings"];
 
-export function emptyListRoutes(context: ReadContext): readonly Route[] {
+export function emptyListRoutes(context: ApiContext): readonly Route[] {
   return emptyLists.map((path) => ({ path, needs: "store", methods: ["GET"], handle: (request) => emptyList(context, request) }));
 }
 
-export function emptyList(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+export function emptyList(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const parameters = readParameters(request, context.agent);
   refuseNamespace(request);
   return serveShared<"nodeSessions">(context, request, {

@@ -1,7 +1,7 @@
 /** /v1/health/: checks, and instances of services with their checks. */
 import type { ItemOf, QueryOf } from "../../../core/catalog/queries.ts";
 import type { CheckRecord } from "../../../core/catalog/records.ts";
-import { type ReadContext, serveShared } from "../context.ts";
+import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 import { jsonArray, type JsonList } from "../../../core/go/json-write.ts";
@@ -14,7 +14,7 @@ import { readInstances, readSelection, requiredName } from "./selection.ts";
 
 type Kind = "nodeChecks" | "serviceChecks" | "checksInState";
 
-export function healthRoutes(context: ReadContext): readonly Route[] {
+export function healthRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
   const begin = (request: HttpRequest): ReadParameters => {
     const parameters = readParameters(request, agent, "discovery");
@@ -72,12 +72,7 @@ export function healthRoutes(context: ReadContext): readonly Route[] {
 
 const plainCheck = (check: CheckRecord): string => checkJson(check);
 
-function checks(
-  context: ReadContext,
-  request: HttpRequest,
-  parameters: ReadParameters,
-  query: QueryOf<Kind>,
-): Promise<HttpReply> {
+function checks(context: ApiContext, request: HttpRequest, parameters: ReadParameters, query: QueryOf<Kind>): Promise<HttpReply> {
   return serveShared<Kind>(context, request, {
     query,
     parameters,
@@ -90,7 +85,7 @@ function checks(
 }
 
 function instances(
-  context: ReadContext,
+  context: ApiContext,
   request: HttpRequest,
   parameters: ReadParameters,
   through: "" | "connect" | "ingress",

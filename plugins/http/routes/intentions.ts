@@ -19,7 +19,7 @@ import { compareAsUtf8, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import { collected } from "../../../core/types/steps.ts";
 import { rejected } from "../bodies.ts";
-import { type ReadContext, serveShared } from "../context.ts";
+import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Method, Route } from "../extension.ts";
 import { isPretty, readParameters, refuseNamespace, writeOptions } from "../query.ts";
 import { booleanReply, jsonBody, jsonReply, Refusal, textHeaders } from "../reply.ts";
@@ -27,9 +27,9 @@ import { rendered, renderedObject, renderers, withoutIndex } from "../shared.ts"
 import { reading } from "./config.ts";
 import { intentionJson, readDraft } from "./intention-json.ts";
 
-type Handler = (context: ReadContext, request: HttpRequest) => Promise<HttpReply>;
+type Handler = (context: ApiContext, request: HttpRequest) => Promise<HttpReply>;
 
-export function intentionRoutes(context: ReadContext): readonly Route[] {
+export function intentionRoutes(context: ApiContext): readonly Route[] {
   const route = (suffix: string, handlers: Readonly<Record<string, Handler>>): Route => ({
     path: `/v1/connect/intentions${suffix}`,
     methods: Object.keys(handlers) as Method[],
@@ -47,7 +47,7 @@ export function intentionRoutes(context: ReadContext): readonly Route[] {
   ];
 }
 
-function list(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+function list(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   return serveShared<"intentions">(context, request, {
     ...reading(context, request),
     errorsCarryIndex: true,
@@ -57,7 +57,7 @@ function list(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
   });
 }
 
-function match(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+function match(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const side = required(request, "by");
   if (side !== "source" && side !== "destination") throw rejected("'by' parameter must be one of 'source' or 'destination'");
   const names = [...new Set(request.query.all("name"))].sort(compareAsUtf8);
@@ -80,7 +80,7 @@ function match(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
   });
 }
 
-async function check({ agent }: ReadContext, request: HttpRequest): Promise<HttpReply> {
+async function check({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { options } = readParameters(request, agent);
   const query = {
     kind: "intentionCheck",
@@ -94,7 +94,7 @@ async function check({ agent }: ReadContext, request: HttpRequest): Promise<Http
 
 // ---- By ID
 
-async function get({ agent }: ReadContext, request: HttpRequest): Promise<HttpReply> {
+async function get({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { options } = readParameters(request, agent);
   const fault = intentionIdFault(request.rest);
   if (fault !== undefined) throw new Refusal(400, `Bad request: ${fault}`);
@@ -107,17 +107,17 @@ async function get({ agent }: ReadContext, request: HttpRequest): Promise<HttpRe
   return jsonReply(intentionJson(row), isPretty(request, agent));
 }
 
-async function put(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+async function put(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const command = putById(context, await readDraft(request), request.method === "PUT" ? request.rest : undefined);
   const result = await write(context, request, command);
   return jsonReply(`{"ID":${jsonString(result.kind === "stored" ? result.id : "")}}`, isPretty(request, context.agent));
 }
 
-function putById(context: ReadContext, draft: IntentionDraft, id: string | undefined): Command {
+function putById(context: ApiContext, draft: IntentionDraft, id: string | undefined): Command {
   return id === undefined ? intentionPut(context, "create", draft) : intentionPut(context, "update", { ...draft, id });
 }
 
-async function remove(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+async function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const result = await write(context, request, intentionDelete(request.rest));
   if (result.kind === "took" && !result.effect) throw notDeleted(request.rest);
   return booleanReply(true, isPretty(request, context.agent));
@@ -125,7 +125,7 @@ async function remove(context: ReadContext, request: HttpRequest): Promise<HttpR
 
 // ---- By names
 
-function getExact(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+function getExact(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const between = endsFrom(request);
   return serveShared<"intentions">(context, request, {
     ...reading(context, request),
@@ -138,7 +138,7 @@ function getExact(context: ReadContext, request: HttpRequest): Promise<HttpReply
   });
 }
 
-async function putExact(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+async function putExact(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const ends = endsFrom(request);
   const draft = { ...(await readDraft(request)), ...ends, id: "" };
   if ((await writeByNames(context, request, intentionPut(context, "upsert", draft))) === undefined) {
@@ -148,7 +148,7 @@ async function putExact(context: ReadContext, request: HttpRequest): Promise<Htt
   return booleanReply(true, isPretty(request, context.agent));
 }
 
-async function deleteExact(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+async function deleteExact(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const ends = endsFrom(request);
   if ((await writeByNames(context, request, { kind: "intentionDeleteBetween", ...ends })) === undefined) {
     const id = await idBetween(context, request, ends);
@@ -161,7 +161,7 @@ async function deleteExact(context: ReadContext, request: HttpRequest): Promise<
  * Asks for a match, because a list would hide the row from a caller who deserves a denial. Asks the
  * primary datacenter, because a copy may lack the row.
  */
-async function idBetween({ agent }: ReadContext, request: HttpRequest, ends: Ends): Promise<string | undefined> {
+async function idBetween({ agent }: ApiContext, request: HttpRequest, ends: Ends): Promise<string | undefined> {
   const query = { kind: "intentionMatch", side: "destination", ends: [ends.destination] } as const;
   const where = { datacenter: agent.config.acl.primaryDatacenter, ...writeOptions(request, agent) };
   const { answer } = await agent.store.read<"intentionMatch">(query, { ...where, consistency: "default" });
@@ -170,7 +170,7 @@ async function idBetween({ agent }: ReadContext, request: HttpRequest, ends: End
 
 /** Undefined if the servers are those of Consul 1.8, which write only by ID. */
 export async function writeByNames(
-  context: ReadContext,
+  context: ApiContext,
   request: HttpRequest,
   command: Command,
 ): Promise<CommandResult | undefined> {
@@ -188,7 +188,7 @@ export function needsOurServers(subject: string): AgentError {
   return new AgentError("not-supported", { message });
 }
 
-async function write({ agent }: ReadContext, request: HttpRequest, command: Command): Promise<CommandResult> {
+async function write({ agent }: ApiContext, request: HttpRequest, command: Command): Promise<CommandResult> {
   const result = await agent.store.write(command, writeOptions(request, agent));
   if (result.kind === "rejected") throw rejected(result.message);
   return result;

@@ -7,7 +7,7 @@ import { jsonArray, jsonInOrder, type JsonParts } from "../../../core/go/json-wr
 import { goQuote } from "../../../core/go/text.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
 import type { Steps } from "../../../core/types/steps.ts";
-import { type ReadContext, serveShared } from "../context.ts";
+import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { type ReadParameters, readParameters, refuseNamespace } from "../query.ts";
 import { jsonBody, Refusal } from "../reply.ts";
@@ -18,9 +18,9 @@ import { requiredName } from "./selection.ts";
 import { gatewaySummaries, type Summary, summaries, summaryFields } from "./service-summary.ts";
 import { serviceTopology } from "./service-topology.ts";
 
-type Page = (context: ReadContext, request: HttpRequest, parameters: ReadParameters) => Promise<HttpReply>;
+type Page = (context: ApiContext, request: HttpRequest, parameters: ReadParameters) => Promise<HttpReply>;
 
-export function internalUiRoutes(context: ReadContext): readonly Route[] {
+export function internalUiRoutes(context: ApiContext): readonly Route[] {
   const route = (path: string, page: Page): Route => ({
     path,
     methods: ["GET"],
@@ -42,7 +42,7 @@ export function internalUiRoutes(context: ReadContext): readonly Route[] {
 
 const shared = { showConsistency: false, errorsCarryIndex: true, staleWithoutLeader: true } as const;
 
-function nodes(context: ReadContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+function nodes(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const { filter } = parameters;
   return serveShared<"nodeDump">(context, request, {
     ...shared,
@@ -53,7 +53,7 @@ function nodes(context: ReadContext, request: HttpRequest, parameters: ReadParam
   });
 }
 
-function node(context: ReadContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+function node(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const name = requiredName(request, "Missing node name");
   return serveShared<"nodeInfo">(context, request, {
     ...shared,
@@ -67,7 +67,7 @@ function node(context: ReadContext, request: HttpRequest, parameters: ReadParame
   });
 }
 
-function services(context: ReadContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+function services(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const { filter } = parameters;
   return serveShared<"serviceDump">(context, request, {
     ...shared,
@@ -79,7 +79,7 @@ function services(context: ReadContext, request: HttpRequest, parameters: ReadPa
   });
 }
 
-function gatewayServices(context: ReadContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+function gatewayServices(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const { config } = context.agent;
   const datacenter = parameters.options.datacenter ?? config.datacenter;
   const zones = [config.domain, config.altDomain]
@@ -97,7 +97,7 @@ function gatewayServices(context: ReadContext, request: HttpRequest, parameters:
 
 const summaryList = { write: (summary: Summary): string => jsonInOrder(summaryFields(summary)) };
 
-function overview(context: ReadContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+function overview(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   return serveShared<"nodeDump">(context, request, {
     ...shared,
     query: { kind: "nodeDump" },
@@ -106,7 +106,7 @@ function overview(context: ReadContext, request: HttpRequest, parameters: ReadPa
   });
 }
 
-async function topology(context: ReadContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+async function topology(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const name = requiredName(request, "Missing service name");
   if (!request.query.has("kind")) throw new Refusal(400, "Missing service kind");
   const kind = request.query.get("kind");

@@ -7,7 +7,7 @@ import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { versionJson } from "../change-shapes.ts";
-import { type ReadContext, serveShared } from "../context.ts";
+import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64 } from "../../../core/go/numbers.ts";
 import { jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
@@ -17,7 +17,7 @@ import { booleanReply, jsonBody, Refusal } from "../reply.ts";
 import { kvJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
 
-export function kvRoutes(context: ReadContext): readonly Route[] {
+export function kvRoutes(context: ApiContext): readonly Route[] {
   return [
     {
       path: "/v1/kv/",
@@ -44,7 +44,7 @@ function requireKey(request: HttpRequest): string {
 
 const rawHeaders = ["Content-Type", "text/plain", "X-Content-Type-Options", "nosniff", "Content-Security-Policy", "sandbox"];
 
-function get(context: ReadContext, request: HttpRequest, parameters: Parameters): Promise<HttpReply> {
+function get(context: ApiContext, request: HttpRequest, parameters: Parameters): Promise<HttpReply> {
   const key = requireKey(request);
   const raw = request.query.has("raw");
   return serveShared<"kvGet">(context, request, {
@@ -62,7 +62,7 @@ function get(context: ReadContext, request: HttpRequest, parameters: Parameters)
 }
 
 /** All versions of a key that are kept, or the one that `version` names. */
-function history(context: ReadContext, request: HttpRequest, parameters: Parameters): Promise<HttpReply> {
+function history(context: ApiContext, request: HttpRequest, parameters: Parameters): Promise<HttpReply> {
   const { query } = request;
   refuseConflicts(query, [query.has("version") ? "version" : "history", "keys", "recurse"]);
   const version = query.has("version") ? versionOf(query.get("version")) : undefined;
@@ -91,7 +91,7 @@ function versionOf(text: string): number {
 
 const kvWithValue = (record: KvRecord): string => kvJson(record);
 
-function list(context: ReadContext, request: HttpRequest, parameters: Parameters): Promise<HttpReply> {
+function list(context: ApiContext, request: HttpRequest, parameters: Parameters): Promise<HttpReply> {
   return serveShared<"kvList">(context, request, {
     query: { kind: "kvList", prefix: request.rest },
     parameters,
@@ -105,7 +105,7 @@ function list(context: ReadContext, request: HttpRequest, parameters: Parameters
   });
 }
 
-function keys(context: ReadContext, request: HttpRequest, parameters: Parameters): Promise<HttpReply> {
+function keys(context: ApiContext, request: HttpRequest, parameters: Parameters): Promise<HttpReply> {
   const { query } = request;
   // Consul once misspelled this parameter, and old clients still send it that way.
   const separator = query.has("separator") ? query.get("separator") : query.get("seperator");
@@ -124,7 +124,7 @@ function keys(context: ReadContext, request: HttpRequest, parameters: Parameters
   });
 }
 
-async function put(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+async function put(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const key = requireKey(request);
   refuseUnprintableName(request, context.agent.config);
   refuseConflicts(request.query, ["cas", "acquire", "release"]);
@@ -158,7 +158,7 @@ export function kvOp(key: string, change: KvChange, value: Bytes): KvOp {
   }
 }
 
-async function kvBody(context: ReadContext, request: HttpRequest): Promise<Bytes> {
+async function kvBody(context: ApiContext, request: HttpRequest): Promise<Bytes> {
   const { kvMaxValueSize } = context.agent.config.limits;
   try {
     return await request.body(kvMaxValueSize);
@@ -170,7 +170,7 @@ async function kvBody(context: ReadContext, request: HttpRequest): Promise<Bytes
   }
 }
 
-function remove(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { query } = request;
   refuseConflicts(query, ["recurse", "cas"]);
   if (query.has("recurse")) return applyKv(context, request, { op: "deleteTree", prefix: request.rest });
@@ -179,14 +179,14 @@ function remove(context: ReadContext, request: HttpRequest): Promise<HttpReply> 
   return applyKv(context, request, { op: "delete", key });
 }
 
-async function applyKv(context: ReadContext, request: HttpRequest, op: KvOp): Promise<HttpReply> {
+async function applyKv(context: ApiContext, request: HttpRequest, op: KvOp): Promise<HttpReply> {
   const { agent } = context;
   const effect = await writeKv(context, op, writeOptions(request, agent));
   return booleanReply(effect, isPretty(request, agent));
 }
 
 /** Returns whether the operation took effect. Only operations with a condition can return false. */
-export async function writeKv(context: ReadContext, op: KvOp, options: WriteOptions): Promise<boolean> {
+export async function writeKv(context: ApiContext, op: KvOp, options: WriteOptions): Promise<boolean> {
   const { store } = context.agent;
   const result = await store.write({ kind: "kv", op, now: store.now() }, options);
   if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });

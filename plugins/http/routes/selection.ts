@@ -2,12 +2,12 @@
  * The parameters that catalog and health reads have in common: `filter`, `near` and `node-meta`.
  */
 import type { Selection } from "../../../core/catalog/queries.ts";
-import type { ReadContext } from "../context.ts";
+import type { ApiContext } from "../context.ts";
 import type { HttpRequest } from "../extension.ts";
 import { type ReadParameters, readNear, readNodeMeta } from "../query.ts";
 import { Refusal } from "../reply.ts";
 
-export function readSelection(context: ReadContext, request: HttpRequest, parameters: ReadParameters): Selection {
+export function readSelection(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Selection {
   const near = readNear(request, context.agent);
   const nodeMeta = readNodeMeta(request);
   return { filter: parameters.filter, ...(near === undefined ? {} : { near }), ...(nodeMeta === undefined ? {} : { nodeMeta }) };
@@ -15,7 +15,7 @@ export function readSelection(context: ReadContext, request: HttpRequest, parame
 
 /** Reads which instances of a service the client wants. The service is the rest of the path. */
 export function readInstances<Through extends string>(
-  context: ReadContext,
+  context: ApiContext,
   request: HttpRequest,
   parameters: ReadParameters,
   through: Through,

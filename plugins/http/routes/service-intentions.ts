@@ -18,14 +18,14 @@ import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
 import { collected, sorted } from "../../../core/types/steps.ts";
-import { type ReadContext, serveShared } from "../context.ts";
+import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest } from "../extension.ts";
 import { jsonBody } from "../reply.ts";
 import { rendered, renderedList, renderers } from "../shared.ts";
 import { type EntryView, missingEntry, reading } from "./config.ts";
 import { needsOurServers, writeByNames } from "./intentions.ts";
 
-export function serviceIntentionsView(context: ReadContext): readonly [kind: string, view: EntryView] {
+export function serviceIntentionsView(context: ApiContext): readonly [kind: string, view: EntryView] {
   async function replace(request: HttpRequest, draft: DestinationDraft, index: LogIndex | undefined): Promise<boolean> {
     const result = await writeByNames(context, request, await intentionsReplace(context, draft, index));
     if (result === undefined) throw needsOurServers(intentionsKind);
@@ -40,7 +40,7 @@ export function serviceIntentionsView(context: ReadContext): readonly [kind: str
   return [intentionsKind, view];
 }
 
-function get(context: ReadContext, request: HttpRequest, name: string): Promise<HttpReply> {
+function get(context: ApiContext, request: HttpRequest, name: string): Promise<HttpReply> {
   const destination = endOf(name);
   return serveShared<"intentionMatch">(context, request, {
     ...reading(context, request),
@@ -53,7 +53,7 @@ function get(context: ReadContext, request: HttpRequest, name: string): Promise<
   });
 }
 
-function list(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+function list(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const filter = request.query.get("filter");
   return serveShared<"intentions">(context, request, {
     ...reading(context, request),

@@ -7,7 +7,7 @@ import type { WriteOptions } from "../../../core/api/store.ts";
 import { uuid } from "../../../core/ports/crypto.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { decodeBody, fields, list, optionalBody, rejected, text, texts } from "../bodies.ts";
-import { type ReadContext, serveShared } from "../context.ts";
+import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { any, custom, type DecodedFields, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
 import { JsonError } from "../../../core/go/json.ts";
@@ -18,7 +18,7 @@ import { sessionJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
 import { requiredName } from "./selection.ts";
 
-export function sessionRoutes(context: ReadContext): readonly Route[] {
+export function sessionRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
   const begin = (request: HttpRequest) => {
     const parameters = readParameters(request, agent);
@@ -96,7 +96,7 @@ const sessionBody = custom(
   },
 );
 
-async function create(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+async function create(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const { agent } = context;
   const given = await optionalBody(request);
@@ -113,7 +113,7 @@ async function create(context: ReadContext, request: HttpRequest): Promise<HttpR
  * `here` is true if the session is for this datacenter. Another datacenter checks the TTL by its
  * own configuration.
  */
-function newSession(context: ReadContext, body: DecodedFields, here: boolean): NewSession {
+function newSession(context: ApiContext, body: DecodedFields, here: boolean): NewSession {
   const { config } = context.agent;
   const node = body["Node"] === undefined ? config.nodeName : text(body["Node"]);
   const behavior = text(body["Behavior"]);
@@ -166,7 +166,7 @@ function lockDelayOf(given: unknown): Millis {
   return nanoseconds < 1000 ? Math.max(0, nanoseconds * 1e3) : nanoseconds / 1e6;
 }
 
-async function destroy(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+async function destroy(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const { agent } = context;
   const id = requiredName(request, "Missing session");
@@ -175,7 +175,7 @@ async function destroy(context: ReadContext, request: HttpRequest): Promise<Http
   return booleanReply(true, isPretty(request, agent));
 }
 
-async function renew(context: ReadContext, request: HttpRequest): Promise<HttpReply> {
+async function renew(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const { agent } = context;
   const id = requiredName(request, "Missing session");
@@ -187,7 +187,7 @@ async function renew(context: ReadContext, request: HttpRequest): Promise<HttpRe
   return jsonReply(`[${sessionJson(session)}]`, isPretty(request, agent));
 }
 
-async function find(context: ReadContext, id: string, options: WriteOptions): Promise<SessionRecord | undefined> {
+async function find(context: ApiContext, id: string, options: WriteOptions): Promise<SessionRecord | undefined> {
   const { answer } = await context.agent.store.read<"session">({ kind: "session", id }, { consistency: "default", ...options });
   return answer;
 }

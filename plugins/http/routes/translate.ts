@@ -4,7 +4,7 @@
  * that over the plain one. For both, a WAN address has priority over a LAN address.
  */
 import type { NodeRecord, ServiceInstance, ServiceRecord } from "../../../core/catalog/records.ts";
-import type { ReadingAgent } from "../../../core/api/replicas.ts";
+import type { AgentApi } from "../../../core/api/agent.ts";
 
 export interface Translation {
   node(record: NodeRecord): NodeRecord;
@@ -33,7 +33,7 @@ const asReached: Translation = {
 
 /** Returns the translation for the results of a request with these parameters. */
 export function translation(
-  { config }: ReadingAgent,
+  { config }: AgentApi,
   { options }: { readonly options: { readonly datacenter?: string } },
 ): Translation {
   return config.translateWanAddrs && (options.datacenter ?? config.datacenter) !== config.datacenter ? asReached : asTheyAre;

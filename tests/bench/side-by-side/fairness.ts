@@ -29,10 +29,7 @@ const writeKeys = (agent: RunningAgent, prefix: string, count: number, fields: o
     return put(agent, "/v1/txn", JSON.stringify(ops));
   });
 
-/** Matches none of the checks of {@link registerChecks}, and takes long to find that out. */
-export const costlyFilter = 'Output matches "(a|o)+p" or Name matches "[a-z]+[0-9]"';
-
-export const registerChecks = (agent: RunningAgent): Promise<void> =>
+const register = (agent: RunningAgent): Promise<void> =>
   each(services, (at) =>
     put(
       agent,
@@ -76,13 +73,13 @@ async function longestWait(port: number, act: () => Promise<unknown>): Promise<n
 export async function* fairness(terms: Terms): AsyncGenerator<Figure> {
   const agent = await startServer(terms);
   await writeKeys(agent, "k/", keys, { Verb: "set", Value: "dmFsdWU=" });
-  await registerChecks(agent);
+  await register(agent);
   const created = await agent.request("PUT", "/v1/session/create", '{"Behavior":"delete"}');
   const session = JSON.parse(created.body).ID as string;
   await writeKeys(agent, "locks/", locks, { Verb: "lock", Session: session });
 
   const read = (path: string) => () => agent.request("GET", path);
-  const filter = encodeURIComponent(costlyFilter);
+  const filter = encodeURIComponent('Output matches "(a|o)+p" or Name matches "[a-z]+[0-9]"');
   const trees = new Array<object>(4).fill({ KV: { Verb: "get-tree", Key: "k/" } });
   const worst: readonly (readonly [name: string, act: () => Promise<unknown>])[] = [
     ["100,000 keys are read", read("/v1/kv/k/?recurse")],

@@ -27,8 +27,6 @@ export interface Requests {
   readonly token?: string;
   /** Consul's Go client always does. */
   readonly acceptsGzip?: boolean;
-  /** The threads of the load generator. Default: 1. */
-  readonly threads?: number;
 }
 
 async function output(command: string, args: readonly string[]): Promise<string> {
@@ -39,16 +37,10 @@ async function output(command: string, args: readonly string[]): Promise<string>
 
 /** Rejects if any request fails, because a rate that includes failures cannot be compared. */
 export async function load(requests: Requests): Promise<Answered> {
-  const { port, send, connections = 64, seconds, token, acceptsGzip = false, threads = 1 } = requests;
+  const { port, send, connections = 64, seconds, token, acceptsGzip = false } = requests;
   const url = `http://127.0.0.1:${port}${send.startsWith("/") ? send : ""}`;
   const script = join(root, "tests/bench/side-by-side/requests.lua");
-  const how = [
-    `--threads=${threads}`,
-    `--connections=${connections}`,
-    `--duration=${seconds}s`,
-    "--timeout=10s",
-    `--script=${script}`,
-  ];
+  const how = ["--threads=1", `--connections=${connections}`, `--duration=${seconds}s`, "--timeout=10s", `--script=${script}`];
   if (token !== undefined) how.push(`--header=X-Consul-Token: ${token}`);
   if (acceptsGzip) how.push("--header=Accept-Encoding: gzip");
   const said = await output("wrk", [...how, url, "--", send]);
@@ -71,7 +63,7 @@ const outstandingMax = 200;
  * dnsperf sleeps for 100 ms whenever it has replaced all the connections at which it waits. With 8
  * connections, that leaves a quick server idle for most of the time.
  */
-const socketsOfThread = { udp: 8, tcp: 32 };
+const socketsByTransport = { udp: 8, tcp: 32 };
 /**
  * The share of questions that may be lost. UDP can lose packets when the machine stalls for a
  * moment.
@@ -83,8 +75,6 @@ export interface Asking {
   readonly transport?: "udp" | "tcp";
   /** The right response code. Default: "NOERROR". */
   readonly rcode?: "NOERROR" | "NXDOMAIN";
-  /** The threads of the load generator. Default: 1. */
-  readonly threads?: number;
 }
 
 /** Asks the same question repeatedly, and returns the number of answers per second. */
@@ -93,14 +83,14 @@ export async function questions(port: number, question: string, seconds: number,
   return (await answers(port, question, seconds, asking)).perSecond;
 }
 
-function dnsperf(port: number, question: string, seconds: number, { transport = "udp", threads = 1 }: Asking): Promise<string> {
+function dnsperf(port: number, question: string, seconds: number, { transport = "udp" }: Asking): Promise<string> {
   const file = join(temporaryFolder(), "questions");
   writeFileSync(file, `${question}\n`);
-  const sockets = String(socketsOfThread[transport] * threads);
+  const sockets = String(socketsByTransport[transport]);
   const how = ["-s", "127.0.0.1", "-p", String(port), "-d", file, "-c", sockets, "-q", String(outstandingMax)];
   // Consul closes a connection after 128 questions, and further ones would be lost.
   if (transport === "tcp") how.push("-O", "num-queries-per-conn=100");
-  return output("dnsperf", [...how, "-T", String(threads), "-m", transport, "-l", String(seconds)]);
+  return output("dnsperf", [...how, "-m", transport, "-l", String(seconds)]);
 }
 
 /** Like {@link questions}, without warming up. */

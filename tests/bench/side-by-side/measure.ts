@@ -22,7 +22,6 @@ import { memory } from "./memory.ts";
 import type { FamilyName } from "./side-by-side.ts";
 import { startup } from "./startup.ts";
 import type { Terms } from "./terms.ts";
-import { threads } from "./threads.ts";
 import { watch } from "./watch.ts";
 
 const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Figure>>> = {
@@ -41,7 +40,6 @@ const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Fig
   acl,
   fairness,
   cluster,
-  threads,
 };
 
 // The process that wanted the figures has ended.

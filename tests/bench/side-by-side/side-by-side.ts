@@ -31,7 +31,6 @@ const families = [
   "acl",
   "fairness",
   "cluster",
-  "threads",
 ] as const;
 export type FamilyName = (typeof families)[number];
 const runtimes = ["node", "bun", "deno"] as const;

@@ -7,8 +7,6 @@ export interface Terms {
   readonly command: string;
   /** The duration of each period of load. */
   readonly seconds: number;
-  /** Only for our servers. Default: 0. */
-  readonly readThreads?: number;
 }
 
 /**
@@ -50,15 +48,10 @@ export function firstWrite(port: number): Promise<void> {
 }
 
 /** Starts a single server with its data on the disk. Resolves when it accepts writes. */
-export async function startServer(
-  { command, readThreads }: Terms,
-  folder: string = temporaryFolder(),
-  hcl = "",
-): Promise<RunningAgent> {
+export async function startServer({ command }: Terms, folder: string = temporaryFolder(), hcl = ""): Promise<RunningAgent> {
   const role = ["-server", "-bootstrap", "-node=alone", "-bind=127.0.0.1", `-data-dir=${join(folder, "data")}`];
   const agent = await RunningAgent.start({
     command,
-    readThreads,
     args: [...role, `-hcl=performance { raft_multiplier = 1 } ${settings} ${hcl}`],
     ready: /Consul agent running!/,
   });

@@ -649,7 +649,6 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   logRotateMaxFiles: 0,
   watches: [],
   autoReloadConfig: false,
-  readThreads: 0,
   snapshotCopy: false,
   plugins: [],
   pidFile: "",

@@ -41,8 +41,6 @@ class Bench {
       runtime,
       agent: this.fake.agent,
       logger: silentLogger,
-      extend() {},
-      extensions: () => [],
       announce: (_surface: string, address: unknown) => this.announced.push(address),
     };
     this.life = dnsPlugin.setup(context as unknown as PluginContext<undefined>) as Lifecycle;

@@ -2,7 +2,7 @@
 import type { ReadMeta, SharedRead } from "../../../core/api/store.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
-import { type ReadContext, serveShared } from "../../../plugins/http/context.ts";
+import { type ApiContext, serveShared } from "../../../plugins/http/context.ts";
 import type { HttpRequest } from "../../../plugins/http/extension.ts";
 import { HotReads } from "../../../plugins/http/hot-reads.ts";
 import type { ReadParameters } from "../../../plugins/http/query.ts";
@@ -15,7 +15,7 @@ const path = "/v1/nodes";
 
 function ask(readShared: (read: SharedRead<"nodes", object>) => Promise<object>, staleWithoutLeader: boolean) {
   const hot = new HotReads();
-  const context = { hot, agent: { config: {}, store: { readShared } } } as unknown as ReadContext;
+  const context = { hot, agent: { config: {}, store: { readShared } } } as unknown as ApiContext;
   const request = { method: "GET", path, rest: "", target: `${path}?index=7`, query: parseQueryString("index=7") };
   const reply = serveShared<"nodes">(context, request as HttpRequest, {
     query: { kind: "nodes" },

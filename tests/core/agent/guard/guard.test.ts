@@ -321,14 +321,4 @@ describe("a waiting reader", () => {
     assert.equal(rig.shared.counts.waiters, 0);
     assert.equal((await waiting).meta.index, rig.catalog.lastIndex);
   });
-
-  it("gets no index from a thread that is ahead, with rows that are behind", async () => {
-    const [rig, memos] = [rigWith("key_prefix:a/:read"), new Map<string, readonly number[]>()];
-    const [ahead, behind] = [rig.peer(memos), rig.peer(memos)];
-    ahead.apply(set("a/2"));
-    const { meta } = await ahead.read("t", list);
-    assert.deepEqual((await behind.read("t", list)).meta, (await rig.read("t", list)).meta);
-    behind.apply(set("a/2"), set("a/3"), deleteTree("a/3"));
-    assert.deepEqual((await behind.read("t", list)).meta, meta);
-  });
 });

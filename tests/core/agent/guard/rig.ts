@@ -20,7 +20,6 @@ import { answerOf, type Query, type QueryKind } from "../../../../core/catalog/q
 import type { AclConfig } from "../../../../core/config/acl.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
-import type { Memos } from "../../../../core/types/memos.ts";
 import { linksTo, putPolicy, putToken } from "../../../support/acl-records.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
 
@@ -56,7 +55,7 @@ export class Rig {
   readonly ahead: Command[] = [];
   readonly #acl: Partial<AclConfig>;
 
-  constructor(acl: Partial<AclConfig> = {}, memos?: Memos) {
+  constructor(acl: Partial<AclConfig> = {}) {
     this.#acl = acl;
     const { clock, catalog } = this;
     const config = { datacenter: "dc1", acl: { defaultPolicy: "deny", ...acl } as AclConfig };
@@ -82,7 +81,7 @@ export class Rig {
     this.store = store;
     const parts = { clock, crypto, catalog, config, store };
     const resolver = new CatalogResolver(parts);
-    this.guard = new GuardedStore({ ...parts, memos, resolver, acl: roleAcl(resolver, new Denials(clock)) });
+    this.guard = new GuardedStore({ ...parts, resolver, acl: roleAcl(resolver, new Denials(clock)) });
   }
 
   /** Applies one batch behind the guard's back. Returns the last result. */
@@ -98,9 +97,9 @@ export class Rig {
     this.apply(putPolicy(secret, { rules: hcl(rules) }), putToken(`id-${secret}`, token));
   }
 
-  /** Another server with the same state, which has answered nothing yet. Threads share `memos`. */
-  peer(memos?: Memos): Rig {
-    const peer = new Rig(this.#acl, memos);
+  /** Another server with the same state, which has answered nothing yet. */
+  peer(): Rig {
+    const peer = new Rig(this.#acl);
     const restore = peer.catalog.restore();
     for (const chunk of this.catalog.snapshot()) restore.push(chunk);
     restore.finish();

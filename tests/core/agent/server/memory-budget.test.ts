@@ -33,7 +33,6 @@ function server() {
     logger: { log: (level: string) => void levels.push(level) } as unknown as Logger,
     metrics: noMetrics,
     catalog,
-    catalogs: 1,
     logBytes: () => state.log * mebibyte,
   });
   const tickAfter = (millis: number) => {
