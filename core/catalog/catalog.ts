@@ -21,7 +21,7 @@
  * - Each check with a service and each session names a node that exists.
  *
  * The files of this folder: catalog (applying commands), nodes, services, checks, sessions, kv,
- * txn, coordinates, autopilot, invites, acl, routing (commands), evaluate* (queries), filter*
+ * txn, coordinates, autopilot, invites, acl, routing (commands), definitions (queries), filter*
  * (expressions), watch (waiting for changes), snapshot (the state as bytes), restoring (an
  * operator's snapshot that arrives through the log), changes (the memory of the past), sight,
  * premises, departures (for ACLs). Tests: tests/core/catalog, tests/cases/catalog.
@@ -35,8 +35,7 @@ import type { Retention } from "./changes.ts";
 import type { Command, CommandResult, RestoreCommand } from "./commands.ts";
 import { updateCoordinates } from "./coordinates.ts";
 import type { Departures } from "./departures.ts";
-import { evaluate } from "./evaluate.ts";
-import { evaluateLong, isLong } from "./evaluate-long.ts";
+import { evaluate, evaluateLong, isLong } from "./definitions.ts";
 import { refusalOf } from "./excess.ts";
 import { growsState } from "./growth.ts";
 import { applyInvite } from "./invites.ts";

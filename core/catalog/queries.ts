@@ -2,7 +2,7 @@
  * Every query to the catalog, its answer, and the changes that affect the answer.
  *
  * A query is data. So a client agent can send it to a server, equal queries can share one
- * evaluation, and a simulation can record it. core/catalog/evaluate.ts evaluates queries.
+ * evaluation, and a simulation can record it. definitions.ts says how each one is evaluated.
  */
 import type { LogIndex } from "../types/ids.ts";
 import type { Steps } from "../types/steps.ts";

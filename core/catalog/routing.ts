@@ -6,17 +6,11 @@
 import { unreachable } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { Command, CommandResult } from "./commands.ts";
-import { configEntries, configEntry, deleteConfigEntry, putConfigEntry, serviceConfig } from "./config-entries.ts";
-import { caRoots, createCa, replaceCa } from "./connect-ca.ts";
-import { discoveryChain } from "./discovery-chain.ts";
-import { intention, intentionCheck, intentionMatch, intentions } from "./evaluate-intentions.ts";
-import { preparedInstances, preparedLookup, preparedQueries, preparedQuery } from "./evaluate-prepared.ts";
+import { deleteConfigEntry, putConfigEntry } from "./config-entries.ts";
+import { createCa, replaceCa } from "./connect-ca.ts";
 import { deleteIntention, findIntention, intentionBetween, putIntention, replaceIntentions } from "./intentions.ts";
-import { finished } from "./plain-table.ts";
 import { deletePreparedQuery, putPreparedQuery } from "./prepared-queries.ts";
-import type { Evaluation } from "./queries.ts";
-import type { RoutingAnswers, RoutingCommand, RoutingQuery } from "./routing-records.ts";
-import type { Sight } from "./sight.ts";
+import type { RoutingCommand } from "./routing-records.ts";
 import type { Tables } from "./tables.ts";
 
 /** Opens the journal, so a command may write first and be refused afterwards. */
@@ -51,43 +45,6 @@ function apply(tables: Tables, index: LogIndex, command: RoutingCommand): Comman
       return { kind: "took", effect: replaceCa(tables, index, command.ca, command.index) };
     default:
       return unreachable(command);
-  }
-}
-
-export function evaluateRouting(
-  tables: Tables,
-  query: RoutingQuery,
-  sight?: Sight,
-): Evaluation<RoutingAnswers[keyof RoutingAnswers]> {
-  switch (query.kind) {
-    case "preparedQuery":
-      return preparedQuery(tables, query.id, sight);
-    case "preparedQueries":
-      return finished(preparedQueries(tables, sight));
-    case "preparedLookup":
-      return preparedLookup(tables, query.idOrName, sight);
-    case "preparedInstances":
-      return finished(preparedInstances(tables, query, sight));
-    case "configEntry":
-      return configEntry(tables, query, sight);
-    case "configEntries":
-      return finished(configEntries(tables, query, sight));
-    case "discoveryChain":
-      return discoveryChain(tables, query);
-    case "serviceConfig":
-      return serviceConfig(tables, query, sight);
-    case "intention":
-      return intention(tables, query.id, sight);
-    case "intentions":
-      return finished(intentions(tables, query, sight));
-    case "intentionMatch":
-      return finished(intentionMatch(tables, query));
-    case "intentionCheck":
-      return intentionCheck(tables, query);
-    case "caRoots":
-      return caRoots(tables);
-    default:
-      return unreachable(query);
   }
 }
 

@@ -68,6 +68,7 @@ export function sessionRoutes(context: ApiContext): readonly Route[] {
           parameters,
           query: { kind: "nodeSessions", node },
           render: (sessions, meta, pretty) => rendered(200, jsonBody(jsonArray(sessions, sessionJson), pretty), meta, undefined),
+          list: { write: sessionJson },
         });
       },
     },
