@@ -1,5 +1,5 @@
 /** Members of the cluster, joining and leaving, and the servers that agree on one log. */
-import type { Coordinate } from "../catalog/records.ts";
+import type { Coordinate } from "../types/coordinate.ts";
 import type { Evidence } from "../serf/evidence.ts";
 import type { Member } from "../serf/member.ts";
 import type { LogIndex } from "../types/ids.ts";

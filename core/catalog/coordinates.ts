@@ -2,7 +2,7 @@
 import type { LogIndex } from "../types/ids.ts";
 import { sameData } from "../types/same.ts";
 import type { CoordinateEntry } from "./queries.ts";
-import type { Coordinate } from "./records.ts";
+import type { Coordinate } from "../types/coordinate.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";

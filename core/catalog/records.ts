@@ -154,14 +154,6 @@ export interface AutopilotSettings {
 }
 export interface AutopilotRecord extends AutopilotSettings, Indexed {}
 
-/** A network coordinate (Vivaldi), in seconds. */
-export interface Coordinate {
-  readonly vec: readonly number[];
-  readonly error: number;
-  readonly adjustment: number;
-  readonly height: number;
-}
-
 /** A node with all that is on it. Consul shows a node here without datacenter and indexes. */
 export interface NodeInfo {
   readonly node: Omit<NodeRecord, "datacenter" | keyof Indexed>;

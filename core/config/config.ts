@@ -3,6 +3,7 @@
  * checked. Each field is named after its key in the configuration file, in camelCase;
  * core/config/keys.ts lists all keys. Durations are in milliseconds.
  */
+import type { GossipConfig } from "../swim/config.ts";
 import type { ConfigEntry } from "../connect/config-entries.ts";
 import type { DestinationDraft } from "../connect/service-intentions.ts";
 import type { AclConfig } from "./acl.ts";
@@ -311,15 +312,6 @@ interface AutopilotConfig {
   readonly redundancyZoneTag: string;
   readonly disableUpgradeMigration: boolean;
   readonly upgradeVersionTag: string;
-}
-
-export interface GossipConfig {
-  readonly gossipNodes: number;
-  readonly gossipInterval: Millis;
-  readonly probeInterval: Millis;
-  readonly probeTimeout: Millis;
-  readonly suspicionMult: number;
-  readonly retransmitMult: number;
 }
 
 /** The limit that a setting for the connections of one client stands for. 0 stands for none. */

@@ -1,5 +1,5 @@
 /** The methods of ACL that read records for a caller with "acl:read": one, all, or those named. */
-import { hiddenSecret } from "../agent/guard/catalog-resolver.ts";
+import { hiddenSecret } from "../acl/secrets.ts";
 import { type AclListKind, type AclRecordKind, type AclRecords, aclRecordQuery, type AclTable } from "../catalog/acl-records.ts";
 import type { QueryOf } from "../catalog/queries.ts";
 import { Fields } from "../codec/fields.ts";

@@ -1,7 +1,7 @@
 /** Coordinate.…: the round-trip times between nodes and between datacenters, as places on a map. */
-import type { GuardedStore } from "../agent/guard/guard.ts";
 import type { ClusterApi, DatacenterMap } from "../api/cluster.ts";
-import type { CommandResult } from "../catalog/commands.ts";
+import type { WriteOptions } from "../api/store.ts";
+import type { Command, CommandResult } from "../catalog/commands.ts";
 import type { CoordinateEntry } from "../catalog/queries.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { Encodable, Value } from "../codec/msgpack.ts";
@@ -20,7 +20,7 @@ export interface CoordinateServer extends Served {
   /**
    * With ACLs: checks each coordinate, so that the batch can be written to a store without guard.
    */
-  readonly guard?: (Pick<GuardedStore, "permit"> & Pick<Served, "store">) | undefined;
+  readonly guard?: (Permits & Pick<Served, "store">) | undefined;
 }
 
 export function coordinateHandlers(served: CoordinateServer): readonly NamedHandler[] {
@@ -104,4 +104,9 @@ function decodeDatacenterMaps(reply: Value): readonly DatacenterMap[] {
       coordinate: decodeCoordinate(entry.fields("Coord")),
     })),
   }));
+}
+
+interface Permits {
+  /** Rejects with `permission-denied` unless the token may write the command. */
+  permit(command: Extract<Command, { readonly kind: "coordinates" }>, options: WriteOptions): Promise<void>;
 }

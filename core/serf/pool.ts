@@ -1,6 +1,6 @@
 /** A gossip pool as the agent uses it: `createPool`, then `start`, `join`, `leave`, `stop`. */
-import type { Coordinate } from "../catalog/records.ts";
-import type { GossipConfig } from "../config/config.ts";
+import type { Coordinate } from "../types/coordinate.ts";
+import type { GossipConfig } from "../swim/config.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import type { Datagrams } from "../ports/datagrams.ts";

@@ -2,7 +2,7 @@
  * How Serf's messages are encoded: a type byte and a MessagePack map with Go's field names (serf
  * 0.9.4). No other file of this folder knows the format of these messages.
  */
-import type { Coordinate } from "../catalog/records.ts";
+import type { Coordinate } from "../types/coordinate.ts";
 import { Fields, textMapOf } from "../codec/fields.ts";
 import {
   decode,

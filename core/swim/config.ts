@@ -69,3 +69,9 @@ export const lanDefaults: Omit<SwimConfig, "name" | "address" | "port" | "versio
   deadNodeReclaim: 30_000,
   membersMax: 65_536,
 };
+
+/** The settings that `gossip_lan` and `gossip_wan` can change. */
+export type GossipConfig = Pick<
+  SwimConfig,
+  "gossipNodes" | "gossipInterval" | "probeInterval" | "probeTimeout" | "suspicionMult" | "retransmitMult"
+>;

@@ -9,7 +9,7 @@ import { refused } from "../../endpoints/method.ts";
 import { inTurns } from "../../time/turns.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";
-import { hiddenSecret } from "../guard/catalog-resolver.ts";
+import { hiddenSecret } from "../../acl/secrets.ts";
 import { find, type Ground, managementToken, newToken } from "./records.ts";
 
 /** Consul's agents take the first three for built-in policies. */

@@ -11,7 +11,7 @@
 import type { DatacenterMap, Evidence, Member, RaftPeer } from "../../api/cluster.ts";
 import type { RoleCluster } from "../../api/role.ts";
 import type { ReadOptions, WriteOptions } from "../../api/store.ts";
-import type { Coordinate } from "../../catalog/records.ts";
+import type { Coordinate } from "../../types/coordinate.ts";
 import type { AgentConfig, ListenAddress } from "../../config/config.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";

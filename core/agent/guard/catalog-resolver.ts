@@ -1,7 +1,7 @@
 /** Resolves secrets from a server's own catalog. A change of a token or a policy holds at once. */
 import { anonymous, type Caller } from "../../acl/acl.ts";
 import { unknownToken } from "../../acl/denial.ts";
-import { hashSecret } from "../../acl/secrets.ts";
+import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { Consistency } from "../../api/store.ts";
 import type { Grants } from "../../catalog/acl-records.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
@@ -12,9 +12,6 @@ import { CallerWatches } from "./caller-watches.ts";
 import { Callers, type CallersOptions, hasExpired } from "./callers.ts";
 import { attemptsMax, type Resolver, rightsKeepChanging } from "./resolver.ts";
 import { SecretMap } from "./secret-map.ts";
-
-/** Stands for a secret that the reader may not see. It is nobody's secret. */
-export const hiddenSecret = "<hidden>";
 
 const knownMax = 16_384;
 const grantTopics = [topics.acl("tokens"), topics.acl("roles"), topics.acl("policies")];

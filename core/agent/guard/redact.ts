@@ -3,7 +3,7 @@ import type { Access } from "../../acl/access.ts";
 import type { AuthMethodRecord, Grants, TokenRecord } from "../../catalog/acl-records.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { hasExpired } from "./callers.ts";
-import { hiddenSecret } from "./catalog-resolver.ts";
+import { hiddenSecret } from "../../acl/secrets.ts";
 
 export type WithSecret = TokenRecord | Grants | AuthMethodRecord;
 

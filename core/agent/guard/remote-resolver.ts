@@ -19,7 +19,7 @@ import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
 import { CallerWatches } from "./caller-watches.ts";
 import { Callers, type CallersOptions, hasExpired } from "./callers.ts";
-import { hiddenSecret } from "./catalog-resolver.ts";
+import { hiddenSecret } from "../../acl/secrets.ts";
 import type { Resolver } from "./resolver.ts";
 import { SecretMap, secretCharactersMax } from "./secret-map.ts";
 

@@ -18,7 +18,7 @@ import type { Clock, Crypto } from "../../ports/mod.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { hiddenSecret } from "./catalog-resolver.ts";
+import { hiddenSecret } from "../../acl/secrets.ts";
 import { lastDeparted } from "./departed.ts";
 import { isLeftOut, veiled } from "./gets.ts";
 import { termsOf } from "./queries.ts";

@@ -18,7 +18,7 @@ import { Turns } from "../../time/turns.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { find, findByName, type Ground } from "../acl/records.ts";
-import { hiddenSecret } from "../guard/catalog-resolver.ts";
+import { hiddenSecret } from "../../acl/secrets.ts";
 import type { LedGroup } from "./led-group.ts";
 import { type Asking, type Copy, changeOf, writeAll } from "./replication.ts";
 

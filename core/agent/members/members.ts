@@ -15,7 +15,7 @@
  * An agent without sockets is its only member, and receives its own user events.
  */
 import { type Evidence, type Member, noEvidence } from "../../api/cluster.ts";
-import type { Coordinate } from "../../catalog/records.ts";
+import type { Coordinate } from "../../types/coordinate.ts";
 import type { AgentConfig, ListenAddress } from "../../config/config.ts";
 import { errorList } from "../../go/text.ts";
 import { type Address, type FileStore, formatAddress, type Logger, type Runtime, type Storage } from "../../ports/mod.ts";

@@ -5,7 +5,7 @@
 import type { DatacenterMap, Evidence, Member, RaftPeer } from "../../api/cluster.ts";
 import type { RoleCluster } from "../../api/role.ts";
 import type { ReadOptions, WriteOptions } from "../../api/store.ts";
-import type { Coordinate } from "../../catalog/records.ts";
+import type { Coordinate } from "../../types/coordinate.ts";
 import type { ListenAddress } from "../../config/config.ts";
 import { groupHealthCall } from "../../endpoints/autopilot.ts";
 import { removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";

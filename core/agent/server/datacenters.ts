@@ -12,7 +12,7 @@
  * reachable` until one comes back. So requests to a datacenter that is cut off fail at once, and
  * not after a timeout. (Consul 1.8, agent/router, takes a few minutes longer.)
  */
-import type { Coordinate } from "../../catalog/records.ts";
+import type { Coordinate } from "../../types/coordinate.ts";
 import type { Fields } from "../../codec/fields.ts";
 import type { Encodable, Value } from "../../codec/msgpack.ts";
 import type { AgentConfig } from "../../config/config.ts";

@@ -1,6 +1,6 @@
 /** `consul rtt`: estimates the round-trip time between two nodes from their network coordinates. */
 import { distance } from "../../../core/catalog/coordinates.ts";
-import type { Coordinate } from "../../../core/catalog/records.ts";
+import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";

@@ -4,7 +4,7 @@
  * invariants are checked after each step.
  */
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import type { GossipConfig } from "../../../core/config/config.ts";
+import type { GossipConfig } from "../../../core/swim/config.ts";
 import { below, between, type Random } from "../../../core/ports/random.ts";
 import { consulVersion, type SerfConfig, serfDefaults } from "../../../core/serf/config.ts";
 import type { SerfEvent, SerfInput } from "../../../core/serf/inputs.ts";

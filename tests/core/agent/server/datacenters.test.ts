@@ -5,7 +5,7 @@
 import { Datacenters } from "../../../../core/agent/server/datacenters.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, encode } from "../../../../core/codec/msgpack.ts";
-import type { Coordinate } from "../../../../core/catalog/records.ts";
+import type { Coordinate } from "../../../../core/types/coordinate.ts";
 import type { Member } from "../../../../core/api/cluster.ts";
 import type { MemberEventKind } from "../../../../core/serf/members.ts";
 import type { Pool } from "../../../../core/serf/pool.ts";
