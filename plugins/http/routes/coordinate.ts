@@ -10,7 +10,7 @@ import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters, writeOptions } from "../query.ts";
 import { emptyReply, jsonBody, jsonReply, Refusal } from "../reply.ts";
 import { coordinateEntryJson } from "../shapes.ts";
-import { rendered, withoutIndex } from "../shared.ts";
+import { rendered, renderedList, withoutIndex } from "../shared.ts";
 
 export function coordinateRoutes(context: ApiContext): readonly Route[] {
   const refuseDisabled = (): void => {
@@ -69,6 +69,9 @@ function entries(context: ApiContext, request: HttpRequest, node: string | undef
   const segment = request.query.get("segment");
   const inSegment = (found: readonly CoordinateEntry[]): readonly CoordinateEntry[] =>
     request.query.has("segment") ? found.filter((entry) => entry.segment === segment) : found;
+  function* shownOf(items: Iterable<CoordinateEntry | undefined>): Iterable<CoordinateEntry | undefined> {
+    for (const entry of items) yield entry && inSegment([entry])[0];
+  }
   const layout = request.query.has("segment") ? `segment ${segment}` : "";
   const shared = { parameters, layout, showConsistency: false, errorsCarryIndex: true } as const;
   if (node === undefined) {
@@ -77,6 +80,8 @@ function entries(context: ApiContext, request: HttpRequest, node: string | undef
       query: { kind: "coordinates" },
       render: (found, meta, pretty) =>
         rendered(200, jsonBody(jsonArray(inSegment(found), coordinateEntryJson), pretty), meta, undefined),
+      renderLong: (items, meta, pretty) =>
+        renderedList(shownOf(items), meta, { write: coordinateEntryJson }, { pretty, consistency: undefined }),
     });
   }
   return serveShared<"coordinate">(context, request, {

@@ -90,6 +90,22 @@ describe("a long answer", () => {
     });
   }
 
+  it("is given about the sessions of a node, and about all coordinates", () => {
+    const world = filled();
+    const coordinate = { vec: [0], error: 1, adjustment: 0, height: 0 };
+    const fields = { name: "", lockDelay: 0, behavior: "release", ttl: "", serviceChecks: undefined, checks: undefined } as const;
+    for (let at = 0; at < 3000; at++) {
+      const number = String(at).padStart(4, "0");
+      const id = `00000000-0000-0000-0000-00000000${number}`;
+      world.apply({ kind: "sessionCreate", session: { ...fields, id, node: "large", nodeChecks: [] }, now: 0 });
+      world.apply({ kind: "coordinates", updates: [{ node: `n${number}`, segment: "", coordinate }] });
+    }
+    for (const query of [{ kind: "nodeSessions", node: "large" }, { kind: "coordinates" }] as const) {
+      const items = [...(world.catalog.evaluateLong(query)?.items() ?? [])].filter((item) => item !== undefined);
+      assert.equal(items.length, 3000, query.kind);
+    }
+  });
+
   it("is none where little is asked for, in however large a catalog", () => {
     const { catalog } = filled();
     const short: readonly Query[] = [
