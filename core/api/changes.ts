@@ -46,7 +46,7 @@ const heartbeat: Millis = 15_000;
 const retryFirst: Millis = 100;
 const retryMax: Millis = 2000;
 /** These errors do not pass with time. */
-const lasting: readonly ErrorCode[] = ["not-supported", "permission-denied", "bad-request"];
+const lasting: readonly ErrorCode[] = ["not-supported", "unknown-method", "permission-denied", "bad-request"];
 
 /**
  * Reads the changes after `start`. `meta.index` of the result is the next cursor. If there are none,

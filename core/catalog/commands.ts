@@ -11,7 +11,17 @@ import type { LogIndex } from "../types/ids.ts";
 import type { AclCommand } from "./acl-records.ts";
 import type { Leader, Retention } from "./changes.ts";
 import type { Premises } from "./rows.ts";
-import type { AutopilotSettings, CheckFields, KvRecord, LeaderTime, NodeRecord, ServiceFields, ServiceRecord, CheckRecord, SessionRecord } from "./records.ts";
+import type {
+  AutopilotSettings,
+  CheckFields,
+  KvRecord,
+  LeaderTime,
+  NodeRecord,
+  ServiceFields,
+  ServiceRecord,
+  CheckRecord,
+  SessionRecord,
+} from "./records.ts";
 import type { Coordinate } from "../types/coordinate.ts";
 import type { RoutingCommand } from "./routing-records.ts";
 import type { StringMap } from "../types/json.ts";

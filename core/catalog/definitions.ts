@@ -88,7 +88,9 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
     return node !== undefined && tables.services.exceeds(shortRowsMax, undefined, foldedKey(node.node));
   }),
   nodeChecks: inSteps(nodeChecks, (tables, { node }) => tables.checks.exceeds(shortRowsMax, "instance", foldedKey(node))),
-  serviceChecks: inSteps(serviceChecks, (tables, { service }) => tables.checks.exceeds(shortRowsMax, "service", foldedKey(service))),
+  serviceChecks: inSteps(serviceChecks, (tables, { service }) =>
+    tables.checks.exceeds(shortRowsMax, "service", foldedKey(service)),
+  ),
   checksInState: inSteps(checksInState, (tables, { state }) =>
     state === "any" ? tables.checks.size > shortRowsMax : tables.checks.exceeds(shortRowsMax, "status", state),
   ),

@@ -29,7 +29,11 @@ export function sessions(tables: Tables, _query: QueryOf<"sessions">, sight?: Si
   };
 }
 
-export function nodeSessions(tables: Tables, { node }: QueryOf<"nodeSessions">, sight?: Sight): Evaluation<Answers["nodeSessions"]> {
+export function nodeSessions(
+  tables: Tables,
+  { node }: QueryOf<"nodeSessions">,
+  sight?: Sight,
+): Evaluation<Answers["nodeSessions"]> {
   const answer = tables.sessions.by("node", foldedKey(node)).filter((row) => sight?.session(row) !== false);
   const index = atLeastOne(tables.maxIndex(topics.sessions));
   return { index, answer, wakes: [topics.nodeSessions(node)], stales: anySession };
@@ -50,4 +54,3 @@ export function coordinate(tables: Tables, { node }: QueryOf<"coordinate">, sigh
   const index = atLeastOne(tables.maxIndex(topics.coordinates));
   return { index, answer, wakes: [topics.coordinate(node)], stales: anyCoordinate };
 }
-

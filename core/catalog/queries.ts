@@ -10,7 +10,17 @@ import type { AclAnswers, AclQuery } from "./acl-records.ts";
 import type { Change, ChangeSelection, Cursor, Horizon } from "./changes.ts";
 import type { TxnOp, TxnResult } from "./commands.ts";
 import type { HistoryRule } from "./kv-history.ts";
-import type { CheckedInstance, CheckRecord, CheckSince, KvRecord, NodeInfo, NodeRecord, ServiceInstance, ServiceRecord, SessionRecord } from "./records.ts";
+import type {
+  CheckedInstance,
+  CheckRecord,
+  CheckSince,
+  KvRecord,
+  NodeInfo,
+  NodeRecord,
+  ServiceInstance,
+  ServiceRecord,
+  SessionRecord,
+} from "./records.ts";
 import type { Coordinate } from "../types/coordinate.ts";
 import type { GatewayInstance, GatewayLinkRecord, RoutingAnswers, RoutingQuery } from "./routing-records.ts";
 import type { StringMap } from "../types/json.ts";

@@ -7,7 +7,21 @@ import { defaultPort } from "../catalog/ports.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Float } from "../codec/msgpack.ts";
 import type { CoordinateEntry } from "../catalog/queries.ts";
-import type { CheckedInstance, CheckFields, CheckRecord, Indexed, KvRecord, NodeRecord, ServiceAddress, ServiceFields, ServiceInstance, ServicePort, ServiceRecord, SessionRecord, Weights } from "../catalog/records.ts";
+import type {
+  CheckedInstance,
+  CheckFields,
+  CheckRecord,
+  Indexed,
+  KvRecord,
+  NodeRecord,
+  ServiceAddress,
+  ServiceFields,
+  ServiceInstance,
+  ServicePort,
+  ServiceRecord,
+  SessionRecord,
+  Weights,
+} from "../catalog/records.ts";
 import type { Coordinate } from "../types/coordinate.ts";
 import type { JsonObject } from "../types/json.ts";
 import { emptyBytes } from "../types/bytes.ts";

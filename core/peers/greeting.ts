@@ -9,7 +9,7 @@
 import { encode, tryDecode } from "../codec/cbor.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import type { Bytes } from "../types/bytes.ts";
-import { AgentError, type ErrorCode } from "../types/errors.ts";
+import { AgentError, type ErrorCode, leadershipLost } from "../types/errors.ts";
 import { checkedInteger, type LogIndex, type NodeId } from "../types/ids.ts";
 import { encodeFrame, type FrameReader, frameType } from "./frames.ts";
 
@@ -116,14 +116,23 @@ const codes: ReadonlySet<string> = new Set<ErrorCode>([
   "closed",
 ]);
 
+/** Earlier releases know only the wider code. */
+const sentAs: Readonly<Partial<Record<ErrorCode, ErrorCode>>> = {
+  "leadership-lost": "no-leader",
+  "unknown-method": "not-supported",
+};
+
 export function encodeFailure(error: unknown): Bytes {
   const message = error instanceof Error ? error.message : String(error);
-  return encode([error instanceof AgentError ? error.code : "rejected", message]);
+  const code = error instanceof AgentError ? error.code : "rejected";
+  return encode([sentAs[code] ?? code, message]);
 }
 
 export function decodeFailure(bytes: Bytes): AgentError {
   const value = tryDecode(bytes)?.value;
   const [code, message] = Array.isArray(value) ? (value as readonly unknown[]) : [];
+  if (code === "no-leader" && typeof message === "string" && message.includes(leadershipLost))
+    return new AgentError("leadership-lost", { message });
   return new AgentError(typeof code === "string" && codes.has(code) ? (code as ErrorCode) : "rejected", {
     message: typeof message === "string" ? message : "the other server refused without a reason",
   });

@@ -12,10 +12,10 @@
  */
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { LogEntry } from "../ports/storage.ts";
-import { AgentError, assert, type ErrorCode } from "../types/errors.ts";
+import { AgentError, assert, type ErrorCode, leadershipLost } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import type { DropReason, MembershipChange, Proposal, RaftEvent, RaftInput } from "./messages.ts";
-import { dropped, leadershipLost, type Proposed, Waiter, WaiterQueue } from "./waiters.ts";
+import { dropped, type Proposed, Waiter, WaiterQueue } from "./waiters.ts";
 
 /** How long a proposal or read may wait. Consul 1.8: 30 s to enter the log. */
 export const waitMax: Millis = 30_000;
@@ -174,7 +174,7 @@ export class Requests {
    * committed.
    */
   leadershipLost(): void {
-    this.#proposed.rejectAll("no-leader", leadershipLost);
+    this.#proposed.rejectAll("leadership-lost", leadershipLost);
   }
 
   /** Resolves the proposals whose entries were applied by `now`, with these results. */
@@ -230,7 +230,7 @@ export class Requests {
       if (first.index === entry.index && first.term === entry.term) {
         this.#onResult(now - (first.deadline - waitMax));
         first.resolve({ index: entry.index, result });
-      } else first.reject(new AgentError("no-leader", { message: leadershipLost }));
+      } else first.reject(new AgentError("leadership-lost", { message: leadershipLost }));
     }
   }
 

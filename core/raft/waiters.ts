@@ -6,12 +6,6 @@ import { AgentError, type ErrorCode, unreachable } from "../types/errors.ts";
 import type { LogIndex, Millis, Term } from "../types/ids.ts";
 import type { DropReason } from "./messages.ts";
 
-/**
- * The error for a proposer when leadership was lost. The next leader may or may not commit the
- * entry.
- */
-export const leadershipLost = "leadership lost while committing log";
-
 /** The answer to a proposer: the index of its entry, and the result of applying it. */
 export interface Proposed {
   readonly index: LogIndex;

@@ -301,7 +301,7 @@ const codes: readonly (readonly [text: string, code: ErrorCode])[] = [
   ["Insufficient memory on the leader", "insufficient-memory"],
   ["Query not found", "not-found"],
   ["No join code has this ID", "not-found"],
-  ["rpc: can't find", "not-supported"],
+  ["rpc: can't find", "unknown-method"],
 ];
 
 /**

@@ -1,6 +1,6 @@
 /** A gossip pool as the agent uses it: `createPool`, then `start`, `join`, `leave`, `stop`. */
 import type { Coordinate } from "../types/coordinate.ts";
-import type { GossipConfig } from "../swim/config.ts";
+import { type GossipConfig, lanDefaults, type SwimConfig } from "../swim/config.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import type { Datagrams } from "../ports/datagrams.ts";
@@ -11,7 +11,6 @@ import type { Streams } from "../ports/streams.ts";
 import type { Logger, Metrics } from "../ports/telemetry.ts";
 import type { Member } from "./member.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
-import { lanDefaults, type SwimConfig } from "../swim/config.ts";
 import { GossipDriver } from "../swim/driver.ts";
 import { parseSocketIp } from "../go/ip.ts";
 import { Keyring } from "../swim/keyring.ts";

@@ -15,8 +15,10 @@ export type ErrorCode =
   | "too-large" //            HTTP 413
   | "rate-limited" //         HTTP 429
   | "not-supported" //        a feature that is left out; HTTP 501
+  | "unknown-method" //       the server has no such RPC method; HTTP 501
   | "insufficient-memory" //  the leader has no room for a larger state; HTTP 507
   | "no-leader" //            "No cluster leader"; HTTP 500
+  | "leadership-lost" //      a write that the next leader may or may not commit; HTTP 500
   | "no-datacenter" //        "No path to datacenter"; HTTP 500
   | "config-invalid" //       a configuration file or flag is wrong
   | "address-in-use"
@@ -81,3 +83,6 @@ export function messageOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.message === "" && error.cause instanceof Error ? error.cause.message : error.message;
 }
+
+/** Consul's text for the code `leadership-lost`. */
+export const leadershipLost = "leadership lost while committing log";

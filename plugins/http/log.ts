@@ -60,6 +60,7 @@ const unlogged: ReadonlySet<ErrorCode> = new Set([
   "not-found",
   "too-large",
   "not-supported",
+  "unknown-method",
   "cancelled",
   "connection-closed",
 ]);

@@ -80,6 +80,7 @@ const statusOf: Readonly<Partial<Record<ErrorCode, number>>> = {
   "too-large": 413,
   "rate-limited": 429,
   "not-supported": 501,
+  "unknown-method": 501,
   "insufficient-memory": 507,
 };
 

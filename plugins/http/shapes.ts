@@ -5,7 +5,22 @@
  */
 import type { TxnResult } from "../../core/catalog/commands.ts";
 import type { CoordinateEntry } from "../../core/catalog/queries.ts";
-import type { CheckedInstance, CheckFields, CheckRecord, Indexed, KvRecord, NodeInfo, NodeRecord, ServiceAddress, ServiceFields, ServiceInstance, ServicePort, ServiceRecord, SessionRecord, Weights } from "../../core/catalog/records.ts";
+import type {
+  CheckedInstance,
+  CheckFields,
+  CheckRecord,
+  Indexed,
+  KvRecord,
+  NodeInfo,
+  NodeRecord,
+  ServiceAddress,
+  ServiceFields,
+  ServiceInstance,
+  ServicePort,
+  ServiceRecord,
+  SessionRecord,
+  Weights,
+} from "../../core/catalog/records.ts";
 import type { Coordinate } from "../../core/types/coordinate.ts";
 import type { Json, JsonObject, StringMap } from "../../core/types/json.ts";
 import type { Member } from "../../core/api/cluster.ts";

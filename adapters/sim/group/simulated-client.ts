@@ -106,7 +106,7 @@ export function simulatedClient(group: Group, client: Client): SimulatedClient {
 
 /** True for the error of an operation that was not answered. It may have happened or not. */
 export function isUnanswered(error: unknown): boolean {
-  return error instanceof AgentError && (error.code === "no-leader" || error.code === "timeout");
+  return error instanceof AgentError && ["no-leader", "leadership-lost", "timeout"].includes(error.code);
 }
 
 function unanswered(outcome: Outcome): AgentError {

@@ -168,6 +168,7 @@ function explain(thrown: unknown): Failure {
     case "permission-denied":
     case "rate-limited":
     case "not-supported":
+    case "unknown-method":
       return { kind: "answer", error: prefixed(thrown) };
     case "timeout":
       // The error is the server's answer to this call, unless the connection was given up.

@@ -9,7 +9,7 @@
  */
 import { anonymous, type Caller } from "../../acl/acl.ts";
 import { unknownToken } from "../../acl/denial.ts";
-import { hashSecret } from "../../acl/secrets.ts";
+import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { Grants, PolicyRecord } from "../../catalog/acl-records.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
@@ -19,7 +19,6 @@ import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
 import { CallerWatches } from "./caller-watches.ts";
 import { Callers, type CallersOptions, hasExpired } from "./callers.ts";
-import { hiddenSecret } from "../../acl/secrets.ts";
 import type { Resolver } from "./resolver.ts";
 import { SecretMap, secretCharactersMax } from "./secret-map.ts";
 

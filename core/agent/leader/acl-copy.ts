@@ -8,7 +8,7 @@
  * rights of a token. Local tokens are never touched.
  */
 import { anonymous } from "../../acl/acl.ts";
-import { hashSecret } from "../../acl/secrets.ts";
+import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { ReadOptions, StoreApi } from "../../api/store.ts";
 import type { AclCommand, AclRecords, AclRow, TokenRecord } from "../../catalog/acl-records.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -18,7 +18,6 @@ import { Turns } from "../../time/turns.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { find, findByName, type Ground } from "../acl/records.ts";
-import { hiddenSecret } from "../../acl/secrets.ts";
 import type { LedGroup } from "./led-group.ts";
 import { type Asking, type Copy, changeOf, writeAll } from "./replication.ts";
 

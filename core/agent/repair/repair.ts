@@ -67,8 +67,7 @@ export class Repairs implements RepairApi {
     try {
       return await role.forwardRepair(through(repair, config().advertiseAddr), { ...options, datacenter });
     } catch (error) {
-      if (!(error instanceof AgentError && error.code === "not-supported" && error.message.includes("rpc: can't find")))
-        throw error;
+      if (!failedWith(error, "unknown-method")) throw error;
       const message = `The way to ${goQuote(repair.node)} leads through an original Consul server, which passes no repair on. Use the HTTP API of that node's own agent.`;
       throw new AgentError("not-supported", { message, cause: error });
     }

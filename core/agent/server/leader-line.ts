@@ -11,7 +11,6 @@
  */
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Timer } from "../../ports/mod.ts";
-import { leadershipLost } from "../../raft/waiters.ts";
 import { late } from "../../time/late-cancel.ts";
 import { type Cancel, clientGone } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
@@ -145,9 +144,9 @@ export function mayTryAgain(
   if (!(error instanceof AgentError)) return false;
   switch (error.code) {
     case "connection-refused":
-      return true;
     case "no-leader":
-      return repeatable || error.message !== leadershipLost;
+      return true;
+    case "leadership-lost":
     case "connection-closed":
     case "timeout":
       return repeatable;

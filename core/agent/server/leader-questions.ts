@@ -8,8 +8,7 @@
  */
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import { leadershipLost } from "../../raft/waiters.ts";
-import { AgentError } from "../../types/errors.ts";
+import { AgentError, leadershipLost } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { Group } from "./group.ts";
 
@@ -65,15 +64,17 @@ export class LeaderQuestions {
     const leader = group.leader();
     for (const question of [...this.#open]) {
       if (question.leader === leader) continue;
-      if (question.repeatable) this.#fail(question, "No cluster leader");
+      if (question.repeatable) this.#fail(question, "no-leader", "No cluster leader");
       else if (leader !== undefined)
-        question.timer ??= clock.after(currentConfig().rpcHoldTimeout, () => this.#fail(question, leadershipLost));
+        question.timer ??= clock.after(currentConfig().rpcHoldTimeout, () =>
+          this.#fail(question, "leadership-lost", leadershipLost),
+        );
     }
   }
 
-  #fail(question: Question, message: string): void {
+  #fail(question: Question, code: "no-leader" | "leadership-lost", message: string): void {
     this.#close(question);
-    question.reject(new AgentError("no-leader", { message }));
+    question.reject(new AgentError(code, { message }));
   }
 
   #close(question: Question): void {

@@ -4,7 +4,7 @@ import { noSuchAccessor, permissionOf, permissionsOf } from "../../../core/acl/q
 import type { AclQuestion } from "../../../core/api/acl-admin.ts";
 import { readJson } from "../../../core/go/json.ts";
 import { decode, slice, string, struct } from "../../../core/go/json-decode.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { failedWith, messageOf } from "../../../core/types/errors.ts";
 import { callerOf } from "../access.ts";
 import { decodeOrRefuse, jsonBodyBytesMax, list, text } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
@@ -69,8 +69,7 @@ async function authorize(context: ApiContext, request: HttpRequest): Promise<obj
 function ask<Question extends AclQuestion>({ agent }: ApiContext, request: HttpRequest, question: Question) {
   return agent.aclAdmin.perform(question, writeOptions(request, agent)).catch((error: unknown) => {
     if (messageOf(error).endsWith(noSuchAccessor)) throw new Refusal(404, noSuchAccessor);
-    if (messageOf(error).includes("can't find method"))
-      throw new Refusal(501, `Only servers that run Proconsul can ${question.kind}`);
+    if (failedWith(error, "unknown-method")) throw new Refusal(501, `Only servers that run Proconsul can ${question.kind}`);
     throw error;
   });
 }

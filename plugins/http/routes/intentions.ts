@@ -16,7 +16,7 @@ import { type Ends, type IntentionEnd, parseEnd, sameEnds } from "../../../core/
 import { type JsonParts, jsonArray, jsonString, listParts } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { compareAsUtf8, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { AgentError, failedWith, messageOf } from "../../../core/types/errors.ts";
 import { collected } from "../../../core/types/steps.ts";
 import { rejected } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
@@ -177,8 +177,7 @@ export async function writeByNames(
   try {
     return await write(context, request, command);
   } catch (error) {
-    if (error instanceof AgentError && error.code === "not-supported" && error.message.includes("rpc: can't find"))
-      return undefined;
+    if (failedWith(error, "unknown-method")) return undefined;
     throw error;
   }
 }

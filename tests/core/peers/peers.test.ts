@@ -4,13 +4,14 @@
  */
 import { fc } from "../../support/property.ts";
 import { encodeFrame, FrameReader, frameType, Outbox } from "../../../core/peers/frames.ts";
-import { encodeHello, protocolVersion, type Report } from "../../../core/peers/greeting.ts";
+import { decodeFailure, encodeFailure, encodeHello, protocolVersion, type Report } from "../../../core/peers/greeting.ts";
+import { encode } from "../../../core/codec/cbor.ts";
 import { Peers } from "../../../core/peers/peers.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError, leadershipLost } from "../../../core/types/errors.ts";
 import { dataFormat } from "../../../core/version.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { streamPair, VirtualWorld } from "../../support/virtual.ts";
@@ -465,5 +466,14 @@ describe("a connection from anybody", () => {
       }),
       { numRuns: 60 },
     );
+  });
+});
+
+describe("a write whose leader was lost", () => {
+  it("travels under the code that earlier releases know, and arrives under its own", () => {
+    const message = `rpc error making call: ${leadershipLost}`;
+    const sent = encodeFailure(new AgentError("leadership-lost", { message }));
+    assert.deepEqual([...sent], [...encode(["no-leader", message])]);
+    assert.equal(decodeFailure(sent).code, "leadership-lost");
   });
 });

@@ -4,12 +4,11 @@
  * invariants are checked after each step.
  */
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import type { GossipConfig } from "../../../core/swim/config.ts";
+import { type GossipConfig, lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import { below, between, type Random } from "../../../core/ports/random.ts";
 import { consulVersion, type SerfConfig, serfDefaults } from "../../../core/serf/config.ts";
 import type { SerfEvent, SerfInput } from "../../../core/serf/inputs.ts";
 import { SerfMachine } from "../../../core/serf/serf.ts";
-import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import { parseSocketIp } from "../../../core/go/ip.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";

@@ -10,11 +10,10 @@ import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { StoreApi } from "../../../../core/api/store.ts";
 import type { Command } from "../../../../core/catalog/commands.ts";
 import { decode, encode } from "../../../../core/codec/cbor.ts";
-import { leadershipLost } from "../../../../core/raft/waiters.ts";
+import { AgentError, type ErrorCode, leadershipLost } from "../../../../core/types/errors.ts";
 import { cut, pieceBytesMax, wholeBytesMax } from "../../../../core/raft/pieces.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
-import { AgentError, type ErrorCode } from "../../../../core/types/errors.ts";
 import { fc } from "../../../support/property.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
@@ -263,7 +262,7 @@ describe("a follower's write", () => {
   for (const [name, error] of [
     ["whose answer was lost", failure("connection-closed", "EOF")],
     ["that took too long", failure("timeout", "late")],
-    ["that may be committed by the next leader", failure("no-leader", leadershipLost)],
+    ["that may be committed by the next leader", failure("leadership-lost", leadershipLost)],
   ] as const)
     it(`${name} is not tried again: it may have been carried out`, async () => {
       const follower = new Follower();
