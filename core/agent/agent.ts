@@ -55,9 +55,8 @@ import { CoordinateSender } from "./local/coordinate.ts";
 import { Events } from "./events/events.ts";
 import { Denials } from "../acl/denials.ts";
 import { agentAcl } from "./guard/acl.ts";
-import { withDefaultToken } from "./guard/token-store.ts";
 import { Leaves } from "./leaves/leaves.ts";
-import { LimitedStore } from "./limited-store.ts";
+import { AgentStore } from "./store.ts";
 import { LocalState } from "./local/local.ts";
 import { createPersisted, type Persisted } from "./local/persisted.ts";
 import { Registrations } from "./local/registrations.ts";
@@ -172,13 +171,8 @@ export class Agent implements AgentApi {
     const { cluster } = this.#role;
     const { autopilot, snapshots, keyring, invites, ca, queries } = guardedOperations(this, this.#role);
     // The servers of a client may have ACLs although the client has not.
-    const needsTokens = config.acl.isEnabled || !config.server;
-    const store = new LimitedStore(
-      needsTokens ? withDefaultToken(this.#role.store, this.tokens) : this.#role.store,
-      clock,
-      () => this.#config.limits,
-      metrics,
-    );
+    const tokens = config.acl.isEnabled || !config.server ? this.tokens : undefined;
+    const store = new AgentStore({ store: this.#role.store, clock, limits: () => this.#config.limits, metrics, tokens });
     this.store = store;
     this.acl = config.acl.isEnabled ? agentAcl(this.#role.acl, { ...runtime, config, tokens: this.tokens }) : withoutAcls;
     this.cache = new AgentCache({ ...given, random: random.fork("cache"), store, acl: this.acl, config: () => this.#config });

@@ -1,9 +1,11 @@
 /**
- * The store with the limit `limits.rpc_rate`, as the agent's own surfaces use it. Consul 1.8 limits
- * what an agent asks of the servers, even if it is one of them.
+ * The store as the agent's own HTTP API, DNS and plugins use it.
  *
- * Without a limit, all calls go straight to the store.
+ * - A request without a token gets the default one. The methods that wait reject with
+ *   `permission-denied` for the recovery token, which is never sent.
+ * - `limits.rpc_rate` applies. Consul limits what an agent asks of the servers, even if it is one.
  */
+import type { AgentTokensApi } from "../api/acl.ts";
 import type { Command, CommandResult } from "../catalog/commands.ts";
 import type { Answers, QueryKind, QueryOf } from "../catalog/queries.ts";
 import type { AgentConfig } from "../config/config.ts";
@@ -13,16 +15,28 @@ import { type Counter, type Metrics, noMetrics } from "../ports/telemetry.ts";
 import { AgentError } from "../types/errors.ts";
 import { RateLimit } from "../time/rate-limit.ts";
 
-export class LimitedStore implements StoreApi {
+export interface AgentStoreOptions {
+  /** The store of the server or client role. */
+  readonly store: StoreApi;
+  readonly clock: Clock;
+  readonly limits: () => AgentConfig["limits"];
+  readonly metrics?: Metrics;
+  /** Undefined if no server has ACLs. Tokens are then passed on as they are. */
+  readonly tokens?: Pick<AgentTokensApi, "get" | "toSend"> | undefined;
+}
+
+export class AgentStore implements StoreApi {
   readonly #store: StoreApi;
+  readonly #tokens: AgentStoreOptions["tokens"];
   readonly #clock: Clock;
   readonly #limits: () => AgentConfig["limits"];
   readonly #limit: RateLimit;
   readonly #calls: Counter;
   readonly #exceeded: Counter;
 
-  constructor(store: StoreApi, clock: Clock, limits: () => AgentConfig["limits"], metrics: Metrics = noMetrics) {
+  constructor({ store, clock, limits, metrics = noMetrics, tokens }: AgentStoreOptions) {
     this.#store = store;
+    this.#tokens = tokens;
     this.#clock = clock;
     this.#limits = limits;
     this.#calls = metrics.counter("client.rpc");
@@ -39,7 +53,7 @@ export class LimitedStore implements StoreApi {
     options: ReadOptions,
   ): Promise<{ readonly meta: ReadMeta; readonly answer: Answers[Kind] }> {
     this.#take();
-    return this.#store.read(query, options);
+    return this.#store.read(query, this.#withToken(options));
   }
 
   readNow<Kind extends QueryKind>(
@@ -47,7 +61,7 @@ export class LimitedStore implements StoreApi {
     consistency: Consistency,
     token?: string,
   ): { readonly meta: ReadMeta; readonly answer: Answers[Kind] } | undefined {
-    const found = this.#isUnlimited() ? this.#store.readNow(query, consistency, token) : undefined;
+    const found = this.#isUnlimited() ? this.#store.readNow(query, consistency, this.#orDefault(token)) : undefined;
     if (found !== undefined) this.#calls.add(1);
     return found;
   }
@@ -59,30 +73,31 @@ export class LimitedStore implements StoreApi {
   ): Promise<Shared<Rendered>> {
     try {
       this.#take();
-      return this.#store.readShared(request, blocking);
+      const options = this.#withToken(request.options);
+      return this.#store.readShared(options === request.options ? request : { ...request, options }, blocking);
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
   sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined {
-    const found = this.#isUnlimited() ? this.#store.sharedNow<Rendered>(key, consistency, token) : undefined;
+    const found = this.#isUnlimited() ? this.#store.sharedNow<Rendered>(key, consistency, this.#orDefault(token)) : undefined;
     if (found !== undefined) this.#calls.add(1);
     return found;
   }
 
-  write(command: Command, options?: WriteOptions): Promise<CommandResult> {
+  write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
     try {
       this.#take();
-      return this.#store.write(command, options);
+      return this.#store.write(command, this.#withToken(options));
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  async renewSession(id: string, options?: WriteOptions): Promise<boolean> {
+  async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
     this.#take();
-    return this.#store.renewSession(id, options);
+    return this.#store.renewSession(id, this.#withToken(options));
   }
 
   /** Puts a call under the same limit that is no method of the store. */
@@ -97,6 +112,17 @@ export class LimitedStore implements StoreApi {
    */
   #isUnlimited(): boolean {
     return this.#limits().rpcRate === Number.POSITIVE_INFINITY;
+  }
+
+  #orDefault(token: string | undefined): string | undefined {
+    return this.#tokens === undefined ? token : token || this.#tokens.get("default");
+  }
+
+  #withToken<Options extends WriteOptions>(options: Options): Options {
+    const given = options.token ?? "";
+    const token = this.#tokens?.toSend(given) ?? given;
+    // `cancel` may be a getter, which a copy would lose.
+    return token === given ? options : { ...options, cancel: options.cancel, token };
   }
 
   #take(): void {

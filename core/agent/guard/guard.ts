@@ -13,7 +13,7 @@
  *
  *   resolver.ts, catalog-resolver.ts, callers.ts, secret-map.ts   from a secret to a caller
  *   caller-watches.ts   revocation while a request waits      writes.ts   the checks of commands
- *   acl.ts, token-store.ts   the agent's own tokens           admitted.ts   the hot path
+ *   acl.ts   the agent's own tokens                           admitted.ts   the hot path
  *   redact.ts   secrets in answers                            gets.ts   hidden rows in transactions
  *   departed.ts   the index of a narrowed answer
  */

@@ -1,4 +1,4 @@
-import { LimitedStore } from "../../../core/agent/limited-store.ts";
+import { AgentStore } from "../../../core/agent/store.ts";
 import type { StoreApi } from "../../../core/api/store.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
@@ -19,7 +19,7 @@ function setUp(rpcRate: number, rpcMaxBurst: number) {
   } as unknown as StoreApi;
   const clock = new VirtualClock();
   const limits = { rpcRate, rpcMaxBurst } as never;
-  return { asked, clock, limited: new LimitedStore(store, clock, () => limits) };
+  return { asked, clock, limited: new AgentStore({ store, clock, limits: () => limits }) };
 }
 
 describe("an agent's requests to the catalog", () => {
