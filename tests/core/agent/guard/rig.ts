@@ -63,7 +63,7 @@ export class Rig {
     this.shared = new SharedReads({ catalog, clock, limits, random: constantRandom(), meta: (index) => store.meta(index) });
     const leading = { isLeader: () => true, leaseValid: () => true, leader: () => "me", lastContact: () => 0 };
     const store = new ServerStore({
-      budget: { admit() {} },
+      budget: { admit: (command: Command) => command },
       clock,
       catalog,
       shared: this.shared,
