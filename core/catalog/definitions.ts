@@ -45,7 +45,7 @@ interface QueryDefinition<Kind extends QueryKind> {
   readonly long:
     | "never"
     | {
-        /** Depends on how many rows must be read, even if a filter leaves few. Takes microseconds. */
+        /** Counts the rows that must be read, even if a filter leaves few. Takes microseconds. */
         readonly applies: Reader<Kind, boolean>;
         readonly evaluate: Reader<Kind, LongEvaluation>;
       };

@@ -1,6 +1,6 @@
 /**
- * The queries about keys. A long listing reads a frozen table, which takes O(1) to make, so it shows
- * one state while commands are applied.
+ * The queries about keys. A long listing reads a frozen table, which takes O(1) to make, so it
+ * shows one state while commands are applied.
  */
 import type { LogIndex } from "../types/ids.ts";
 import { atLeastOne } from "./at-least-one.ts";

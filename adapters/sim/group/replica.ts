@@ -25,7 +25,7 @@ import { type LeaderEvent, loadRaft, RaftDriver } from "../../../core/raft/drive
 import { type Configuration, entryCommand, type RaftMessage } from "../../../core/raft/messages.ts";
 import type { RaftMachine } from "../../../core/raft/raft.ts";
 import type { SnapshotContent } from "../../../core/raft/snapshot-transfer.ts";
-import { type Proposed } from "../../../core/raft/waiters.ts";
+import type { Proposed } from "../../../core/raft/waiters.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../core/types/ids.ts";

@@ -7,7 +7,6 @@ import { withoutSecrets } from "../../../core/config/discovery-text.ts";
 import { intentionsKind } from "../../../core/connect/service-intentions.ts";
 import type { Json, JsonObject } from "../../../core/types/json.ts";
 import type { AgentConfig, ListenAddress } from "../../../core/config/config.ts";
-import type { GossipConfig } from "../../../core/swim/config.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
@@ -302,7 +301,7 @@ function gossip(config: AgentConfig): JsonObject {
   };
 }
 
-function pool(name: "LAN" | "WAN", settings: GossipConfig): JsonObject {
+function pool(name: "LAN" | "WAN", settings: AgentConfig["gossipLan"]): JsonObject {
   return {
     [`Gossip${name}GossipInterval`]: duration(settings.gossipInterval),
     [`Gossip${name}GossipNodes`]: settings.gossipNodes,
