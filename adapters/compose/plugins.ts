@@ -7,18 +7,20 @@ import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { type DiscoveryProvider, discoveryProviders } from "../../plugins/auto-join/extension.ts";
 import { autoJoinPlugin } from "../../plugins/auto-join/plugin.ts";
 import { dnsPlugin } from "../../plugins/dns/plugin.ts";
+import { execPlugin } from "../../plugins/exec/plugin.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
+import { telemetryPlugin } from "../../plugins/telemetry/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { watchesPlugin } from "../../plugins/watches/plugin.ts";
 import type { EmbeddedParts } from "./embed.ts";
 import type { LoadedPlugin } from "./loading/loading.ts";
 
-export const ourPlugins = [dnsPlugin, httpPlugin, uiPlugin, watchesPlugin, autoJoinPlugin];
+export const ourPlugins = [telemetryPlugin, dnsPlugin, httpPlugin, uiPlugin, watchesPlugin, execPlugin, autoJoinPlugin];
 
 /** The plugins of an embedded agent on a runtime with sockets and files. */
 export const embeddedPlugins: Omit<EmbeddedParts, "createRuntime"> = {
-  plugins: [httpPlugin, uiPlugin, watchesPlugin],
-  socketPlugins: [dnsPlugin, autoJoinPlugin],
+  plugins: [httpPlugin, uiPlugin, watchesPlugin, execPlugin],
+  socketPlugins: [telemetryPlugin, dnsPlugin, autoJoinPlugin],
   loadPlugins: async (entries, runtime, others) =>
     (await import("./loading/loading.ts")).loadForAgent(entries, { runtime, others, ownsProcess: false }),
 };

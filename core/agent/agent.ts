@@ -12,7 +12,7 @@
  *   local/    what was registered here        checks/    is it healthy        events/   small messages to all
  *   members/  gossip                          server/ or client/  the role    leader/, founding/  parts of a server
  *   repair/   changes at another agent        newcomer/  a join code, before the start      cache/  answers kept in memory
- *   leaves/   the certificates of services    collectors/  metrics for statsd and its kin
+ *   leaves/   the certificates of services
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.
@@ -29,7 +29,7 @@ import { admit } from "../api/admit.ts";
 import type { AclAdminApi } from "../api/acl-admin.ts";
 import { agentAdmin } from "./acl/agent-admin.ts";
 import type { AgentApi } from "../api/agent.ts";
-import type { EventsApi, UserEvent } from "../api/events.ts";
+import type { EventsApi } from "../api/events.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
 import type { CaApi } from "../api/ca.ts";
 import type { LocalApi } from "../api/local.ts";
@@ -40,7 +40,7 @@ import type { StoreApi } from "../api/store.ts";
 import type { Member } from "../api/cluster.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
-import { type Clock, type Logger, type LogLevel, type Runtime, type Storage, uuid } from "../ports/mod.ts";
+import type { Clock, Logger, LogLevel, MetricTap, Runtime, Storage } from "../ports/mod.ts";
 import { AgentTls } from "../tls/tls.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
@@ -61,10 +61,9 @@ import { LocalState } from "./local/local.ts";
 import { createPersisted, type Persisted } from "./local/persisted.ts";
 import { Registrations } from "./local/registrations.ts";
 import { guardedOperations } from "./guard/operations.ts";
-import { RemoteExec } from "./events/remote-exec.ts";
 import { Repairs } from "./repair/repair.ts";
 import type { AddressSource, Discovered } from "../api/discovery.ts";
-import { addressSources } from "../plugin/plugin.ts";
+import { addressSources, metricSinks } from "../plugin/plugin.ts";
 import { discoveryStats } from "./members/discovery.ts";
 import { Joins } from "./members/retry-join.ts";
 import { type ChangesOptions, iterateChanges } from "../api/changes.ts";
@@ -72,7 +71,6 @@ import type { Change } from "../catalog/changes.ts";
 import type { Role, RoleCluster, RoleOptions } from "../api/role.ts";
 import { Server } from "./server/server.ts";
 import { agentStats } from "./stats.ts";
-import { createSinks, type Sink, tapOf } from "./collectors/collectors.ts";
 import { AgentTokens } from "./tokens.ts";
 
 export interface AgentDependencies {
@@ -141,7 +139,6 @@ export class Agent implements AgentApi {
   readonly #joins: Joins;
   readonly #plugins: PluginHost;
   readonly #metrics: AgentMetrics;
-  readonly #collectors: readonly Sink[];
   #config: AgentConfig;
   #reloading: Promise<void> = Promise.resolve();
   #unfollowFiles: (() => void) | undefined;
@@ -159,8 +156,7 @@ export class Agent implements AgentApi {
     this.#config = config;
     this.#logger = logger;
     this.#localState = new LocalState(clock);
-    this.#collectors = dependencies.sockets ? createSinks(runtime, config.telemetry, logger) : [];
-    this.#configureMetrics();
+    this.#configureMetrics([]);
     this.nodeId = nodeId;
     this.tls = new AgentTls(runtime, config, logger);
     this.version = config.reportedVersion;
@@ -233,11 +229,11 @@ export class Agent implements AgentApi {
     try {
       await this.tokens.load();
       if (this.#dependencies.sockets) this.#warnAboutSecurity();
-      for (const collector of this.#collectors) await collector.start();
       await this.tls.start();
       // Comes before anybody can ask. Others would believe an agent that denies the services it
       // has.
       this.#plugins.setUp();
+      this.#configureMetrics(this.#plugins.extensions(metricSinks));
       await this.#central?.load();
       await this.#registrations.loadAll();
       await this.#role.start();
@@ -329,7 +325,7 @@ export class Agent implements AgentApi {
     }
     this.tls.use(certificates);
     setLogLevel?.(this.#config.logLevel);
-    this.#configureMetrics();
+    this.#configureMetrics(this.#plugins.extensions(metricSinks));
     this.hooks.notify("configReloaded", this.#config);
     await this.#role.reconfigure?.();
   }
@@ -404,7 +400,6 @@ export class Agent implements AgentApi {
       this.#role.stop(),
       "what the server was writing to its log, its snapshots and its list of members",
     );
-    for (const collector of this.#collectors) await collector.stop();
     await endsBy(clock, deadline, this.#dependencies.storage.close(), "the files that were being written");
     this.#logger.log("info", "shutdown complete");
   }
@@ -427,7 +422,7 @@ export class Agent implements AgentApi {
       logger: this.#logger,
       send: async (name, payload, where) =>
         this.#role.fireEvent(name, payload, await admit(this, where, permissionsTo.fire(name))),
-      remoteExec: this.#remoteExec(),
+      onEvent: (event) => this.hooks.notify("userEvent", event),
     });
   }
 
@@ -498,31 +493,9 @@ export class Agent implements AgentApi {
     this.tls.expiry.tell();
   }
 
-  #configureMetrics(): void {
+  #configureMetrics(sinks: readonly MetricTap[]): void {
     const { metrics, host } = this.#dependencies.runtime;
-    metrics.configure?.(metricsSettings(this.#config.telemetry, { host, tap: tapOf(this.#collectors) }));
-  }
-
-  /** Returns undefined if this agent must not run commands for others. */
-  #remoteExec(): ((event: UserEvent) => void) | undefined {
-    const { runtime, config } = this.#dependencies;
-    const { processes, host, clock, crypto } = runtime;
-    if (config.disableRemoteExec || processes === undefined || host === undefined) return undefined;
-    let exec: RemoteExec | undefined;
-    return (event) => {
-      // The store exists by the time the first event arrives.
-      exec ??= new RemoteExec({
-        store: this.store,
-        tokens: this.tokens,
-        processes,
-        host,
-        clock,
-        logger: this.#logger,
-        node: config.nodeName,
-        uniqueName: () => uuid(crypto),
-      });
-      exec.handle(event);
-    };
+    metrics.configure?.(metricsSettings(this.#config.telemetry, { host, sinks }));
   }
 
   #onMember(member: Member): void {

@@ -58,10 +58,13 @@ export class AgentMetrics {
  */
 export function metricsSettings(
   telemetry: AgentConfig["telemetry"],
-  { host, tap }: { readonly host: Pick<Host, "hostname"> | undefined; readonly tap: MetricTap | undefined },
+  { host, sinks }: { readonly host: Pick<Host, "hostname"> | undefined; readonly sinks: readonly MetricTap[] },
 ): MetricsSettings {
   const { metricsPrefix, disableHostname, filterDefault, prefixFilter, prometheusRetentionTime } = telemetry;
-  const collected = prometheusRetentionTime > 0 || tap !== undefined;
+  const collected = prometheusRetentionTime > 0 || sinks.length > 0;
+  const tap: MetricTap = (kind, name, labels, value) => {
+    for (const sink of sinks) sink(kind, name, labels, value);
+  };
   const rules = (sign: string): readonly string[] =>
     prefixFilter.filter((rule) => rule.startsWith(sign)).map((rule) => rule.slice(1));
   return {
@@ -71,6 +74,6 @@ export function metricsSettings(
     allowed: rules("+"),
     blocked: rules("-"),
     prometheusRetention: prometheusRetentionTime,
-    ...(tap === undefined ? {} : { tap }),
+    ...(sinks.length > 0 && { tap }),
   };
 }

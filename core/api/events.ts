@@ -41,3 +41,6 @@ export interface EventsApi {
    */
   follow(follower: () => void): () => void;
 }
+
+/** The name of the events by which `consul exec` asks agents to look for work. No list has them. */
+export const remoteExecEvent = "_rexec";

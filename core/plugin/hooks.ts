@@ -5,6 +5,7 @@
 import type { ServiceDefinition } from "../definitions/definitions.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { Member } from "../api/cluster.ts";
+import type { UserEvent } from "../api/events.ts";
 
 export interface HookTypes {
   /**
@@ -15,6 +16,8 @@ export interface HookTypes {
     memberFailed: Member;
     memberLeft: Member;
     leaderChanged: { readonly leader: string | undefined };
+    /** An event of `consul event` or `consul exec` whose filters select this agent. */
+    userEvent: UserEvent;
     configReloaded: AgentConfig;
     /** Sent before anything stops, while the store still answers. */
     agentStopping: Readonly<Record<string, never>>;

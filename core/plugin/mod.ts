@@ -7,15 +7,17 @@
  */
 
 export type { ExtensionPoint, Lifecycle, Plugin, PluginContext, Schema } from "./plugin.ts";
+export { metricSinks } from "./plugin.ts";
 export type { Hooks, HookTypes } from "./hooks.ts";
 
 // The agent: its store (the catalog), its own services and checks, the cluster, user events.
+export type { AgentTokensApi } from "../api/acl.ts";
 export type * from "../api/agent.ts";
 export type * from "../api/archive.ts";
 export type * from "../api/autopilot.ts";
 export type { ChangesOptions } from "../api/changes.ts";
 export type * from "../api/cluster.ts";
-export type * from "../api/events.ts";
+export * from "../api/events.ts";
 export type * from "../api/keyring.ts";
 export type * from "../api/local.ts";
 export type * from "../api/store.ts";
@@ -35,8 +37,19 @@ export type { CheckDefinition, ServiceDefinition } from "../definitions/definiti
 // The world outside: clock, chance, network, files, processes, logs, metrics.
 export type * from "../ports/mod.ts";
 
+// Waiting and cancelling by the runtime's clock, and IDs from its random numbers.
+export { pause } from "../ports/clock.ts";
+export { uuid } from "../ports/mod.ts";
+export { CancelSource } from "../time/cancel-source.ts";
+export { inTime as withTimeout } from "../time/in-time.ts";
+
+// Addresses, JSON and paths of keys, as Consul reads them.
+export { parseIp } from "../go/ip.ts";
+export { parseExactJson } from "../go/json.ts";
+export { joinKeyPath } from "../types/key-path.ts";
+
 // Errors and bytes.
-export { AgentError, type AgentErrorOptions, type ErrorCode, messageOf } from "../types/errors.ts";
+export { AgentError, type AgentErrorOptions, type ErrorCode, messageOf, unreachable } from "../types/errors.ts";
 export {
   type Bytes,
   concat,

@@ -5,7 +5,7 @@
  *   check `needs` and `after` → parse each section and `setup` each plugin → `start` in order → ready → `stop` in reverse
  */
 import type { Capability, Runtime } from "../ports/mod.ts";
-import type { Logger } from "../ports/telemetry.ts";
+import type { Logger, MetricTap } from "../ports/telemetry.ts";
 import type { Millis } from "../types/ids.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { OpenSource } from "../api/discovery.ts";
@@ -82,3 +82,6 @@ export interface ExtensionPoint<Extension> {
 
 /** The agent owns this point. It asks the first extension about entries that name a provider. */
 export const addressSources: ExtensionPoint<OpenSource> = { name: "address-sources" };
+
+/** The agent owns this point. It calls each extension with every measurement that it keeps. */
+export const metricSinks: ExtensionPoint<MetricTap> = { name: "metric-sinks" };

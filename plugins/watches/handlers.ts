@@ -9,8 +9,8 @@ import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { WatchHandler, WatchRequest } from "../../core/watch/definition.ts";
-import type { News } from "../../core/watch/watch.ts";
+import type { WatchHandler, WatchRequest } from "./definition.ts";
+import type { News } from "./watch.ts";
 
 export interface HandlerPorts {
   readonly processes?: ProcessRunner;

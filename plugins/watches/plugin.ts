@@ -1,8 +1,8 @@
 /**
  * The front page of this folder: runs the `watches` of an agent's configuration.
  *
- *   configuration ─ core/watch/definition.ts ─► RunningWatch ── queries the HTTP API inside the process (core/watch/watch.ts)
- *                                                   └── each new state ──► handlers.ts: a program or a URL
+ *   configuration ─ definition.ts ─► RunningWatch ── queries the HTTP API inside the process (watch.ts)
+ *                                        └── each new state ──► handlers.ts: a program or a URL
  *
  *   start    all definitions are read first; an invalid one prevents the start
  *   reload   an invalid definition refuses the whole reload; otherwise all watches are replaced by new ones, which call every
@@ -17,7 +17,7 @@ import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { type WatchDefinition, watchDefinition } from "../../core/watch/definition.ts";
+import { type WatchDefinition, watchDefinition } from "./definition.ts";
 import { type InnerApi, innerApi } from "../http/extension.ts";
 import { RunningWatch } from "./running-watch.ts";
 

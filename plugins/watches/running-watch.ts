@@ -5,8 +5,8 @@ import { formatDuration } from "../../core/go/duration.ts";
 import type { Clock, Logger } from "../../core/ports/mod.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
-import type { WatchDefinition } from "../../core/watch/definition.ts";
-import { followState, type WatchAnswer } from "../../core/watch/watch.ts";
+import type { WatchDefinition } from "./definition.ts";
+import { followState, type WatchAnswer } from "./watch.ts";
 import type { InnerApi } from "../http/extension.ts";
 import { type HandlerPorts, runHandler } from "./handlers.ts";
 

@@ -4,9 +4,9 @@
  *
  *   fire ──validate──► Role.fireEvent ──(a client: RPC to a server)──► LAN gossip ──► every agent's `receive`
  *   receive ──filters: this node, its services, their tags──► the last 256 ──► followers (blocking readers)
- *                                └─ "_rexec": `consul exec` asks for work; kept nowhere
+ *                                └─ "_rexec": `consul exec` asks for work; only plugins see it
  *
- *   payload.ts      an event as it travels        remote-exec.ts    running what `consul exec` asks for
+ *   payload.ts      an event as it travels
  *
  * Events have no answers and are not in the catalog. An agent that is down misses them.
  *
@@ -14,7 +14,7 @@
  */
 import type { AgentConfig } from "../../config/config.ts";
 import { Malformed } from "../../codec/msgpack.ts";
-import type { EventsApi, EventToFire, UserEvent } from "../../api/events.ts";
+import { type EventsApi, type EventToFire, remoteExecEvent, type UserEvent } from "../../api/events.ts";
 import type { LocalApi } from "../../api/local.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../../ports/mod.ts";
 import { compileRegex, type LinearRegex } from "../../go/regexp.ts";
@@ -33,8 +33,8 @@ export interface EventsOptions {
   readonly clock: Clock;
   /** Gossips an encoded event, on a client agent through a server. `name` is without a prefix. */
   readonly send: (name: string, payload: Bytes, where: EventTarget) => Promise<void>;
-  /** Runs what `consul exec` asks for. Undefined if this agent must not run commands for others. */
-  readonly remoteExec?: ((event: UserEvent) => void) | undefined;
+  /** Called with each event whose filters select this agent. */
+  readonly onEvent: (event: UserEvent) => void;
 }
 
 export interface EventTarget {
@@ -46,8 +46,6 @@ export interface EventTarget {
 const eventsMax = 256;
 /** Events that wait until the filters of earlier ones were applied. More are dropped. */
 const waitingMax = 1024;
-/** The name of the events by which `consul exec` asks agents to look for work. */
-const remoteExecName = "_rexec";
 
 export class Events implements EventsApi {
   readonly #options: EventsOptions;
@@ -86,16 +84,11 @@ export class Events implements EventsApi {
   }
 
   *#hear(event: UserEvent): Steps<void> {
-    const { logger } = this.#options;
+    const { logger, onEvent } = this.#options;
     if (!(yield* this.#concerns(event))) return;
-    const named = { event_name: event.name, event_id: event.id };
-    if (event.name === remoteExecName) {
-      const { remoteExec } = this.#options;
-      if (remoteExec === undefined) logger.log("info", "ignoring remote exec event, disabled.", named);
-      else remoteExec(event);
-      return;
-    }
-    logger.log("debug", "new event", named);
+    onEvent(event);
+    if (event.name === remoteExecEvent) return;
+    logger.log("debug", "new event", { event_name: event.name, event_id: event.id });
     // Makes a new list each time, because readers keep the one they got.
     this.#kept = [...this.#kept.slice(-(eventsMax - 1)), event];
     for (const follower of [...this.#followers]) follower();

@@ -7,7 +7,7 @@ import type { HttpClientRequest, HttpClientResponse } from "../../../core/ports/
 import { type Bytes, strictText, text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
-import type { WatchAnswer } from "../../../core/watch/watch.ts";
+import type { WatchAnswer } from "../../watches/extension.ts";
 import { type ClientSettings, clientSettings, type SharedFlagValues } from "../client-settings.ts";
 import { complain } from "../command.ts";
 import type { CliContext } from "../context.ts";

@@ -6,7 +6,7 @@ import { inTime } from "../../../core/time/in-time.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { followState } from "../../../core/watch/watch.ts";
+import { followState } from "../../watches/extension.ts";
 import { type Api, readBody } from "../api/api.ts";
 
 /** Longer than the 7 s for which an agent holds a request during an election. */

@@ -85,6 +85,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
   const store = createStore({ catalog, shared, apply, clock, isLeading: () => leading });
   const local = createLocal(config, clock, logger, apply);
   const events: Events = new Events({
+    onEvent: () => {},
     config: () => config,
     local,
     crypto,

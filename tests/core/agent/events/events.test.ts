@@ -23,7 +23,7 @@ interface Sent {
  * Creates an agent "web-1" with the service "api-1". The service has the name "api" and the tags
  * "v1" and "blue".
  */
-function createEvents(serviceId = "api-1", remoteExec?: (event: UserEvent) => void) {
+function createEvents(serviceId = "api-1", onEvent: (event: UserEvent) => void = () => {}) {
   const sent: Sent[] = [];
   const lines: string[] = [];
   let ids = 0;
@@ -35,7 +35,7 @@ function createEvents(serviceId = "api-1", remoteExec?: (event: UserEvent) => vo
     crypto: { randomBytes: (length: number) => new Uint8Array(length).fill(++ids) } as unknown as Crypto,
     logger,
     send: async (name, payload, where) => void sent.push({ name, payload, where }),
-    remoteExec,
+    onEvent,
     clock: new VirtualClock(),
   });
   return { events, sent, lines };
@@ -176,14 +176,10 @@ describe("hearing", () => {
     assert.deepEqual(lines, ["error Failed to decode event"]);
   });
 
-  it("a call for remote execution is not kept: it is carried out, or refused where that is switched off", () => {
-    const asked: UserEvent[] = [];
-    const willing = createEvents("api-1", (event) => asked.push(event));
-    willing.events.receive(heard({ name: "_rexec" }), 1);
-    assert.deepEqual([asked.length, willing.events.list().length], [1, 0]);
-    const unwilling = createEvents();
-    unwilling.events.receive(heard({ name: "_rexec" }), 1);
-    assert.deepEqual(unwilling.events.list(), []);
-    assert.deepEqual(unwilling.lines, ["info ignoring remote exec event, disabled."]);
+  it("a call for remote execution reaches plugins like any event, but is not kept", () => {
+    const told: string[] = [];
+    const { events } = createEvents("api-1", ({ name }) => told.push(name));
+    for (const name of ["_rexec", "deploy"]) events.receive(heard({ name }), 1);
+    assert.deepEqual([told, events.list().map(({ name }) => name)], [["_rexec", "deploy"], ["deploy"]]);
   });
 });

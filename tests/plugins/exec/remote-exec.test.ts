@@ -1,12 +1,12 @@
-import { RemoteExec } from "../../../../core/agent/events/remote-exec.ts";
-import type { Command, KvOp } from "../../../../core/catalog/commands.ts";
-import type { UserEvent } from "../../../../core/api/events.ts";
-import type { StoreApi } from "../../../../core/api/store.ts";
-import type { CommandEnd, LiveCommand, Logger, ProcessRunner } from "../../../../core/ports/mod.ts";
-import { text, utf8 } from "../../../../core/types/bytes.ts";
-import { FakeHost } from "../../../support/fake-host.ts";
-import { assert, describe, it } from "../../../support/harness.ts";
-import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
+import { RemoteExec } from "../../../plugins/exec/remote-exec.ts";
+import type { Command, KvOp } from "../../../core/catalog/commands.ts";
+import type { UserEvent } from "../../../core/api/events.ts";
+import type { StoreApi } from "../../../core/api/store.ts";
+import type { CommandEnd, LiveCommand, Logger, ProcessRunner } from "../../../core/ports/mod.ts";
+import { text, utf8 } from "../../../core/types/bytes.ts";
+import { FakeHost } from "../../support/fake-host.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
 /**
  * Creates an agent "n1" with a store that holds `job`, and with programs that the test controls.

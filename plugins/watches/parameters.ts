@@ -2,8 +2,8 @@
  * The parameters of a watch. Its parser takes them one after the other; error texts are those of
  * Consul 1.8.
  */
-import { goNumber, goValue } from "../go/text.ts";
-import { AgentError } from "../types/errors.ts";
+import { goNumber, goValue } from "../../core/go/text.ts";
+import { AgentError } from "../../core/types/errors.ts";
 
 export type GivenParameters = Readonly<Record<string, unknown>>;
 

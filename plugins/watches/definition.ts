@@ -2,9 +2,9 @@
  * One element of `watches` in an agent's configuration: what to follow, and which handler to call.
  * Error texts are those of Consul 1.8.7.
  */
-import { parseDuration } from "../go/duration.ts";
-import type { Millis } from "../types/ids.ts";
-import { messageOf } from "../types/errors.ts";
+import { parseDuration } from "../../core/go/duration.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { messageOf } from "../../core/types/errors.ts";
 import { type GivenParameters, goText, invalid, WatchParameters } from "./parameters.ts";
 import { type WatchQuery, watchQuery } from "./query.ts";
 

@@ -11,15 +11,15 @@
  * query.ts decides what is followed, and shapes.ts in which form it is handed on. The consumer sets
  * the pace: the next query is sent only when the consumer asks for the next content.
  */
-import { jsonInOrder } from "../go/json-write.ts";
-import { type ExactJson, isObject } from "../types/json.ts";
-import type { QueryParameters } from "../go/url.ts";
-import { parseExactJson } from "../go/json.ts";
-import { type Clock, pause } from "../ports/clock.ts";
-import { type Bytes, strictText, text } from "../types/bytes.ts";
-import type { Cancel } from "../types/cancel.ts";
-import { AgentError } from "../types/errors.ts";
-import type { Millis } from "../types/ids.ts";
+import { jsonInOrder } from "../../core/go/json-write.ts";
+import { type ExactJson, isObject } from "../../core/types/json.ts";
+import type { QueryParameters } from "../../core/go/url.ts";
+import { parseExactJson } from "../../core/go/json.ts";
+import { type Clock, pause } from "../../core/ports/clock.ts";
+import { type Bytes, strictText, text } from "../../core/types/bytes.ts";
+import type { Cancel } from "../../core/types/cancel.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
 import type { WatchQuery } from "./query.ts";
 
 const retryFirst: Millis = 5_000;

@@ -1,8 +1,8 @@
 import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
-import { WatchParameters } from "../../../core/watch/parameters.ts";
-import { watchQuery } from "../../../core/watch/query.ts";
-import { followState, type WatchAnswer } from "../../../core/watch/watch.ts";
+import { WatchParameters } from "../../../plugins/watches/parameters.ts";
+import { watchQuery } from "../../../plugins/watches/query.ts";
+import { followState, type WatchAnswer } from "../../../plugins/watches/watch.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 

@@ -1,7 +1,5 @@
 /** The lines of statsd, one for each number: "consul.raft.apply:1.000000|c". */
-import type { Clock, Labels, MetricTap, Timer } from "../../ports/mod.ts";
-import { type Bytes, utf8 } from "../../types/bytes.ts";
-import type { Millis } from "../../types/ids.ts";
+import { type Bytes, type Clock, type Labels, type MetricTap, type Millis, type Timer, utf8 } from "../../core/plugin/mod.ts";
 
 const flushInterval: Millis = 100;
 /** The size that go-metrics uses. It is below the payload of one Ethernet frame. */

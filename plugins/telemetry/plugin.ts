@@ -6,12 +6,23 @@
  *
  * Numbers that cannot be sent are lost, because they are not worth the memory to keep them.
  */
-import type { AgentConfig } from "../../config/config.ts";
-import type { Logger, MetricTap, Runtime } from "../../ports/mod.ts";
+import { type AgentConfig, type Logger, type MetricTap, metricSinks, type Plugin, type Runtime } from "../../core/plugin/mod.ts";
 import { StatsdSink } from "./statsd.ts";
 import { StatsiteSink } from "./statsite.ts";
 
-export interface Sink {
+export const telemetryPlugin: Plugin = {
+  name: "telemetry",
+  setup({ runtime, agent, extend }) {
+    const sinks = createSinks(runtime, agent.config.telemetry, runtime.logger.child("agent"));
+    for (const sink of sinks) extend(metricSinks, sink.tap);
+    return {
+      start: async () => void (await Promise.all(sinks.map((sink) => sink.start()))),
+      stop: async () => void (await Promise.all(sinks.map((sink) => sink.stop()))),
+    };
+  },
+};
+
+interface Sink {
   readonly tap: MetricTap;
   /** Never rejects, and does not wait for the collector. */
   start(): Promise<void>;
@@ -19,7 +30,7 @@ export interface Sink {
 }
 
 /** One sink for each collector, if the runtime can reach them. */
-export function createSinks(runtime: Runtime, telemetry: AgentConfig["telemetry"], logger: Logger): readonly Sink[] {
+function createSinks(runtime: Runtime, telemetry: AgentConfig["telemetry"], logger: Logger): readonly Sink[] {
   const { clock, datagrams, streams, host } = runtime;
   const { statsdAddress, statsiteAddress, dogstatsdAddress, dogstatsdTags: tags } = telemetry;
   const udp = datagrams && { clock, datagrams, logger, ...(streams?.resolve && { resolve: streams.resolve }) };
@@ -28,12 +39,4 @@ export function createSinks(runtime: Runtime, telemetry: AgentConfig["telemetry"
     udp && dogstatsdAddress && new StatsdSink({ ...udp, to: dogstatsdAddress, tags, hostname: host?.hostname() ?? "" }),
     streams && statsiteAddress && new StatsiteSink({ clock, streams, logger, to: statsiteAddress }),
   ].filter((sink) => sink !== undefined);
-}
-
-/** Feeds all sinks. Undefined if there is none. */
-export function tapOf(sinks: readonly Sink[]): MetricTap | undefined {
-  if (sinks.length === 0) return undefined;
-  return (kind, name, labels, value) => {
-    for (const sink of sinks) sink.tap(kind, name, labels, value);
-  };
 }

@@ -1,11 +1,18 @@
 /** Sends metrics to statsite: the lines of statsd, over a TCP connection that is kept open. */
-import { pause } from "../../ports/clock.ts";
-import type { Address, ByteStream, Clock, Logger, MetricTap, Streams } from "../../ports/mod.ts";
-import { CancelSource } from "../../time/cancel-source.ts";
-import { inTime } from "../../time/in-time.ts";
-import type { Bytes } from "../../types/bytes.ts";
-import { messageOf } from "../../types/errors.ts";
-import type { Millis } from "../../types/ids.ts";
+import {
+  type Address,
+  type Bytes,
+  type ByteStream,
+  CancelSource,
+  type Clock,
+  withTimeout,
+  type Logger,
+  messageOf,
+  type MetricTap,
+  type Millis,
+  pause,
+  type Streams,
+} from "../../core/plugin/mod.ts";
 import { LineBatch, plainLine } from "./lines.ts";
 
 const connectTimeout: Millis = 10_000;
@@ -40,7 +47,8 @@ export class StatsiteSink {
   async stop(): Promise<void> {
     this.#stopping.abort();
     this.#batch.flush();
-    if (this.#stream !== undefined) await inTime(this.#options.clock, lastLinesMax, this.#stream.closeWrite()).catch(() => {});
+    if (this.#stream !== undefined)
+      await withTimeout(this.#options.clock, lastLinesMax, this.#stream.closeWrite()).catch(() => {});
     this.#disconnect();
   }
 

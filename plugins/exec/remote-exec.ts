@@ -9,15 +9,27 @@
  * The asker's session holds all keys. When it ends, the keys go, and this agent can write no more.
  * The program's output is read only as fast as it can be written. (Consul 1.8, remote_exec.go.)
  */
-import { parseExactJson } from "../../go/json.ts";
-import type { UserEvent } from "../../api/events.ts";
-import type { AgentTokensApi } from "../../api/acl.ts";
-import type { StoreApi } from "../../api/store.ts";
-import type { Clock, CommandEnd, Host, Logger, ProcessRunner } from "../../ports/mod.ts";
-import { type Bytes, concat, emptyBytes, fromBase64, text, utf8 } from "../../types/bytes.ts";
-import { messageOf, unreachable } from "../../types/errors.ts";
-import type { Millis } from "../../types/ids.ts";
-import { joinKeyPath } from "../../types/key-path.ts";
+import {
+  type AgentTokensApi,
+  type Bytes,
+  type Clock,
+  type CommandEnd,
+  concat,
+  emptyBytes,
+  fromBase64,
+  type Host,
+  joinKeyPath,
+  type Logger,
+  messageOf,
+  type Millis,
+  parseExactJson,
+  type ProcessRunner,
+  type StoreApi,
+  text,
+  unreachable,
+  type UserEvent,
+  utf8,
+} from "../../core/plugin/mod.ts";
 
 export interface RemoteExecOptions {
   readonly store: StoreApi;

@@ -1,8 +1,16 @@
 /** Sends metrics to statsd or DogStatsD, over UDP. */
-import type { Address, Clock, DatagramSocket, Datagrams, Logger, MetricTap, Timer } from "../../ports/mod.ts";
-import { parseIp } from "../../go/ip.ts";
-import { messageOf } from "../../types/errors.ts";
-import type { Millis } from "../../types/ids.ts";
+import {
+  type Address,
+  type Clock,
+  type Datagrams,
+  type DatagramSocket,
+  type Logger,
+  messageOf,
+  type MetricTap,
+  type Millis,
+  parseIp,
+  type Timer,
+} from "../../core/plugin/mod.ts";
 import { LineBatch, plainLine, taggedLine } from "./lines.ts";
 
 /** A name is looked up again after this time, because collectors move. */
@@ -16,8 +24,8 @@ export interface StatsdOptions {
   readonly to: Address;
   readonly resolve?: (name: string) => Promise<readonly string[]>;
   /**
-   * If given, the collector is DogStatsD, which knows tags: "consul.raft.apply:1|c|#env:prod". These
-   * come first, then the metric's labels.
+   * If given, the collector is DogStatsD, which knows tags: "consul.raft.apply:1|c|#env:prod".
+   * These come first, then the metric's labels.
    */
   readonly tags?: readonly string[];
   /** DogStatsD knows the machine that sends, so this name is taken out of the names of gauges. */

@@ -2,10 +2,10 @@
  * Turns the type and the parameters of a watch into a query of the HTTP API, as Consul 1.8's
  * package api/watch does.
  */
-import { parseStart, requireKinds } from "../catalog/changes.ts";
-import { messageOf } from "../types/errors.ts";
-import { type ExactJson, isObject } from "../types/json.ts";
-import type { QueryParameters } from "../go/url.ts";
+import { parseStart, requireKinds } from "../../core/catalog/changes.ts";
+import { messageOf } from "../../core/types/errors.ts";
+import { type ExactJson, isObject } from "../../core/types/json.ts";
+import type { QueryParameters } from "../../core/go/url.ts";
 import { invalid, type WatchParameters } from "./parameters.ts";
 import { watchShapes } from "./shapes.ts";
 

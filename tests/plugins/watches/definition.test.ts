@@ -2,10 +2,10 @@ import { fc } from "../../support/property.ts";
 import { encodeQuery, escapePath } from "../../../core/go/url.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
-import { type WatchHandler, watchDefinition } from "../../../core/watch/definition.ts";
+import { type WatchHandler, watchDefinition } from "../../../plugins/watches/definition.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { readCases } from "../config/cases.ts";
-import { configHost } from "../config/host.ts";
+import { readCases } from "../../core/config/cases.ts";
+import { configHost } from "../../core/config/host.ts";
 
 function shown(handler: WatchHandler): string {
   if (handler.kind === "program") return `program ${handler.argv.join("|")}`;

@@ -3,7 +3,7 @@
  * encodes these again. As a result, fields have the order of those types, unknown fields are
  * dropped, and missing fields appear with their zero value. This file does the same.
  */
-import { type ExactJson, isObject } from "../types/json.ts";
+import { type ExactJson, isObject } from "../../core/types/json.ts";
 
 /** A field's name and a function that returns its value. "omit" leaves the field out. */
 type Field = readonly [name: string, show: (value: ExactJson | undefined) => ExactJson | "omit"];

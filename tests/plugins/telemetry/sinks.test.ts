@@ -1,5 +1,5 @@
-import { StatsdSink } from "../../../core/agent/collectors/statsd.ts";
-import { StatsiteSink } from "../../../core/agent/collectors/statsite.ts";
+import { StatsdSink } from "../../../plugins/telemetry/statsd.ts";
+import { StatsiteSink } from "../../../plugins/telemetry/statsite.ts";
 import type { ByteStream, Datagrams } from "../../../core/ports/mod.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";

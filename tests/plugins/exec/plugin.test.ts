@@ -1,0 +1,25 @@
+/** The hook and the extension point that the plugins for exec and telemetry use, in a real agent. */
+import { metricSinks, type Plugin } from "../../../core/plugin/mod.ts";
+import { createAgent } from "../../support/embedded.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { insist } from "../../support/patience.ts";
+
+describe("an agent's plugins", () => {
+  it("ignore a job of consul exec by default, and say so", async () => {
+    const lines: string[] = [];
+    await using agent = await createAgent({ config: { log_level: "info" }, log: (line) => void lines.push(line) });
+    await agent.fetch("/v1/event/fire/_rexec", { method: "PUT", body: "{}" });
+    await insist(
+      async () => lines.join("\n"),
+      (log) => log.includes("ignoring remote exec event, disabled."),
+    );
+  });
+
+  it("can receive every measurement", async () => {
+    const names = new Set<string>();
+    const counting: Plugin = { name: "counting", setup: ({ extend }) => extend(metricSinks, (_kind, name) => names.add(name)) };
+    await using agent = await createAgent({ plugins: [counting] });
+    await agent.fetch("/v1/kv/a", { method: "PUT", body: "1" });
+    assert.ok(names.has("consul.raft.apply"), [...names].join());
+  });
+});
