@@ -5,6 +5,7 @@ import { embeddedPlugins } from "../compose/plugins.ts";
 import { createRuntime } from "./runtime.ts";
 
 export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
+export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
 export type { ClusterHandle, ClusterMember, CreateClusterOptions } from "../compose/cluster/cluster.ts";
 
 const parts = { createRuntime, ...embeddedPlugins };

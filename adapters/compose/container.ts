@@ -1,67 +1,89 @@
 /**
- * Assembles an agent. This is the only file that uses the dependency container. Each agent has a
- * child container of its own, so that several agents in one process share nothing.
+ * Assembles an agent. This is the only file that uses the dependency container.
  *
- * The container does not start or stop the agent (core/agent/agent.ts does). Nothing in core knows
- * about it, and `new Agent({...})` works just as well without it.
+ *   the runtime's ports, the program's plugins ◄── child: the preset's overrides ◄── child: the user's
+ *
+ * Each agent has containers of its own, so that several agents in one process share nothing.
+ * Nothing in core knows about them, and `new Agent({...})` works just as well without.
  */
 import "reflect-metadata"; // must stay first: tsyringe refuses to load without it, and Bun evaluates CommonJS early
 import { container, type DependencyContainer, instanceCachingFactory } from "tsyringe";
-import { Agent } from "../../core/agent/agent.ts";
+import { Agent, type AgentDependencies } from "../../core/agent/agent.ts";
 import { nodeIdentity } from "../../core/agent/identity.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { AGENT, type AgentLife, CONFIG, LIFE, NODE_ID, PLUGINS, RUNTIME, STORAGE, type Token } from "./tokens.ts";
+import { type Override, pluginPrefix, portPrefix, tokens } from "./tokens.ts";
 
-/** Opens the storage, determines the node's id, and creates the agent without starting it. */
-export async function compose(
-  runtime: Runtime,
-  config: AgentConfig,
-  plugins: readonly AnyPlugin[],
-  life: AgentLife,
-): Promise<Agent> {
-  if (runtime.openStorage === undefined) {
-    throw new AgentError("config-invalid", { message: `The runtime "${runtime.name}" has no storage, not even in memory` });
+/** How the program around an agent controls it. */
+type Controls = Omit<AgentDependencies, "runtime" | "storage" | "config" | "nodeId" | "plugins">;
+
+export class Composition {
+  /** The ports after all overrides. */
+  readonly runtime: Runtime;
+  readonly #defaults = container.createChildContainer();
+  readonly #scope: DependencyContainer;
+  readonly #overridden: readonly string[];
+
+  /** Later overrides see the results of earlier ones. */
+  constructor(runtime: Runtime, overrides: readonly Override[] = []) {
+    for (const [name, port] of Object.entries(runtime)) this.#provide(portPrefix + name, port);
+    this.#scope = overrides.reduce((parent, { token, replace }) => {
+      const useFactory = instanceCachingFactory(() => ({ value: replace(resolve(parent, token) as never) }));
+      return parent.createChildContainer().register(token, { useFactory });
+    }, this.#defaults);
+    this.#overridden = overrides.map(({ token }) => token);
+    const names = [...Object.keys(runtime), ...this.#overriddenNames(portPrefix)];
+    this.runtime = Object.fromEntries(names.map((name) => [name, resolve(this.#scope, portPrefix + name)])) as unknown as Runtime;
   }
-  const storage = await runtime.openStorage(config.dataDir);
-  try {
-    const scope = container.createChildContainer();
-    provide(scope, RUNTIME, runtime);
-    provide(scope, STORAGE, storage);
-    provide(scope, CONFIG, config);
-    provide(scope, PLUGINS, plugins);
-    provide(scope, LIFE, life);
-    provide(
-      scope,
-      NODE_ID,
-      await nodeIdentity(config, storage.files, runtime.crypto, runtime.logger.child("agent"), runtime.host),
+
+  /**
+   * Returns `plugins` after all overrides. Throws `config-invalid` for the override of a plugin
+   * that is neither among them nor among the `unused` ones.
+   */
+  plugins(plugins: readonly AnyPlugin[], unused: readonly AnyPlugin[] = []): readonly AnyPlugin[] {
+    const names = [...new Set([...plugins, ...unused].map(({ name }) => name))];
+    const overridden = this.#overriddenNames(pluginPrefix);
+    const unknown = overridden.find((name) => !names.includes(name));
+    if (unknown !== undefined)
+      throw new AgentError("config-invalid", {
+        message: `Cannot override the plugin "${unknown}". There are: ${names.join(", ")}`,
+      });
+    for (const plugin of plugins) this.#provide(tokens.plugin(plugin.name), plugin);
+    // Two plugins of one name both stay, so that the agent reports them.
+    return plugins.flatMap((plugin) =>
+      overridden.includes(plugin.name)
+        ? ((resolve(this.#scope, tokens.plugin(plugin.name)) as AnyPlugin | undefined) ?? [])
+        : plugin,
     );
-    scope.register(AGENT, {
-      useFactory: instanceCachingFactory(
-        (from) =>
-          new Agent({
-            runtime: take(from, RUNTIME),
-            storage: take(from, STORAGE),
-            config: take(from, CONFIG),
-            nodeId: take(from, NODE_ID),
-            plugins: take(from, PLUGINS),
-            ...take(from, LIFE),
-          }),
-      ),
-    });
-    return take(scope, AGENT);
-  } catch (error) {
-    await storage.close();
-    throw error;
+  }
+
+  /** Opens the storage, determines the node's ID, and creates the agent without starting it. */
+  async createAgent(config: AgentConfig, plugins: readonly AnyPlugin[], controls: Controls): Promise<Agent> {
+    const { runtime } = this;
+    if (runtime.openStorage === undefined)
+      throw new AgentError("config-invalid", { message: `The runtime "${runtime.name}" has no storage, not even in memory` });
+    const storage = await runtime.openStorage(config.dataDir);
+    try {
+      const nodeId = await nodeIdentity(config, storage.files, runtime.crypto, runtime.logger.child("agent"), runtime.host);
+      return new Agent({ runtime, storage, config, nodeId, plugins, ...controls });
+    } catch (error) {
+      await storage.close();
+      throw error;
+    }
+  }
+
+  /** The container cannot hold `undefined`, so each value is in a box. */
+  #provide(token: string, value: unknown): void {
+    this.#defaults.register(token, { useValue: { value } });
+  }
+
+  #overriddenNames(prefix: string): readonly string[] {
+    return this.#overridden.filter((token) => token.startsWith(prefix)).map((token) => token.slice(prefix.length));
   }
 }
 
-function provide<Value>(scope: DependencyContainer, token: Token<Value>, value: Value): void {
-  scope.register(token, { useValue: value });
-}
-
-function take<Value>(scope: DependencyContainer, token: Token<Value>): Value {
-  return scope.resolve<Value>(token);
+function resolve(scope: DependencyContainer, token: string): unknown {
+  return scope.isRegistered(token, true) ? scope.resolve<{ readonly value: unknown }>(token).value : undefined;
 }

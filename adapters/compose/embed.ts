@@ -23,15 +23,16 @@ import { inTime } from "../../core/time/in-time.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { DiscoveryProvider } from "../../plugins/auto-join/extension.ts";
-import { captureHttp } from "../shared/capture-http.ts";
+import { type CapturedHttp, captureHttp } from "../shared/capture-http.ts";
 import type { RootLogger } from "../shared/logger.ts";
-import { compose } from "./container.ts";
+import { Composition } from "./container.ts";
 import { requestFor } from "../shared/request-for.ts";
 import { withJoinCode } from "./join-code.ts";
 import { type GivenCheck, type GivenService, parseCheck, parseService } from "./given-definitions.ts";
 import { exactJson, refuseUnknownOptions } from "./known-options.ts";
 import { asPlugin } from "./loading/forms.ts";
 import { type NodeHandle, nodeHandle } from "./repair.ts";
+import { type Override, override, tokens } from "./tokens.ts";
 import { twoGroupsWarning } from "./two-groups.ts";
 
 /**
@@ -59,6 +60,8 @@ export interface CreateAgentOptions {
   readonly plugins?: readonly (AnyPlugin | DiscoveryProvider)[];
   /** Receives log lines in Consul's format. Without it, the agent is silent. */
   readonly log?: (line: string) => void;
+  /** Replaces ports and plugins: `[override(tokens.logger, () => myLogger)]`. */
+  readonly overrides?: readonly Override[];
 }
 
 /** By default the agent's own datacenter, and its default token. */
@@ -121,6 +124,8 @@ export interface EmbeddedParts {
     logSink: (line: string) => void;
     logLevel: "error" | "info";
   }) => Runtime & { readonly host: Host; readonly logger: RootLogger };
+  /** Come before those of the options. */
+  readonly overrides?: readonly Override[];
   /** Defaults for `config`. */
   readonly settings?: object;
   readonly plugins: readonly AnyPlugin[];
@@ -136,18 +141,23 @@ export interface EmbeddedParts {
  * may start the others next. If this rejects, nothing is left running.
  */
 export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateAgentOptions = {}): Promise<AgentHandle> {
-  refuseUnknownOptions("createAgent", options, ["config", "listen", "dataDir", "joinCode", "plugins", "log"]);
+  refuseUnknownOptions("createAgent", options, ["config", "listen", "dataDir", "joinCode", "plugins", "log", "overrides"]);
   const listen = listenOf(options);
-  const runtime = parts.createRuntime({
+  const ports = parts.createRuntime({
     logSink: options.log ?? (() => {}),
     logLevel: options.log === undefined ? "error" : "info",
   });
-  const http = captureHttp(listen === "none" ? undefined : runtime.httpServer);
+  const composition = new Composition(ports, [
+    ...(parts.overrides ?? []),
+    ...(options.overrides ?? []),
+    override(tokens.port("httpServer"), (server) => captureHttp(listen === "none" ? undefined : server)),
+  ]);
+  const runtime = composition.runtime as Runtime & { readonly host: Host; readonly httpServer: CapturedHttp };
   const { config, others } = await configure(parts, options, listen, runtime);
-  if (options.log !== undefined) runtime.logger.setLevel(config.logLevel);
-  const plugins = await pluginsOf(parts, options, config, runtime);
+  if (options.log !== undefined) ports.logger.setLevel(config.logLevel);
+  const plugins = composition.plugins(await pluginsOf(parts, options, config, runtime), parts.socketPlugins);
   let fatal: AgentError | undefined;
-  const agent = await compose({ ...runtime, httpServer: http }, config, plugins, {
+  const agent = await composition.createAgent(config, plugins, {
     sockets: listen !== "none",
     onEnd: (code) => {
       if (code !== 0)
@@ -191,7 +201,7 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
     },
     on: (node, where) => nodeHandle(agent.repair, node, where),
     since: (of) => sinceOf(agent.store, of),
-    fetch: async (input, init) => http.fetch(typeof input === "string" ? requestFor(input, base, init) : input),
+    fetch: async (input, init) => runtime.httpServer.fetch(typeof input === "string" ? requestFor(input, base, init) : input),
     ready: () => readyWithOthers(agent, runtime.clock),
     stop,
     [Symbol.asyncDispose]: stop,

@@ -31,7 +31,7 @@ import type { RootLogger } from "../shared/logger.ts";
 import type { MetricsReader } from "../shared/metrics.ts";
 import { metricsText } from "../shared/metrics-text.ts";
 import { banner } from "./banner.ts";
-import { compose } from "./container.ts";
+import { Composition } from "./container.ts";
 import { withJoinCode } from "./join-code.ts";
 import { followBySyslog } from "./syslog.ts";
 import { ServiceStates } from "./service-state.ts";
@@ -158,7 +158,7 @@ interface Start {
 
 async function start({ runtime, plugins }: RunAgentOptions, { sources, config, files, states, onEnd }: Start): Promise<Agent> {
   const { host, logger } = runtime;
-  const agent = await compose(runtime, config, plugins, {
+  const agent = await new Composition(runtime).createAgent(config, plugins, {
     sockets: true,
     readConfig: () => loadConfig(sources, host),
     configFiles: sources.files,

@@ -1,30 +1,32 @@
-/**
- * Typed tokens, one for each value in the container. A token is a symbol that carries the value's
- * type.
- */
-import type { Agent } from "../../core/agent/agent.ts";
-import type { AgentConfig } from "../../core/config/config.ts";
+/** The tokens of an agent's ports and plugins in the container, and how to replace one. */
 import type { AnyPlugin } from "../../core/plugin/host.ts";
-import type { LogLevel, Runtime, Storage } from "../../core/ports/mod.ts";
+import type { Capability, Runtime } from "../../core/ports/mod.ts";
 
-export type Token<Value> = symbol & { readonly type?: Value };
+/** A string that carries the type of its value. */
+export type Token<Value> = string & { readonly type?: Value };
 
-const token = <Value>(name: string): Token<Value> => Symbol(name) as Token<Value>;
+export const portPrefix = "port:";
+export const pluginPrefix = "plugin:";
 
-export const RUNTIME = token<Runtime>("Runtime");
-export const STORAGE = token<Storage>("Storage");
-export const CONFIG = token<AgentConfig>("AgentConfig");
-export const NODE_ID = token<string>("NodeId");
-export const PLUGINS = token<readonly AnyPlugin[]>("Plugins");
-export const LIFE = token<AgentLife>("AgentLife");
-export const AGENT = token<Agent>("Agent");
+const port = <Name extends Capability>(name: Name): Token<Runtime[Name]> => portPrefix + name;
 
-/** How the program around an agent controls it. */
-export interface AgentLife {
-  readonly sockets: boolean;
-  readonly readConfig?: () => Promise<AgentConfig>;
-  readonly configFiles?: readonly string[];
-  readonly setLogLevel?: (level: LogLevel) => void;
-  readonly onEnd?: (code: number) => void;
-  readonly onJoined?: () => void;
+export const tokens = {
+  clock: port("clock"),
+  logger: port("logger"),
+  /** A function that opens the stores of a data directory, or of `undefined` for memory. */
+  storage: port("openStorage") as Token<NonNullable<Runtime["openStorage"]>>,
+  /** Any port of `Runtime`. */
+  port,
+  /** A plugin by its name, such as "ui". `undefined` leaves it out. */
+  plugin: (name: string): Token<AnyPlugin | undefined> => pluginPrefix + name,
+} as const;
+
+export interface Override {
+  readonly token: string;
+  readonly replace: (current: never) => unknown;
+}
+
+/** `replace` gets the value that the token would have had, and returns a wrapper or another one. */
+export function override<Value>(token: Token<Value>, replace: (current: Value) => NoInfer<Value>): Override {
+  return { token, replace };
 }

@@ -17,6 +17,7 @@ import { hashOf, matchesHash } from "../../plugins/auto-join/rendezvous/secrets.
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { readToken } from "../../plugins/http/query.ts";
 import { createEmbeddedAgent } from "../compose/embed.ts";
+import { override, tokens } from "../compose/tokens.ts";
 import { createClock } from "../web/clock.ts";
 import { createRuntime } from "../web/runtime.ts";
 import { uncompressed } from "../web/uncompressed.ts";
@@ -62,7 +63,8 @@ export class Consul {
     const start = () =>
       createEmbeddedAgent(
         {
-          createRuntime: (logging) => ({ ...createRuntime({ ...logging, openCells }), agenda }),
+          createRuntime: (logging) => createRuntime({ ...logging, openCells }),
+          overrides: [override(tokens.port("agenda"), () => agenda)],
           settings: agentDefaults,
           plugins: [httpPlugin],
         },

@@ -9,6 +9,7 @@ import { createRuntime } from "./runtime.ts";
 import { uncompressed } from "./uncompressed.ts";
 
 export type { AgentHandle } from "../compose/embed.ts";
+export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
 export type { Cells } from "./cells.ts";
 export { eraseData } from "./indexed-db.ts";
 

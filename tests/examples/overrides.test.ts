@@ -1,0 +1,44 @@
+/** Replacing an agent's ports and plugins by their tokens. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createAgent, override, tokens } from "proconsul";
+import type { Logger } from "proconsul/plugin";
+
+test("an agent logs to the application's logger", async () => {
+  const records: string[] = [];
+  const logger = (name: string): Logger => ({
+    log: (level, message) => void records.push(`${level} ${name}: ${message}`),
+    enabled: () => true,
+    child: (suffix) => logger(`${name}.${suffix}`),
+  });
+  await using _agent = await createAgent({ listen: "none", overrides: [override(tokens.logger, () => logger("consul"))] });
+  assert.ok(records.includes("info consul.agent: started state syncer"));
+});
+
+test("an agent takes the time from another clock", async () => {
+  const moment = Date.UTC(2040, 0, 1);
+  const fixed = override(tokens.clock, (clock) => ({
+    monotonic: () => clock.monotonic(),
+    after: (delay, fire) => clock.after(delay, fire),
+    wall: () => moment,
+  }));
+  await using agent = await createAgent({ listen: "none", overrides: [fixed] });
+  await agent.fetch("/v1/kv/a", { method: "PUT", body: "1" });
+  assert.equal((await agent.history("a"))[0]?.time, moment);
+});
+
+test("an agent opens its storage through a wrapper", async () => {
+  const opened: (string | undefined)[] = [];
+  const inMemory = override(tokens.storage, (open) => (folder) => {
+    opened.push(folder);
+    return open(undefined);
+  });
+  await using _agent = await createAgent({ listen: "none", dataDir: "unused", overrides: [inMemory] });
+  assert.deepEqual(opened, ["unused"]);
+});
+
+test("an agent runs without one of its plugins", async () => {
+  await using agent = await createAgent({ overrides: [override(tokens.plugin("dns"), () => undefined)] });
+  assert.equal(agent.dns, undefined);
+  await assert.rejects(createAgent({ overrides: [override(tokens.plugin("dsn"), () => undefined)] }), /Cannot override/);
+});
