@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { after } from "node:test";
 import { pathToFileURL } from "node:url";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
 import { type Finished, RunningAgent, root, run, temporaryFolder, runtimeProgram } from "../support/program.ts";
 
 const deno = runtimeProgram("deno");
