@@ -42,6 +42,8 @@ export interface ServerHealth {
   readonly lastIndex: LogIndex;
   readonly healthy: boolean;
   readonly voter: boolean;
+  /** Absent for other servers. A read replica is a voter only until autopilot can demote it. */
+  readonly readReplica?: true;
   /**
    * The time at which `healthy` last changed. Undefined if the leader has not heard from the
    * server.

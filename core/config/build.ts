@@ -61,6 +61,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
     server: values.flag("server") || values.flag("snapshot_copy"),
     bootstrap: values.flag("bootstrap") || values.flag("snapshot_copy"),
     bootstrapExpect: values.number("bootstrap_expect"),
+    readReplica: values.flag("non_voting_server"),
     datacenter: values.text("datacenter").toLowerCase(),
     nodeName: values.text("node_name").trim() || host.hostname(),
     nodeId: values.text("node_id").toLowerCase(),

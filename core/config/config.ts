@@ -22,6 +22,8 @@ export interface AgentConfig {
   readonly server: boolean;
   readonly bootstrap: boolean;
   readonly bootstrapExpect: number;
+  /** A server that receives the log and answers reads, but does not vote. */
+  readonly readReplica: boolean;
   readonly datacenter: string;
   readonly nodeName: string;
   /** Empty when the agent has to read its ID from the data directory, or make a new one. */

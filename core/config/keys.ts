@@ -362,7 +362,7 @@ const rows: readonly Row[] = [
   ["audit.sink.*.rotate_bytes", "int", 0, "no", "enterprise"],
   ["audit.sink.*.rotate_duration", "duration", none, "no", "enterprise"],
   ["audit.sink.*.rotate_max_files", "int", 0, "no", "enterprise"],
-  ["non_voting_server", "bool", false, "no", "enterprise", "non-voting-server"],
+  ["non_voting_server", "bool", false, "no", "built", "non-voting-server"],
   ["segment", "string", "", "no", "enterprise", "segment"],
   ["segments[].advertise", "string", "", "no", "enterprise"],
   ["segments[].bind", "string", "", "no", "enterprise"],

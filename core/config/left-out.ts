@@ -136,7 +136,6 @@ function millisOf(text: string): number {
 }
 
 const enterpriseKeys = [
-  "non_voting_server",
   "autopilot.disable_upgrade_migration",
   "autopilot.redundancy_zone_tag",
   "autopilot.upgrade_version_tag",

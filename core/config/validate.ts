@@ -161,6 +161,11 @@ function checkBootstrap(config: AgentConfig, warnings: string[]): void {
   refuseUnless(expect <= 0 || config.server, "'bootstrap_expect > 0' requires 'server = true'");
   refuseUnless(expect <= 0 || !config.devMode, "'bootstrap_expect > 0' not allowed in dev mode");
   refuseUnless(expect <= 1 || !config.bootstrap, "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
+  refuseUnless(!config.readReplica || config.server, "'read_replica = true' requires 'server = true'");
+  refuseUnless(
+    !config.readReplica || !(config.bootstrap || expect > 0 || config.devMode),
+    "A read replica has no vote, so it cannot bootstrap a cluster. Start it without bootstrap, bootstrap_expect and -dev",
+  );
   const deploymentTable = "See https://www.consul.io/docs/internals/consensus.html#deployment-table";
   if (expect === 2)
     warnings.push(`bootstrap_expect = 2: A cluster with 2 servers will provide no failure tolerance. ${deploymentTable}`);

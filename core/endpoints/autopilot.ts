@@ -107,6 +107,7 @@ function encodeServerHealth(health: ServerHealth): Encodable {
     LastTerm: health.lastTerm,
     Leader: health.leader,
     Name: health.name,
+    ...(health.readReplica && { ReadReplica: true }),
     SerfStatus: statuses.indexOf(health.status),
     StableSince: encodeTime(health.stableSince),
     Version: health.version,
@@ -137,6 +138,7 @@ function decodeServerHealth(fields: Fields): ServerHealth {
     lastIndex: indexField(fields, "LastIndex"),
     healthy: fields.flag("Healthy"),
     voter: fields.flag("Voter"),
+    ...(fields.flag("ReadReplica") && { readReplica: true }),
     stableSince: timeField(fields, "StableSince"),
   };
 }

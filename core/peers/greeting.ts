@@ -47,6 +47,8 @@ export interface Report {
   /** Entries up to here are committed and on its disk, so its log never gets shorter than this. */
   readonly keptIndex: LogIndex;
   readonly isLeaving: boolean;
+  /** Other servers leave it out. */
+  readonly isReadReplica?: true;
 }
 
 /** Greets on a new connection, and returns the answer. Rejects unless the server `to` gives it. */
@@ -90,7 +92,8 @@ function reportOf(value: unknown): Report | undefined {
   const { name, address, isLoaded, isLeaving } = fields;
   const [lastIndex, keptIndex] = [checkedInteger(fields["lastIndex"]), checkedInteger(fields["keptIndex"])];
   if (typeof name !== "string" || !isText(address) || lastIndex === undefined || keptIndex === undefined) return undefined;
-  return { name, address, isLoaded: isLoaded === true, lastIndex, keptIndex, isLeaving: isLeaving === true };
+  const report = { name, address, isLoaded: isLoaded === true, lastIndex, keptIndex, isLeaving: isLeaving === true };
+  return fields["isReadReplica"] === true ? { ...report, isReadReplica: true } : report;
 }
 
 function isText(value: unknown): value is string {

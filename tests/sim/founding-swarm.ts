@@ -89,7 +89,7 @@ class Server {
       logger: swarm.logger(this),
       files: this.#files(),
       nodeId: id,
-      config: { datacenter: "dc1", bootstrapExpect: swarm.expect },
+      config: { datacenter: "dc1", bootstrapExpect: swarm.expect, readReplica: false },
       members: { members: () => swarm.members(this) },
       group: {
         get hasData() {

@@ -65,7 +65,7 @@ import { type AskFounding, type Conclusion, Proposal, type Refusal } from "./pro
 import { emptyRecord, type Enrolment, type FoundingRecord, foundingRecords, type RecordStore } from "./record.ts";
 import { decideFounding, type FoundingDecision } from "./set.ts";
 import type { Members } from "../members/members.ts";
-import { serversAmong } from "../members/servers.ts";
+import { potentialVoters } from "../members/servers.ts";
 
 const lookInterval: Millis = 1000;
 const againAfter: Millis = 100;
@@ -100,7 +100,7 @@ export interface FoundingOptions {
   readonly logger: Logger;
   readonly files: Pick<FileStore, "get" | "put">;
   readonly nodeId: NodeId;
-  readonly config: Pick<AgentConfig, "bootstrapExpect" | "datacenter">;
+  readonly config: Pick<AgentConfig, "bootstrapExpect" | "datacenter" | "readReplica">;
   readonly members: Pick<Members, "members">;
   readonly group: {
     readonly hasData: boolean;
@@ -399,13 +399,17 @@ export class Founding {
     const isTimely = clock.monotonic() - this.#promisedAt < proposerTimeMax;
     if (isTimely && enrolledIn(this.#record, message.founding) !== undefined) this.#bePatient();
     return this.#change((record) =>
-      answerFounding(record, message, { hasData: group.hasData, othersThan: (founding) => this.#othersThan(founding) }),
+      answerFounding(record, message, {
+        hasData: group.hasData,
+        isReadReplica: this.#options.config.readReplica,
+        othersThan: (founding) => this.#othersThan(founding),
+      }),
     );
   }
 
   #othersThan({ servers }: Attempt): readonly NodeId[] {
     const { members, config } = this.#options;
-    const alive = serversAmong(members.members("lan"), config.datacenter).filter((server) => server.alive);
+    const alive = potentialVoters(members.members("lan"), config.datacenter);
     return alive.flatMap(({ id }) => (servers.some((server) => server.id === id) ? [] : id)).slice(0, othersMax);
   }
 

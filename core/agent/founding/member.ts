@@ -16,6 +16,8 @@ import type { Enrolment, FoundingRecord } from "./record.ts";
 
 export interface MemberView {
   readonly hasData: boolean;
+  /** A read replica never enrols. A founder asks it only if its tags were forged or are outdated. */
+  readonly isReadReplica?: boolean;
   /** Returns the live servers of the pool that are not in the founding's set. */
   readonly othersThan: (founding: Attempt) => readonly NodeId[];
 }
@@ -92,7 +94,7 @@ function enrol(record: FoundingRecord, enrolment: Enrolment | undefined, foundin
   const answer: FoundingAnswer = { kind: "enrolled", others: view.othersThan(founding) };
   if (enrolment !== undefined) return { record, answer };
   const free = record.enrolment === undefined && record.claimed.length === 0 && !view.hasData;
-  if (!free || founding.number <= record.highest) return refuse(record, founding, view);
+  if (!free || view.isReadReplica === true || founding.number <= record.highest) return refuse(record, founding, view);
   const promised = { round: 0, by: founding.by };
   return { record: { ...record, highest: founding.number, enrolment: { founding, promised, accepted: undefined } }, answer };
 }

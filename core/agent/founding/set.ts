@@ -3,7 +3,7 @@ import type { Member } from "../../api/cluster.ts";
 import { formatAddress } from "../../ports/net.ts";
 import type { RaftServer } from "../../raft/messages.ts";
 import type { NodeId } from "../../types/ids.ts";
-import { serversAmong } from "../members/servers.ts";
+import { potentialVoters } from "../members/servers.ts";
 
 export interface FoundingView {
   readonly self: NodeId;
@@ -21,7 +21,7 @@ export type FoundingDecision =
   | { readonly kind: "ask"; readonly servers: readonly RaftServer[] };
 
 export function decideFounding(view: FoundingView): FoundingDecision {
-  const servers = serversAmong(view.members, view.datacenter).filter((server) => server.alive);
+  const servers = potentialVoters(view.members, view.datacenter);
   for (const { name, expect, bootstrap } of servers) {
     if (bootstrap) return { kind: "wait", problem: { message: "Member has bootstrap mode. Expect disabled.", member: name } };
     if (expect !== 0 && expect !== view.expect) {

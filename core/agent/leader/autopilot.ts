@@ -2,6 +2,7 @@
  * The leader decides which servers join its group, get a vote, or are removed.
  *
  *   member alive, unknown to Raft ──► learner ──healthy for server_stabilization_time──► voter
+ *   read replica ───────────────────► stays a learner; a voter is demoted, unless the rest would then be no quorum
  *   member left, or reaped ─────────► removed, unless the rest would then be no quorum
  *   member failed ──────────────────► forced to leave, where a minority failed (cleanup_dead_servers)
  *
@@ -41,13 +42,13 @@ export interface CareView {
   readonly members: readonly Member[];
   /** The time since which each learner has been healthy. */
   readonly healthySince: ReadonlyMap<NodeId, Millis>;
-  /** Servers that must not be added now. */
+  /** Servers that must not be added or demoted now. */
   readonly strangers?: ReadonlySet<NodeId>;
 }
 
 export interface CareStep {
   readonly change: MembershipChange;
-  readonly why: "joined" | "moved" | "stable" | "left";
+  readonly why: "joined" | "moved" | "stable" | "left" | "replica";
 }
 
 /** Returns the next change of the configuration. Undefined if none is due. */
@@ -65,6 +66,9 @@ export function nextChange(view: CareView): CareStep | undefined {
       return { change: { kind: "add", server: { ...server, address } }, why: "moved" };
     const mayGo = id !== self && member.status === "left" && server !== undefined && leavesQuorum(view, [id]);
     if (mayGo) return { change: { kind: "remove", id }, why: "left" };
+    // This may be the leader itself, which then steps down.
+    if (member.readReplica && server?.voter === true && leavesQuorum(view, [id]))
+      return { change: { kind: "demote", id }, why: "replica" };
   }
   // Two servers cannot share an address, so a new ID there has replaced the old one.
   const live = [...present.values()].filter(({ alive, id }) => alive && known.has(id));
@@ -76,6 +80,7 @@ export function nextChange(view: CareView): CareStep | undefined {
   for (const server of servers) {
     const since = view.healthySince.get(server.id);
     if (server.voter || since === undefined || view.now - since < view.autopilot.serverStabilizationTime) continue;
+    if (present.get(server.id)?.readReplica === true) continue;
     return { change: { kind: "add", server: { ...server, voter: true } }, why: "stable" };
   }
   return undefined;
@@ -107,26 +112,28 @@ export interface DeadServers {
   readonly failed: readonly string[];
   /** The servers that gossip does not know. */
   readonly unknown: readonly NodeId[];
-  /** The reason why they must stay. Undefined if they may go. */
+  /** The reason why the voters among them must stay. Undefined if they may go. */
   readonly keep: string | undefined;
 }
 
 /**
- * Returns the dead servers to remove. They are always a minority, and at least `min_quorum` servers
- * remain.
+ * Returns the dead servers to remove. The voters among them are always a minority, and at least
+ * `min_quorum` voters remain.
  */
 export function deadServers(view: Omit<CareView, "now" | "healthySince">): DeadServers {
   const { servers, members, datacenter, self, autopilot } = view;
   const present = new Map(serversAmong(members, datacenter).map((server) => [server.id, server]));
   const failed: string[] = [];
   const unknown: NodeId[] = [];
-  for (const { id } of servers) {
+  let removals = 0;
+  for (const { id, voter } of servers) {
     if (id === self) continue;
     const member = present.get(id);
     if (member === undefined) unknown.push(id);
     else if (member.status === "failed") failed.push(member.name);
+    else continue;
+    if (voter) removals++;
   }
-  const removals = failed.length + unknown.length;
   const peers = servers.filter((server) => server.voter).length;
   let keep: string | undefined;
   if (removals > 0 && removals > Math.floor((peers - 1) / 2))
@@ -251,12 +258,17 @@ export class Autopilot {
    * that happen.
    */
   #checkQuorumWithout(id: NodeId): void {
+    const { others, reached, isQuorum } = this.#votersWithout(id);
+    if (isQuorum) return;
+    throw new AgentError("rejected", {
+      message: `Not removing the server: of the ${others} others with a vote ${reached} ${reached === 1 ? "is" : "are"} in reach, which is no quorum. Start the others first, or remove those that are lost for good`,
+    });
+  }
+
+  #votersWithout(id: NodeId): { readonly others: number; readonly reached: number; readonly isQuorum: boolean } {
     const others = this.#options.group.servers().filter((server) => server.voter && server.id !== id);
     const reached = others.filter((server) => !isOutOfReach(this.#options, server.id)).length;
-    if (reached >= majority(others.length)) return;
-    throw new AgentError("rejected", {
-      message: `Not removing the server: of the ${others.length} others with a vote ${reached} ${reached === 1 ? "is" : "are"} in reach, which is no quorum. Start the others first, or remove those that are lost for good`,
-    });
+    return { others: others.length, reached, isQuorum: reached >= majority(others.length) };
   }
 
   /**
@@ -290,6 +302,11 @@ export class Autopilot {
         strangers.add(step.change.server.id);
         continue;
       }
+      // Gossip takes seconds to notice that a voter has failed.
+      if (step.change.kind === "demote" && !this.#votersWithout(step.change.id).isQuorum) {
+        strangers.add(step.change.id);
+        continue;
+      }
       await group.change(step.change);
       const { change: done, why } = step;
       // The new server may replace a dead one, which can now be removed.
@@ -299,6 +316,7 @@ export class Autopilot {
           id: done.server.id,
           address: done.server.address,
         });
+      else if (done.kind === "demote") logger.log("info", "Demoted read replica to non-voter", { id: done.id });
       else logger.log("info", "removed server with id", { id: done.id, reason: why });
     }
     if (clock.monotonic() >= this.#cleanupAt) await this.#cleanUp();
@@ -351,7 +369,7 @@ export class Autopilot {
   }
 
   #noteHealth(): void {
-    const { clock, config, group } = this.#options;
+    const { clock, config, group, peers } = this.#options;
     const { autopilot, servers, members, datacenter } = this.#view();
     const { lastContactThreshold, maxTrailingLogs } = autopilot;
     const now = clock.monotonic();
@@ -364,6 +382,8 @@ export class Autopilot {
         !voter &&
         progress !== undefined &&
         alive.has(id) &&
+        // Without a connection, only gossip says whether it is a read replica.
+        peers.isConnected(id) &&
         now - progress.lastContact <= lastContactThreshold + 2 * heartbeatInterval(config) &&
         group.lastIndex - progress.match <= maxTrailingLogs;
       if (!healthy) this.#healthySince.delete(id);
@@ -376,13 +396,13 @@ export class Autopilot {
     this.#cleanupAt = clock.monotonic() + cleanupInterval;
     const view = this.#view();
     if (!view.autopilot.cleanupDeadServers) return;
-    const { failed, unknown, keep } = deadServers(view);
+    const dead = deadServers(view);
     const unknownBefore = this.#unknownBefore;
-    this.#unknownBefore = new Set(unknown);
-    if (keep !== undefined) {
-      logger.log("debug", "Failed to remove dead servers", { reason: keep });
-      return;
-    }
+    this.#unknownBefore = new Set(dead.unknown);
+    if (dead.keep !== undefined) logger.log("debug", "Failed to remove dead servers", { reason: dead.keep });
+    // The quorum does not depend on non-voters, so they go in any case.
+    const { failed, unknown } =
+      dead.keep === undefined ? dead : deadServers({ ...view, servers: view.servers.filter(({ voter }) => !voter) });
     for (const name of failed) {
       logger.log("info", "Attempting removal of failed server node", { name });
       await members.forceLeave(name, false);

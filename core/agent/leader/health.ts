@@ -70,6 +70,7 @@ export function judgeHealth(view: HealthView): GroupHealth {
       lastIndex: stats?.lastIndex ?? 0,
       healthy,
       voter,
+      ...(member?.readReplica === true && { readReplica: true }),
       // A server that does not answer keeps its time.
       stableSince:
         stats === undefined

@@ -17,7 +17,7 @@ import type { Peers } from "../../peers/peers.ts";
 import { type Address, type Clock, formatAddress, parseAddress } from "../../ports/mod.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
-import { serverOf } from "../members/servers.ts";
+import { hasReplicaTag, serverOf } from "../members/servers.ts";
 import { lonelyMember } from "../members/tags.ts";
 import { isOutOfReach } from "./autopilot.ts";
 import type { LedGroup } from "./led-group.ts";
@@ -25,7 +25,7 @@ import type { LedGroup } from "./led-group.ts";
 export interface IdentitiesOptions {
   readonly clock: Clock;
   readonly nodeId: NodeId;
-  readonly config: Pick<AgentConfig, "datacenter" | "nodeName" | "raftMultiplier" | "devMode">;
+  readonly config: Pick<AgentConfig, "datacenter" | "nodeName" | "readReplica" | "raftMultiplier" | "devMode">;
   readonly catalog: Pick<Catalog, "nodeNamed" | "nodeWithId">;
   readonly group: Pick<LedGroup, "servers" | "progressOf">;
   readonly members: Pick<Members, "members" | "self">;
@@ -43,7 +43,8 @@ export class Identities {
 
   /**
    * Returns at most one member for each server that is connected or in the configuration. Claims of
-   * others are left out, and a server that answers the leader is alive.
+   * others are left out, a server that answers the leader is alive, and the tags of a read replica
+   * are corrected.
    */
   servers(): readonly Member[] {
     const { config, group, members, nodeId } = this.#options;
@@ -71,6 +72,8 @@ export class Identities {
       const claimed = serverOf(member, config.datacenter)?.address;
       if (!isAlive || id !== holder.id || claimed === undefined || formatAddress(claimed) !== formatAddress(holder.at))
         return `the server ${holder.node} still answers at ${formatAddress(holder.at)}`;
+      if (hasReplicaTag(member) !== this.#isReadReplica(id, member))
+        return `the server ${holder.node} reports another value of read_replica`;
     }
     return isAlive ? this.#conflict({ id, node: member.name, address: member.address }) : undefined;
   }
@@ -125,16 +128,25 @@ export class Identities {
     );
     // A server that was renamed is there twice.
     const known = own.find(({ status }) => status === "alive") ?? own[0];
+    const replicaTag = this.#isReadReplica(id, known) ? "1" : "0";
     const described = (base: Member | undefined, status: Member["status"]): Member => ({
       ...(base ?? lonelyMember(name ?? "", at.host, 0, {})),
       address: at.host,
-      tags: { ...base?.tags, role: "consul", dc: config.datacenter, id, port },
+      tags: { ...base?.tags, role: "consul", dc: config.datacenter, id, port, read_replica: replicaTag, nonvoter: replicaTag },
       status,
     });
     if (this.#answering(id) !== undefined) return described(known, "alive");
     // The process that has the ID now can join as a new server once the voter is removed.
     if (peers.isReplaced(id) && known?.status !== "alive") return described(known, "left");
     return known && described(known, known.status);
+  }
+
+  /** Gossip counts only for a non-voter that is not connected, which autopilot does not promote. */
+  #isReadReplica(id: NodeId, member: Member | undefined): boolean {
+    const { config, group, nodeId, peers } = this.#options;
+    if (id === nodeId) return config.readReplica;
+    if (peers.isConnected(id)) return peers.reportOf(id)?.isReadReplica === true;
+    return member !== undefined && hasReplicaTag(member) && !group.servers().some((server) => server.id === id && server.voter);
   }
 }
 

@@ -19,7 +19,7 @@ import { type Clock, type Logger, type Metrics, noMetrics, type Sample, type Tim
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
-import { isAgent } from "../members/servers.ts";
+import { hasReplicaTag, isAgent } from "../members/servers.ts";
 import { lonelyMember } from "../members/tags.ts";
 import type { Identities } from "./identities.ts";
 import type { LedGroup } from "./led-group.ts";
@@ -221,7 +221,10 @@ export class Reconciliation {
     const registered =
       service === undefined ||
       node?.services.some(
-        (entry) => entry.id === "consul" && entry.port === service.port && entry.meta?.["version"] === service.meta?.["version"],
+        (entry) =>
+          entry.id === "consul" &&
+          entry.port === service.port &&
+          ["version", "non_voter"].every((key) => entry.meta?.[key] === service.meta?.[key]),
       );
     if (isSame && registered === true && health === "passing") return;
     logger.log("info", "member joined, marking health alive", { member: member.name });
@@ -312,7 +315,7 @@ function consulService(member: Member): ServiceFields | undefined {
     address: "",
     taggedAddresses: undefined,
     meta: {
-      non_voter: member.tags["nonvoter"] === "1" ? "true" : "false",
+      non_voter: String(hasReplicaTag(member)),
       raft_version: member.tags["raft_vsn"] ?? "",
       serf_protocol_current: String(member.protocolCur),
       serf_protocol_max: String(member.protocolMax),

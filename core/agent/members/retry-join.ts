@@ -26,7 +26,7 @@ import { abreast } from "../../time/abreast.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { Discoveries, type DiscoveriesOptions, patience } from "./discovery.ts";
-import { serversAmong } from "./servers.ts";
+import { potentialVoters } from "./servers.ts";
 
 type PoolKind = "lan" | "wan";
 
@@ -292,7 +292,7 @@ function hasCompany(pool: PoolKind, { config, cluster }: Pick<JoinsOptions, "con
     const reachable = new Set(remote.filter(({ status }) => status === "alive").map(({ tags }) => tags["dc"]));
     return reachable.size > 0 && remote.every(({ tags }) => reachable.has(tags["dc"]));
   }
-  const others = serversAmong(members, datacenter).filter(({ alive, name }) => alive && name !== nodeName);
+  const others = potentialVoters(members, datacenter).filter(({ name }) => name !== nodeName);
   if (others.length === 0) return false;
   return !server || cluster.leader() !== "" || others.length + 1 >= bootstrapExpect;
 }

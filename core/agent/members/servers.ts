@@ -22,6 +22,7 @@ export interface ServerMember {
   readonly expect: number;
   /** True for a server that founds a group of its own. */
   readonly bootstrap: boolean;
+  readonly readReplica: boolean;
 }
 
 const portMax = 65_535;
@@ -45,11 +46,22 @@ export function serverOf(member: Member, datacenter: string): ServerMember | und
     status: member.status,
     expect: Number.isInteger(expected) && expected > 0 ? expected : 0,
     bootstrap: bootstrap === "1",
+    readReplica: hasReplicaTag(member),
   };
+}
+
+/** `nonvoter` is the tag of Consul 1.8, and `read_replica` that of later releases. */
+export function hasReplicaTag({ tags }: Member): boolean {
+  return tags["read_replica"] === "1" || tags["nonvoter"] === "1";
 }
 
 export function serversAmong(members: readonly Member[], datacenter: string): readonly ServerMember[] {
   return members.flatMap((member) => serverOf(member, datacenter) ?? []);
+}
+
+/** The live servers that count for `bootstrap_expect`. */
+export function potentialVoters(members: readonly Member[], datacenter: string): readonly ServerMember[] {
+  return serversAmong(members, datacenter).filter(({ alive, readReplica }) => alive && !readReplica);
 }
 
 /**

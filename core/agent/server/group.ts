@@ -58,7 +58,7 @@ export interface GroupOptions {
   /** False if the first start founds a group of this server alone. */
   readonly sockets: boolean;
   readonly logger: Logger;
-  readonly peers: Pick<Peers, "send" | "formatOf" | "lacksEntries">;
+  readonly peers: Pick<Peers, "send" | "formatOf" | "lacksEntries" | "reportOf">;
   readonly state: StateMachine;
   /** The most bytes of entries between two snapshots, and also behind the newest one. */
   readonly logBytesMax?: number;
@@ -243,7 +243,7 @@ export class Group {
    * removed. Resolves when another one leads, or after five seconds.
    */
   async handOver(): Promise<void> {
-    if (!this.isLeader() || this.servers().filter((server) => server.voter).length < 2) return;
+    if (!this.isLeader() || this.#successors().length === 0) return;
     if (await this.#letLead(undefined)) return;
     this.#options.logger.log("warn", "no other server took over from the leader, which goes all the same");
   }
@@ -253,13 +253,31 @@ export class Group {
    * `rejected` if no such server has a vote, and with `timeout` if it did not take over.
    */
   async transferLeadership(to: NodeId | undefined): Promise<void> {
-    const others = this.servers().filter(({ id, voter }) => voter && id !== this.#options.nodeId);
+    const others = this.#successors();
     const refuse = (why: string): AgentError => new AgentError("rejected", { message: `Cannot transfer the leadership: ${why}` });
     if (to === this.#options.nodeId) throw refuse("that server leads already");
+    if (to !== undefined && this.#isReadReplica(to)) throw refuse("that server is a read replica");
     if (others.length === 0) throw refuse("no other server has a vote");
     if (to !== undefined && !others.some(({ id }) => id === to)) throw refuse(`no server with the ID "${to}" has a vote`);
     if (!(await this.#letLead(to)))
       throw new AgentError("timeout", { message: "Cannot transfer the leadership: no other server took over in time" });
+  }
+
+  /** The servers that may take over. A read replica may still be a voter, until it is demoted. */
+  #successors(): readonly RaftServer[] {
+    return this.servers().filter(({ id, voter }) => voter && id !== this.#options.nodeId && !this.#isReadReplica(id));
+  }
+
+  /** Undefined leaves the choice to Raft, which is right unless it could choose a read replica. */
+  #chosenSuccessor(): NodeId | undefined {
+    if (!this.servers().some(({ id, voter }) => voter && this.#isReadReplica(id))) return undefined;
+    const lastContact = ({ id }: RaftServer): Millis => this.progressOf(id)?.lastContact ?? 0;
+    // Raft ignores a transfer to the leader itself.
+    return this.#successors().toSorted((left, right) => lastContact(right) - lastContact(left))[0]?.id ?? this.#options.nodeId;
+  }
+
+  #isReadReplica(id: NodeId): boolean {
+    return this.#options.peers.reportOf(id)?.isReadReplica === true;
   }
 
   /** Resolves to false if nobody else leads in the end. */
@@ -273,7 +291,7 @@ export class Group {
       // An attempt ends after one election timeout, because the chosen server may have died at that
       // moment.
       if (clock.monotonic() >= again) {
-        this.#driver?.transferLeadership(to);
+        this.#driver?.transferLeadership(to ?? this.#chosenSuccessor());
         again = clock.monotonic() + raftTiming(config.raftMultiplier, config.devMode).election;
       }
       await new Promise<void>((resolve) => void clock.after(handOverPause, resolve));
@@ -360,6 +378,10 @@ export class Group {
   async #load(address: string): Promise<RaftMachine> {
     const { runtime, storage, config, nodeId, sockets, logger, state } = this.#options;
     const isAlone = config.bootstrap || config.devMode || !sockets;
+    if (isAlone && config.readReplica)
+      throw new AgentError("config-invalid", {
+        message: "A read replica needs sockets to reach the voters. Remove read_replica",
+      });
     const { machine, snapshot } = await loadRaft(storage.raft, storage.snapshots, {
       id: nodeId,
       random: runtime.random.fork("raft"),

@@ -263,7 +263,8 @@ export class Server implements Role {
     // Others compare it with the address in gossip, which is in its canonical form.
     const address = formatAddress({ host: formatIp(parseSocketIp(host) ?? emptyBytes) ?? host, port });
     const { started: isLoaded, lastIndex, keptIndex } = group;
-    return { name, address, isLoaded, lastIndex: isLoaded ? lastIndex : 0, keptIndex, isLeaving: this.#isLeaving };
+    const report = { name, address, isLoaded, lastIndex: isLoaded ? lastIndex : 0, keptIndex, isLeaving: this.#isLeaving };
+    return this.#options.config.readReplica ? { ...report, isReadReplica: true } : report;
   }
 
   #onMember(member: Member, reaped: boolean): void {

@@ -48,6 +48,7 @@ const serverLines: readonly (readonly [label: string, field: string])[] = [
 /** Ends with an empty line, as Consul's output does. */
 function describe(state: Fields): string {
   const voters = Array.isArray(state["Voters"]) ? state["Voters"].map(String) : [];
+  const replicas = Array.isArray(state["ReadReplicas"]) ? state["ReadReplicas"].map(String) : [];
   const servers = isObject(state["Servers"]) ? Object.entries(state["Servers"]) : [];
   return [
     `Healthy:                      ${shown(state, "Healthy")}`,
@@ -56,6 +57,8 @@ function describe(state: Fields): string {
     `Leader:                       ${shown(state, "Leader")}`,
     "Voters:",
     ...voters.map((id) => `   ${id}`),
+    ...(replicas.length === 0 ? [] : ["Read Replicas:"]),
+    ...replicas.map((id) => `   ${id}`),
     "Servers:",
     ...servers.flatMap(([id, server]) => describeServer(id, isObject(server) ? server : {})),
     "",
@@ -67,6 +70,7 @@ function describeServer(id: string, server: Fields): readonly string[] {
   return [
     `   ${id}`,
     ...serverLines.map(([label, field]) => `      ${label.padEnd(17)}${shown(server, field)}`),
+    ...(server["ReadReplica"] === true ? ["      Read Replica:    true"] : []),
     ...(meta.length === 0 ? [] : ["      Meta"]),
     ...meta.map(([key, value]) => `         ${goQuote(key)}: ${goQuote(String(value))}`),
   ];

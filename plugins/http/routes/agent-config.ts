@@ -84,6 +84,7 @@ function identity(agent: AgentApi): JsonObject {
   return {
     Bootstrap: config.bootstrap,
     BootstrapExpect: config.bootstrapExpect,
+    NonVotingServer: config.readReplica,
     AutopilotCleanupDeadServers: config.autopilot.cleanupDeadServers,
     AutopilotLastContactThreshold: duration(config.autopilot.lastContactThreshold),
     AutopilotMaxTrailingLogs: config.autopilot.maxTrailingLogs,
@@ -338,7 +339,6 @@ const switchedOff: JsonObject = {
   GRPCAddrs: [],
   GRPCPort: -1,
   KeyFile: "hidden",
-  NonVotingServer: false,
   PrimaryGateways: [],
   PrimaryGatewaysInterval: "30s",
   RaftProtocol: 3,

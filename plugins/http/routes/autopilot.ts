@@ -165,23 +165,26 @@ async function state(context: ApiContext, request: HttpRequest): Promise<HttpRep
   const servers = [...(found.servers ?? [])].sort((left, right) => compareAsUtf8(left.id, right.id));
   const shown = servers.map((server) => `${jsonString(server.id)}:${stateJson(server, metaOf.get(server.id) ?? {})}`);
   const voters = (found.servers ?? []).filter(({ voter }) => voter).map(({ id }) => id);
+  const replicas = servers.filter(({ readReplica }) => readReplica).map(({ id }) => id);
   const leader = servers.find((server) => server.leader)?.id ?? "";
   // Only the zones of Consul Enterprise make the two tolerances differ.
   const json =
     `{"Healthy":${found.healthy},"FailureTolerance":${found.failureTolerance},` +
     `"OptimisticFailureTolerance":${found.failureTolerance},"Servers":{${shown.join(",")}},` +
-    `"Leader":${jsonString(leader)},"Voters":${jsonStrings(voters)}}`;
+    `"Leader":${jsonString(leader)},"Voters":${jsonStrings(voters)}` +
+    `${replicas.length === 0 ? "" : `,"ReadReplicas":${jsonStrings(replicas)}`}}`;
   return jsonReply(json, isPretty(request, agent));
 }
 
 function stateJson(server: ServerHealth, meta: StringMap): string {
   const status = server.leader ? "leader" : server.voter ? "voter" : "non-voter";
+  const isReplica = server.readReplica === true;
   return (
     `{"ID":${jsonString(server.id)},"Name":${jsonString(server.name)},"Address":${jsonString(server.address)},` +
     `"NodeStatus":${jsonString(server.status)},"Version":${jsonString(server.version)},` +
     `"LastContact":${durationJson(server.lastContact)},"LastTerm":${server.lastTerm},"LastIndex":${server.lastIndex},` +
-    `"Healthy":${server.healthy},"StableSince":${jsonString(timeOf(server.stableSince))},"ReadReplica":false,` +
-    `"Status":"${status}","Meta":${jsonStringMap(meta)},"NodeType":"voter"}`
+    `"Healthy":${server.healthy},"StableSince":${jsonString(timeOf(server.stableSince))},"ReadReplica":${isReplica},` +
+    `"Status":"${status}","Meta":${jsonStringMap(meta)},"NodeType":"${isReplica ? "read-replica" : "voter"}"}`
   );
 }
 

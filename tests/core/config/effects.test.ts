@@ -46,6 +46,7 @@ const samples: Readonly<Record<string, string>> = {
   leave_on_terminate: "false",
   log_level: '"trace"',
   node_id: '"3d1219c7-c4c5-404a-aa1f-6d2a48adfda4"',
+  non_voting_server: "true server = true",
   "ports.serf_lan": "9001",
   "ports.server": "9001",
   serf_lan: '"10.0.0.9"',

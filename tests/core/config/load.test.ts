@@ -418,14 +418,26 @@ describe("values", () => {
     ]);
   });
 
+  it("of a read replica: it is a server that does not bootstrap", async () => {
+    const load = (text: string) => loadConfig({ ...hcl(text), devMode: false, inMemory: true }, configHost());
+    for (const key of ["read_replica", "non_voting_server"]) {
+      const { readReplica, warnings } = await load(`server=true ${key}=true`);
+      assert.deepEqual([readReplica, warnings], [true, []]);
+    }
+    await assert.rejects(load("read_replica=true"), /requires 'server = true'/);
+    for (const setting of ["bootstrap=true", "bootstrap_expect=1", "bootstrap_expect=3"])
+      await assert.rejects(load(`server=true read_replica=true ${setting}`), /cannot bootstrap a cluster/);
+    await assert.rejects(loadConfig({ ...hcl("read_replica=true"), devMode: true }, configHost()), /cannot bootstrap a cluster/);
+  });
+
   it("that only deserve a warning", async () => {
     const config = await loadConfig(
-      hcl('node_name="a b" non_voting_server=true enable_script_checks=true acl_enforce_version_8=true client_addr=""'),
+      hcl('node_name="a b" partition="a" enable_script_checks=true acl_enforce_version_8=true client_addr=""'),
       configHost(),
     );
     assert.deepEqual(config.warnings, [
       'config key "acl_enforce_version_8" is deprecated and should be removed',
-      '"non_voting_server" is a Consul Enterprise configuration and will have no effect',
+      '"partition" is a Consul Enterprise configuration and will have no effect',
       "client_addr is empty, client services (DNS, HTTP, HTTPS, GRPC) will not be listening for connections",
       'Node name "a b" will not be discoverable via DNS due to invalid characters. Valid characters include all alpha-numerics and dashes.',
       "using enable-script-checks without ACLs and without allow_write_http_from is DANGEROUS, use enable-local-script-checks instead, see https://www.hashicorp.com/blog/protecting-consul-from-rce-risk-in-specific-configurations/",
@@ -477,6 +489,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   server: true,
   bootstrap: false,
   bootstrapExpect: 0,
+  readReplica: false,
   datacenter: "dc1",
   nodeName: "vm",
   nodeId: "",

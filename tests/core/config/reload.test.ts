@@ -71,8 +71,8 @@ describe("a reload", () => {
   });
 
   it("takes the warnings of the new sources", async () => {
-    const plan = planReload(await read(""), await read("non_voting_server = true"));
-    assert.deepEqual(plan.config.warnings, ['"non_voting_server" is a Consul Enterprise configuration and will have no effect']);
+    const plan = planReload(await read(""), await read('partition = "a"'));
+    assert.deepEqual(plan.config.warnings, ['"partition" is a Consul Enterprise configuration and will have no effect']);
   });
 
   it("applies only fields whose keys are marked so, and all of those that are built", () => {

@@ -66,7 +66,7 @@ async function server(self: string, pool = "abc", more: Partial<FoundingOptions>
     logger: silent,
     files: files(),
     nodeId: self,
-    config: { datacenter: "dc1", bootstrapExpect: 3 },
+    config: { datacenter: "dc1", bootstrapExpect: 3, readReplica: false },
     members: { members: () => seen.pool.split("").map(member) },
     group: { hasData, found: (servers) => founded.push(servers.map(({ id }) => id).join("")) },
     requests: {

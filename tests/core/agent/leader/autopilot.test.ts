@@ -20,6 +20,11 @@ describe("care for the servers", () => {
     ["a learner that is not healthy waits", "a b c?", "a b c", {}, "nothing"],
     ["a learner healthy for 9 s waits", "a b c?", "a b c", { c: 91_000 }, "nothing"],
     ["a learner healthy for 10 s gets its vote", "a b c?", "a b c", { c: 90_000 }, "stable add c"],
+    ["a read replica joins as a learner", "a b", "a b c:alive:read_replica=1", {}, "joined add c?"],
+    ["a read replica gets no vote", "a b c?", "a b c:alive:read_replica=1", { c: 0 }, "nothing"],
+    ["a voter that is a read replica is demoted", "a b c", "a b c:alive:nonvoter=1", {}, "replica demote c"],
+    ["it keeps its vote when the rest is no quorum", "a b c", "a b:failed c:alive:read_replica=1", {}, "nothing"],
+    ["the only voter keeps its vote", "a", "a:alive:read_replica=1", {}, "nothing"],
     ["one that left is removed", "a b c", "a b c:left", {}, "left remove c"],
     ["one that left stays when the rest is no quorum", "a b c", "a b:failed c:left", {}, "nothing"],
     ["the leader never removes itself", "a b c", "a:left b c", {}, "nothing"],
@@ -85,6 +90,9 @@ describe("care for the servers", () => {
     ["a b c d e", "a b c d:failed", 0, "d e go"],
     ["a b c", "a b c:failed", 3, "c - stay"],
     ["a b", "a b:failed", 0, "b - stay"],
+    ["a b c d? e?", "a b c:failed d:failed", 0, "c,d e go"],
+    ["a b c d?", "a b c d:failed", 3, "d - go"],
+    ["a b c d?", "a b c:failed d", 3, "c - stay"],
   ];
   for (const [raft, seen, minQuorum, expected] of dead)
     it(`cleans up: ${raft} with ${seen}, min_quorum ${minQuorum}: ${expected}`, () => {

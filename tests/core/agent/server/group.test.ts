@@ -28,6 +28,7 @@ async function follower(formats = new Map<string, number>()) {
     logger: silent,
     peers: {
       lacksEntries: () => false,
+      reportOf: () => undefined,
       formatOf: (id) => formats.get(id),
       send: (to, message) => void sent.push(`${decodeMessage(message)?.kind} to ${to}`),
     },
