@@ -143,6 +143,8 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
   const { validateOnly = false, inMemory = validateOnly && Boolean(given.get("join_code")) } = sources;
   await validateConfig(config, { settings: merged, host, warnings, validateOnly, inMemory });
   reportLeftOut(given, warnings);
+  // A replica may share its configuration with the voters, and waits for them in any case.
+  if (config.readReplica) return { ...config, bootstrapExpect: 0, warnings };
   // Consul treats `bootstrap_expect = 1` as `bootstrap = true`.
   return config.bootstrapExpect === 1 ? { ...config, bootstrap: true, bootstrapExpect: 0, warnings } : { ...config, warnings };
 }

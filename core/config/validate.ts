@@ -163,9 +163,10 @@ function checkBootstrap(config: AgentConfig, warnings: string[]): void {
   refuseUnless(expect <= 1 || !config.bootstrap, "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
   refuseUnless(!config.readReplica || config.server, "'read_replica = true' requires 'server = true'");
   refuseUnless(
-    !config.readReplica || !(config.bootstrap || expect > 0 || config.devMode),
-    "A read replica has no vote, so it cannot bootstrap a cluster. Start it without bootstrap, bootstrap_expect and -dev",
+    !config.readReplica || !(config.bootstrap || expect === 1 || config.devMode),
+    "A read replica has no vote, so it cannot bootstrap a cluster. Start it without bootstrap, bootstrap_expect = 1 and -dev",
   );
+  if (config.readReplica) return;
   const deploymentTable = "See https://www.consul.io/docs/internals/consensus.html#deployment-table";
   if (expect === 2)
     warnings.push(`bootstrap_expect = 2: A cluster with 2 servers will provide no failure tolerance. ${deploymentTable}`);

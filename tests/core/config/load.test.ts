@@ -425,7 +425,8 @@ describe("values", () => {
       assert.deepEqual([readReplica, warnings], [true, []]);
     }
     await assert.rejects(load("read_replica=true"), /requires 'server = true'/);
-    for (const setting of ["bootstrap=true", "bootstrap_expect=1", "bootstrap_expect=3"])
+    assert.equal((await load("server=true read_replica=true bootstrap_expect=3")).bootstrapExpect, 0);
+    for (const setting of ["bootstrap=true", "bootstrap_expect=1"])
       await assert.rejects(load(`server=true read_replica=true ${setting}`), /cannot bootstrap a cluster/);
     await assert.rejects(loadConfig({ ...hcl("read_replica=true"), devMode: true }, configHost()), /cannot bootstrap a cluster/);
   });
