@@ -76,8 +76,8 @@ export function encode(value: unknown, nesting = depthMax): Bytes {
  * Like {@link encode}, but the next value overwrites the result. For callers that copy the bytes at
  * once.
  */
-export function encodeToCopy(value: unknown): Bytes {
-  return encodePlain(value, overwriteLater, depthMax);
+export function encodeToCopy(value: unknown, nesting = depthMax): Bytes {
+  return encodePlain(value, overwriteLater, nesting);
 }
 
 function encodePlain(value: unknown, mode: number, nesting: number): Bytes {

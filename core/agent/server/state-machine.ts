@@ -10,8 +10,7 @@
  */
 import type { Catalog } from "../../catalog/catalog.ts";
 import { type Command, commandDepthMax, type CommandResult, type KvOp, type TxnOp } from "../../catalog/commands.ts";
-import { decodeInPlace, encode } from "../../codec/cbor.ts";
-import { decodeSmall, encodeSmall } from "../../codec/cbor-small.ts";
+import { decodeInPlace, encodeToCopy } from "../../codec/cbor.ts";
 import { goQuote } from "../../go/text.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import type { LogEntry } from "../../ports/storage.ts";
@@ -32,7 +31,8 @@ const bytesBetween = 256 * 1024;
 export function encodeCommand(command: Command): Bytes {
   if (command.kind === "kv") checkFlags(command.op);
   else if (command.kind === "txn") for (const op of command.ops) if (op.on === "kv") checkFlags(op);
-  return encodeSmall(command) ?? encode(command, commandDepthMax);
+  // The log keeps these bytes. As a view, they would keep a whole buffer of other messages alive.
+  return encodeToCopy(command, commandDepthMax).slice();
 }
 
 /** Plugins and embedding programs write commands themselves, and the type allows -1 and 0.5. */
@@ -45,7 +45,7 @@ function checkFlags(op: KvOp | Extract<TxnOp, { on: "kv" }>): void {
  * Decodes a command. Its byte strings are views of `bytes`, and the catalog copies what it keeps.
  */
 export function decodeCommand(bytes: Bytes): Command {
-  return (decodeSmall(bytes) ?? decodeInPlace(bytes)) as Command;
+  return decodeInPlace(bytes) as Command;
 }
 
 export interface StateMachineOptions {

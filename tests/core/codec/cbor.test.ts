@@ -58,6 +58,10 @@ describe("cbor", () => {
     );
   });
 
+  it("reads the heads of fixed width in which earlier releases wrote keys", () => {
+    assert.deepEqual(decodeInPlace(bytes(0x82, 0x78, 1, 0x61, 0x59, 0, 1, 255)), ["a", bytes(255)]);
+  });
+
   it("a map of more than 65535 keys survives", () => {
     const large = Object.fromEntries(Array.from({ length: 70_000 }, (_, at) => [`k${at}`, at]));
     assert.deepEqual(tryDecode(encode(large))?.value, large);
