@@ -23,8 +23,7 @@ export function readKey(query: Query, options: ReadOptions, rendering: readonly 
 
 /**
  * Text begins with its length, and everything else ends with a line break that JSON never contains.
- * So no part can run into the next one. (JSON for the whole key would take three times as long, and
- * DNS makes a key for nearly every question.)
+ * So no part can run into the next one. JSON for the whole key would take three times as long.
  */
 function written(value: unknown): string {
   if (typeof value === "string") return `${value.length}:${value}`;

@@ -105,6 +105,8 @@ function* checkedInstancesOf(
   query: QueryOf<"checkedInstances">,
   sight?: Sight,
 ): Steps<readonly CheckedInstance[]> {
+  // An invalid filter is refused even without rows.
+  if (rows.length === 0 && !query.filter) return [];
   const instances: CheckedInstance[] = [];
   for (const [at, service] of tagged(tables, rows, query, sight).entries()) {
     if (at % rowsBetweenPauses === rowsBetweenPauses - 1) yield;

@@ -24,7 +24,7 @@ let used = 0;
 
 /**
  * Returns room for bytes that are sent and then forgotten. Memory of their own would cost more than
- * a cached answer. Use {@link copyOf} to keep them.
+ * writing an answer. Use {@link copyOf} to keep them.
  */
 export function roomToSend(length: number): Bytes {
   if (length > sharedBytes / 2) return new Uint8Array(length);

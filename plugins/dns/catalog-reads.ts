@@ -2,20 +2,23 @@
  * Reads the catalog for DNS. It uses this agent's own copy if that can answer, and asks a server
  * or the agent's cache otherwise. All questions about a service share one list of its
  * instances.
+ *
+ * The keys of the shared views are made here. Those of `readKey` are longer, and each question has
+ * to build and hash one.
  */
 import { type Executed, type Execution, executionKey } from "../../core/api/prepared-queries.ts";
 import type { Answers, QueryKind, QueryOf } from "../../core/catalog/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
+import type { NodeRecord } from "../../core/catalog/records.ts";
 import { sizeOf } from "../../core/catalog/size.ts";
 import { stalenessOf } from "../../core/api/cache.ts";
-import { readKey } from "../../core/api/read-key.ts";
 import type { Consistency } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
+import type { Bytes } from "../../core/types/bytes.ts";
 import { failedWith, messageOf } from "../../core/types/errors.ts";
 import type { Steps } from "../../core/types/steps.ts";
 import { type Eventually, then } from "./eventually.ts";
-import { ServiceView } from "./instances.ts";
-import type { AddressView, NodeView, Share, SharedView } from "./shared-view.ts";
+import { encodedMeta, ServiceView } from "./instances.ts";
 import type { ServiceTarget } from "./names.ts";
 import type { Settings } from "./settings.ts";
 
@@ -26,6 +29,22 @@ export interface CatalogParts {
   readonly metrics: Metrics;
 }
 
+interface NodeView {
+  /** Undefined if no node has the name. */
+  readonly node: NodeRecord | undefined;
+  /** The contents of the node's TXT records. */
+  readonly texts: readonly Bytes[];
+  /** The memory that the store counts for this view. */
+  readonly bytes: number;
+}
+
+interface AddressView {
+  /** "NAME.node" or "NAME.service". Undefined if nothing has the address. */
+  readonly prefix: string | undefined;
+}
+
+/** The approximate memory of a shared view without its records. */
+const viewBytes = 1024;
 /** How many shared views may be under construction at the same time. */
 const fillingMax = 1000;
 /**
@@ -38,18 +57,17 @@ const executionAgeMaxDefault = 1000;
 /** In milliseconds. A call to servers that are away fails only after resolvers have given up. */
 const executionPatience = 500;
 
-/** Each kind of query is rendered to one kind of view. */
-const rendering = ["dns"];
-
 export class CatalogReads {
   readonly #parts: CatalogParts;
   readonly #staleQueries: Counter;
   readonly #filling = new Set<string>();
   /** The store answers with the same long list until the catalog changes, so its view is kept. */
   readonly #ofList = new WeakMap<Answers["checkedInstances"], ServiceView>();
+  readonly #noInstances: ServiceView;
 
   constructor(parts: CatalogParts) {
     this.#parts = parts;
+    this.#noInstances = new ServiceView([], parts.clock);
     this.#staleQueries = parts.metrics.counter("dns.stale_queries");
   }
 
@@ -61,41 +79,36 @@ export class CatalogReads {
 
   #serviceView(target: ServiceTarget, settings: Settings): Eventually<ServiceView> {
     const { onlyPassing } = settings.config.dns;
-    const query: QueryOf<"checkedInstances"> = {
-      kind: "checkedInstances",
-      service: target.service,
-      passingOnly: onlyPassing,
-      ...(target.tag === "" ? {} : { tags: [target.tag] }),
-      ...(target.through === undefined ? {} : { through: target.through }),
-    };
-    const make = (instances: Answers["checkedInstances"], share?: Share): ServiceView => {
-      const known = share === undefined ? this.#ofList.get(instances) : undefined;
-      if (known !== undefined) return known;
-      const view = new ServiceView(instances.filter(isHealthy), share, this.#parts.clock);
-      if (share === undefined && instances.length > 0) this.#ofList.set(instances, view);
+    const { service, tag, through } = target;
+    let query: QueryOf<"checkedInstances"> = { kind: "checkedInstances", service, passingOnly: onlyPassing };
+    if (tag !== "") query = { ...query, tags: [tag] };
+    if (through !== undefined) query = { ...query, through };
+    const make = (instances: Answers["checkedInstances"]): ServiceView => {
+      if (instances.length === 0) return this.#noInstances;
+      const view = this.#ofList.get(instances) ?? new ServiceView(instances.filter(isHealthy), this.#parts.clock);
+      this.#ofList.set(instances, view);
       return view;
     };
-    if (usesCache(target.datacenter, settings)) return this.#cachedView(query, target.datacenter, make, settings);
+    const key = `dns ${through ?? "service"} ${onlyPassing} ${tag.length} ${tag}${service}`;
+    if (usesCache(target.datacenter, settings)) return this.#cachedView(key, query, target.datacenter, make, settings);
     if (!isOwn(target.datacenter, settings))
       return this.#readLater(query, target.datacenter, consistencyOf(settings), settings).then(make);
-    return this.#view(query, make, (instances) => instances.some(isHealthy), settings);
+    return this.#view(key, query, make, (instances) => instances.some(isHealthy), settings);
   }
 
   nodeView(name: string, datacenter: string, settings: Settings): Eventually<NodeView> {
     const query: QueryOf<"nodeServices"> = { kind: "nodeServices", node: name };
-    const make = (found: Answers["nodeServices"], share?: Share): NodeView => ({ node: found?.node, share });
-    if (usesCache(datacenter, settings)) return this.#cachedView(query, datacenter, make, settings);
-    if (!isOwn(datacenter, settings)) return this.#readLater(query, datacenter, consistencyOf(settings), settings).then(make);
-    return this.#view(query, make, (found) => found !== undefined, settings);
+    const key = `dns node ${name}`;
+    if (usesCache(datacenter, settings)) return this.#cachedView(key, query, datacenter, nodeViewOf, settings);
+    if (!isOwn(datacenter, settings))
+      return this.#readLater(query, datacenter, consistencyOf(settings), settings).then(nodeViewOf);
+    return this.#view(key, query, nodeViewOf, (found) => found !== undefined, settings);
   }
 
   addressView(address: string, settings: Settings): Eventually<AddressView> {
     const query: QueryOf<"byAddress"> = { kind: "byAddress", address };
-    const make = ({ nodes: [node], services: [instance] }: Answers["byAddress"], share?: Share): AddressView => ({
-      prefix: node === undefined ? instance && `${instance.service.service}.service` : `${node.node}.node`,
-      share,
-    });
-    return this.#view(query, make, ({ nodes, services }) => nodes.length > 0 || services.length > 0, settings);
+    const exists = ({ nodes, services }: Answers["byAddress"]) => nodes.length > 0 || services.length > 0;
+    return this.#view(`dns address ${address}`, query, addressViewOf, exists, settings);
   }
 
   /** Executes a prepared query. Undefined if there is no such query. */
@@ -124,7 +137,7 @@ export class CatalogReads {
   }
 
   /** The view that the agent shares under `key`, if it is fresh. */
-  sharedNow<View extends SharedView>(key: string, settings: Settings): View | undefined {
+  #sharedNow<View extends object>(key: string, settings: Settings): View | undefined {
     const { store, cache } = this.#parts.agent;
     const { useCache, maxStale } = settings.config.dns;
     const shared = useCache
@@ -134,17 +147,18 @@ export class CatalogReads {
   }
 
   /** Returns the view from the agent's cache, or from the leader if that is beyond `max_stale`. */
-  #cachedView<Kind extends QueryKind, View extends SharedView>(
+  #cachedView<Kind extends QueryKind, View extends object>(
+    localKey: string,
     query: QueryOf<Kind>,
     datacenter: string,
-    make: (answer: Answers[Kind], share?: Share) => View,
+    make: (answer: Answers[Kind]) => View,
     settings: Settings,
   ): Eventually<View> {
     const options = { consistency: consistencyOf(settings), datacenter, token: this.#token };
-    const key = readKey(query, options, rendering);
-    const shared = this.sharedNow<View>(key, settings);
+    const key = `dns ${options.consistency} ${datacenter.length} ${datacenter}${localKey}`;
+    const shared = this.#sharedNow<View>(key, settings);
     if (shared !== undefined) return shared;
-    const sized = (answer: Answers[Kind], bytes: number) => Object.assign(make(answer, { key }), { bytes });
+    const sized = (answer: Answers[Kind], bytes: number) => Object.assign(make(answer), { bytes });
     const render = (answer: Answers[Kind]) => sized(answer, sizeOf(answer));
     function* renderLong(items: Iterable<unknown>): Steps<View & { readonly bytes: number }> {
       const { list, bytes } = yield* measured(items);
@@ -162,49 +176,32 @@ export class CatalogReads {
   /**
    * Returns the shared view if it is fresh. Otherwise reads the catalog, and shares the view if the
    * name `exists`. Views of unknown names are not shared, because anyone could fill the memory with
-   * them.
+   * them. `key` identifies the query.
    */
-  #view<Kind extends QueryKind, View extends SharedView>(
+  #view<Kind extends QueryKind, View extends object>(
+    key: string,
     query: QueryOf<Kind>,
-    make: (answer: Answers[Kind], share?: Share) => View,
+    make: (answer: Answers[Kind]) => View,
     exists: (answer: Answers[Kind]) => boolean,
     settings: Settings,
   ): Eventually<View> {
     const consistency = consistencyOf(settings);
-    const key = readKey(query, { consistency }, rendering);
-    const shared = this.sharedNow<View>(key, settings);
+    const shared = this.#sharedNow<View>(key, settings);
     if (shared !== undefined) return shared;
-    const now = this.#readNow(query, settings);
+    const now = this.#parts.agent.store.readNow(query, consistency, this.#token);
     // An agent that has to ask a server does not share the view: it could not tell how long the
     // view stays fresh. A server keeps long answers itself.
-    if (now === undefined) return this.#readLater(query, "", consistency, settings).then((answer) => make(answer));
-    if (exists(now.answer)) {
-      this.#share(key, query, consistency, (answer) => make(answer, { key }));
-      return make(now.answer);
-    }
-    const isStillMissing = (): boolean => {
-      try {
-        const again = this.#readNow(query, settings);
-        return again !== undefined && !exists(again.answer);
-      } catch {
-        // The look-up that follows meets the same failure, and reports it.
-        return false;
-      }
-    };
-    return make(now.answer, { key, isStillMissing });
-  }
-
-  /** Undefined if a server has to be asked. */
-  #readNow<Kind extends QueryKind>(query: QueryOf<Kind>, settings: Settings): { readonly answer: Answers[Kind] } | undefined {
-    const now = this.#parts.agent.store.readNow(query, consistencyOf(settings), this.#token);
-    return now === undefined || this.#tooStale(now.meta.lastContact, settings) ? undefined : now;
+    if (now === undefined || this.#tooStale(now.meta.lastContact, settings))
+      return this.#readLater(query, "", consistency, settings).then(make);
+    if (exists(now.answer)) this.#share(key, query, consistency, make);
+    return make(now.answer);
   }
 
   #share<Kind extends QueryKind>(
     key: string,
     query: QueryOf<Kind>,
     consistency: Consistency,
-    render: (answer: Answers[Kind]) => SharedView,
+    render: (answer: Answers[Kind]) => object,
   ): void {
     if (this.#filling.has(key) || this.#filling.size >= fillingMax) return;
     this.#filling.add(key);
@@ -239,6 +236,15 @@ export class CatalogReads {
     if (lastContact > staleAfter) this.#staleQueries.add(1);
     return lastContact > settings.config.dns.maxStale;
   }
+}
+
+function nodeViewOf(found: Answers["nodeServices"]): NodeView {
+  const texts = found === undefined ? [] : encodedMeta(found.node);
+  return { node: found?.node, texts, bytes: texts.reduce((sum, text) => sum + text.length, viewBytes) };
+}
+
+function addressViewOf({ nodes: [node], services: [instance] }: Answers["byAddress"]): AddressView {
+  return { prefix: node === undefined ? instance && `${instance.service.service}.service` : `${node.node}.node` };
 }
 
 function isHealthy({ checks }: Answers["checkedInstances"][number]): boolean {

@@ -8,7 +8,7 @@
 import type { CheckedInstance, NodeRecord, ServiceFields } from "../../core/catalog/records.ts";
 import type { Clock } from "../../core/ports/mod.ts";
 import { inTurns } from "../../core/time/turns.ts";
-import { toHex } from "../../core/types/bytes.ts";
+import { type Bytes, toHex } from "../../core/types/bytes.ts";
 import { finish, rowsBetweenPauses, type Steps } from "../../core/types/steps.ts";
 import { shortRowsMax } from "../../core/types/work-limits.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
@@ -16,7 +16,6 @@ import { type Eventually, then } from "./eventually.ts";
 import { encodeTxt, nameFits } from "./message.ts";
 import { addressRecord, type DnsRecord, metaTexts, type Owner, recordTypes, wantsAddress } from "./records.ts";
 import type { Settings } from "./settings.ts";
-import type { Share, SharedView } from "./shared-view.ts";
 
 export interface Entry {
   /** Entries with equal keys count as one answer. */
@@ -52,17 +51,15 @@ export interface Entries {
 /** Question types with the same kind get the same entries. */
 type EntryKind = "srv" | "a" | "aaaa" | "any" | "none";
 
-export class ServiceView implements SharedView {
+export class ServiceView {
   readonly instances: readonly CheckedInstance[];
-  readonly share: Share | undefined;
   readonly #clock: Clock;
   #settings: Settings | undefined;
   #entries = new Map<EntryKind, Eventually<Entries>>();
   readonly #byPort = new Map<string, ServiceView>();
 
-  constructor(instances: readonly CheckedInstance[], share: Share | undefined, clock: Clock) {
+  constructor(instances: readonly CheckedInstance[], clock: Clock) {
     this.instances = instances;
-    this.share = share;
     this.#clock = clock;
   }
 
@@ -74,7 +71,7 @@ export class ServiceView implements SharedView {
       const port = service.ports?.find((one) => one.name.toLowerCase() === name)?.port;
       return port === undefined ? [] : [{ node, checks, service: { ...service, port, taggedAddresses: atOwnPort(service) } }];
     });
-    const view = new ServiceView(instances, this.share, this.#clock);
+    const view = new ServiceView(instances, this.#clock);
     // Anyone could fill the memory with names that do not exist.
     if (instances.length > 0) this.#byPort.set(name, view);
     return view;
@@ -212,7 +209,8 @@ function srvEntry(instance: CheckedInstance, view: View): Entry | undefined {
   }
   if (!nameFits(target)) return undefined;
   const additionals: DnsRecord[] = ip === undefined ? [] : [addressRecord(target, view.ttl, ip)];
-  if (view.settings.config.dns.nodeMetaTxt && nodeNameFits) additionals.push(...metaRecords(nodeName, view.ttl, node));
+  if (view.settings.config.dns.nodeMetaTxt && nodeNameFits)
+    additionals.push(...metaRecords(nodeName, view.ttl, encodedMeta(node)));
   return {
     key: `${node.node}\n${ofService}\n${port}`,
     answer: { kind: "srv", owner: undefined, ttl: view.ttl, priority: 1, weight: weightOf(instance), port, target },
@@ -222,8 +220,13 @@ function srvEntry(instance: CheckedInstance, view: View): Entry | undefined {
 }
 
 /** One TXT record for each key of a node's metadata. */
-export function metaRecords(owner: Owner, ttl: number, node: NodeRecord): DnsRecord[] {
-  return metaTexts(node.meta ?? {}).map((text) => ({ kind: "data", type: recordTypes.TXT, owner, ttl, data: encodeTxt([text]) }));
+export function metaRecords(owner: Owner, ttl: number, texts: readonly Bytes[]): DnsRecord[] {
+  return texts.map((data) => ({ kind: "data", owner, ttl, type: recordTypes.TXT, data }));
+}
+
+/** The contents of the TXT records for a node's metadata. */
+export function encodedMeta(node: NodeRecord): Bytes[] {
+  return metaTexts(node.meta ?? {}).map((text) => encodeTxt([text]));
 }
 
 /** The weight for the worst status among the checks of the service and of its node. */

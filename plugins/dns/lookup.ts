@@ -7,12 +7,12 @@
  */
 import type { NodeRecord } from "../../core/catalog/records.ts";
 import type { Clock, Random } from "../../core/ports/mod.ts";
+import { below } from "../../core/ports/random.ts";
 import { inTurns } from "../../core/time/turns.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, unreachable } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";
 import { CatalogReads, type CatalogParts, isOwn } from "./catalog-reads.ts";
-import { Draws } from "./draws.ts";
 import { type Eventually, then } from "./eventually.ts";
 import {
   alias,
@@ -30,9 +30,7 @@ import { nameFits } from "./message.ts";
 import { insideZones, type ServiceTarget, splitName, type Target, targetOf } from "./names.ts";
 import { preparedEntries, sourceIpOf } from "./prepared.ts";
 import { addressRecord, type DnsRecord, type Owner, rcodes, recordType, recordTypes, wantsAddress } from "./records.ts";
-import type { Origin } from "./replies.ts";
 import type { Settings } from "./settings.ts";
-import type { Share } from "./shared-view.ts";
 
 export interface Question {
   readonly labels: readonly string[];
@@ -63,11 +61,6 @@ export interface Outcome {
    * their number apply.
    */
   readonly anyFew: boolean;
-  /**
-   * Set if the answer depends only on this view, the question, the settings, the random choices
-   * and the serial number. Such an answer can be reused.
-   */
-  readonly from?: Share | undefined;
 }
 
 export interface LookupParts extends CatalogParts {
@@ -97,11 +90,9 @@ const consulService: ServiceTarget = {
 export class Lookup {
   readonly #parts: LookupParts;
   readonly #catalog: CatalogReads;
-  readonly draws: Draws;
 
   constructor(parts: LookupParts) {
     this.#parts = parts;
-    this.draws = new Draws(parts.random);
     this.#catalog = new CatalogReads(parts);
   }
 
@@ -122,16 +113,16 @@ export class Lookup {
     }
   }
 
-  /** Whether answers of this origin are still valid. */
-  isFresh({ share, serial }: Origin, settings: Settings): boolean {
-    if (serial !== undefined && serial !== this.#serial()) return false;
-    if (share.isStillMissing !== undefined) return share.isStillMissing();
-    return this.#catalog.sharedNow(share.key, settings)?.share === share;
-  }
-
   /** The answer for a name that does not exist, with the SOA record. */
-  missing(settings: Settings, from?: Share): Outcome {
-    return { ...nothing, rcode: rcodes.nameError, authorities: [this.#soa(settings)], from };
+  missing(settings: Settings): Outcome {
+    return {
+      rcode: rcodes.nameError,
+      answers: none,
+      authorities: [this.#soa(settings)],
+      additionals: none,
+      more: false,
+      anyFew: false,
+    };
   }
 
   #dispatch(
@@ -147,7 +138,7 @@ export class Lookup {
       case "node":
         return this.#node(target.node, target.datacenter, question, settings);
       case "address":
-        return { ...nothing, answers: [addressRecord(target.owner, settings.nodeTtl, target.address)] };
+        return success([addressRecord(target.owner, settings.nodeTtl, target.address)]);
       case "empty":
         return nothing;
       case "missing":
@@ -160,9 +151,9 @@ export class Lookup {
   // Services
 
   #service(view: ServiceView, target: ServiceTarget, question: Question, settings: Settings): Eventually<Outcome> {
-    if (view.instances.length === 0) return this.missing(settings, view.share);
+    if (view.instances.length === 0) return this.missing(settings);
     const made = view.entries(question.type, target.service, target.datacenter || settings.datacenter, settings);
-    return then(made, (all) => this.#instances(withoutLoops(all, question.labels), view.share, question, settings));
+    return then(made, (all) => this.#instances(withoutLoops(all, question.labels), question, settings));
   }
 
   async #prepared(
@@ -174,46 +165,43 @@ export class Lookup {
     const answer = await this.#catalog.execute(execution, datacenter, settings);
     if (answer === undefined || answer.instances.length === 0) return this.missing(settings);
     const entries = await inTurns(this.#parts.clock, preparedEntries(answer, question.type, settings));
-    return this.#instances(withoutLoops(entries, question.labels), undefined, question, settings);
+    return this.#instances(withoutLoops(entries, question.labels), question, settings);
   }
 
-  #instances(entries: Entries, share: Share | undefined, question: Question, settings: Settings): Eventually<Outcome> {
-    const from = entries.hosts.size > 0 ? undefined : share;
+  #instances(entries: Entries, question: Question, settings: Settings): Eventually<Outcome> {
     if (question.type === recordTypes.SRV) {
       const drawn = this.#draw(entries.all, question.answersMax, entries.keepsOrder);
       return then(this.#srvAdditionals(drawn.entries, question, settings), (additionals) =>
         this.#withSoaWhenEmpty(
-          { ...nothing, answers: drawn.entries.map((entry) => entry.answer), additionals, more: drawn.more, anyFew: true, from },
+          someInstances(
+            drawn.entries.map((entry) => entry.answer),
+            additionals,
+            drawn.more,
+          ),
           settings,
         ),
       );
     }
-    return then(this.#addresses(entries, question, settings), (outcome) =>
-      this.#withSoaWhenEmpty(from === undefined ? outcome : { ...outcome, from }, settings),
-    );
+    return then(this.#addresses(entries, question, settings), (outcome) => this.#withSoaWhenEmpty(outcome, settings));
   }
 
   #addresses(entries: Entries, question: Question, settings: Settings): Eventually<Outcome> {
     const { all, addresses, keepsOrder } = entries;
     if (addresses.list.length === 0) {
-      const host = all.list[keepsOrder ? 0 : this.draws.below(all.list.length)];
+      const host = all.list[keepsOrder ? 0 : below(this.#parts.random, all.list.length)];
       return host === undefined ? nothing : this.#alias(host, question, settings);
     }
     const limit = settings.config.dns.aRecordLimit;
     const limited = limit > 0 && limit <= question.answersMax;
     const drawn = this.#draw(addresses, limited ? limit : question.answersMax, keepsOrder);
-    return {
-      ...nothing,
-      answers: drawn.entries.map((entry) => owned(entry.answer, question.owner)),
-      more: drawn.more && !limited,
-      anyFew: true,
-    };
+    const answers = drawn.entries.map((entry) => owned(entry.answer, question.owner));
+    return someInstances(answers, none, drawn.more && !limited);
   }
 
   #alias(entry: Entry, question: Question, settings: Settings): Eventually<Outcome> {
     return then(this.#hostRecords(entry.host, question, settings), (records) => {
       const following = accompanying(records, entry.answer.ttl, question.edns);
-      return { ...nothing, answers: [owned(entry.answer, question.owner), ...following], anyFew: true };
+      return someInstances([owned(entry.answer, question.owner), ...following], none, false);
     });
   }
 
@@ -251,7 +239,7 @@ export class Lookup {
     // copying the list, it remembers the entries that changed their places.
     const moved = new Map<number, Entry>();
     for (let at = 0; drawn.length < wanted; at++) {
-      const other = keepsOrder ? at : at + this.draws.below(list.length - at);
+      const other = keepsOrder ? at : at + below(this.#parts.random, list.length - at);
       const entry = moved.get(other) ?? (list[other] as Entry);
       moved.set(other, moved.get(at) ?? (list[at] as Entry));
       if (seen?.has(entry.key) === true) continue;
@@ -267,21 +255,15 @@ export class Lookup {
     const { type } = question;
     if (type !== recordTypes.A && type !== recordTypes.AAAA && type !== recordTypes.ANY && type !== recordTypes.TXT)
       return nothing;
-    return then(this.#catalog.nodeView(name, datacenter, settings), ({ node, share }) => {
-      if (node === undefined) return this.missing(settings, share);
+    return then(this.#catalog.nodeView(name, datacenter, settings), ({ node, texts }) => {
+      if (node === undefined) return this.missing(settings);
       const addresses = type === recordTypes.TXT ? [] : this.#nodeRecords(node, datacenter, question, settings);
       return then(addresses, (records): Outcome => {
         const inAnswer = type === recordTypes.TXT || type === recordTypes.ANY;
         // A question that follows a host name to this node needs only the addresses.
         const wanted = question.owner === undefined && (inAnswer || settings.config.dns.nodeMetaTxt);
-        const texts = wanted ? metaRecords(question.owner, settings.nodeTtl, node) : [];
-        return {
-          ...nothing,
-          answers: inAnswer ? [...records, ...texts] : records,
-          additionals: inAnswer ? [] : texts,
-          // An answer with an alias also depends on other views, so it cannot be reused.
-          from: records.every((record) => record.kind === "data") ? share : undefined,
-        };
+        const meta = wanted ? metaRecords(question.owner, settings.nodeTtl, texts) : [];
+        return inAnswer ? success([...records, ...meta]) : success(records, { additionals: meta });
       });
     });
   }
@@ -299,16 +281,11 @@ export class Lookup {
 
   #reverse(address: string | undefined, question: Question, settings: Settings): Eventually<Outcome | undefined> {
     if (address === undefined) return undefined;
-    return then(this.#catalog.addressView(address, settings), ({ prefix, share }): Outcome | undefined => {
+    return then(this.#catalog.addressView(address, settings), ({ prefix }): Outcome | undefined => {
       const target = `${prefix}.${settings.datacenter}.${settings.domain}`;
       if (prefix === undefined || !nameFits(target)) return undefined;
       const authorities = question.type === recordTypes.SOA ? [this.#soa(settings)] : [];
-      return {
-        ...nothing,
-        answers: [{ kind: "name", type: recordTypes.PTR, owner: question.owner, ttl: 0, target }],
-        authorities,
-        from: share,
-      };
+      return success([{ kind: "name", type: recordTypes.PTR, owner: question.owner, ttl: 0, target }], { authorities });
     });
   }
 
@@ -322,7 +299,7 @@ export class Lookup {
       const glue: DnsRecord[] = [];
       const nodes = view.instances.map((instance) => instance.node);
       while (nodes.length > 0 && servers.length < nameserversMax) {
-        const [node] = nodes.splice(this.draws.below(nodes.length), 1) as [NodeRecord];
+        const [node] = nodes.splice(below(this.#parts.random, nodes.length), 1) as [NodeRecord];
         if (!/^[A-Za-z0-9-]+$/.test(node.node)) continue;
         const name = `${node.node}.node.${settings.datacenter}.${settings.domain}`.toLowerCase();
         const ip = parseUnmappedIp(nodeAddress(node, recordTypes.ANY, false));
@@ -330,8 +307,8 @@ export class Lookup {
         servers.push({ kind: "name", type: recordTypes.NS, owner: settings.domain, ttl: settings.nodeTtl, target: name });
         glue.push(addressRecord(name, settings.nodeTtl, ip));
       }
-      if (question.type === recordTypes.NS) return { ...nothing, answers: servers, additionals: glue, from: view.share };
-      return { ...nothing, answers: [this.#soa(settings)], authorities: servers, additionals: glue, from: view.share };
+      if (question.type === recordTypes.NS) return success(servers, { additionals: glue });
+      return success([this.#soa(settings)], { authorities: servers, additionals: glue });
     });
   }
 
@@ -341,14 +318,10 @@ export class Lookup {
       kind: "soa",
       owner: settings.domain,
       ttl: minTtl,
-      primary: `ns.${settings.domain}`,
-      mailbox: `hostmaster.${settings.domain}`,
-      numbers: [this.#serial(), refresh, retry, expire, minTtl],
+      primary: settings.primary,
+      mailbox: settings.mailbox,
+      numbers: [Math.floor(this.#parts.clock.wall() / 1000), refresh, retry, expire, minTtl],
     };
-  }
-
-  #serial(): number {
-    return Math.floor(this.#parts.clock.wall() / 1000);
   }
 
   #withSoaWhenEmpty(outcome: Outcome, settings: Settings): Outcome {
@@ -380,15 +353,16 @@ export class Lookup {
   }
 }
 
-const nothing: Outcome = {
-  rcode: rcodes.success,
-  answers: [],
-  authorities: [],
-  additionals: [],
-  more: false,
-  anyFew: false,
-  from: undefined,
-};
+const none: readonly DnsRecord[] = [];
+const nothing = success(none);
+
+function success(answers: readonly DnsRecord[], { authorities = none, additionals = none }: Partial<Outcome> = {}): Outcome {
+  return { rcode: rcodes.success, answers, authorities, additionals, more: false, anyFew: false };
+}
+
+function someInstances(answers: readonly DnsRecord[], additionals: readonly DnsRecord[], more: boolean): Outcome {
+  return { rcode: rcodes.success, answers, authorities: none, additionals, more, anyFew: true };
+}
 
 /**
  * The addresses to ask for behind a host name. Other questions than those for one family want both,

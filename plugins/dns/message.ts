@@ -266,26 +266,22 @@ export function encodeTxt(texts: readonly (string | Bytes)[]): Bytes {
  */
 export function nameFits(name: string): boolean {
   if (name === "") return true;
-  let whole = 1;
-  for (const label of name.split(".")) {
-    const length = utf8Length(label);
-    if (length === 0 || length > labelBytesMax) return false;
-    whole += length + 1;
+  const bytes = byteString(name);
+  for (let start = 0, end = 0; start <= bytes.length; start = end + 1) {
+    end = bytes.indexOf(".", start);
+    if (end < 0) end = bytes.length;
+    if (end === start || end - start > labelBytesMax) return false;
   }
-  return whole <= nameBytesMax;
-}
-
-function utf8Length(text: string): number {
-  for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) > 127) return utf8(text).length;
-  return text.length;
+  return bytes.length + 2 <= nameBytesMax;
 }
 
 /**
- * Turns the UTF-8 bytes of a name into a string with one character per byte. writer.ts compares and
- * writes names in this form.
+ * Turns the UTF-8 bytes of a name into a string with one character per byte. writer.ts writes
+ * names from this form.
  */
 export function byteString(name: string): string {
-  for (let at = 0; at < name.length; at++) if (name.charCodeAt(at) > 127) return String.fromCharCode(...utf8(name));
+  for (let at = 0; at < name.length; at++)
+    if (name.charCodeAt(at) > 127) return Array.from(utf8(name), (byte) => String.fromCharCode(byte)).join("");
   return name;
 }
 

@@ -98,12 +98,12 @@ function endsWith(labels: readonly string[], suffix: readonly string[]): boolean
  * zone. The latter name the datacenter.
  */
 function keywordTarget(labels: readonly string[], end: number, after: number, above: number, keyword: string): Target {
-  const datacenter = datacenterOf(labels.slice(after, above));
+  const datacenter = after === above ? "" : datacenterOf(labels.slice(after, above));
   if (end < 1 || datacenter === undefined) return missing;
   const last = labels[end - 1] as string;
   switch (keyword) {
     case "node":
-      return { kind: "node", node: labels.slice(0, end).join("."), datacenter };
+      return { kind: "node", node: joined(labels, end), datacenter };
     case "connect":
     case "ingress":
       return { kind: "service", service: last, tag: "", port: "", through: keyword, datacenter };
@@ -121,17 +121,24 @@ function keywordTarget(labels: readonly string[], end: number, after: number, ab
         };
       }
       const named = end > 2 && labels[end - 2] === "port";
-      const tag = labels.slice(0, named ? end - 3 : end - 1).join(".");
+      const tag = joined(labels, named ? end - 3 : end - 1);
       const port = named ? (labels[end - 3] as string) : "";
       return { kind: "service", service: last, tag, port, through: undefined, datacenter };
     }
     default: {
       // As in later versions of Consul, the protocol in "_name._tcp.query" is ignored.
-      const name = labels.slice(0, end - 1).join(".");
+      const name = joined(labels, end - 1);
       const hasProtocol = name.length > 1 && name.startsWith("_") && last.startsWith("_");
-      return { kind: "query", idOrName: hasProtocol ? name.slice(1) : labels.slice(0, end).join("."), datacenter };
+      return { kind: "query", idOrName: hasProtocol ? name.slice(1) : joined(labels, end), datacenter };
     }
   }
+}
+
+/** The first `count` labels as a name. */
+function joined(labels: readonly string[], count: number): string {
+  let name = count > 0 ? (labels[0] as string) : "";
+  for (let at = 1; at < count; at++) name += `.${labels[at]}`;
+  return name;
 }
 
 /**
@@ -167,11 +174,17 @@ function addressTarget(labels: readonly string[], at: number, above: number, zon
 /** Decodes the address in a name such as "4.3.2.1.in-addr.arpa", or in its IPv6 counterpart. */
 function reversed(labels: readonly string[]): string | undefined {
   const zone = labels[labels.length - 2];
-  const digits = labels.slice(0, -2).reverse();
   if (zone === "in-addr") {
-    if (digits.length !== 4 || !digits.every((part) => /^\d{1,3}$/.test(part) && Number(part) < 256)) return undefined;
-    return digits.map(Number).join(".");
+    if (labels.length !== 6) return undefined;
+    let address = "";
+    for (let at = 3; at >= 0; at--) {
+      const part = labels[at] as string;
+      if (!/^\d{1,3}$/.test(part) || Number(part) > 255) return undefined;
+      address += at > 0 ? `${Number(part)}.` : Number(part);
+    }
+    return address;
   }
+  const digits = labels.slice(0, -2).reverse();
   if (zone !== "ip6" || digits.length !== 32 || !digits.every((digit) => digit.length === 1)) return undefined;
   const address = fromHex(digits.join(""));
   return address === undefined ? undefined : formatIpv6(address);

@@ -14,7 +14,7 @@
  *   - No packet can cause an exception outside the server.
  *   - Waiting questions, open connections and requests to recursors each have a limit.
  *   - A UDP answer is never longer than the client accepts.
- *   - Names that do not exist leave nothing in the store, and displace no replies for other names.
+ *   - Names that do not exist leave nothing in the store.
  */
 import type { ListenAddress } from "../../core/config/config.ts";
 import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";

@@ -1,7 +1,6 @@
 /** Answers one DNS packet, which arrived over UDP or TCP. */
 import type { AgentApi } from "../../core/api/agent.ts";
-import type { Clock, Logger, Metrics, Random, Sample } from "../../core/ports/mod.ts";
-import { below } from "../../core/ports/random.ts";
+import type { Clock, Logger, Metrics, Sample } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { Places } from "../../core/types/places.ts";
@@ -12,7 +11,6 @@ import { targetOf } from "./names.ts";
 import { scopedToSubnet } from "./prepared.ts";
 import { rcodes } from "./records.ts";
 import type { Recursors } from "./recursors.ts";
-import { type KnownQuestion, MissingNameReplies, Replies, repeat } from "./replies.ts";
 import { type Settings, settingsOf } from "./settings.ts";
 import { answersMax, type Client, fitForeign, fitReply, type Transport } from "./size.ts";
 
@@ -29,7 +27,6 @@ export interface ServerParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly random: Random;
   readonly lookup: Lookup;
   readonly recursors: Recursors;
 }
@@ -38,8 +35,6 @@ export class DnsServer {
   readonly #parts: ServerParts;
   readonly #domainQuery: Sample;
   readonly #ptrQuery: Sample;
-  readonly #replies = new Replies();
-  readonly #missing = new MissingNameReplies();
   #settings: Settings;
   readonly #waiting = new Places(waitingMax);
 
@@ -56,39 +51,19 @@ export class DnsServer {
    * reuse the memory of `packet` after the call. Never throws or rejects.
    */
   answer(packet: Bytes, transport: Transport, host: string): Eventually<Bytes | undefined> {
-    if (this.#parts.agent.config !== this.#settings.config) {
-      this.#settings = this.#read();
-      this.#replies.clear();
-      this.#missing.clear();
-    }
+    if (this.#parts.agent.config !== this.#settings.config) this.#settings = this.#read();
     const settings = this.#settings;
     const began = this.#parts.clock.monotonic();
-    const known = this.#freshIn(this.#replies, packet, transport) ?? this.#freshIn(this.#missing, packet, transport);
-    const order = known && below(this.#parts.random, known.orders);
-    const kept = order === undefined ? undefined : known?.replies[order];
-    if (kept !== undefined) {
-      this.#observe(known?.origin.isReverse === true, began);
-      return repeat(kept, packet);
-    }
     const decoded = decodeQuery(packet);
     if (decoded.kind !== "query") return decoded.kind === "refuse" ? decoded.reply : undefined;
-    const { draws } = this.#parts.lookup;
     const client = { host, transport };
     try {
-      draws.begin(order);
       const reply = this.#reply(decoded.query, client, settings, began);
       if (!(reply instanceof Promise)) return reply;
       return this.#later(reply, retain(decoded.query), client, settings);
     } catch (error) {
       return this.#failed(error, decoded.query, transport, settings);
-    } finally {
-      draws.begin();
     }
-  }
-
-  #freshIn(replies: Replies, packet: Bytes, transport: Transport): KnownQuestion | undefined {
-    const known = replies.find(packet, transport);
-    return known !== undefined && this.#parts.lookup.isFresh(known.origin, this.#settings) ? known : undefined;
   }
 
   async #later(
@@ -134,24 +109,12 @@ export class DnsServer {
       return undefined;
     }
     return then(outcome, (found) => {
-      const isReverse = target.kind === "reverse";
-      this.#observe(isReverse, began);
+      const now = this.#parts.clock.monotonic();
+      (target.kind === "reverse" ? this.#ptrQuery : this.#domainQuery).observe(now - began, now);
       if (found === undefined) return this.#recurse(kept, client, settings);
       const echoed = target.kind === "query" && found.rcode === rcodes.success ? scopedToSubnet(kept) : kept;
-      const reply = this.#write(echoed, flagAuthoritative, found, transport, settings);
-      if (found.from !== undefined && !(outcome instanceof Promise)) {
-        const { order, orders } = this.#parts.lookup.draws;
-        const origin = { share: found.from, serial: serialIn(found), isReverse };
-        const replies = found.rcode === rcodes.nameError ? this.#missing : this.#replies;
-        replies.keep(query.packet, transport, origin, order, orders, reply);
-      }
-      return reply;
+      return this.#write(echoed, flagAuthoritative, found, transport, settings);
     });
-  }
-
-  #observe(isReverse: boolean, began: number): void {
-    const now = this.#parts.clock.monotonic();
-    (isReverse ? this.#ptrQuery : this.#domainQuery).observe(now - began, now);
   }
 
   #recurse(query: DnsQuery, client: Client, settings: Settings): Eventually<Bytes | undefined> {
@@ -200,11 +163,6 @@ export class DnsServer {
     }
     return settings;
   }
-}
-
-/** An SOA record is the first of its section. */
-function serialIn({ answers, authorities }: Outcome): number | undefined {
-  return [answers[0], authorities[0]].find((record) => record?.kind === "soa")?.numbers[0];
 }
 
 const refused: Outcome = { rcode: rcodes.refused, answers: [], authorities: [], additionals: [], more: false, anyFew: false };

@@ -11,6 +11,9 @@ export interface Settings {
   readonly zones: Zones;
   /** The primary domain without the last dot. */
   readonly domain: string;
+  /** The names in the SOA record. */
+  readonly primary: string;
+  readonly mailbox: string;
   readonly datacenter: string;
   /** In seconds. */
   readonly nodeTtl: number;
@@ -40,6 +43,8 @@ export function settingsOf(config: AgentConfig): Settings {
     config,
     zones: { domain, altDomain: altDomain.length === 0 ? undefined : altDomain },
     domain: domain.join("."),
+    primary: ["ns", ...domain].join("."),
+    mailbox: ["hostmaster", ...domain].join("."),
     datacenter: config.datacenter.toLowerCase(),
     nodeTtl: seconds(config.dns.nodeTtl),
     recursors,

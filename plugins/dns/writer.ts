@@ -7,7 +7,7 @@
  */
 import { assert, unreachable } from "../../core/types/errors.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { headerBytes, roomToSend, word } from "../../core/dns/packets.ts";
+import { headerBytes, labelBytesMax, roomToSend, word } from "../../core/dns/packets.ts";
 import { byteString, type DnsQuery, messageBytesMax } from "./message.ts";
 import { type DnsRecord, type Owner, recordType, recordTypes } from "./records.ts";
 
@@ -21,12 +21,15 @@ export interface Sections {
  * Larger than the longest message, so that a record may exceed the limit before this is checked.
  */
 const scratch = new Uint8Array(2 * messageBytesMax);
-/**
- * The offset at which each name, and each tail of a name, was written. The keys are byte strings
- * (see `byteString`).
- */
-const offsets = new Map<string, number>();
+const dot = 0x2e;
+const asciiMax = 0x7f;
 const pointerOffsetMax = 0x3fff;
+/**
+ * A hash table of the offsets at which names, and the tails of names, were written. `buckets` has
+ * the last offset for each hash of a first label, and `earlier` the one before it. 0 ends a chain.
+ */
+const buckets = new Uint16Array(32);
+const earlier = new Uint16Array(pointerOffsetMax + 1);
 let compressing = true;
 let questionKnown = false;
 let used = 0;
@@ -36,20 +39,17 @@ let used = 0;
  * message. Returns undefined if the message would exceed 64 KiB.
  */
 export function writeReply(query: DnsQuery, flags: number, sections: Sections, compress: boolean): number | undefined {
-  if (offsets.size > 0) offsets.clear();
   compressing = compress;
   questionKnown = false;
   used = query.questionEnd;
-  scratch.set(query.packet.subarray(0, used), 0);
+  for (let at = 0; at < used; at++) scratch[at] = query.packet[at] as number;
   setWord(2, flags);
   setWord(6, sections.answers.length);
   setWord(8, sections.authorities.length);
   setWord(10, sections.additionals.length + (query.edns === undefined ? 0 : 1));
-  for (const records of [sections.answers, sections.authorities, sections.additionals]) {
-    for (const record of records) {
-      if (!writeRecord(query, record)) return undefined;
-    }
-  }
+  for (const record of sections.answers) if (!writeRecord(query, record)) return undefined;
+  for (const record of sections.authorities) if (!writeRecord(query, record)) return undefined;
+  for (const record of sections.additionals) if (!writeRecord(query, record)) return undefined;
   if (query.edns !== undefined) writeOpt(query.edns.size, query.edns.subnet);
   return used <= messageBytesMax ? used : undefined;
 }
@@ -118,7 +118,7 @@ function writeRecord(query: DnsQuery, record: DnsRecord): boolean {
       used += record.data.length;
       break;
     case "name":
-      writeName(query, record.target, compressing);
+      writeName(record.target, compressing);
       break;
     case "srv":
       setWord(used, record.priority);
@@ -127,11 +127,11 @@ function writeRecord(query: DnsQuery, record: DnsRecord): boolean {
       used += 6;
       // The target of an SRV record must not be compressed (RFC 2782), but later names may point to
       // it.
-      writeName(query, record.target, false);
+      writeName(record.target, false);
       break;
     case "soa":
-      writeName(query, record.primary, compressing);
-      writeName(query, record.mailbox, compressing);
+      writeName(record.primary, compressing);
+      writeName(record.mailbox, compressing);
       for (const number of record.numbers) {
         setWord(used, (number >>> 16) & 0xffff);
         setWord(used + 2, number & 0xffff);
@@ -147,7 +147,7 @@ function writeRecord(query: DnsQuery, record: DnsRecord): boolean {
 
 function writeOwner(query: DnsQuery, owner: Owner): void {
   if (owner !== undefined) {
-    writeName(query, owner, compressing);
+    writeName(owner, compressing);
     return;
   }
   const nameEnd = query.questionEnd - 4;
@@ -164,52 +164,80 @@ function writeOwner(query: DnsQuery, owner: Owner): void {
  * Writes `name` and remembers the offsets of its tails. If `shorten` is set and a tail of the name
  * was written before, a pointer replaces that tail.
  */
-function writeName(query: DnsQuery, name: string, shorten: boolean): void {
-  if (compressing && !questionKnown) rememberQuestion(query);
-  let rest = byteString(name);
-  while (rest !== "") {
-    if (compressing) {
-      const known = offsets.get(rest);
-      if (known === undefined) {
-        if (used <= pointerOffsetMax) offsets.set(rest, used);
-      } else if (shorten) {
-        setWord(used, 0xc000 | known);
-        used += 2;
-        return;
-      }
-    }
-    const dot = rest.indexOf(".");
-    const end = dot < 0 ? rest.length : dot;
-    assert(end > 0 && end < 64, "a label has 1 to 63 bytes");
-    scratch[used++] = end;
-    for (let at = 0; at < end; at++) scratch[used++] = rest.charCodeAt(at);
-    rest = dot < 0 ? "" : rest.slice(dot + 1);
+function writeName(name: string, shorten: boolean): void {
+  const first = used;
+  if (!writeLabels(name, asciiMax)) writeLabels(byteString(name), 0xff);
+  if (!compressing) return;
+  if (!questionKnown) rememberQuestion();
+  for (let tail = first; scratch[tail] !== 0; tail = nextLabel(tail)) {
+    const known = findOrRemember(tail);
+    if (known === 0 || !shorten) continue;
+    setWord(tail, 0xc000 | known);
+    used = tail + 2;
+    return;
   }
-  scratch[used++] = 0;
 }
 
-/**
- * Remembers the offsets of the question's name and its tails, so that other names can point to
- * them.
- */
-function rememberQuestion(query: DnsQuery): void {
-  questionKnown = true;
-  const starts: number[] = [];
-  for (let at = headerBytes; scratch[at] !== 0; at += (scratch[at] as number) + 1) starts.push(at);
-  let tail = "";
-  for (let index = starts.length - 1; index >= 0; index--) {
-    const start = starts[index] as number;
-    let label = "";
-    for (let at = start + 1; at <= start + (scratch[start] as number); at++) {
-      const byte = scratch[at] as number;
-      // A dot inside a label must not look like the end of the label. So it is replaced by a
-      // character that no byte string contains.
-      label += byte === 46 ? "\u0100" : String.fromCharCode(byte);
-    }
-    tail = tail === "" ? label : `${label}.${tail}`;
-    offsets.set(tail, start);
+/** Returns false, and leaves `used` as it is, if a character is above `codeMax`. */
+function writeLabels(name: string, codeMax: number): boolean {
+  let label = used;
+  let at = label + 1;
+  for (let index = 0; index < name.length; index++) {
+    const code = name.charCodeAt(index);
+    if (code > codeMax) return false;
+    if (code === dot) {
+      endLabel(label, at);
+      label = at++;
+    } else scratch[at++] = code;
   }
-  assert(word(query.packet, 4) === 1, "a query that is answered has one question");
+  if (at > label + 1) {
+    endLabel(label, at);
+    label = at++;
+  }
+  scratch[label] = 0;
+  used = at;
+  return true;
+}
+
+/** Writes the length of a label in front of its bytes. */
+function endLabel(label: number, end: number): void {
+  const length = end - label - 1;
+  assert(length > 0 && length <= labelBytesMax, "a label has 1 to 63 bytes");
+  scratch[label] = length;
+}
+
+/** Begins the table with the question's name and its tails, so that others can point to them. */
+function rememberQuestion(): void {
+  questionKnown = true;
+  for (let bucket = 0; bucket < buckets.length; bucket++) buckets[bucket] = 0;
+  for (let tail = headerBytes; scratch[tail] !== 0; tail = nextLabel(tail)) findOrRemember(tail);
+}
+
+/** Returns the offset of an earlier name that equals the one at `offset`, or 0 if there is none. */
+function findOrRemember(offset: number): number {
+  let hash = 0;
+  for (let at = offset, end = nextLabel(offset); at < end; at++) hash = (hash * 31 + (scratch[at] as number)) & 0xffff;
+  const bucket = hash & (buckets.length - 1);
+  const last = buckets[bucket] as number;
+  for (let known = last; known !== 0; known = earlier[known] as number) if (isSameName(known, offset)) return known;
+  if (offset <= pointerOffsetMax) {
+    earlier[offset] = last;
+    buckets[bucket] = offset;
+  }
+  return 0;
+}
+
+/** The name at `known` may end in a pointer. The one at `plain` does not. */
+function isSameName(known: number, plain: number): boolean {
+  for (let left = known, right = plain; ; ) {
+    if ((scratch[left] as number) > labelBytesMax) left = word(scratch, left) & pointerOffsetMax;
+    if (scratch[right] === 0) return scratch[left] === 0;
+    for (const end = nextLabel(right); right < end; ) if (scratch[left++] !== scratch[right++]) return false;
+  }
+}
+
+function nextLabel(offset: number): number {
+  return offset + (scratch[offset] as number) + 1;
 }
 
 function writeOpt(size: number, subnet: Bytes | undefined): void {

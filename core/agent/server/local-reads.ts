@@ -63,11 +63,6 @@ export class LocalReads {
   readonly #options: LocalReadsOptions;
   readonly #freshness: LocalReadsOptions["freshness"];
   #prerequisite: Prerequisite | undefined;
-  /**
-   * The queries that found no instance in the whole catalog as of `lastIndex`. DNS repeats such a
-   * query for each question, and an entry lives only while it keeps the query.
-   */
-  readonly #unfound = new WeakMap<object, { readonly lastIndex: LogIndex; readonly index: LogIndex }>();
 
   constructor(options: LocalReadsOptions) {
     this.#options = options;
@@ -150,18 +145,9 @@ export class LocalReads {
     catalog: Pick<CatalogView, "isLong" | "evaluate"> = this.#options.catalog,
   ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
     if (!this.#freshness.mayAnswerNow(consistency) || this.#prerequisite?.holdsBack(query.kind)) return undefined;
-    const { lastIndex } = this.#options.catalog;
-    const mayRepeat = query.kind === "checkedInstances" && catalog === this.#options.catalog;
-    const unfound = mayRepeat ? this.#unfound.get(query) : undefined;
-    if (unfound !== undefined && unfound.lastIndex === lastIndex) {
-      const none: Answers["checkedInstances"] = [];
-      this.#noteQuery(query, none);
-      return { meta: this.meta(unfound.index), answer: none as Answers[Kind] };
-    }
     // Only the rendering of a node's services takes long.
     if (query.kind !== "nodeServices" && catalog.isLong(query)) return undefined;
     const { index, answer, isNarrowed } = catalog.evaluate<Kind>(query);
-    if (mayRepeat && Array.isArray(answer) && answer.length === 0) this.#unfound.set(query, { lastIndex, index });
     this.#noteQuery(query, answer);
     return { meta: narrowedIf(isNarrowed, this.meta(index)), answer };
   }

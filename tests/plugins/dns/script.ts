@@ -55,7 +55,7 @@ export function bench(random = constantRandom(0)): Bench {
         .filter((record) => types.includes(recordType(record))),
   });
   const recursors = { forward: async () => undefined } as unknown as Recursors;
-  const server = new DnsServer({ ...common, random, lookup, recursors });
+  const server = new DnsServer({ ...common, lookup, recursors });
   return { agent, clock, server, recursor, answer: (packet, transport) => server.answer(packet, transport, "127.0.0.1") };
 }
 

@@ -1,12 +1,7 @@
-/**
- * Cached answers: when they are used, for which clients, in which order of records, and how many
- * are kept.
- */
+/** Repeated questions: they share a view of the catalog, and see every change. */
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { Draws } from "../../../plugins/dns/draws.ts";
 import { rcodes } from "../../../plugins/dns/records.ts";
-import { MissingNameReplies, Replies } from "../../../plugins/dns/replies.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { nodeRecord, serviceRecord } from "./fake-agent.ts";
 import { type Bench, bench, encodeQuery, printReply } from "./script.ts";
@@ -131,71 +126,5 @@ describe("a question that was answered before", () => {
     await answer(on, packet);
     on.agent.configure({ dns: { ...on.agent.agent.config.dns, serviceTtl: { web: 7000 } } });
     assert.match(printReply(await answer(on, packet)).join("\n"), /\b7\b.*10\.0\.0\.1/);
-  });
-});
-
-describe("kept replies", () => {
-  it("are bounded in number and bytes, and the oldest go first", () => {
-    const replies = new Replies();
-    const share = { key: "one" };
-    const packet = (number: number): Uint8Array =>
-      new Uint8Array(40).fill(1).map((_, at) => (at < 6 && at > 1 ? number >> (at * 4 - 8) : at));
-    for (let number = 0; number < 5000; number++) replies.keep(packet(number), "udp", { share }, 0, 1, new Uint8Array(100));
-    assert.ok(replies.counts.questions <= 4096);
-    assert.equal(replies.find(packet(0), "udp"), undefined);
-    assert.ok(replies.find(packet(4999), "udp") !== undefined);
-    for (let number = 0; number < 5000; number++) replies.keep(packet(number), "tcp", { share }, 0, 1, new Uint8Array(60_000));
-    assert.ok(replies.counts.bytes <= 8 * 1024 * 1024);
-    replies.clear();
-    assert.deepEqual(replies.counts, { questions: 0, bytes: 0 });
-  });
-
-  it("for missing names are few, and only of questions that repeat", () => {
-    const keptAfter = (times: number): number => {
-      const replies = new MissingNameReplies();
-      for (let number = 0; number < 1000 * times; number++) {
-        const packet = encodeQuery(`n${Math.floor(number / times)}.node.consul`, "A");
-        replies.keep(packet, "udp", { share: { key: "one" } }, 0, 1, packet);
-      }
-      return replies.counts.questions;
-    };
-    assert.deepEqual([keptAfter(1), keptAfter(2)], [0, 256]);
-  });
-
-  it("of an older view give way to those of a newer one", () => {
-    const replies = new Replies();
-    const packet = new Uint8Array(40);
-    replies.keep(packet, "udp", { share: { key: "one" } }, 0, 2, new Uint8Array(10));
-    const newer = { share: { key: "one" } };
-    replies.keep(packet, "udp", newer, 1, 2, new Uint8Array(20));
-    const known = replies.find(packet, "udp");
-    assert.equal(known?.origin, newer);
-    assert.equal(known?.replies[0], undefined);
-    assert.equal(known?.replies[1]?.length, 20);
-  });
-
-  it("are not kept where there are too many orders", () => {
-    const replies = new Replies();
-    replies.keep(new Uint8Array(40), "udp", { share: { key: "one" } }, 0, 121, new Uint8Array(10));
-    assert.equal(replies.counts.questions, 0);
-  });
-});
-
-describe("draws", () => {
-  it("made again from their number are the same", () => {
-    const draws = new Draws(createRandom(seedOf("draws")));
-    const bounds = [5, 1, 4, 3];
-    const seen = new Set<string>();
-    for (let order = 0; order < 60; order++) {
-      draws.begin(order);
-      seen.add(bounds.map((bound) => draws.below(bound)).join());
-      assert.equal(draws.order, order);
-      assert.equal(draws.orders, 60);
-    }
-    assert.equal(seen.size, 60);
-    draws.begin();
-    const drawn = bounds.map((bound) => draws.below(bound)).join();
-    draws.begin(draws.order);
-    assert.equal(bounds.map((bound) => draws.below(bound)).join(), drawn);
   });
 });
