@@ -1,9 +1,8 @@
 // Builds dist/, which has the program with one entry per runtime. scripts/prepare runs this script.
 import { isAscii } from "node:buffer";
-import { existsSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { build } from "esbuild";
-import { buildLauncher } from "./build-launcher.mjs";
 import { common } from "./build-options.mjs";
 import { root } from "./setup/process.mjs";
 
@@ -61,7 +60,16 @@ const { metafile } = await build({
   lineLimit: 200,
 });
 for (const file of Object.keys(metafile.outputs)) markAsBuilt(file);
-await buildLauncher("dist.new");
+const shell = readFileSync("adapters/node/launcher/launcher.sh", "utf8");
+await build({
+  entryPoints: ["adapters/node/launcher/launcher.ts"],
+  outfile: "dist.new/consul.cjs",
+  format: "cjs",
+  platform: "node",
+  // The shell takes ":" for a command that does nothing, and JavaScript for a string.
+  banner: { js: `#!/usr/bin/env sh\n":" /*\n_script=$0\n${shell}*/;` },
+});
+chmodSync("dist.new/consul.cjs", 0o755);
 // The entry for Bun whose processes are called "consul agent".
 writeFileSync("dist.new/consul", '// @bun\nimport "./consul-bun.mjs";\n');
 writeFileSync("dist.new/.built", "");

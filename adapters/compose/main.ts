@@ -15,7 +15,7 @@ export async function runConsul(runtime: FullRuntime): Promise<void> {
 }
 
 /** Runs the command in the host's arguments, and resolves with its exit code. */
-export function runCommand(runtime: FullRuntime): Promise<number> {
+function runCommand(runtime: FullRuntime): Promise<number> {
   return runCommandLine({
     argv: runtime.host.argv,
     host: runtime.host,

@@ -1,8 +1,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { run } from "../setup/process.mjs";
-import { noAutoload } from "../setup/program.mjs";
 import { ownTarget, programName } from "./targets.mjs";
+
+/** Bun would read these files in the user's current folder, and run the code that they name. */
+const noAutoload = ["dotenv", "bunfig", "tsconfig", "package-json"].map((kind) => `--no-compile-autoload-${kind}`);
 
 /** Compiles dist/, because Bun orders the sources so that tsyringe runs before its polyfill. */
 export function buildWithBun({ target, scratch, output }) {

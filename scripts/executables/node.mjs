@@ -21,11 +21,15 @@ export async function buildWithNode({ target, scratch, output }) {
     throw new Error(`${process.execPath} is a shared-library build, which cannot hold a program; use a Node from nodejs.org`);
   // A new clone has esbuild only after its packages have been installed.
   const { build } = await import("esbuild");
-  const { asScript } = await import("../build-launcher.mjs");
 
   const outfile = join(scratch, "consul.cjs");
   await build({
-    ...asScript,
+    bundle: true,
+    format: "cjs",
+    platform: "node",
+    target: "es2023",
+    supported: { "dynamic-import": false },
+    define: { "import.meta.url": "__filename" },
     entryPoints: ["dist/consul-node.mjs"],
     outfile,
     minifyWhitespace: true,

@@ -1,23 +1,10 @@
 // Builds dist/ if it is missing or older than its sources.
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdirSync, readdirSync, realpathSync, renameSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { withLock } from "./lock.mjs";
 import { installPackages } from "./packages.mjs";
 import { root, run } from "./process.mjs";
 import { runtimePath, scriptCommand } from "./runtimes.mjs";
-
-/** Bun would read these files in the user's current folder, and run the code that they name. */
-export const noAutoload = ["dotenv", "bunfig", "tsconfig", "package-json"].map((kind) => `--no-compile-autoload-${kind}`);
 
 /** Makes scripts/consul ready to run on a runtime. */
 export async function prepareProgram(runtime) {
@@ -29,15 +16,8 @@ export async function prepareProgram(runtime) {
       const [command, ...args] = scriptCommand("scripts/build.mjs");
       run(command, args, { cwd: root });
     }
-    const stamp = join(root, `dist/.built-${runtime}`);
-    const version = run(program, ["--version"]);
     if (runtime === "bun") linkBun(realpathSync(program));
-    if (runtime === "bun" && !(existsSync(stamp) && readFileSync(stamp, "utf8") === version)) {
-      // Bun's own modules load twice as quickly in an executable.
-      const flags = ["--compile", "--bytecode", "--external=*", "--outfile=consul", ...noAutoload];
-      run(program, ["build", "commands.cjs", ...flags], { cwd: join(root, "dist/.bun") });
-    }
-    writeFileSync(stamp, version);
+    writeFileSync(join(root, `dist/.built-${runtime}`), "");
   });
 }
 
