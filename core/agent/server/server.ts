@@ -64,14 +64,13 @@ import { GroupCalls, raftStatsOf } from "./group-calls.ts";
 import { Invites } from "./invites.ts";
 import { leaveFault } from "./leave.ts";
 import { createListener } from "./listener.ts";
-import { sharedReadsOf } from "./local-reads.ts";
 import { MemoryBudget } from "./memory-budget.ts";
 import { answerPeer } from "./peer-answers.ts";
 import { PeerRequests } from "./peer-requests.ts";
 import { PreparedQueries } from "./prepared-queries.ts";
 import { StateMachine } from "./state-machine.ts";
 import { serverStats } from "./stats.ts";
-import { contactOf, ServerStore } from "./store.ts";
+import { ServerStore, sharedReadsOf } from "./store.ts";
 import { StoreMetrics } from "./store-metrics.ts";
 
 const redemptionTimeout: Millis = 5000;
@@ -347,7 +346,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const calls = new GroupCalls({ ...given, peers, group });
   const founding = new Founding({ ...given, random: random.fork("bootstrap"), files: storage.files, members, group, requests });
 
-  const shared = sharedReadsOf({ config, catalog, clock, random, contact: contactOf(group), metrics: storeMetrics });
+  const shared = sharedReadsOf({ config, catalog, clock, random, group, metrics: storeMetrics });
   const sessions = new Sessions({ ...given, clock: listeningClock(clock), catalog, group });
   const reading = { catalog, shared, metrics: storeMetrics };
   const store = new ServerStore({ ...given, ...reading, group, budget, sessions, requests, datacenters });

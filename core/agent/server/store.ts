@@ -4,23 +4,29 @@
  *
  *   write ──encode──► leader: group ──committed──► state machine ──► result to the proposer, watches to the waiters
  *                     follower: asks the leader to do so                     (leader-line.ts, large-writes.ts)
- *   read  ──► local-reads.ts ──fresh enough? (freshness.ts)──► shared-reads.ts, or one evaluation
+ *   read  ──fresh enough? (freshness.ts)──► shared-reads.ts, or one evaluation
  *   for another datacenter: asks one of its servers (datacenters.ts)
  */
-import type {
-  Blocking,
-  CatalogView,
-  Consistency,
-  ReadMeta,
-  ReadOptions,
-  SharedRead,
-  StoreApi,
-  WriteOptions,
-} from "../../api/store.ts";
 import { directed } from "../../api/elsewhere.ts";
+import { readKey } from "../../api/read-key.ts";
+import {
+  narrowedIf,
+  type Blocking,
+  type CatalogView,
+  type Consistency,
+  type ReadMeta,
+  type ReadOptions,
+  type Shared,
+  type SharedRead,
+  type StoreApi,
+  type WriteOptions,
+} from "../../api/store.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult } from "../../catalog/commands.ts";
-import type { QueryKind, QueryOf } from "../../catalog/queries.ts";
+import { answerOf, type Answers, type ItemOf, type QueryKind, type QueryOf } from "../../catalog/queries.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
+import type { Clock, Random } from "../../ports/mod.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { unreachable } from "../../types/errors.ts";
@@ -30,15 +36,41 @@ import { Freshness, readTimeout } from "./freshness.ts";
 import type { Group } from "./group.ts";
 import { WriteReceiver, WriteSender } from "./large-writes.ts";
 import { forwardedPrefix, LeaderLine, mayTryAgain, noLeader } from "./leader-line.ts";
-import { type LeaderContact, LocalReads, type LocalReadsOptions, type Prerequisite } from "./local-reads.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
+import { SharedReads } from "./shared-reads.ts";
 import { decodeCommand, encodeCommand } from "./state-machine.ts";
+import type { StoreMetrics } from "./store-metrics.ts";
 
 /** How long a write may take to enter the log, as in Consul 1.8. */
 const writeTimeout: Millis = 30_000;
 
-export interface ServerStoreOptions extends Omit<LocalReadsOptions, "freshness" | "contact"> {
+/** Consul shows this value if there never was a leader. */
+const lastContactMax: Millis = 9_223_372_036_854;
+
+/** The memory that an item of a collected answer counts for. */
+const itemBytes = 500;
+
+/** A long answer as the store keeps it for further readers. */
+interface Collected<Kind extends QueryKind> {
+  readonly answer: Answers[Kind];
+  readonly bytes: number;
+}
+
+/** Something that must be in the catalog before certain queries are answered. */
+export interface Prerequisite {
+  holdsBack(kind: QueryKind): boolean;
+  /** A rejection is the answer to the query. */
+  prepare(): Promise<void>;
+}
+
+export interface ServerStoreOptions {
+  readonly clock: Clock;
+  readonly currentConfig: () => AgentConfig;
+  readonly catalog: Catalog;
+  readonly shared: SharedReads;
+  readonly datacenters: { store(datacenter: string): StoreApi };
+  readonly metrics: StoreMetrics;
   readonly group: Group;
   readonly budget: Pick<MemoryBudget, "admit">;
   readonly sessions: Pick<Sessions, "renew">;
@@ -61,14 +93,13 @@ export class ServerStore implements StoreApi {
   readonly #freshness: Freshness;
   readonly #sender: WriteSender;
   readonly #receiver: WriteReceiver;
-  readonly #reads: LocalReads;
+  #prerequisite: Prerequisite | undefined;
 
   constructor(options: ServerStoreOptions) {
     const { clock, requests } = options;
     this.#options = options;
     this.#line = new LeaderLine(options);
     this.#freshness = new Freshness({ ...options, line: this.#line });
-    this.#reads = new LocalReads({ ...options, freshness: this.#freshness, contact: contactOf(options.group) });
     this.#sender = new WriteSender(requests);
     this.#receiver = new WriteReceiver({
       clock,
@@ -78,40 +109,129 @@ export class ServerStore implements StoreApi {
 
   /** The prerequisite writes through this store, so it arrives after the constructor. */
   dependOn(prerequisite: Prerequisite): void {
-    this.#reads.dependOn(prerequisite);
+    this.#prerequisite = prerequisite;
   }
 
   now(): number {
     return this.#options.clock.wall();
   }
 
+  /** Returns the current metadata for an answer of this index. */
   meta(index: LogIndex): ReadMeta {
-    return this.#reads.meta(index);
+    return metaOf(this.#options.group, index);
   }
 
-  read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions, view?: CatalogView) {
-    return this.#reads.read<Kind>(query, options, view);
+  async read<Kind extends QueryKind>(
+    query: QueryOf<Kind>,
+    options: ReadOptions,
+    view?: CatalogView,
+  ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
+    const remote = this.#remote(options.datacenter);
+    if (remote !== undefined) return remote.read<Kind>(query, options);
+    if (this.#prerequisite?.holdsBack(query.kind)) await this.#prerequisite.prepare();
+    return this.#options.metrics.timed(query, this.#options.clock, this.#read<Kind>(query, options, view));
   }
 
-  readNow<Kind extends QueryKind>(query: QueryOf<Kind>, consistency: Consistency) {
-    return this.#reads.viewNow<Kind>(query, consistency);
+  async #read<Kind extends QueryKind>(
+    query: QueryOf<Kind>,
+    { consistency, cancel }: ReadOptions,
+    view: CatalogView | undefined,
+  ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
+    await this.#freshness.reach(consistency, { cancel, at: "soon" });
+    const source: Pick<CatalogView, "isLong" | "evaluate"> = view ?? this.#options.catalog;
+    if (source.isLong(query)) return this.#readLong<Kind>(query, consistency, cancel, view);
+    const { index, answer, isNarrowed } = source.evaluate<Kind>(query);
+    this.#noteQuery(query, answer);
+    return { meta: this.#metaFor(consistency, { index, isNarrowed }), answer };
   }
 
-  viewNow<Kind extends QueryKind>(query: QueryOf<Kind>, consistency: Consistency, view?: CatalogView) {
-    return this.#reads.viewNow<Kind>(query, consistency, view);
+  /** Collects the items of a long answer in turns. */
+  async #readLong<Kind extends QueryKind>(
+    query: QueryOf<Kind>,
+    consistency: Consistency,
+    cancel: Cancel | undefined,
+    view: CatalogView | undefined,
+  ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
+    const options = { consistency };
+    const { meta, rendered } = await this.#options.shared.read<Kind, Collected<Kind>>(
+      {
+        key: (view?.keyPrefix ?? "") + readKey(query, options, ["whole"]),
+        view,
+        query,
+        options,
+        render: (answer) => ({ answer, bytes: 0 }),
+        *renderLong(items) {
+          const found: ItemOf<Kind>[] = [];
+          for (const item of items) {
+            if (item !== undefined) found.push(item);
+            yield;
+          }
+          return { answer: answerOf<Kind>(query.kind as Kind, found), bytes: found.length * itemBytes };
+        },
+      },
+      { minIndex: 0, wait: 0, ...(cancel && { cancel }) },
+    );
+    return { meta: this.#metaFor(consistency, meta), answer: rendered.answer };
   }
 
-  readShared<Kind extends QueryKind, Rendered extends object>(request: SharedRead<Kind, Rendered>, blocking?: Blocking) {
-    return this.#reads.readShared(request, blocking);
+  readNow<Kind extends QueryKind>(
+    query: QueryOf<Kind>,
+    consistency: Consistency,
+  ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
+    return this.viewNow<Kind>(query, consistency);
   }
 
-  sharedNow<Rendered extends object>(key: string, consistency: Consistency) {
-    return this.#reads.sharedNow<Rendered>(key, consistency);
+  /** Like `readNow`, of the catalog or of a view of it. */
+  viewNow<Kind extends QueryKind>(
+    query: QueryOf<Kind>,
+    consistency: Consistency,
+    catalog: Pick<CatalogView, "isLong" | "evaluate"> = this.#options.catalog,
+  ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
+    if (!this.#freshness.mayAnswerNow(consistency) || this.#prerequisite?.holdsBack(query.kind)) return undefined;
+    // Only the rendering of a node's services takes long.
+    if (query.kind !== "nodeServices" && catalog.isLong(query)) return undefined;
+    const { index, answer, isNarrowed } = catalog.evaluate<Kind>(query);
+    this.#noteQuery(query, answer);
+    return { meta: narrowedIf(isNarrowed, this.meta(index)), answer };
+  }
+
+  async readShared<Kind extends QueryKind, Rendered extends object>(
+    request: SharedRead<Kind, Rendered>,
+    blocking?: Blocking,
+  ): Promise<Shared<Rendered>> {
+    const remote = this.#remote(request.options.datacenter);
+    if (remote !== undefined) return remote.readShared(request, blocking);
+    if (this.#prerequisite?.holdsBack(request.query.kind)) await this.#prerequisite.prepare();
+    const at = blocking !== undefined && blocking.minIndex > 0 ? "once" : "soon";
+    await this.#freshness.reach(request.options.consistency, { cancel: blocking?.cancel, at });
+    const shared = await this.#options.shared.read(request, blocking);
+    if (request.options.consistency === "stale" || this.#options.group.isLeader()) return shared;
+    return { meta: this.#metaFor(request.options.consistency, shared.meta), rendered: shared.rendered };
+  }
+
+  sharedNow<Rendered extends object>(key: string, consistency: Consistency): Shared<Rendered> | undefined {
+    return this.#freshness.mayAnswerNow(consistency) ? this.#options.shared.now<Rendered>(key) : undefined;
+  }
+
+  /**
+   * Resolves when this server's catalog is fresh enough for `consistency`. Rejects with
+   * `no-leader`.
+   */
+  fresh(consistency: Consistency, cancel?: Cancel): Promise<void> {
+    return this.#freshness.reach(consistency, { cancel, at: "soon" });
+  }
+
+  isFresh(consistency: Consistency): boolean {
+    return this.#freshness.mayAnswerNow(consistency);
+  }
+
+  hasLeader(): boolean {
+    return this.#options.group.leader() !== undefined;
   }
 
   async write(command: Command, given: WriteOptions = {}): Promise<CommandResult> {
     const options = directed(command, given, this.#options.currentConfig());
-    const remote = this.#reads.remote(options.datacenter);
+    const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.write(command, options);
     if (!allowedInCopy.has(command.kind)) requireWritable(this.#options.currentConfig());
     const data = encodeCommand(command);
@@ -134,7 +254,7 @@ export class ServerStore implements StoreApi {
   }
 
   async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
-    const remote = this.#reads.remote(options.datacenter);
+    const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.renewSession(id, options);
     requireWritable(this.#options.currentConfig());
     const { requests } = this.#options;
@@ -146,18 +266,6 @@ export class ServerStore implements StoreApi {
       ends: { cancel: options.cancel, at: "soon" },
     });
     return value;
-  }
-
-  fresh(consistency: Consistency, cancel?: Cancel): Promise<void> {
-    return this.#reads.fresh(consistency, cancel);
-  }
-
-  isFresh(consistency: Consistency): boolean {
-    return this.#reads.isFresh(consistency);
-  }
-
-  hasLeader(): boolean {
-    return this.#reads.hasLeader();
   }
 
   /** Answers a request of a follower. Rejects with `no-leader` if this server does not lead. */
@@ -222,12 +330,45 @@ export class ServerStore implements StoreApi {
     metrics.renew.observe(clock.monotonic() - begun);
     return renewed;
   }
+
+  #noteQuery(query: QueryOf<QueryKind>, answer: unknown): void {
+    this.#options.metrics.onQuery(query, Array.isArray(answer) ? answer.length > 0 : undefined);
+  }
+
+  /**
+   * Returns the metadata of an answer. An answer that the leader has confirmed is as fresh as the
+   * leader's own.
+   */
+  #metaFor(consistency: Consistency, { index, isNarrowed }: { index: LogIndex; isNarrowed?: boolean | undefined }): ReadMeta {
+    return narrowedIf(isNarrowed, consistency === "stale" ? this.meta(index) : { index, knownLeader: true, lastContact: 0 });
+  }
+
+  /** Returns the store of another datacenter, and undefined for this one. */
+  #remote(datacenter: string | undefined): StoreApi | undefined {
+    if (datacenter === undefined || datacenter === "" || datacenter === this.#options.currentConfig().datacenter)
+      return undefined;
+    return this.#options.datacenters.store(datacenter);
+  }
 }
 
-export function contactOf(group: Pick<Group, "isLeader" | "leader" | "lastContact">): LeaderContact {
-  return {
-    isLeader: () => group.isLeader(),
-    hasLeader: () => group.leader() !== undefined,
-    lastContact: () => group.lastContact(),
-  };
+interface SharingOptions extends Pick<ServerStoreOptions, "catalog" | "clock" | "group" | "metrics"> {
+  readonly config: AgentConfig;
+  readonly random: Random;
+}
+
+/** Makes the `shared` of {@link ServerStoreOptions}. */
+export function sharedReadsOf({ catalog, clock, group, metrics, config, random }: SharingOptions): SharedReads {
+  return new SharedReads({
+    catalog,
+    clock,
+    random: random.fork("shared-reads"),
+    limits: { defaultWait: config.defaultQueryTime, maxWait: config.maxQueryTime },
+    meta: (index) => metaOf(group, index),
+    onQuery: (query, found) => metrics.onQuery(query, found),
+  });
+}
+
+function metaOf(group: Group, index: LogIndex): ReadMeta {
+  const lastContact = Math.min(Math.floor(group.lastContact()), lastContactMax);
+  return { index, knownLeader: group.leader() !== undefined, lastContact };
 }
