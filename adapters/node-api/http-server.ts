@@ -28,14 +28,6 @@ import {
 
 const net = builtin<typeof import("node:net")>("node:net");
 
-/** The parts that differ between the runtimes. */
-export interface HttpServerParts {
-  /** Default: listeners of node:net. */
-  readonly open?: OpenListener | undefined;
-  /** Makes reading cheaper for a plain socket that is read only through its event "data". */
-  readonly useReadBuffer?: ((socket: Socket) => void) | undefined;
-}
-
 /**
  * HTTP/1.x over node:net, for all runtimes. There is no other way in, so every request meets the
  * same grammar and the same limits.
@@ -55,14 +47,14 @@ export function createHttpServer(
   clock: Clock,
   logger: Logger,
   admission: Admission,
-  { open = openListener, useReadBuffer }: HttpServerParts = {},
+  open: OpenListener = openListener,
 ): HttpServer {
   const clients = new Clients(admission);
   const turns = new SharedTurns(clock);
   return {
     async serve(options) {
       const handshakes = new HttpsHandshakes(clock, admission.descriptorsMax);
-      const connections = new Connections(clock, options, logger, { clients, turns, handshakes, useReadBuffer });
+      const connections = new Connections(clock, options, logger, { clients, turns, handshakes });
       if ("path" in options.at && (await removeLeftSocket(options.at.path)))
         logger.child("agent").log("warn", "Replacing socket", { path: options.at.path });
       const listener = await open(
@@ -96,7 +88,6 @@ class Connections implements ConnectionOwner {
   readonly #logger: Logger;
   readonly #clients: Clients;
   readonly #handshakes: HttpsHandshakes;
-  readonly #useReadBuffer: HttpServerParts["useReadBuffer"];
   readonly #open = new Set<HttpConnection>();
   readonly #shakingHands = new Set<Socket>();
   /** By the address of a connection, which is one object for all its requests. */
@@ -114,17 +105,13 @@ class Connections implements ConnectionOwner {
     clock: Clock,
     options: HttpServeOptions,
     logger: Logger,
-    shared: { readonly clients: Clients; readonly turns: SharedTurns; readonly handshakes: HttpsHandshakes } & Pick<
-      HttpServerParts,
-      "useReadBuffer"
-    >,
+    shared: { readonly clients: Clients; readonly turns: SharedTurns; readonly handshakes: HttpsHandshakes },
   ) {
     this.#clock = clock;
     this.#options = options;
     this.#logger = logger;
     this.#clients = shared.clients;
     this.#handshakes = shared.handshakes;
-    this.#useReadBuffer = shared.useReadBuffer;
     this.turns = shared.turns;
     this.batches = new Batches(clock);
     this.#now = clock.monotonic();
@@ -152,10 +139,7 @@ class Connections implements ConnectionOwner {
     const { tls } = this.#options;
     if (client === undefined) socket.end(tls === undefined ? tooManyConnections : "", () => socket.destroy());
     else if (tls !== undefined) void this.#secure(socket, client, tls());
-    else {
-      this.#useReadBuffer?.(socket);
-      this.#serve(socket, client);
-    }
+    else this.#serve(socket, client);
   }
 
   /** The client's limit counts this connection already, so handshakes cannot pile up. */

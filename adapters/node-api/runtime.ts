@@ -31,7 +31,7 @@ import { compression } from "./compression.ts";
 import { createCrypto } from "./crypto.ts";
 import { ask, createDatagrams, joinGroup } from "./datagrams.ts";
 import { createFileWatchOfDisk } from "./file-watch.ts";
-import { createHttpServer, type HttpServerParts } from "./http-server.ts";
+import { createHttpServer } from "./http-server.ts";
 import { createHost } from "./host.ts";
 import { createV8Memory } from "./memory.ts";
 import { createNames } from "./names.ts";
@@ -86,7 +86,6 @@ export interface RuntimeParts {
   createDatagrams?(clock: Clock): Datagrams;
   /** Default: plain listeners of node:net and node:tls. */
   createListeners?(clock: Clock): OpenListener;
-  readonly useReadBuffer?: HttpServerParts["useReadBuffer"];
 }
 
 export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOptions): FullRuntime {
@@ -139,7 +138,7 @@ export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOption
     datagrams,
     streams,
     processes: createProcesses(clock, shortages),
-    httpServer: createHttpServer(clock, logger, admission, { open: listeners, useReadBuffer: parts.useReadBuffer }),
+    httpServer: createHttpServer(clock, logger, admission, listeners),
     httpClient: createHttpClient({
       clock,
       tls,

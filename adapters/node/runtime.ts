@@ -2,13 +2,12 @@ import type { Socket } from "node:net";
 import { builtin } from "../node-api/builtin.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
 import type { OutputDescriptor } from "../node-api/outlet.ts";
-import { useReadBuffer } from "./read-buffer.ts";
 
 const net = builtin<typeof import("node:net")>("node:net");
 
 /** The runtime on Node 20 or later. All ports are those of node-api. */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
-  return createNodeApiRuntime({ name: "node", outlet: { unblock, exitWaitsForThreads: true }, useReadBuffer }, options);
+  return createNodeApiRuntime({ name: "node", outlet: { unblock, exitWaitsForThreads: true } }, options);
 }
 
 /** Sockets that are never used. Collecting them would close their descriptors. */

@@ -8,7 +8,7 @@ import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
-import { httpServerParts, name } from "../support/this-runtime.ts";
+import { name } from "../support/this-runtime.ts";
 
 /** Halts this process meanwhile, so that the server accepts the connection only after the reset. */
 function askAndReset(port: number): void {
@@ -21,12 +21,7 @@ function askAndReset(port: number): void {
 describe("an HTTP client that resets its connection at once", () => {
   it("does not pass for a client of a Unix socket", async () => {
     const hosts = new Set<string>();
-    const listener = await createHttpServer(
-      createClock(),
-      silent,
-      new Admission(() => undefined, { tell() {} }),
-      httpServerParts,
-    ).serve({
+    const listener = await createHttpServer(createClock(), silent, new Admission(() => undefined, { tell() {} })).serve({
       at: { host: "127.0.0.1", port: 0 },
       fetch: () => assert.fail("`direct` answers all"),
       direct({ from }) {

@@ -16,7 +16,6 @@ import type { ByteStream } from "../../core/ports/streams.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { ample } from "../contract/subject.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { httpServerParts } from "../support/this-runtime.ts";
 
 /** A clock that fires everything that is due, in order. */
 class HandClock {
@@ -68,7 +67,7 @@ async function serving(act: (dial: () => Promise<ByteStream>, clock: HandClock) 
     shortages: new Shortages(clock, silent),
   });
   const large = new Uint8Array(20_000_000);
-  const listener = await createHttpServer(clock, silent, admission, httpServerParts).serve({
+  const listener = await createHttpServer(clock, silent, admission).serve({
     at: { host: "127.0.0.1", port: 0 },
     fetch: () => new Response("") as never,
     direct: (request) =>

@@ -6,11 +6,10 @@ import { createClock } from "../../adapters/node-api/clock.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { assert, it } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
-import { httpServerParts } from "../support/this-runtime.ts";
 
 it("the oldest silent connection to the HTTPS port is closed when they have an eighth of the descriptors", async () => {
   const admission = new Admission(() => 64, { tell() {} });
-  const listener = await createHttpServer(createClock(), silent, admission, httpServerParts).serve({
+  const listener = await createHttpServer(createClock(), silent, admission).serve({
     at: { host: "127.0.0.1", port: 0 },
     fetch: () => assert.fail("no request comes"),
     tls: () => ({ verifyPeer: true, timeout: 3_600_000 }),

@@ -11,7 +11,6 @@ import { createStreams } from "../../adapters/node-api/streams.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/patience.ts";
 import { silent } from "../support/raft-driver.ts";
-import { httpServerParts } from "../support/this-runtime.ts";
 
 /** In /proc/net/tcp, for a connection that is only kept alive. */
 const keepAliveTimer = "02";
@@ -43,7 +42,7 @@ if (process.platform === "linux")
 
     it("of an HTTP client is kept alive, too", async () => {
       const limits = { headerBytesMax: 1024, connectionsPerClientMax: () => 10 };
-      const listener = await createHttpServer(clock, silent, admission, httpServerParts).serve({
+      const listener = await createHttpServer(clock, silent, admission).serve({
         at,
         fetch: () => new Response("") as never,
         limits,

@@ -1,11 +1,7 @@
 /** The runtime on which this test itself runs. */
-import { useReadBuffer } from "../../adapters/node/read-buffer.ts";
 import { createRuntime as bun } from "../../adapters/bun/runtime.ts";
 import { createRuntime as deno } from "../../adapters/deno/runtime.ts";
 import { createRuntime as node } from "../../adapters/node/runtime.ts";
 
 export const name = "Bun" in globalThis ? "bun" : "Deno" in globalThis ? "deno" : "node";
 export const createRuntime = { node, bun, deno }[name];
-
-/** For tests that make an HTTP server with a clock or limits of their own. */
-export const httpServerParts = name === "node" ? { useReadBuffer } : {};
