@@ -1,5 +1,5 @@
 /**
- * The grammar of requests in HTTP/1.x (RFC 9112), for every head that is not a plain one.
+ * The only parser of request heads: HTTP/1.x, as in RFC 9112.
  *
  * A proxy in front of the agent must never read a request differently, because the part that one of
  * the two takes for a body could be a request to the other. So where Go's server, and with it
@@ -14,7 +14,7 @@
  */
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { reasonOf } from "../../shared/http-status.ts";
-import { latin1, nameBit, type RequestHead, valueIn } from "./head.ts";
+import { type RequestHead, valueIn } from "./head.ts";
 
 /** Why a request is not handled at all. The connection ends after this answer. */
 export interface Refusal {
@@ -31,6 +31,7 @@ export function refusal(status: number, detail = ""): Refusal {
 }
 
 const lineFeed = 10;
+const carriageReturn = 13;
 const malformed = refusal(400);
 const unsupportedEncoding: Refusal = { ...refusal(501), body: "Unsupported transfer encoding" };
 
@@ -38,8 +39,9 @@ const token = /^[-!#$%&'*+.^_`|~0-9A-Za-z]+$/;
 /** The beginning of a request line: a method, or a part of one. */
 const lineBegins = /^[-!#$%&'*+.^_`|~0-9A-Za-z]+(?: |$)/;
 const fieldValue = /^[\t\x20-\x7e\x80-\xff]*$/;
-const targetText = /^[\x21-\x7e\x80-\xff]+$/;
-const version = /^HTTP\/(\d)\.(\d)$/;
+const requestLine = /^([-!#$%&'*+.^_`|~0-9A-Za-z]+) ([\x21-\x7e\x80-\xff]+) HTTP\/(\d)\.(\d)$/;
+const aboveAscii = /[\x80-\xff]/g;
+const lengthValue = /^0*[0-9]{1,15}$/;
 const absolute = /^[a-z][-a-z0-9+.]*:\/\/([^/?#]*)/i;
 /** The host names that Go accepts. */
 const host = /^[-!$%&'()*+,.0-9:;=A-Z[\]_a-z~]*$/;
@@ -52,32 +54,41 @@ const host = /^[-!$%&'()*+,.0-9:;=A-Z[\]_a-z~]*$/;
 export function readHead(bytes: Bytes, searched: number, bytesMax: number): RequestHead | Refusal | "incomplete" {
   const end = endOfHead(bytes, searched);
   if (end > bytesMax || (end < 0 && bytes.length > bytesMax)) return refusal(431);
-  if (end >= 0) return parse(latin1(bytes, 0, end));
+  if (end >= 0) return parse(latin1(bytes, end));
   // A client that speaks TLS to this port, or sends nonsense, is told at once.
-  const line = latin1(bytes, 0, Math.min(bytes.length, 64));
+  const line = latin1(bytes, Math.min(bytes.length, 64));
   return lineBegins.test(line) ? "incomplete" : malformed;
+}
+
+function latin1(bytes: Bytes, length: number): string {
+  return (bytes as Buffer).toString("latin1", 0, length);
 }
 
 /** The position behind the empty line, or −1. */
 function endOfHead(bytes: Bytes, searched: number): number {
-  for (let at = bytes.indexOf(lineFeed, Math.max(searched - 2, 0)); at >= 0; at = bytes.indexOf(lineFeed, at + 1)) {
+  for (let at = Math.max(searched - 2, 0); at + 1 < bytes.length; at++) {
+    if (bytes[at] !== lineFeed) continue;
     if (bytes[at + 1] === lineFeed) return at + 2;
-    if (bytes[at + 1] === 13 && bytes[at + 2] === lineFeed) return at + 3;
+    if (bytes[at + 1] === carriageReturn && bytes[at + 2] === lineFeed) return at + 3;
   }
   return -1;
 }
 
 function parse(text: string): RequestHead | Refusal {
   const lineEnd = text[text.indexOf("\n") - 1] === "\r" ? "\r\n" : "\n";
-  if (!text.endsWith(lineEnd + lineEnd)) return malformed;
-  // The last two parts are empty: the empty line, and what follows it.
-  const [requestLine = "", ...fields] = text.split(lineEnd).slice(0, -2);
-  const [method = "", sent = "", protocol = "", more] = requestLine.split(" ");
-  const [, major, minor] = version.exec(protocol) ?? [];
-  if (!token.test(method) || !targetText.test(sent) || major === undefined || more !== undefined) return malformed;
+  if (!text.endsWith(lineEnd === "\n" ? "\n\n" : "\r\n\r\n")) return malformed;
+  const firstEnd = text.indexOf(lineEnd);
+  const first = requestLine.exec(text.slice(0, firstEnd));
+  if (first === null) return malformed;
+  const [, method = "", sent = "", major, minor] = first;
   const target = targetOf(method, sent);
+  const lines = text.slice(firstEnd + lineEnd.length, -lineEnd.length);
   const read = new Fields();
-  for (const field of fields) if (!read.add(field)) return malformed;
+  for (let at = 0; at < lines.length; ) {
+    const end = lines.indexOf(lineEnd, at);
+    if (!read.add(lines.slice(at, end))) return malformed;
+    at = end + lineEnd.length;
+  }
   const isOld = minor === "0";
   const flaw =
     target === undefined
@@ -91,13 +102,11 @@ function parse(text: string): RequestHead | Refusal {
   return {
     method,
     target: target as string,
-    lines: fields.map((field) => `${field}\r\n`).join(""),
-    nameBits: read.nameBits,
-    searches: [],
+    lines: lineEnd === "\n" ? lines.replaceAll("\n", "\r\n") : lines,
     length: text.length,
     contentLength: read.contentLength,
-    chunked: read.encodings.length > 0,
-    close: read.wishes("close") || (isOld && !read.wishes("keep-alive")),
+    chunked: read.encoding !== undefined,
+    close: read.wishesClose || (isOld && !read.wishesKeepAlive),
     expectsContinue: !isOld && read.expectation !== "",
     isOld,
   };
@@ -109,7 +118,7 @@ function parse(text: string): RequestHead | Refusal {
  */
 function targetOf(method: string, sent: string): string | undefined {
   // Bytes above 127 mean the same as their escapes, and all that reads targets knows these.
-  const target = sent.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
+  const target = sent.replace(aboveAscii, escaped);
   if (target.startsWith("/") || (method === "OPTIONS" && target === "*")) return target;
   const [before, authority] = absolute.exec(target) ?? [];
   if (before !== undefined && authority !== undefined) {
@@ -120,13 +129,20 @@ function targetOf(method: string, sent: string): string | undefined {
   return method === "CONNECT" && host.test(target) ? target : undefined;
 }
 
+function escaped(byte: string): string {
+  return `%${byte.charCodeAt(0).toString(16).toUpperCase()}`;
+}
+
 /** The header fields of one request, as far as they say how the request is to be read. */
 class Fields {
-  nameBits = 0;
-  readonly encodings: string[] = [];
-  readonly #lengths: string[] = [];
-  readonly #hosts: string[] = [];
-  readonly #connection: string[] = [];
+  encoding: string | undefined;
+  #length: string | undefined;
+  #host: string | undefined;
+  #repeatsEncoding = false;
+  #repeatsLength = false;
+  #repeatsHost = false;
+  wishesClose = false;
+  wishesKeepAlive = false;
   expectation = "";
   /** The first name or value with a character that must not be there. */
   textFlaw: Refusal | undefined;
@@ -139,19 +155,25 @@ class Fields {
     const value = valueIn(line, colon + 1, line.length);
     if (!token.test(name)) this.textFlaw ??= refusal(400, "invalid header name");
     if (!fieldValue.test(value)) this.textFlaw ??= refusal(400, "invalid header value");
-    this.nameBits |= nameBit(line, 0, colon);
     switch (name.toLowerCase()) {
       case "transfer-encoding":
-        this.encodings.push(value.toLowerCase());
+        this.#repeatsEncoding = this.encoding !== undefined;
+        this.encoding = value.toLowerCase();
         break;
       case "content-length":
-        this.#lengths.push(value);
+        this.#repeatsLength = this.#length !== undefined;
+        this.#length = value;
         break;
       case "host":
-        this.#hosts.push(value);
+        this.#repeatsHost = this.#host !== undefined;
+        this.#host = value;
         break;
       case "connection":
-        for (const wish of value.toLowerCase().split(",")) this.#connection.push(valueIn(wish, 0, wish.length));
+        for (const part of value.toLowerCase().split(",")) {
+          const wish = valueIn(part, 0, part.length);
+          this.wishesClose ||= wish === "close";
+          this.wishesKeepAlive ||= wish === "keep-alive";
+        }
         break;
       case "expect":
         this.expectation ||= value.toLowerCase();
@@ -162,27 +184,23 @@ class Fields {
   }
 
   get contentLength(): number {
-    return Number(this.#lengths[0] ?? 0);
-  }
-
-  wishes(wish: "close" | "keep-alive"): boolean {
-    return this.#connection.includes(wish);
+    return Number(this.#length ?? 0);
   }
 
   /** Why it is not certain where the body ends. */
   framingFlaw(isOld: boolean): Refusal | undefined {
-    const [encodings, lengths] = [this.encodings, this.#lengths];
-    if (encodings.length > 1 || (encodings.length === 1 && encodings[0] !== "chunked")) return unsupportedEncoding;
-    if (encodings.length > 0 && (isOld || lengths.length > 0)) return malformed;
-    return lengths.length > 1 || !lengths.every((length) => /^0*[0-9]{1,15}$/.test(length)) ? malformed : undefined;
+    const length = this.#length;
+    if (this.encoding === undefined)
+      return this.#repeatsLength || (length !== undefined && !lengthValue.test(length)) ? malformed : undefined;
+    if (this.#repeatsEncoding || this.encoding !== "chunked") return unsupportedEncoding;
+    return isOld || length !== undefined ? malformed : undefined;
   }
 
   /** With two hosts, a proxy might have believed the other one. */
   hostFlaw(isOld: boolean): Refusal | undefined {
-    const hosts = this.#hosts;
-    if (hosts.length === 0 && !isOld) return refusal(400, "missing required Host header");
-    if (hosts.length > 1) return refusal(400, "too many Host headers");
-    return hosts.every((value) => host.test(value)) ? undefined : refusal(400, "malformed Host header");
+    if (this.#host === undefined) return isOld ? undefined : refusal(400, "missing required Host header");
+    if (this.#repeatsHost) return refusal(400, "too many Host headers");
+    return host.test(this.#host) ? undefined : refusal(400, "malformed Host header");
   }
 
   expectationFlaw(isOld: boolean): Refusal | undefined {

@@ -12,7 +12,6 @@ import type { FetchAnswer, PiecesReader } from "./fetch.ts";
 import { type Refusal, readHead, refusal } from "./grammar.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
 import type { RequestHead } from "./head.ts";
-import { HeadReader } from "./head-reader.ts";
 import { IncomingRequest } from "./request.ts";
 import { continueLine, encodeChunk, encodeChunkedHead, encodeRefusal, encodeResponse, lastChunk } from "./response.ts";
 
@@ -56,15 +55,14 @@ export interface Client {
  *
  * `#unread` holds what came after the current request.
  *
- *   head.ts          plain heads, fast      body.ts, chunks.ts   bodies that come in pieces
- *   head-reader.ts   repeated heads         fetch.ts             answers that may stream
- *   grammar.ts       all other heads        response.ts          the bytes of answers
+ *   grammar.ts   the parser of heads       body.ts, chunks.ts   bodies that come in pieces
+ *   head.ts      a head and its headers    response.ts          the bytes of answers
+ *   fetch.ts     web-standard handlers
  */
 export class HttpConnection implements BodySource, BatchMember {
   readonly #owner: ConnectionOwner;
   readonly #socket: Socket;
   readonly #client: Client;
-  readonly #heads = new HeadReader();
   #unread: Bytes = emptyBytes;
   /** Holds `#unread` if that came in several pieces. */
   #growing: GrowingBytes | undefined;
@@ -251,8 +249,6 @@ export class HttpConnection implements BodySource, BatchMember {
   }
 
   #readHead(): RequestHead | Refusal | "incomplete" {
-    const plain = this.#searched === 0 ? this.#heads.read(this.#unread) : undefined;
-    if (plain !== undefined) return plain;
     const head = readHead(this.#unread, this.#searched, this.#owner.headerBytesMax);
     if (head === "incomplete") this.#searched = this.#unread.length;
     return head;

@@ -19,8 +19,6 @@ export class IncomingRequest implements DirectRequest {
   readonly isOld: boolean;
   /** The header lines, each with its line break. */
   readonly lines: string;
-  readonly nameBits: number;
-  readonly searches: RequestHead["searches"];
   /** The bytes of the body if they all came with the head. */
   #body: Bytes | RequestBody;
   #gone = false;
@@ -33,8 +31,6 @@ export class IncomingRequest implements DirectRequest {
     this.close = head.close;
     this.isOld = head.isOld;
     this.lines = head.lines;
-    this.nameBits = head.nameBits;
-    this.searches = head.searches;
     this.#body = body;
   }
 
@@ -47,7 +43,7 @@ export class IncomingRequest implements DirectRequest {
   }
 
   header(name: string): string | undefined {
-    return headerIn(this, name);
+    return headerIn(this.lines, name);
   }
 
   body(bytesMax: number): Promise<Bytes> {
