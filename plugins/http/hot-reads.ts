@@ -2,6 +2,7 @@
  * Remembers which shared read answers a request target. After the router has answered a target
  * once, the next such request needs one look-up instead of parsing and routing.
  */
+import { BoundedMap } from "../../core/types/bounded-map.ts";
 import type { ReplyRead } from "./shared.ts";
 
 /** The maximum number of remembered targets. Beyond that, the oldest one is forgotten. */
@@ -10,7 +11,7 @@ const hotTargetsMax = 8192;
 const hotTargetBytesMax = 512;
 
 export class HotReads {
-  readonly #reads = new Map<string, ReplyRead>();
+  readonly #reads = new BoundedMap<string, ReplyRead>(hotTargetsMax);
 
   get(target: string): ReplyRead | undefined {
     return this.#reads.get(target);
@@ -18,21 +19,12 @@ export class HotReads {
 
   /** `target` must not contain `index` and `wait`. */
   remember(target: string, read: ReplyRead): void {
-    if (target.length > hotTargetBytesMax) return;
-    if (this.#reads.size >= hotTargetsMax) {
-      const [oldest] = this.#reads.keys();
-      if (oldest !== undefined) this.#reads.delete(oldest);
-    }
-    this.#reads.set(target, read);
+    if (target.length <= hotTargetBytesMax) this.#reads.set(target, read);
   }
 
   /** Called after a reload, because the same target may have another meaning then. */
   clear(): void {
     this.#reads.clear();
-  }
-
-  get size(): number {
-    return this.#reads.size;
   }
 }
 

@@ -3,29 +3,25 @@
  * That depends only on rights and query, so the next such read needs neither a check nor a new key.
  */
 import type { CatalogView } from "../../api/store.ts";
+import { BoundedMap } from "../../types/bounded-map.ts";
 
-/** Beyond so many characters in all keys, everything is forgotten and checked again. */
-const charactersMax = 4 * 1024 * 1024;
+const readsMax = 16_384;
+/** A read with a longer key is checked each time. This also limits the memory. */
+const keyLengthMax = 512;
 
 export class Admitted {
-  #keys = new WeakMap<CatalogView, Map<string, string>>();
-  #characters = 0;
+  /** By the view's prefix and the key of the read. */
+  readonly #storeKeys = new BoundedMap<string, string>(readsMax);
 
   storeKey(view: CatalogView, key: string): string | undefined {
-    return this.#keys.get(view)?.get(key);
+    return this.#storeKeys.get(view.keyPrefix + key);
   }
 
   /** Returns the store's key. A whole answer is shared with all who may see all of it. */
   add(view: CatalogView, key: string, isWhole: boolean): string {
-    const known = this.storeKey(view, key);
-    if (known !== undefined) return known;
-    this.#characters += key.length;
-    if (this.#characters > charactersMax) {
-      this.#keys = new WeakMap();
-      this.#characters = key.length;
-    }
-    const storeKey = isWhole ? key : view.keyPrefix + key;
-    this.#keys.set(view, (this.#keys.get(view) ?? new Map<string, string>()).set(key, storeKey));
+    const ofView = view.keyPrefix + key;
+    const storeKey = isWhole ? key : ofView;
+    if (key.length <= keyLengthMax) this.#storeKeys.set(ofView, storeKey);
     return storeKey;
   }
 }
