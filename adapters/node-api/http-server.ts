@@ -32,8 +32,8 @@ const net = builtin<typeof import("node:net")>("node:net");
  * HTTP/1.x over node:net, for all runtimes. There is no other way in, so every request meets the
  * same grammar and the same limits.
  *
- *   node:net / node:tls ──▶ http-connection: one request at a time ──▶ `direct`, which answers nearly everything
- *                                                                 └──▶ `fetch`, which may stream
+ *   node:net / node:tls ──▶ http-connection: one request at a time ──▶ `direct`, which answers the agent's API
+ *                                                                 └──▶ `fetch`, for web-standard handlers
  *
  * The platforms' own servers are not used. They are slower for `direct`, take more memory for a
  * waiting request, begin all requests that a client sends ahead at once, and read some requests in

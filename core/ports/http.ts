@@ -43,9 +43,8 @@ export interface HttpServeOptions {
   /** `peer` is given with `tls`. An answer with "Connection: close" ends the connection. */
   readonly fetch: (request: WebRequest, from: Address, peer?: PeerCertificate) => WebResponse | Promise<WebResponse>;
   /**
-   * Handles frequent requests without creating a Request. It is called first; if it returns
-   * undefined, `fetch` handles the request. On a runtime that can answer only through `fetch`, the
-   * same function is called from there, so that both ways return the same bytes.
+   * Handles requests without creating a Request. It is called first; if it returns undefined,
+   * `fetch` handles the request. Runtimes without sockets call only `fetch`.
    */
   readonly direct?: (request: DirectRequest) => DirectResponse | Promise<DirectResponse> | undefined;
   readonly limits: HttpLimits;
@@ -83,9 +82,20 @@ export interface DirectResponse {
   readonly status: number;
   /** Name, value, name, value… Content-Length is added. */
   readonly headers: readonly string[];
+  /** For HEAD, only its length is sent. */
   readonly body: Bytes;
+  /** Replaces the body. It is read as fast as the client reads, and cancelled if that is gone. */
+  readonly stream?: BodyStream;
   /** This same object is likely to be sent again, so a server may keep its encoding. */
   readonly isRepeated?: boolean;
+}
+
+/** The part of a web-standard ReadableStream that a server uses. */
+export interface BodyStream {
+  getReader(): {
+    read(): Promise<{ readonly done: boolean; readonly value?: Bytes | undefined }>;
+    cancel(): Promise<void>;
+  };
 }
 
 export interface HttpListener {

@@ -1,52 +1,49 @@
 /**
- * The HTTP API as one Hono application.
+ * The one way of a request through the HTTP API.
  *
- *   request ──find──► Hono's router ──route──► serve ──► finish ──► Response
- *               └─ redirects and errors that need no route
+ *   socket ─────────────────────┐         ┌─ remembered target ─► its shared read ─┐
+ *                               ├► handle ┤                                        ├─► finish
+ *   fetch ─► fetch-request.ts ──┘         └─ Hono's router ─► serve ─► the route ──┘
  *
  * `serve` does what Consul does around every endpoint: it reads the query string, refuses blocked
  * endpoints, answers OPTIONS, checks the method and the client's address, and turns errors into
- * replies. Handlers get an {@link HttpRequest} and never a Hono context, so that direct.ts can run
- * the same code without one.
+ * replies. The target is used as the client sent it. A URL object would silently clean "//" and
+ * "..", and the client would write to another key than it named.
  */
-import { Hono } from "hono";
 import { METHOD_NAME_ALL } from "hono/router";
 import { RegExpRouter } from "hono/router/reg-exp-router";
+import type { AgentConfig } from "../../core/config/config.ts";
+import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
+import { emptyBytes, utf8 } from "../../core/types/bytes.ts";
+import type { Millis } from "../../core/types/ids.ts";
 import { isBlocked, mayWrite } from "../../core/config/http-access.ts";
 import { escapePath } from "../../core/go/url.ts";
 import { callerOf, guardedStream, permissionFor } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./extension.ts";
-import { FetchRequest } from "./fetch-request.ts";
+import { FetchRequest, toResponse } from "./fetch-request.ts";
 import { acceptsGzip, gzip, gzipRendered } from "./gzip.ts";
+import { DirectPut } from "./direct-put.ts";
+import { splitBlocking } from "./hot-reads.ts";
 import { logError, logFinished, redact } from "./log.ts";
+import { headerToken, parseWait } from "./query.ts";
+import { ParsedRequest } from "./request.ts";
 import { RouteMetrics } from "./request-metrics.ts";
 import { parseQueryString, type QueryValues } from "./query-string.ts";
 import { blockedReply, emptyReply, errorReply, otherMethodReply, textReply, type SharedReply } from "./reply.ts";
+import type { FoundBody, ReplyRead } from "./shared.ts";
+import { sharedResponse } from "./shared-response.ts";
 import { cleanPath, isPrintable, parseTarget } from "./target.ts";
 
-interface Bindings {
+interface Routed {
+  readonly kind: "route";
   readonly route: Route;
-  readonly from: Address;
-  readonly target: string;
   readonly path: string;
   readonly rawQuery: string;
 }
 
-export type Found =
-  | { readonly kind: "route"; readonly route: Route; readonly path: string; readonly rawQuery: string }
-  | { readonly kind: "reply"; readonly reply: HttpReply };
-
-/** A request whose query string is not parsed yet. */
-export interface Incoming {
-  readonly method: string;
-  readonly path: string;
-  readonly rawQuery: string;
-  readonly from: Address;
-  withQuery(query: QueryValues): HttpRequest;
-}
+type Found = Routed | { readonly kind: "reply"; readonly reply: HttpReply };
 
 const uiIsOff =
   "The web UI is off at this agent. Restart the agent with -ui, or with `ui = true` in its configuration. " +
@@ -61,62 +58,126 @@ const writeNotRedirected =
 const noQuery = parseQueryString("") as QueryValues;
 
 export class HttpApp {
+  /** The paths of all routes. */
+  readonly paths: readonly string[];
   readonly #context: ApiContext;
-  readonly #hono: Hono<{ Bindings: Bindings }>;
-  /** The key is the route's pattern in Hono's router. */
-  readonly #routes: ReadonlyMap<string, Route>;
+  readonly #router = new RegExpRouter<Route>();
   /** Routes of other kinds than "api" have no metrics. */
   readonly #metrics: ReadonlyMap<Route, RouteMetrics>;
+  #config: AgentConfig | undefined;
+  /** The configured headers that every reply of a kind has. */
+  #extra: ExtraHeaders = { api: [], page: [] };
   #lastHeaders: Readonly<Record<"own" | "extra" | "all", readonly string[]>> | undefined;
+  #directPut: DirectPut | undefined;
 
   constructor(context: ApiContext, routes: readonly Route[]) {
     this.#context = context;
+    this.paths = routes.map((route) => route.path);
     const { metrics, agent } = context;
     const counted = routes.filter((route) => route.kind !== "page");
     this.#metrics = new Map(counted.map((route) => [route, new RouteMetrics(metrics, route.path, agent.config.nodeName)]));
-    this.#routes = new Map(inOrder(routes).map((route) => [route.path.endsWith("/") ? `${route.path}*` : route.path, route]));
-    this.#hono = new Hono<{ Bindings: Bindings }>({
-      router: new RegExpRouter(),
-      getPath: (_request, options) => (options as { readonly env: Bindings }).env.route.path,
-    });
-    for (const [pattern, route] of this.#routes) {
-      this.#hono.all(pattern, (hono) => {
-        const { from, target, path, rawQuery } = hono.env;
-        return this.#respond(route, hono.req.raw, target, path, rawQuery, from);
-      });
+    for (const route of inOrder(routes))
+      this.#router.add(METHOD_NAME_ALL, route.path.endsWith("/") ? `${route.path}*` : route.path, route);
+  }
+
+  /** Never throws and never rejects. The caller leaves out the body of a reply to HEAD. */
+  handle(request: DirectRequest): HttpReply | Promise<HttpReply> {
+    this.#follow(this.#context.agent.config);
+    if (request.method === "PUT" && !hasUnusualHeader(request)) {
+      this.#directPut ??= new DirectPut(this.#context, this.#metrics.get(this.#match("/v1/kv/") as Route), (reply, asked) =>
+        this.#finish("api", reply, asked),
+      );
+      const written = this.#directPut.handle(request);
+      if (written !== undefined) return written;
+    }
+    const remembered = request.method === "GET" ? this.#readRemembered(request) : undefined;
+    if (remembered !== undefined) return remembered;
+    const found = this.#find(request);
+    return found.kind === "reply" ? found.reply : this.#serve(request, found);
+  }
+
+  /** {@link handle} for web-standard requests. */
+  async fetch(request: Request, from: Address): Promise<Response> {
+    return toResponse(request.method, await this.handle(new FetchRequest(request, from, this.#context.closing)));
+  }
+
+  /** A reload replaces the configuration, and the same target may have another meaning then. */
+  #follow(config: AgentConfig): void {
+    if (config === this.#config) return;
+    this.#config = config;
+    this.#context.hot.clear();
+    this.#extra = extraHeaders(config);
+  }
+
+  /** Answers a target that a route has answered before, without a promise if it need not wait. */
+  #readRemembered(request: DirectRequest): HttpReply | Promise<HttpReply> | undefined {
+    if (hasUnusualHeader(request)) return undefined;
+    const { hot, clock } = this.#context;
+    const read = hot.get(request.target);
+    if (read === undefined) return this.#blockRemembered(request);
+    const begun = clock.monotonic();
+    const found = read.now(headerToken(request));
+    if (found === undefined) return this.#wait(request, read, 0, 0);
+    this.#record(request, read, found.rendered.status, begun);
+    return this.#answer(request, found);
+  }
+
+  #blockRemembered(request: DirectRequest): Promise<HttpReply> | undefined {
+    if (!request.target.includes("index=")) return undefined;
+    const split = splitBlocking(request.target);
+    const read = split === undefined ? undefined : this.#context.hot.get(split.target);
+    if (split === undefined || read === undefined || !/^\d{1,15}$/.test(split.index)) return undefined;
+    try {
+      return this.#wait(request, read, Number(split.index), parseWait(split.wait));
+    } catch {
+      return undefined; // `wait` is invalid. The route answers with the error.
     }
   }
 
-  /** The paths of all routes. */
-  get paths(): readonly string[] {
-    return [...this.#routes.values()].map((route) => route.path);
+  /** Does not block if `index` is 0. */
+  async #wait(request: DirectRequest, read: ReplyRead, index: number, wait: Millis): Promise<HttpReply> {
+    const begun = this.#context.clock.monotonic();
+    try {
+      const found = await read.read({ minIndex: index, wait, cancel: request.cancel }, headerToken(request));
+      this.#record(request, read, found.rendered.status, begun);
+      return this.#answer(request, found);
+    } catch (error) {
+      logError(this.#context, request, error);
+      const reply = read.onError(error);
+      this.#record(request, read, reply.status, begun);
+      return this.#finish("api", reply, request);
+    }
   }
 
-  /** Never throws and never rejects. */
-  fetch(request: Request, from: Address): Response | Promise<Response> {
-    const target = targetOf(request.url);
-    const found = this.find(request.method, target, { header: (name) => request.headers.get(name) ?? undefined });
-    return found.kind === "reply"
-      ? toResponse(request.method, found.reply)
-      : this.#hono.fetch(request, { from, target, ...found });
+  #answer(request: DirectRequest, found: FoundBody): HttpReply | Promise<HttpReply> {
+    return sharedResponse(found, this.#extra.api, request.header("accept-encoding"), this.#context.compression);
   }
 
-  /**
-   * Finds the route of a request, or a reply that needs no route. `target` is the path with the
-   * query, as the client sent it.
-   */
-  find(method: string, target: string, request: Pick<HttpRequest, "header">): Found {
-    const found = this.#find(method, target, request);
+  /** Measures and logs a remembered read as `serve` would. */
+  #record(request: DirectRequest, read: ReplyRead, status: number, begun: Millis): void {
+    if (read.metrics === undefined) {
+      const found = this.#find(request);
+      if (found.kind === "route") read.metrics = this.#metrics.get(found.route);
+    }
+    const now = this.#context.clock.monotonic();
+    read.metrics?.onAnswered("GET", status, begun, now);
+    logFinished(this.#context, request, now - begun);
+  }
+
+  /** Finds the route of a request, or a reply that needs no route. */
+  #find(request: DirectRequest): Found {
+    const { method } = request;
+    const found = this.#findTarget(method, request.target, request);
     if (found.kind === "route" || !this.#context.agent.config.acl.isEnabled) return found;
     const { headers } = found.reply;
     const location = headers.includes("Location") ? (headers[headers.indexOf("Location") + 1] as string) : "";
     if (redact(location) === location) return found;
     // A redirect would echo the secret, or lose it. A read of the API gets its answer at once.
-    if (method === "GET" && location.startsWith("/v1/")) return this.#find(method, location, request);
+    if (method === "GET" && location.startsWith("/v1/")) return this.#findTarget(method, location, request);
     return { kind: "reply", reply: textReply(400, `A URL with a token is not redirected. Use ${redact(location)}`) };
   }
 
-  #find(method: string, target: string, request: Pick<HttpRequest, "header">): Found {
+  #findTarget(method: string, target: string, request: Pick<HttpRequest, "header">): Found {
     const parsed = parseTarget(target);
     switch (parsed.kind) {
       case "malformed":
@@ -126,12 +187,12 @@ export class HttpApp {
       case "unclean":
         return {
           kind: "reply",
-          reply: redirect(method, lacksSlash(parsed.path, this.match(parsed.path)) ? withSlash(parsed) : parsed.location),
+          reply: redirect(method, lacksSlash(parsed.path, this.#match(parsed.path)) ? withSlash(parsed) : parsed.location),
         };
       case "path": {
         const { path, rawQuery } = parsed;
         if (path === "/") return { kind: "reply", reply: this.#root(method, request) };
-        const route = this.match(path);
+        const route = this.#match(path);
         if (route === undefined) return { kind: "reply", reply: this.#notFound(path) };
         // The path of a page may name a file, so it must be clean after decoding, too.
         if (route.kind === "page" && (cleanPath(path) !== path || !isPrintable(path)))
@@ -147,10 +208,10 @@ export class HttpApp {
    * Asks Hono's router for the route of a path. An exact route comes first, then the longest
    * prefix. "/v1/kv" also finds the prefix "/v1/kv/".
    */
-  match(path: string): Route | undefined {
+  #match(path: string): Route | undefined {
     // The router's wildcard does not match the end of a line, which a name may contain.
-    const [[first]] = this.#hono.router.match(METHOD_NAME_ALL, path.replace(/[\n\r\u2028\u2029]/g, " "));
-    return first === undefined ? undefined : this.#routes.get(first[0][1].path);
+    const [[first]] = this.#router.match(METHOD_NAME_ALL, path.replace(/[\n\r\u2028\u2029]/g, " "));
+    return first?.[0];
   }
 
   #notFound(path: string): HttpReply {
@@ -163,41 +224,37 @@ export class HttpApp {
     return ui || uiDir !== "" ? redirect(method, pageLocation(request, "/", uiContentPath)) : textReply(200, "Consul Agent");
   }
 
-  /** Returns the metrics of a route. Undefined if its requests are not counted. */
-  metricsOf(route: Route): RouteMetrics | undefined {
-    return this.#metrics.get(route);
-  }
-
-  /**
-   * Runs a route as Consul runs an endpoint. {@link finish} must complete the reply. Never rejects.
-   */
-  async serve(route: Route, incoming: Incoming): Promise<HttpReply> {
+  /** Runs a route as Consul runs an endpoint. */
+  async #serve(request: DirectRequest, routed: Routed): Promise<HttpReply> {
     const { clock } = this.#context;
+    const { route, rawQuery } = routed;
     const begun = clock.monotonic();
-    const reply = await this.#serve(route, incoming);
-    this.#metrics.get(route)?.onAnswered(incoming.method, reply.status, begun, clock.monotonic());
-    return reply;
+    const query = parseQueryString(rawQuery);
+    const reply = this.#refusal(request, routed, query) ?? (await this.#run(request, routed, query ?? noQuery, begun));
+    this.#metrics.get(route)?.onAnswered(request.method, reply.status, begun, clock.monotonic());
+    return this.#finish(route.kind ?? "api", reply, request);
   }
 
-  #serve(route: Route, incoming: Incoming): HttpReply | Promise<HttpReply> {
+  #refusal({ method, from }: DirectRequest, { route, path }: Routed, query: QueryValues | undefined): HttpReply | undefined {
     const { config } = this.#context.agent;
-    const { method, path } = incoming;
-    const query = parseQueryString(incoming.rawQuery);
-    if (route.kind === "page") return this.#handle(route, incoming, incoming.withQuery(query ?? noQuery));
+    if (route.kind === "page") return undefined;
     if (query === undefined) return emptyReply(500);
     if (isBlocked(config, path)) return blockedReply;
     const refusal = route.methods.length > 0 ? otherMethodReply(method, route.methods) : undefined;
-    if (refusal !== undefined) return refusal;
-    if (!mayWrite(config, method, incoming.from.host)) return textReply(403, "Access is restricted");
-    return this.#handle(route, incoming, incoming.withQuery(query));
+    return refusal ?? (mayWrite(config, method, from.host) ? undefined : textReply(403, "Access is restricted"));
   }
 
-  async #handle(route: Route, incoming: Incoming, request: HttpRequest): Promise<HttpReply> {
-    const { agent, clock } = this.#context;
-    const begun = clock.monotonic();
-    const streams = route.streams?.(incoming.method, incoming.rawQuery, request.header("accept")) === true;
+  async #run(arrived: DirectRequest, { route, path, rawQuery }: Routed, query: QueryValues, begun: Millis): Promise<HttpReply> {
+    const { agent, clock, closing } = this.#context;
+    const streams = route.streams?.(arrived.method, rawQuery, arrived.header("accept")) === true;
+    // A stream has no end of its own, so a stopping agent would wait for it until its deadline.
+    const request = new ParsedRequest(
+      arrived,
+      { path, rest: path.slice(route.path.length), query },
+      streams ? closing : undefined,
+    );
     try {
-      const permission = permissionFor(agent, route, incoming.method);
+      const permission = permissionFor(agent, route, request.method);
       if (permission !== undefined) agent.acl.demand(await callerOf(agent, request), permission);
       const handled = await route.handle(request);
       const reply = "arrayBuffer" in handled ? await fromResponse(handled, streams) : handled;
@@ -212,38 +269,16 @@ export class HttpApp {
     }
   }
 
-  async #respond(
-    route: Route,
-    request: Request,
-    target: string,
-    path: string,
-    rawQuery: string,
-    from: Address,
-  ): Promise<Response> {
-    const rest = path.slice(route.path.length);
-    const incoming: Incoming = {
-      method: request.method,
-      path,
-      rawQuery,
-      from,
-      withQuery: (query) => new FetchRequest({ request, target, path, rest, query, from, closing: this.#context.closing }),
-    };
-    const reply = await this.serve(route, incoming);
-    return toResponse(
-      request.method,
-      await this.finish(route.kind ?? "api", reply, request.headers.get("accept-encoding") ?? undefined),
-    );
-  }
-
   /** Adds the headers that every reply has, and compresses the body if the client accepts that. */
-  finish(kind: "api" | "page", reply: HttpReply, acceptEncoding: string | undefined): HttpReply | Promise<HttpReply> {
-    const extra = extraHeaders(this.#context.agent.config, kind);
+  #finish(kind: "api" | "page", reply: HttpReply, request: DirectRequest): HttpReply | Promise<HttpReply> {
+    const extra = this.#extra[kind];
     if (kind === "page") return extra.length === 0 ? reply : { ...reply, headers: [...reply.headers, ...extra] };
     const rendered = (reply as Partial<SharedReply>).rendered;
     const own = rendered === undefined ? [...reply.headers, "Vary", "Accept-Encoding"] : reply.headers;
     const headers = this.#withExtra(own, extra);
     if (reply.stream !== undefined) return { ...reply, headers };
-    if (reply.body.length === 0 || !acceptsGzip(acceptEncoding)) return { status: reply.status, headers, body: reply.body };
+    if (reply.body.length === 0 || !acceptsGzip(request.header("accept-encoding")))
+      return { status: reply.status, headers, body: reply.body };
     const zipped = { status: reply.status, headers: [...headers, "Content-Encoding", "gzip"] };
     const { compression } = this.#context;
     const body = rendered === undefined ? gzip(reply.body, compression) : gzipRendered(rendered, compression);
@@ -270,23 +305,23 @@ function inOrder(routes: readonly Route[]): Route[] {
   });
 }
 
-type Config = ApiContext["agent"]["config"];
-const extras = new WeakMap<Config, { readonly api: readonly string[]; readonly page: readonly string[] }>();
+type ExtraHeaders = Readonly<Record<"api" | "page", readonly string[]>>;
 
-/**
- * Returns the configured `response_headers`. For the API it adds a header if addresses are
- * translated. Computes them once per configuration.
- */
-export function extraHeaders(config: Config, kind: "api" | "page"): readonly string[] {
-  let made = extras.get(config);
-  if (made === undefined) {
-    const page = Object.entries(config.http.responseHeaders).flat();
-    const translation = config.translateWanAddrs ? ["X-Consul-Translate-Addresses", "true"] : [];
-    const policy = config.acl.isEnabled ? ["X-Consul-Default-Acl-Policy", config.acl.defaultPolicy] : [];
-    made = { page, api: [...page, ...translation, ...policy] };
-    extras.set(config, made);
-  }
-  return made[kind];
+/** Returns the configured `response_headers`, and for the API those that describe the agent. */
+function extraHeaders(config: AgentConfig): ExtraHeaders {
+  const page = Object.entries(config.http.responseHeaders).flat();
+  const translation = config.translateWanAddrs ? ["X-Consul-Translate-Addresses", "true"] : [];
+  const policy = config.acl.isEnabled ? ["X-Consul-Default-Acl-Policy", config.acl.defaultPolicy] : [];
+  return { page, api: [...page, ...translation, ...policy] };
+}
+
+/** Every route may refuse a request for these headers, whatever its target. */
+function hasUnusualHeader(request: DirectRequest): boolean {
+  return (
+    request.header("x-consul-namespace") !== undefined ||
+    request.header("x-consul-partition") !== undefined ||
+    request.header("cache-control") !== undefined
+  );
 }
 
 /** Returns true if the route is a prefix and the path lacks only its last slash. */
@@ -323,13 +358,6 @@ function redirect(method: string, location: string): HttpReply {
 
 const htmlEscapes: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&#34;", "'": "&#39;" };
 
-/** Returns the path and the query of a URL without changing them. */
-function targetOf(url: string): string {
-  const scheme = url.indexOf("://");
-  const slash = scheme < 0 ? url.indexOf("/") : url.indexOf("/", scheme + 3);
-  return slash < 0 ? "/" : url.slice(slash);
-}
-
 /**
  * Headers about how a body was transferred. `fetch` leaves them in a response after it has
  * decompressed the body, but this API transfers and compresses bodies by itself.
@@ -342,14 +370,4 @@ async function fromResponse(response: Response, streams: boolean): Promise<HttpR
   const headers = [...response.headers].filter(([name]) => !ofTransport.has(name)).flat();
   if (streams && body !== null) return { status, headers, body: emptyBytes, stream: body };
   return { status, headers, body: new Uint8Array(await response.arrayBuffer()) };
-}
-
-function toResponse(method: string, reply: HttpReply): Response {
-  const headers = new Headers();
-  for (let at = 0; at < reply.headers.length; at += 2)
-    headers.append(reply.headers[at] as string, reply.headers[at + 1] as string);
-  if (reply.stream !== undefined) return new Response(method === "HEAD" ? null : reply.stream, { status: reply.status, headers });
-  headers.set("Content-Length", String(reply.body.length));
-  const bodiless = method === "HEAD" || reply.body.length === 0;
-  return new Response(bodiless ? null : (reply.body as Bytes & Uint8Array<ArrayBuffer>), { status: reply.status, headers });
 }

@@ -41,8 +41,8 @@ export interface ApiContext {
   /** Absent if the runtime does not give access to its log. */
   readonly logFollow?: LogFollow;
   /**
-   * Aborted when the agent stops. It ends requests from inside the process, which have no
-   * connection that could close.
+   * Aborted when the agent stops. It ends streams, and requests from inside the process, which
+   * have no connection that could close.
    */
   readonly closing?: Cancel;
 }
@@ -79,17 +79,14 @@ export interface SharedOptions<Kind extends QueryKind> {
   /** Whether any server may answer if the wait for a leader was in vain. */
   readonly staleWithoutLeader?: boolean;
   /**
-   * The route has read more for its layout, words errors itself, or reads otherwise than the target
-   * says. So direct.ts must not answer in its place.
+   * Lets the next GET of the same target skip the route, whatever its token. So the route must not
+   * check rights, read anything else or word errors, and neither query nor rendering may depend on
+   * the caller. It has no effect with `staleWithoutLeader`.
    */
-  readonly needsRoute?: boolean;
+  readonly dependsOnlyOnTarget?: boolean;
 }
 
-/**
- * Answers a read. All equal requests get the same rendered body. Also remembers the target, so that
- * direct.ts can answer the next such request, with any token. So the store must be the only one who
- * asks for rights, and neither query nor rendering may depend on the caller.
- */
+/** Answers a read. All equal requests get the same rendered body. */
 export async function serveShared<Kind extends QueryKind>(
   context: ApiContext,
   request: HttpRequest,
@@ -103,8 +100,8 @@ export async function serveShared<Kind extends QueryKind>(
   const read = sharedRead(context, request, options, { consistency, said: parameters.consistency, isCached });
   const blocking = parameters.blocking ?? notBlocking(request);
   const mayFallBack = options.staleWithoutLeader === true && consistency !== "stale";
-  // This comes before the wait, so that the next thousand watchers of the target take the hot path.
-  if (parameters.maxStale === 0 && !request.query.has("token") && !mayFallBack && !options.needsRoute)
+  // This comes before the wait, so that the next thousand watchers of the target skip the route.
+  if (options.dependsOnlyOnTarget && !options.staleWithoutLeader && parameters.maxStale === 0 && !request.query.has("token"))
     remember(context, request, read);
   try {
     let shared = await read.read(blocking, token);
@@ -117,7 +114,6 @@ export async function serveShared<Kind extends QueryKind>(
       return serveShared(context, request, {
         ...options,
         parameters: { ...parameters, consistency: "stale", maxStale: 0 },
-        needsRoute: true,
       });
     if (!options.errorsCarryIndex) throw error;
     logError(context, request, error);

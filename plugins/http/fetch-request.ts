@@ -1,39 +1,24 @@
-/** An {@link HttpRequest} based on a web-standard Request. */
+/** Adapts a web-standard Request and Response to `HttpApp.handle`, for the edge and for embedding. */
+import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import type { HttpRequest } from "./extension.ts";
-import type { QueryValues } from "./query-string.ts";
+import type { HttpReply } from "./extension.ts";
+import { either, tooLarge } from "./request.ts";
 
-export interface FetchRequestOptions {
-  readonly request: Request;
+export class FetchRequest implements DirectRequest {
   readonly target: string;
-  readonly path: string;
-  readonly rest: string;
-  readonly query: QueryValues;
-  readonly from: Address;
-  /** Ends the request when the agent stops. */
-  readonly closing: Cancel | undefined;
-}
-
-export class FetchRequest implements HttpRequest {
-  readonly target: string;
-  readonly path: string;
-  readonly rest: string;
-  readonly query: QueryValues;
   readonly from: Address;
   readonly #request: Request;
   readonly #closing: Cancel | undefined;
 
-  constructor(options: FetchRequestOptions) {
-    this.#request = options.request;
-    this.#closing = options.closing;
-    this.target = options.target;
-    this.path = options.path;
-    this.rest = options.rest;
-    this.query = options.query;
-    this.from = options.from;
+  /** `closing` ends the request when the agent stops. */
+  constructor(request: Request, from: Address, closing: Cancel | undefined) {
+    this.#request = request;
+    this.#closing = closing;
+    this.target = targetOf(request.url);
+    this.from = from;
   }
 
   get method(): string {
@@ -51,12 +36,10 @@ export class FetchRequest implements HttpRequest {
   }
 
   async body(bytesMax: number): Promise<Bytes> {
-    const declared = this.#request.headers.get("content-length");
-    if (declared !== null && Number(declared) > bytesMax) throw tooLarge(Number(declared), bytesMax);
     const stream = this.#request.body;
     if (stream === null) return emptyBytes;
     // The requests of some browsers, such as Firefox, have no stream.
-    if (declared !== null || stream === undefined) {
+    if (this.#request.headers.has("content-length") || stream === undefined) {
       const whole = new Uint8Array(await this.#request.arrayBuffer().catch(gone));
       if (whole.length > bytesMax) throw tooLarge(whole.length, bytesMax);
       return whole;
@@ -87,29 +70,19 @@ function gone(cause: unknown): never {
   throw new AgentError("connection-closed", { message: "The client went away before its request was complete", cause });
 }
 
-export function tooLarge(length: number, bytesMax: number): AgentError {
-  return new AgentError("too-large", { message: `Request body(${length} bytes) too large, max size: ${bytesMax} bytes.` });
+/** Returns the path and the query of a URL without changing them. */
+function targetOf(url: string): string {
+  const scheme = url.indexOf("://");
+  const slash = scheme < 0 ? url.indexOf("/") : url.indexOf("/", scheme + 3);
+  return slash < 0 ? "/" : url.slice(slash);
 }
 
-/**
- * Combines two signals: the result is aborted when either is. It stores no listeners of its own, so
- * the signal that lives longer does not keep the other in memory.
- */
-function either(left: Cancel, right: Cancel): Cancel {
-  return {
-    get aborted() {
-      return left.aborted || right.aborted;
-    },
-    get reason() {
-      return left.aborted ? left.reason : right.reason;
-    },
-    addEventListener(type, listener) {
-      left.addEventListener(type, listener);
-      right.addEventListener(type, listener);
-    },
-    removeEventListener(type, listener) {
-      left.removeEventListener(type, listener);
-      right.removeEventListener(type, listener);
-    },
-  };
+export function toResponse(method: string, reply: HttpReply): Response {
+  const headers = new Headers();
+  for (let at = 0; at < reply.headers.length; at += 2)
+    headers.append(reply.headers[at] as string, reply.headers[at + 1] as string);
+  if (reply.stream !== undefined) return new Response(method === "HEAD" ? null : reply.stream, { status: reply.status, headers });
+  headers.set("Content-Length", String(reply.body.length));
+  const bodiless = method === "HEAD" || reply.body.length === 0;
+  return new Response(bodiless ? null : (reply.body as Bytes & Uint8Array<ArrayBuffer>), { status: reply.status, headers });
 }

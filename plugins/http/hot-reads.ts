@@ -22,7 +22,6 @@ export class HotReads {
     if (target.length <= hotTargetBytesMax) this.#reads.set(target, read);
   }
 
-  /** Called after a reload, because the same target may have another meaning then. */
   clear(): void {
     this.#reads.clear();
   }

@@ -1,9 +1,8 @@
 /**
  * Consul's HTTP API, version 1.8.
  *
- *   listener ─┬─ direct.ts   known reads and plain KV writes, from finished bytes
- *             └─ app.ts      Hono: target.ts ─► routes/* ─► core's AgentApi
- *                                 query*.ts, bodies.ts      json-decode.ts in, shapes.ts and json-write.ts out
+ *   listener ─► app.ts ─► target.ts, Hono's router ─► routes/* ─► core's AgentApi
+ *               query*.ts, bodies.ts and json-decode.ts in, shapes.ts and json-write.ts out
  *
  * Routes only translate. They turn parameters and bodies into commands and queries, and records
  * into JSON. The core decides what is allowed and what it means. Reads are shared (shared.ts): all
@@ -19,11 +18,11 @@ import { CancelSource } from "../../core/time/cancel-source.ts";
 import { connectionsMax, type ListenAddress } from "../../core/config/config.ts";
 import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse, HttpListener, HttpServer } from "../../core/ports/http.ts";
+import { emptyBytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { HttpApp } from "./app.ts";
 import type { ApiContext } from "./context.ts";
-import { DirectApi } from "./direct.ts";
 import { httpRoutes, innerApi, type Route } from "./extension.ts";
 import { HotReads } from "./hot-reads.ts";
 import { redact } from "./log.ts";
@@ -46,7 +45,7 @@ class HttpSurface implements Lifecycle {
   readonly #context: PluginContext<undefined>;
   readonly #listeners: HttpListener[] = [];
   readonly #closing = new CancelSource();
-  #handlers: Handlers | undefined;
+  #app: HttpApp | undefined;
 
   constructor(context: PluginContext<undefined>) {
     this.#context = context;
@@ -54,7 +53,7 @@ class HttpSurface implements Lifecycle {
   }
 
   async start(): Promise<void> {
-    const { agent, runtime, logger, hooks } = this.#context;
+    const { agent, runtime, logger } = this.#context;
     const api: ApiContext = {
       agent,
       clock: runtime.clock,
@@ -67,11 +66,10 @@ class HttpSurface implements Lifecycle {
       ...(runtime.host === undefined ? {} : { host: runtime.host }),
       ...(runtime.logFollow === undefined ? {} : { logFollow: runtime.logFollow }),
     };
-    const handlers = createHandlers(api, this.#context.extensions(httpRoutes));
-    this.#handlers = handlers;
-    hooks.onNotify("configReloaded", () => api.hot.clear());
-    for (const at of agent.config.httpAddrs) await this.#listen(runtime.httpServer as HttpServer, "http", at, handlers);
-    for (const at of agent.config.httpsAddrs) await this.#listen(runtime.httpServer as HttpServer, "https", at, handlers);
+    const app = createApp(api, this.#context.extensions(httpRoutes));
+    this.#app = app;
+    for (const at of agent.config.httpAddrs) await this.#listen(runtime.httpServer as HttpServer, "http", at, app);
+    for (const at of agent.config.httpsAddrs) await this.#listen(runtime.httpServer as HttpServer, "https", at, app);
   }
 
   async stop(deadline: Millis): Promise<void> {
@@ -80,13 +78,14 @@ class HttpSurface implements Lifecycle {
   }
 
   async #ask(request: DirectRequest): Promise<DirectResponse> {
-    if (this.#handlers === undefined) throw new AgentError("closed", { message: "The agent's HTTP API is not running" });
-    const answer = await this.#handlers.direct.handle(request);
-    if (answer !== undefined) return answer;
+    if (this.#app === undefined) throw new AgentError("closed", { message: "The agent's HTTP API is not running" });
+    const answer = await this.#app.handle(request);
+    if (answer.stream === undefined) return request.method === "HEAD" ? { ...answer, body: emptyBytes } : answer;
+    await answer.stream.cancel();
     throw new AgentError("not-supported", { message: `${redact(request.target)} streams its answer` });
   }
 
-  async #listen(server: HttpServer, surface: "http" | "https", at: ListenAddress, { app, direct }: Handlers): Promise<void> {
+  async #listen(server: HttpServer, surface: "http" | "https", at: ListenAddress, app: HttpApp): Promise<void> {
     const { agent } = this.#context;
     const tls = () => ({ ...agent.tls.serving("https"), timeout: agent.config.limits.httpsHandshakeTimeout });
     const listener = await server.serve({
@@ -95,7 +94,7 @@ class HttpSurface implements Lifecycle {
       socketAccess: agent.config.unixSockets,
       fetch: (request, from) => app.fetch(request as Request, from),
       // `direct` sees every request from a socket first, and none from inside the process.
-      direct: (request) => refuseForeignPage(agent.config, request, surface) ?? direct.handle(request),
+      direct: (request) => refuseForeignPage(agent.config, request, surface) ?? app.handle(request),
       limits: { headerBytesMax, connectionsPerClientMax: () => connectionsMax(agent.config.limits.httpMaxConnsPerClient) },
     });
     this.#listeners.push(listener);
@@ -103,14 +102,8 @@ class HttpSurface implements Lifecycle {
   }
 }
 
-export interface Handlers {
-  readonly app: HttpApp;
-  readonly direct: DirectApi;
-}
-
-/** Creates the API without a listener, for tests and for runtimes that only call `fetch`. */
-export function createHandlers(context: ApiContext, extensions: readonly Route[]): Handlers {
+/** Creates the API without a listener. */
+export function createApp(context: ApiContext, extensions: readonly Route[]): HttpApp {
   const taken = new Set(extensions.map((route) => route.path));
-  const app = new HttpApp(context, [...extensions, ...apiRoutes(context).filter((route) => !taken.has(route.path))]);
-  return { app, direct: new DirectApi(context, app) };
+  return new HttpApp(context, [...extensions, ...apiRoutes(context).filter((route) => !taken.has(route.path))]);
 }

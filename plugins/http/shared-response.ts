@@ -1,7 +1,7 @@
 /** Gives all clients of a rendering the same response object, which the server encodes once. */
 import type { Compression } from "../../core/ports/compression.ts";
-import type { DirectResponse } from "../../core/ports/http.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
+import type { HttpReply } from "./extension.ts";
 import { acceptsGzip, gzipRendered } from "./gzip.ts";
 import { currentHeaders, type FoundBody, isSameMeta, type Responses } from "./shared.ts";
 
@@ -11,7 +11,7 @@ export function sharedResponse(
   extra: readonly string[],
   acceptEncoding: string | undefined,
   compression: Compression | undefined,
-): DirectResponse | Promise<DirectResponse> {
+): HttpReply | Promise<HttpReply> {
   const responses = responsesOf(found, extra);
   if (!acceptsGzip(acceptEncoding) || found.rendered.body.length === 0) return responses.plain;
   if (responses.zipped !== undefined) return responses.zipped;
@@ -37,7 +37,7 @@ function responsesOf(found: FoundBody, extra: readonly string[]): Responses {
   return responses;
 }
 
-function zipped(responses: Responses, body: Bytes): DirectResponse {
+function zipped(responses: Responses, body: Bytes): HttpReply {
   const { plain } = responses;
   responses.zipped ??= { ...plain, headers: [...plain.headers, "Content-Encoding", "gzip"], body };
   return responses.zipped;

@@ -7,7 +7,6 @@ import type { QueryKind } from "../../core/catalog/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { Cached } from "../../core/api/cache.ts";
 import type { Blocking, Consistency, ReadMeta, Shared, SharedRead } from "../../core/api/store.ts";
-import type { DirectResponse } from "../../core/ports/http.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { finish, type Steps } from "../../core/types/steps.ts";
 import { cacheHeaders } from "./cache.ts";
@@ -37,8 +36,8 @@ export interface RenderedBody extends SharedBody {
 export interface Responses {
   readonly meta: ReadMeta;
   readonly extra: readonly string[];
-  readonly plain: DirectResponse;
-  zipped: DirectResponse | undefined;
+  readonly plain: HttpReply;
+  zipped: HttpReply | undefined;
 }
 
 /** A reply from the store or from the cache. */
@@ -50,7 +49,7 @@ export interface ReplyRead {
   now(token: string | undefined): FoundBody | undefined;
   read(blocking: Blocking, token: string | undefined): Promise<FoundBody>;
   onError(error: unknown): HttpReply;
-  /** The metrics of its route, once direct.ts has looked them up. */
+  /** The metrics of its route, once app.ts has looked them up. */
   metrics: RouteMetrics | undefined;
 }
 

@@ -23,6 +23,7 @@ function echo(request: DirectRequest): DirectResponse | Promise<DirectResponse> 
   if (request.target === "/reject") return Promise.reject(new Error("a mistake"));
   if (request.target === "/split") return { status: 200, headers: ["X-Bad", "a\r\nX-Forged: b"], body: utf8("") };
   if (request.target === "/nothing") return { status: 204, headers: [], body: new Uint8Array(0) };
+  if (request.target === "/stream") return { status: 200, headers: [], body: utf8(""), stream: new Blob(["piece"]).stream() };
   if (request.target === "/large") return { status: 200, headers: json, body: pattern(3_000_000) };
   const line = (body: string): DirectResponse => ({
     status: 200,
@@ -103,6 +104,18 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
               "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nDate: D\r\nContent-Length: 9\r\nConnection: close\r\n\r\nGET /b - ",
           );
         }),
+    );
+
+    claim(subject, "a direct stream is sent in chunks, and the connection goes on after it", () =>
+      withServer(async (listener) => {
+        const said = await say(
+          listener,
+          "GET /stream HTTP/1.1\r\nHost: x\r\n\r\n",
+          `HEAD /stream HTTP/1.1\r\nHost: x\r\n${last}`,
+        );
+        const head = "HTTP/1.1 200 OK\r\nDate: D\r\nTransfer-Encoding: chunked\r\n";
+        assert.equal(said, `${head}\r\n5\r\npiece\r\n0\r\n\r\n${head}${last}`);
+      }),
     );
 
     claim(subject, "the target reaches direct exactly as sent", () =>

@@ -67,6 +67,13 @@ describe("createAgent", () => {
     assert.deepEqual(await (await get("proxied")).json(), await (await fetch(`${agent.url}/v1/status/peers`)).json());
   });
 
+  it("ends a stream over a socket in good order when it stops", async () => {
+    const agent = await createAgent();
+    const log = (await fetch(`${agent.url}/v1/agent/monitor?loglevel=error`)).text();
+    await agent.stop();
+    assert.equal(await log, "");
+  });
+
   it("nobody waits for an answer of an agent that stopped", async () => {
     const agent = await createAgent({ listen: "none" });
     const events = agent.fetch("/v1/event/list?index=1");

@@ -1,4 +1,4 @@
-import type { HttpServeOptions } from "../../../core/ports/http.ts";
+import type { BodyStream, HttpServeOptions } from "../../../core/ports/http.ts";
 import type { PeerCertificate } from "../../../core/ports/streams.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import { type Bytes, concat, utf8 } from "../../../core/types/bytes.ts";
@@ -23,11 +23,7 @@ export interface FetchAnswer {
   readonly closes?: boolean;
 }
 
-export interface PiecesReader {
-  /** The next piece, or undefined at the end. */
-  read(): Promise<Bytes | undefined>;
-  cancel(): Promise<void>;
-}
+export type PiecesReader = ReturnType<BodyStream["getReader"]>;
 
 /** Calls a web-standard handler with the platform's own Request, and converts its Response. */
 export async function answerByFetch(
@@ -99,10 +95,10 @@ function piecesOf(early: Bytes[], reading: Reading, reader: ReadableStreamDefaul
   return {
     async read() {
       const piece = early.shift();
-      if (piece !== undefined) return piece;
+      if (piece !== undefined) return { done: false, value: piece };
       const next = await (pending ?? reader.read());
       pending = undefined;
-      return next.done ? undefined : next.value;
+      return next;
     },
     cancel: () => reader.cancel(),
   };

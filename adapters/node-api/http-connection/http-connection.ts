@@ -268,7 +268,7 @@ export class HttpConnection implements BodySource, BatchMember {
     try {
       const answer = answerOfServer(head) ?? this.#owner.direct(request);
       if (answer === undefined) void this.#answerByFetch(request, this.#owner.fetch(request));
-      else if (answer instanceof Promise) void this.#answerLater(request, answer);
+      else if (answer instanceof Promise || answer.stream !== undefined) void this.#answerLater(request, answer);
       else this.#answer(request, answer);
     } catch (error) {
       this.#fail(request, error);
@@ -297,9 +297,11 @@ export class HttpConnection implements BodySource, BatchMember {
     return body;
   }
 
-  async #answerLater(request: IncomingRequest, answer: Promise<DirectResponse>): Promise<void> {
+  async #answerLater(request: IncomingRequest, answer: DirectResponse | Promise<DirectResponse>): Promise<void> {
     try {
-      this.#answer(request, await answer);
+      const response = await answer;
+      if (response.stream === undefined) this.#answer(request, response);
+      else await this.#answerInPieces(request, response, response.stream.getReader());
     } catch (error) {
       this.#fail(request, error);
     }
@@ -322,7 +324,7 @@ export class HttpConnection implements BodySource, BatchMember {
     this.#advance();
   }
 
-  async #answerInPieces(request: IncomingRequest, answer: FetchAnswer, body: PiecesReader): Promise<void> {
+  async #answerInPieces(request: IncomingRequest, answer: Omit<FetchAnswer, "body">, body: PiecesReader): Promise<void> {
     // A client of HTTP/1.0 knows no chunks. To it, the body ends with the connection.
     const close = this.#mustClose(request) || request.isOld;
     try {
@@ -347,7 +349,7 @@ export class HttpConnection implements BodySource, BatchMember {
     if (this.#request === request) this.#socket.write(head);
     this.#isStreaming = true;
     while (wanted()) {
-      const piece = await body.read();
+      const { value: piece } = await body.read();
       if (!wanted()) break;
       if (piece === undefined) {
         if (!request.isOld) this.#socket.write(lastChunk);
@@ -428,7 +430,8 @@ export class HttpConnection implements BodySource, BatchMember {
   }
 
   sayContinue(): void {
-    this.#socket.write(continueLine);
+    // Within a stream, the client would take this line for a part of it.
+    if (!this.#isStreaming) this.#socket.write(continueLine);
   }
 
   /** Reads on if there is room for more, and makes the client wait otherwise. */

@@ -89,6 +89,7 @@ function nodes(context: ApiContext, request: HttpRequest, parameters: ReadParame
     parameters,
     showConsistency: true,
     errorsCarryIndex: true,
+    dependsOnlyOnTarget: true,
     render: (answer, meta, pretty, consistency) =>
       rendered(200, jsonBody(jsonArray(answer.map(seen.node), nodeJson), pretty), meta, consistency),
     list: { write: (node) => nodeJson(seen.node(node)) },
@@ -102,6 +103,7 @@ function services(context: ApiContext, request: HttpRequest, parameters: ReadPar
     parameters,
     showConsistency: true,
     errorsCarryIndex: true,
+    dependsOnlyOnTarget: true,
     cacheable: true,
     render(answer, meta, pretty, consistency) {
       return rendered(200, jsonBody(`{${answer.map(serviceTagsJson).join(",")}}`, pretty), meta, consistency);
@@ -127,6 +129,7 @@ function instances(
     parameters,
     showConsistency: true,
     errorsCarryIndex: true,
+    dependsOnlyOnTarget: true,
     cacheable: true,
     render: (answer: readonly ServiceInstance[], meta, pretty, consistency) =>
       rendered(200, jsonBody(jsonArray(answer.map(seen.instance), serviceNodeJson), pretty), meta, consistency),
@@ -140,6 +143,7 @@ function gatewayServices(context: ApiContext, request: HttpRequest, parameters: 
     parameters,
     showConsistency: true,
     errorsCarryIndex: true,
+    dependsOnlyOnTarget: true,
     render: (links, meta, pretty, consistency) =>
       rendered(200, jsonBody(links.length === 0 ? "null" : jsonArray(links, linkJson), pretty), meta, consistency),
     list: { write: linkJson },
@@ -163,6 +167,7 @@ function node(context: ApiContext, request: HttpRequest, parameters: ReadParamet
     parameters,
     showConsistency: true,
     errorsCarryIndex: true,
+    dependsOnlyOnTarget: true,
     render(answer, meta, pretty, consistency) {
       const json = answer === undefined ? absent[layout] : [...parts(answer)].join("");
       return rendered(200, jsonBody(json, pretty), meta, consistency);

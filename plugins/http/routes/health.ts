@@ -78,6 +78,7 @@ function checks(context: ApiContext, request: HttpRequest, parameters: ReadParam
     parameters,
     showConsistency: true,
     errorsCarryIndex: true,
+    dependsOnlyOnTarget: true,
     render: (answer, meta, pretty, consistency) =>
       rendered(200, jsonBody(jsonArray(answer, plainCheck), pretty), meta, consistency),
     list: { write: plainCheck } as JsonList<ItemOf<Kind>>,
@@ -98,6 +99,7 @@ function instances(
     parameters,
     showConsistency: true,
     errorsCarryIndex: true,
+    dependsOnlyOnTarget: true,
     cacheable: true,
     render: (answer, meta, pretty, consistency) =>
       rendered(200, jsonBody(jsonArray(answer.map(seen.instance), checkedInstanceJson), pretty), meta, consistency),

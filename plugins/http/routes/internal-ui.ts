@@ -131,7 +131,6 @@ async function topology(context: ApiContext, request: HttpRequest, parameters: R
   return serveShared<"serviceDump">(context, request, {
     ...shared,
     query: { kind: "serviceDump" },
-    needsRoute: true,
     layout: JSON.stringify([name, protocol, from.meta.index, to.meta.index]),
     parameters,
     ...renderers(asObject<CheckedInstance>((found) => serviceTopology(found, centre))),

@@ -53,6 +53,7 @@ function get(context: ApiContext, request: HttpRequest, parameters: Parameters):
     parameters,
     showConsistency: false,
     errorsCarryIndex: false,
+    dependsOnlyOnTarget: true,
     render(record, meta, pretty) {
       if (record === undefined) return rendered(404, emptyBytes, meta, undefined, []);
       if (raw) return rendered(200, record.value, meta, undefined, rawHeaders);
@@ -74,6 +75,7 @@ function history(context: ApiContext, request: HttpRequest, parameters: Paramete
     parameters,
     showConsistency: false,
     errorsCarryIndex: false,
+    dependsOnlyOnTarget: true,
     render(versions, meta, pretty) {
       const [newest] = versions;
       if (newest === undefined || (raw && isDeletion(newest))) return rendered(404, emptyBytes, meta, undefined, []);
@@ -97,6 +99,7 @@ function list(context: ApiContext, request: HttpRequest, parameters: Parameters)
     parameters,
     showConsistency: false,
     errorsCarryIndex: false,
+    dependsOnlyOnTarget: true,
     render(records, meta, pretty) {
       if (records.length === 0) return rendered(404, emptyBytes, meta, undefined, []);
       return rendered(200, jsonBody(jsonArray(records, kvWithValue), pretty), meta, undefined);
@@ -115,6 +118,7 @@ function keys(context: ApiContext, request: HttpRequest, parameters: Parameters)
     parameters,
     showConsistency: false,
     errorsCarryIndex: false,
+    dependsOnlyOnTarget: true,
     render(found, meta, pretty) {
       // The root is never answered with 404.
       if (found.length === 0 && prefix !== "") return rendered(404, emptyBytes, meta, undefined, []);

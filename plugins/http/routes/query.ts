@@ -97,7 +97,6 @@ async function get(context: ApiContext, request: HttpRequest): Promise<HttpReply
     query: queryById(request.rest),
     showConsistency: true,
     errorsCarryIndex: false,
-    needsRoute: true,
     render: (answer, meta, pretty, consistency) =>
       rendered(200, jsonBody(`[${queryJson(foundQuery(answer))}]`, pretty), meta, consistency),
   });

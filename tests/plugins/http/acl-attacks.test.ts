@@ -110,7 +110,7 @@ describe("a token gets nothing that its rules forbid", () => {
     it(`by ${title}`, async () => {
       const flaws: string[] = [];
       for (const [status, line, body] of rows) {
-        // A manager's read leaves its answer on the fast path, and proves that there is a secret.
+        // A manager's read leaves its answer in the cache, and proves that there is a secret.
         const whole = line.startsWith("GET") ? await send(managementSecret, line) : treasure;
         if (status === 200 || status === 403) assert.match(whole, leak, line);
         const answer = await send(token, line, body);

@@ -28,7 +28,8 @@ import { remoteCa } from "../../../core/endpoints/connect-ca.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
 import type { LogFollow, Logger, LogLevel, Metrics } from "../../../core/ports/telemetry.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { createHandlers, type Handlers } from "../../../plugins/http/plugin.ts";
+import type { HttpApp } from "../../../plugins/http/app.ts";
+import { createApp } from "../../../plugins/http/plugin.ts";
 import type { Route } from "../../../plugins/http/extension.ts";
 import { HotReads } from "../../../plugins/http/hot-reads.ts";
 import { FakeHost } from "../../support/fake-host.ts";
@@ -48,7 +49,8 @@ const baseConfig = `
   ports { http = 18700 dns = -1 server = 18701 serf_lan = 18702 serf_wan = 18703 }
 `;
 
-export interface AgentUnderTest extends Handlers {
+export interface AgentUnderTest {
+  readonly app: HttpApp;
   readonly agent: AgentApi & { config: AgentConfig };
   readonly catalog: Catalog;
   readonly clock: VirtualClock;
@@ -155,15 +157,12 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
   const writeLog = (level: LogLevel, line: string): void => {
     for (const follower of followers) if (rank(level) >= rank(follower.level)) follower.take(line);
   };
-  const handlers = createHandlers(
-    { agent, clock, compression, crypto, logger, metrics: silentMetrics, hot, logFollow },
-    extensions,
-  );
+  const app = createApp({ agent, clock, compression, crypto, logger, metrics: silentMetrics, hot, logFollow }, extensions);
   for (const command of founding(config)) apply(command);
   const setLeader = (known: boolean): void => {
     leading = known;
   };
-  return { ...handlers, agent, catalog, clock, hot, shared, errors, apply, setLeader, writeLog, followers: () => followers.size };
+  return { app, agent, catalog, clock, hot, shared, errors, apply, setLeader, writeLog, followers: () => followers.size };
 }
 
 const rank = (level: LogLevel): number => ["trace", "debug", "info", "warn", "error"].indexOf(level);

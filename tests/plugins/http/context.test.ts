@@ -1,8 +1,8 @@
-/** The moment at which a target becomes one that the hot path answers. */
+/** The moment at which a target is remembered. */
 import type { ReadMeta, SharedRead } from "../../../core/api/store.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
-import { type ApiContext, serveShared } from "../../../plugins/http/context.ts";
+import { type ApiContext, serveShared, type SharedOptions } from "../../../plugins/http/context.ts";
 import type { HttpRequest } from "../../../plugins/http/extension.ts";
 import { HotReads } from "../../../plugins/http/hot-reads.ts";
 import type { ReadParameters } from "../../../plugins/http/query.ts";
@@ -13,7 +13,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 const meta: ReadMeta = { index: 7, knownLeader: false, lastContact: 0 };
 const path = "/v1/nodes";
 
-function ask(readShared: (read: SharedRead<"nodes", object>) => Promise<object>, staleWithoutLeader: boolean) {
+function ask(readShared: (read: SharedRead<"nodes", object>) => Promise<object>, options: Partial<SharedOptions<"nodes">>) {
   const hot = new HotReads();
   const context = { hot, agent: { config: {}, store: { readShared } } } as unknown as ApiContext;
   const request = { method: "GET", path, rest: "", target: `${path}?index=7`, query: parseQueryString("index=7") };
@@ -22,7 +22,7 @@ function ask(readShared: (read: SharedRead<"nodes", object>) => Promise<object>,
     parameters: { consistency: "default", maxStale: 0, options: {} } as ReadParameters,
     showConsistency: false,
     errorsCarryIndex: false,
-    staleWithoutLeader,
+    ...options,
     render: () => assert.fail("the store has the rendering"),
   });
   return { hot, reply };
@@ -30,14 +30,21 @@ function ask(readShared: (read: SharedRead<"nodes", object>) => Promise<object>,
 
 describe("the target of a shared read", () => {
   it("is remembered while its first reader still waits", () => {
-    assert.ok(ask(() => new Promise(() => {}), false).hot.get(path));
+    assert.ok(ask(() => new Promise(() => {}), { dependsOnlyOnTarget: true }).hot.get(path));
+  });
+
+  it("is not remembered unless its route allows that", () => {
+    assert.equal(ask(() => new Promise(() => {}), {}).hot.get(path), undefined);
   });
 
   it("is not remembered with the stale read that has stood in for want of a leader", async () => {
-    const { hot, reply } = ask(async ({ options }) => {
-      if (options.consistency !== "stale") throw new AgentError("no-leader", { message: "No cluster leader" });
-      return { meta, rendered: rendered(200, emptyBytes, meta, undefined) };
-    }, true);
+    const { hot, reply } = ask(
+      async ({ options }) => {
+        if (options.consistency !== "stale") throw new AgentError("no-leader", { message: "No cluster leader" });
+        return { meta, rendered: rendered(200, emptyBytes, meta, undefined) };
+      },
+      { dependsOnlyOnTarget: true, staleWithoutLeader: true },
+    );
     assert.equal((await reply).status, 200);
     assert.equal(hot.get(path), undefined);
   });

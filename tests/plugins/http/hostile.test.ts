@@ -153,11 +153,11 @@ describe("hostile requests", () => {
     );
   });
 
-  it("the direct path never throws, whatever the target", async () => {
+  it("the API never throws, whatever the target", async () => {
     const agent = await createAgentUnderTest();
     await fc.assert(
       fc.asyncProperty(method, fc.string(), async (verb, target) => {
-        await agent.direct.handle(directRequest({ method: verb, target }));
+        await agent.app.handle(directRequest({ method: verb, target }));
       }),
       { numRuns: 1000 },
     );

@@ -2,7 +2,7 @@
 import { settle } from "../../support/virtual-clock.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { type AgentUnderTest, createAgentUnderTest } from "./agent-under-test.ts";
-import { directRequest } from "./support.ts";
+import { askDirectly } from "./support.ts";
 
 async function monitor({ app }: AgentUnderTest, query = "", init: RequestInit = {}): Promise<Response> {
   const request = new Request(`http://127.0.0.1/v1/agent/monitor${query}`, init);
@@ -38,9 +38,11 @@ describe("/v1/agent/monitor", () => {
     assert.equal(await read(), "plain\n");
   });
 
-  it("is left to fetch by the direct path, which has no streams", async () => {
+  it("reaches a socket as a stream", async () => {
     const agent = await createAgentUnderTest();
-    assert.equal(agent.direct.handle(directRequest({ target: "/v1/agent/monitor" })), undefined);
+    const { stream } = await askDirectly(agent, { target: "/v1/agent/monitor" });
+    agent.writeLog("info", "one");
+    assert.equal(await readerOf(new Response(stream)).read(), "one\n");
   });
 
   it("a client that does not read is 512 lines behind at most; the rest is dropped and counted in the log", async () => {

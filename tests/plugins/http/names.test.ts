@@ -14,11 +14,7 @@ const runs = { numRuns: 15 + knownOddNames.length, examples: knownOddNames.map((
 
 const routes = (await createAgentUnderTest()).app.paths.filter((path) => path.endsWith("/"));
 assert.ok(routes.includes("/v1/kv/"));
-const agent = await createAgentUnderTest("", [
-  ...routes.map(echo),
-  { ...echo("/v1/stream/"), streams: () => true },
-  { ...echo("/page/"), kind: "page" },
-]);
+const agent = await createAgentUnderTest("", [...routes.map(echo), { ...echo("/page/"), kind: "page" }]);
 
 describe("the name in a path", () => {
   it("reaches every route unchanged, if it is escaped", () =>
@@ -57,14 +53,8 @@ describe("the name in a path", () => {
     assert.equal(headerOf(response, "location"), "/v1/kv/a%2F%2Fb/%2E%2E/%5C");
   });
 
-  it("is refused if it is not UTF-8, or if a stream or a page would get another", async () => {
-    for (const target of [
-      "/v1/agent/service/deregister/%FF",
-      "/v1/kv/%EF%BF%BD%FF",
-      "/v1/stream/%2E%2E/kv/a",
-      "/v1/stream/..\\kv\\a",
-      "/page/a%2F..%2Fb",
-    ])
+  it("is refused if it is not UTF-8, or if a page would get another", async () => {
+    for (const target of ["/v1/agent/service/deregister/%FF", "/v1/kv/%EF%BF%BD%FF", "/page/a%2F..%2Fb"])
       assert.equal((await askDirectly(agent, { method: "PUT", target })).status, 400, target);
   });
 });

@@ -1,6 +1,5 @@
 /**
- * Sends every recorded request of tests/cases/http through the application, and through the direct
- * path.
+ * Sends every recorded request of tests/cases/http through `fetch`, and as a socket does.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -17,7 +16,7 @@ type Way = (agent: AgentUnderTest, request: Exchange) => Promise<Reply>;
 
 const from = { host: "127.0.0.1", port: 40_000 };
 
-const throughApplication: Way = async ({ app }, { method, target, headers, body }) => {
+const throughFetch: Way = async ({ app }, { method, target, headers, body }) => {
   const bodiless = method === "GET" || method === "HEAD";
   const request = new Request(`http://127.0.0.1:18700${target}`, {
     method,
@@ -28,7 +27,6 @@ const throughApplication: Way = async ({ app }, { method, target, headers, body 
   return { status: response.status, headers: [...response.headers], body: await response.text() };
 };
 
-/** Tries the direct path first, as every listener does. The application answers what it leaves. */
 const throughDirect: Way = async (agent, exchange) => {
   const { method, target, headers, body } = exchange;
   const lower = new Map(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]));
@@ -41,17 +39,16 @@ const throughDirect: Way = async (agent, exchange) => {
     body: async () => utf8(body),
     cancel: new AbortController().signal,
   };
-  const response = await agent.direct.handle(request);
-  if (response === undefined) return throughApplication(agent, exchange);
+  const response = await agent.app.handle(request);
   const pairs: [string, string][] = [];
   for (let at = 0; at < response.headers.length; at += 2)
     pairs.push([response.headers[at] as string, response.headers[at + 1] as string]);
-  return { status: response.status, headers: pairs, body: text(response.body) };
+  return { status: response.status, headers: pairs, body: method === "HEAD" ? "" : text(response.body) };
 };
 
 /**
- * Returns true if a URL object would change the target. Such a request can only take the direct
- * path.
+ * Returns true if a URL object would change the target. Such a request can only come from a
+ * socket.
  */
 function isCleanedByUrl({ target }: Exchange): boolean {
   return new URL(target, "http://x").href !== `http://x${target}`;
@@ -87,7 +84,7 @@ describe("the HTTP API answers as Consul 1.8.7 did", () => {
   for (const name of readdirSync(folder)
     .filter((file) => file.endsWith(".txt"))
     .sort()) {
-    it(`${name}, through the application`, () => replay(name, throughApplication, isCleanedByUrl));
-    it(`${name}, through the direct path`, () => replay(name, throughDirect, () => false));
+    it(`${name}, through fetch`, () => replay(name, throughFetch, isCleanedByUrl));
+    it(`${name}, from a socket`, () => replay(name, throughDirect, () => false));
   }
 });

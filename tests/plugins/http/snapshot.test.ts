@@ -1,5 +1,5 @@
 /**
- * Tests /v1/snapshot through the application and through the direct path: saving archives,
+ * Tests /v1/snapshot through `fetch` and as a socket does: saving archives,
  * restoring them, and refusing damaged ones.
  */
 import { readFileSync } from "node:fs";
@@ -88,7 +88,7 @@ describe("GET /v1/snapshot", () => {
     assert.deepEqual([meta.version, meta.term, meta.servers.length], [1, 2, 1]);
   });
 
-  it("comes by the direct path as well, and holds what only the leader's consistency sees, unless stale", async () => {
+  it("reaches a socket as well, and holds what only the leader's consistency sees, unless stale", async () => {
     const agent = await createAgentUnderTest();
     const direct = await askDirectly(agent, { target });
     assert.equal(headerOf(direct, "Content-Type"), "application/x-gzip");

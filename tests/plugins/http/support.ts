@@ -1,8 +1,8 @@
-/** Sends requests to an agent under test, through the application or through the direct path. */
-import { assert } from "../../support/harness.ts";
+/** Sends requests to an agent under test, through `fetch` or as a socket does. */
 import { AgentError } from "../../../core/types/errors.ts";
 import type { DirectRequest, DirectResponse } from "../../../core/ports/http.ts";
 import { type Bytes, utf8 } from "../../../core/types/bytes.ts";
+import type { HttpReply } from "../../../plugins/http/extension.ts";
 import type { AgentUnderTest } from "./agent-under-test.ts";
 
 export interface Asked {
@@ -29,11 +29,9 @@ export async function ask({ app }: AgentUnderTest, asked: Asked): Promise<Respon
   return app.fetch(request, { host: from, port: 40_000 });
 }
 
-/** The route must not stream its reply, because only the application can do that. */
-export async function askDirectly({ direct }: AgentUnderTest, asked: Asked): Promise<DirectResponse> {
-  const answer = await direct.handle(directRequest(asked));
-  assert.ok(answer !== undefined);
-  return answer;
+/** Asks as a socket does, without a web-standard Request. */
+export async function askDirectly({ app }: AgentUnderTest, asked: Asked): Promise<HttpReply> {
+  return app.handle(directRequest(asked));
 }
 
 export function directRequest({ method = "GET", target, headers = {}, body, from = "127.0.0.1", signal }: Asked): DirectRequest {

@@ -91,7 +91,7 @@ describe("who may do what", () => {
 });
 
 describe("compression", () => {
-  it("gzip is used when it is accepted, and the direct path gives the same bytes", async () => {
+  it("gzip is used when it is accepted, and a socket gets the same bytes", async () => {
     const agent = await createAgentUnderTest();
     const headers = { "Accept-Encoding": "deflate, gzip;q=0.5" };
     const plain = await (await ask(agent, { target: "/v1/catalog/nodes" })).text();
@@ -174,8 +174,8 @@ describe("shared reads", () => {
   });
 });
 
-for (const way of ["application", "direct path"] as const) {
-  describe(`blocking reads through the ${way}`, () => {
+for (const way of ["fetch", "handle"] as const) {
+  describe(`blocking reads through ${way}`, () => {
     const prepare = async () => {
       const agent = await createAgentUnderTest();
       await ask(agent, put("/v1/kv/a", "1"));
@@ -183,7 +183,7 @@ for (const way of ["application", "direct path"] as const) {
       const index = Number(now.headers.get("x-consul-index"));
       const wait = async (target: string, signal?: AbortSignal): Promise<{ status: number; body: string }> => {
         const asked = { target, ...(signal === undefined ? {} : { signal }) };
-        if (way === "application") {
+        if (way === "fetch") {
           const response = await ask(agent, asked);
           return { status: response.status, body: await response.text() };
         }

@@ -1,0 +1,72 @@
+import type { DirectRequest } from "../../core/ports/http.ts";
+import type { Address } from "../../core/ports/net.ts";
+import type { Bytes } from "../../core/types/bytes.ts";
+import type { Cancel } from "../../core/types/cancel.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import type { HttpRequest } from "./extension.ts";
+import type { QueryValues } from "./query-string.ts";
+
+/** The request that a route gets: the one that arrived, with its target parsed. */
+export class ParsedRequest implements HttpRequest {
+  readonly method: string;
+  readonly target: string;
+  readonly from: Address;
+  readonly path: string;
+  readonly rest: string;
+  readonly query: QueryValues;
+  readonly #request: DirectRequest;
+  readonly #closing: Cancel | undefined;
+
+  /** `closing` ends the request even if the client stays. */
+  constructor(request: DirectRequest, target: Pick<HttpRequest, "path" | "rest" | "query">, closing: Cancel | undefined) {
+    this.method = request.method;
+    this.target = request.target;
+    this.from = request.from;
+    this.path = target.path;
+    this.rest = target.rest;
+    this.query = target.query;
+    this.#request = request;
+    this.#closing = closing;
+  }
+
+  get cancel(): Cancel {
+    const { cancel } = this.#request;
+    return this.#closing === undefined ? cancel : either(cancel, this.#closing);
+  }
+
+  header(name: string): string | undefined {
+    return this.#request.header(name);
+  }
+
+  body(bytesMax: number): Promise<Bytes> {
+    const declared = Number(this.#request.header("content-length") ?? 0);
+    return declared > bytesMax ? Promise.reject(tooLarge(declared, bytesMax)) : this.#request.body(bytesMax);
+  }
+}
+
+export function tooLarge(length: number, bytesMax: number): AgentError {
+  return new AgentError("too-large", { message: `Request body(${length} bytes) too large, max size: ${bytesMax} bytes.` });
+}
+
+/**
+ * Combines two signals: the result is aborted when either is. It stores no listeners of its own, so
+ * the signal that lives longer does not keep the other in memory.
+ */
+export function either(left: Cancel, right: Cancel): Cancel {
+  return {
+    get aborted() {
+      return left.aborted || right.aborted;
+    },
+    get reason() {
+      return left.aborted ? left.reason : right.reason;
+    },
+    addEventListener(type, listener) {
+      left.addEventListener(type, listener);
+      right.addEventListener(type, listener);
+    },
+    removeEventListener(type, listener) {
+      left.removeEventListener(type, listener);
+      right.removeEventListener(type, listener);
+    },
+  };
+}
