@@ -24,7 +24,6 @@ import type { ApiContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./extension.ts";
 import { FetchRequest, toResponse } from "./fetch-request.ts";
 import { acceptsGzip, gzip, gzipRendered } from "./gzip.ts";
-import { DirectPut } from "./direct-put.ts";
 import { splitBlocking } from "./hot-reads.ts";
 import { logError, logFinished, redact } from "./log.ts";
 import { headerToken, parseWait } from "./query.ts";
@@ -68,7 +67,6 @@ export class HttpApp {
   /** The configured headers that every reply of a kind has. */
   #extra: ExtraHeaders = { api: [], page: [] };
   #lastHeaders: Readonly<Record<"own" | "extra" | "all", readonly string[]>> | undefined;
-  #directPut: DirectPut | undefined;
 
   constructor(context: ApiContext, routes: readonly Route[]) {
     this.#context = context;
@@ -83,13 +81,6 @@ export class HttpApp {
   /** Never throws and never rejects. The caller leaves out the body of a reply to HEAD. */
   handle(request: DirectRequest): HttpReply | Promise<HttpReply> {
     this.#follow(this.#context.agent.config);
-    if (request.method === "PUT" && !hasUnusualHeader(request)) {
-      this.#directPut ??= new DirectPut(this.#context, this.#metrics.get(this.#match("/v1/kv/") as Route), (reply, asked) =>
-        this.#finish("api", reply, asked),
-      );
-      const written = this.#directPut.handle(request);
-      if (written !== undefined) return written;
-    }
     const remembered = request.method === "GET" ? this.#readRemembered(request) : undefined;
     if (remembered !== undefined) return remembered;
     const found = this.#find(request);

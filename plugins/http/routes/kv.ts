@@ -2,7 +2,6 @@
 import type { KvOp } from "../../../core/catalog/commands.ts";
 import { isDeletion } from "../../../core/catalog/kv-history.ts";
 import type { KvRecord } from "../../../core/catalog/records.ts";
-import type { WriteOptions } from "../../../core/api/store.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { goQuote } from "../../../core/go/text.ts";
@@ -138,7 +137,7 @@ async function put(context: ApiContext, request: HttpRequest): Promise<HttpReply
 }
 
 /** The parameters of a PUT. */
-export type KvChange =
+type KvChange =
   | { readonly op: "set"; readonly flags: number | bigint }
   | { readonly op: "cas"; readonly flags: number | bigint; readonly index: number }
   | { readonly op: "acquire" | "release"; readonly flags: number | bigint; readonly session: string };
@@ -151,7 +150,7 @@ function kvChange(query: QueryValues): KvChange {
   return { op: "set", flags };
 }
 
-export function kvOp(key: string, change: KvChange, value: Bytes): KvOp {
+function kvOp(key: string, change: KvChange, value: Bytes): KvOp {
   switch (change.op) {
     case "set":
       return { op: "set", key, value, flags: change.flags };
@@ -183,19 +182,12 @@ function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   return applyKv(context, request, { op: "delete", key });
 }
 
-async function applyKv(context: ApiContext, request: HttpRequest, op: KvOp): Promise<HttpReply> {
-  const { agent } = context;
-  const effect = await writeKv(context, op, writeOptions(request, agent));
-  return booleanReply(effect, isPretty(request, agent));
-}
-
-/** Returns whether the operation took effect. Only operations with a condition can return false. */
-export async function writeKv(context: ApiContext, op: KvOp, options: WriteOptions): Promise<boolean> {
-  const { store } = context.agent;
-  const result = await store.write({ kind: "kv", op, now: store.now() }, options);
+/** Answers whether the operation took effect. Only operations with a condition can fail to. */
+async function applyKv({ agent }: ApiContext, request: HttpRequest, op: KvOp): Promise<HttpReply> {
+  const result = await agent.store.write({ kind: "kv", op, now: agent.store.now() }, writeOptions(request, agent));
   if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
-  if (op.op === "set" || op.op === "delete" || op.op === "deleteTree") return true;
-  return result.kind === "took" && result.effect;
+  const isUnconditional = op.op === "set" || op.op === "delete" || op.op === "deleteTree";
+  return booleanReply(isUnconditional || (result.kind === "took" && result.effect), isPretty(request, agent));
 }
 
 function refuseConflicts(query: QueryValues, names: readonly string[]): void {

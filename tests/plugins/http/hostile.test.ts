@@ -125,34 +125,6 @@ describe("hostile requests", () => {
     );
   });
 
-  it("a plain write has the same effect and the same answer by either way", async () => {
-    const [one, other] = await Promise.all([createAgentUnderTest(), createAgentUnderTest()]);
-    const key = fc
-      .string({ minLength: 1, maxLength: 12 })
-      .map((name) => encodeURIComponent(name.replace(/[^ -~]/g, "x")).replaceAll("%2F%2F", "x"));
-    const change = fc.constantFrom(
-      "",
-      "?flags=7",
-      "?cas=0",
-      "?cas=12",
-      "?acquire=11111111-1111-1111-1111-111111111111",
-      "?release=11111111-1111-1111-1111-111111111111",
-    );
-    await fc.assert(
-      fc.asyncProperty(key, change, fc.string(), async (name, suffix, body) => {
-        const target = `/v1/kv/${name}${suffix}`;
-        if (new URL(target, "http://x").href !== `http://x${target}`) return;
-        const direct = await askDirectly(one, { method: "PUT", target, body });
-        const response = await ask(other, { method: "PUT", target, body });
-        const given = await response.text();
-        assert.deepEqual([direct.status, text(direct.body)], [response.status, given]);
-        const look = `/v1/kv/${name}`;
-        assert.equal(await (await ask(one, { target: look })).text(), await (await ask(other, { target: look })).text());
-      }),
-      { numRuns: 400 },
-    );
-  });
-
   it("the API never throws, whatever the target", async () => {
     const agent = await createAgentUnderTest();
     await fc.assert(
