@@ -86,8 +86,6 @@ export interface DirectResponse {
   readonly body: Bytes;
   /** Replaces the body. It is read as fast as the client reads, and cancelled if that is gone. */
   readonly stream?: BodyStream;
-  /** This same object is likely to be sent again, so a server may keep its encoding. */
-  readonly isRepeated?: boolean;
 }
 
 /** The part of a web-standard ReadableStream that a server uses. */

@@ -31,8 +31,7 @@ import { ParsedRequest } from "./request.ts";
 import { RouteMetrics } from "./request-metrics.ts";
 import { parseQueryString, type QueryValues } from "./query-string.ts";
 import { blockedReply, emptyReply, errorReply, otherMethodReply, textReply, type SharedReply } from "./reply.ts";
-import type { FoundBody, ReplyRead } from "./shared.ts";
-import { sharedResponse } from "./shared-response.ts";
+import { type ReplyRead, sharedReply } from "./shared.ts";
 import { cleanPath, isPrintable, parseTarget } from "./target.ts";
 
 interface Routed {
@@ -66,7 +65,6 @@ export class HttpApp {
   #config: AgentConfig | undefined;
   /** The configured headers that every reply of a kind has. */
   #extra: ExtraHeaders = { api: [], page: [] };
-  #lastHeaders: Readonly<Record<"own" | "extra" | "all", readonly string[]>> | undefined;
 
   constructor(context: ApiContext, routes: readonly Route[]) {
     this.#context = context;
@@ -110,7 +108,7 @@ export class HttpApp {
     const found = read.now(headerToken(request));
     if (found === undefined) return this.#wait(request, read, 0, 0);
     this.#record(request, read, found.rendered.status, begun);
-    return this.#answer(request, found);
+    return this.#finish("api", sharedReply(found), request);
   }
 
   #blockRemembered(request: DirectRequest): Promise<HttpReply> | undefined {
@@ -131,17 +129,13 @@ export class HttpApp {
     try {
       const found = await read.read({ minIndex: index, wait, cancel: request.cancel }, headerToken(request));
       this.#record(request, read, found.rendered.status, begun);
-      return this.#answer(request, found);
+      return this.#finish("api", sharedReply(found), request);
     } catch (error) {
       logError(this.#context, request, error);
       const reply = read.onError(error);
       this.#record(request, read, reply.status, begun);
       return this.#finish("api", reply, request);
     }
-  }
-
-  #answer(request: DirectRequest, found: FoundBody): HttpReply | Promise<HttpReply> {
-    return sharedResponse(found, this.#extra.api, request.header("accept-encoding"), this.#context.compression);
   }
 
   /** Measures and logs a remembered read as `serve` would. */
@@ -266,7 +260,7 @@ export class HttpApp {
     if (kind === "page") return extra.length === 0 ? reply : { ...reply, headers: [...reply.headers, ...extra] };
     const rendered = (reply as Partial<SharedReply>).rendered;
     const own = rendered === undefined ? [...reply.headers, "Vary", "Accept-Encoding"] : reply.headers;
-    const headers = this.#withExtra(own, extra);
+    const headers = extra.length === 0 ? own : own.concat(extra);
     if (reply.stream !== undefined) return { ...reply, headers };
     if (reply.body.length === 0 || !acceptsGzip(request.header("accept-encoding")))
       return { status: reply.status, headers, body: reply.body };
@@ -274,14 +268,6 @@ export class HttpApp {
     const { compression } = this.#context;
     const body = rendered === undefined ? gzip(reply.body, compression) : gzipRendered(rendered, compression);
     return body instanceof Uint8Array ? { ...zipped, body } : body.then((bytes) => ({ ...zipped, body: bytes }));
-  }
-
-  /** Returns the same list for the same reply in a row, which an adapter then encodes only once. */
-  #withExtra(own: readonly string[], extra: readonly string[]): readonly string[] {
-    if (extra.length === 0) return own;
-    if (this.#lastHeaders?.own !== own || this.#lastHeaders.extra !== extra)
-      this.#lastHeaders = { own, extra, all: [...own, ...extra] };
-    return this.#lastHeaders.all;
   }
 }
 

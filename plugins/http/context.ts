@@ -16,15 +16,15 @@ import { type HotReads, splitBlocking } from "./hot-reads.ts";
 import type { JsonList, JsonParts } from "../../core/go/json-write.ts";
 import { logError } from "./log.ts";
 import { isPretty, type ReadParameters } from "./query.ts";
-import { errorReply, type SharedReply } from "./reply.ts";
+import { errorReply } from "./reply.ts";
 import {
-  currentHeaders,
   effectiveConsistency,
   type RenderedBody,
   renderedList,
   renderedObject,
   type ReplyRead,
   replyRead,
+  sharedReply,
   unknownMeta,
 } from "./shared.ts";
 
@@ -107,8 +107,7 @@ export async function serveShared<Kind extends QueryKind>(
     let shared = await read.read(blocking, token);
     if (parameters.maxStale > 0 && stalenessOf(shared) > parameters.maxStale)
       shared = await sharedRead(context, request, options, fromLeader).read(blocking, token);
-    const { status, body } = shared.rendered;
-    return { status, headers: currentHeaders(shared), body, rendered: shared.rendered } as SharedReply;
+    return sharedReply(shared);
   } catch (error) {
     if (mayFallBack && error instanceof AgentError && error.code === "no-leader")
       return serveShared(context, request, {

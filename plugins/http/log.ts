@@ -33,22 +33,10 @@ function withShortAccessor(text: string, { target }: Logged): string {
 /** Matches every target that the two functions above would change. */
 const mayHoldSecret = /%|token[=/]|accessor=|\/acl\//i;
 
-/** A connection has one address for all its requests, and a dev agent logs each of them. */
-const addressTexts = new WeakMap<Logged["from"], string>();
-
-function textOf(from: Logged["from"]): string {
-  let text = addressTexts.get(from);
-  if (text === undefined) {
-    text = `${from.host}:${from.port}`;
-    addressTexts.set(from, text);
-  }
-  return text;
-}
-
 function fieldsOf(request: Logged): Record<"method" | "url" | "from", string> {
   const { method, target, from } = request;
   const url = mayHoldSecret.test(target) ? withShortAccessor(redact(target), request) : target;
-  return { method, url, from: textOf(from) };
+  return { method, url, from: `${from.host}:${from.port}` };
 }
 
 /**

@@ -12,6 +12,7 @@ import { finish, type Steps } from "../../core/types/steps.ts";
 import { cacheHeaders } from "./cache.ts";
 import type { HttpReply } from "./extension.ts";
 import type { SharedBody } from "./gzip.ts";
+import type { SharedReply } from "./reply.ts";
 import type { RouteMetrics } from "./request-metrics.ts";
 import { type JsonList, jsonObjectPieces, type JsonParts, jsonPieces } from "../../core/go/json-write.ts";
 
@@ -28,20 +29,10 @@ export interface RenderedBody extends SharedBody {
   readonly fixedHeaders?: boolean;
   /** The headers without the index headers. */
   readonly ownHeaders: readonly string[];
-  /** Kept by shared-response.ts. */
-  responses: Responses | undefined;
-}
-
-/** The responses of a rendering. They hold while `meta` and the `extra` headers are the same. */
-export interface Responses {
-  readonly meta: ReadMeta;
-  readonly extra: readonly string[];
-  readonly plain: HttpReply;
-  zipped: HttpReply | undefined;
 }
 
 /** A reply from the store or from the cache. */
-export type FoundBody = Shared<RenderedBody> | Cached<RenderedBody>;
+type FoundBody = Shared<RenderedBody> | Cached<RenderedBody>;
 
 /** A shared read whose result is a reply. It hides the kind of the query, and who answers it. */
 export interface ReplyRead {
@@ -93,7 +84,6 @@ export function rendered(
     meta,
     ownHeaders,
     gzip: undefined,
-    responses: undefined,
   };
 }
 
@@ -187,11 +177,11 @@ export const unknownMeta: readonly string[] = [
   "0",
 ];
 
-/**
- * Returns the current headers. If nothing has changed, that is the same array as in the rendering.
- */
-export function currentHeaders(found: FoundBody): readonly string[] {
-  return "isHit" in found ? withCurrentMeta(found).concat(cacheHeaders(found)) : withCurrentMeta(found);
+/** The rendered body itself, with the current index headers. */
+export function sharedReply(found: FoundBody): SharedReply {
+  const { rendered } = found;
+  const headers = "isHit" in found ? withCurrentMeta(found).concat(cacheHeaders(found)) : withCurrentMeta(found);
+  return { status: rendered.status, headers, body: rendered.body, rendered };
 }
 
 function withCurrentMeta({ meta, rendered }: Shared<RenderedBody>): readonly string[] {
@@ -200,7 +190,7 @@ function withCurrentMeta({ meta, rendered }: Shared<RenderedBody>): readonly str
 }
 
 /** Compares what can change during the life of a rendering. */
-export function isSameMeta(left: ReadMeta, right: ReadMeta): boolean {
+function isSameMeta(left: ReadMeta, right: ReadMeta): boolean {
   if (left === right) return true;
   return left.index === right.index && left.knownLeader === right.knownLeader && left.lastContact === right.lastContact;
 }

@@ -5,8 +5,9 @@ import { isBodiless, reasonOf } from "../../shared/http-status.ts";
 
 /**
  * Up to this size, head and body are copied into one piece, because one write costs less than two.
+ * A longer body is not copied, so thousands of watchers share its memory.
  */
-const onePieceBytesMax = 16_384;
+const onePieceBytesMax = 2048;
 
 interface Encoding {
   /** The client wants only the head. */
@@ -16,68 +17,11 @@ interface Encoding {
   readonly isOld: boolean;
 }
 
-/** Most bytes of repeated answers that are kept encoded. Further ones are encoded each time. */
-const repeatedBytesMax = 2 * 1024 * 1024;
-
-interface Encoded {
-  readonly response: DirectResponse;
-  readonly options: Encoding;
-  readonly pieces: readonly Bytes[];
-}
-
-/**
- * The answers of one piece encoded under one Date header: the repeated ones, and the last.
- * So an answer that thousands of clients ask or wait for is encoded only once per second.
- */
-class RecentAnswers {
-  readonly date: string;
-  readonly #repeated = new Map<DirectResponse, Encoded>();
-  #repeatedBytes = 0;
-  #last: Encoded | undefined;
-
-  constructor(date: string) {
-    this.date = date;
-  }
-
-  find(response: DirectResponse, { head, close, isOld }: Encoding): readonly Bytes[] | undefined {
-    const last = this.#last;
-    const known = last !== undefined && isSame(last.response, response) ? last : this.#repeated.get(response);
-    if (known === undefined) return undefined;
-    const { options } = known;
-    return options.head === head && options.close === close && options.isOld === isOld ? known.pieces : undefined;
-  }
-
-  add(encoded: Encoded): void {
-    this.#last = encoded;
-    if (encoded.response.isRepeated !== true || this.#repeatedBytes > repeatedBytesMax) return;
-    this.#repeated.set(encoded.response, encoded);
-    for (const piece of encoded.pieces) this.#repeatedBytes += piece.length;
-  }
-}
-
-let recent = new RecentAnswers("");
-
 /**
  * Encodes an answer as one piece, or as two: head and body. The headers are in Go's order: the
- * answer's own, Date, Content-Length. Nobody may change the pieces, because several connections may
- * share them.
+ * answer's own, Date, Content-Length.
  */
 export function encodeResponse(response: DirectResponse, options: Encoding): readonly Bytes[] {
-  const date = dateLine();
-  if (recent.date !== date) recent = new RecentAnswers(date);
-  const known = recent.find(response, options);
-  if (known !== undefined) return known;
-  const pieces = encode(response, options);
-  if (pieces.length === 1) recent.add({ response, options, pieces });
-  return pieces;
-}
-
-/** Headers and bodies are never changed, so the same objects have the same content. */
-function isSame(left: DirectResponse, right: DirectResponse): boolean {
-  return left.headers === right.headers && left.body === right.body && left.status === right.status;
-}
-
-function encode(response: DirectResponse, options: Encoding): readonly Bytes[] {
   const bodiless = isBodiless(response.status);
   const body = response.body;
   let head = headLines(response, options.isOld);

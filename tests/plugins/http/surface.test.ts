@@ -143,7 +143,7 @@ describe("shared reads", () => {
     assert.equal(agent.hot.get("/v1/catalog/services"), undefined);
     const first = await askDirectly(agent, { target: "/v1/catalog/services" });
     assert.ok(agent.hot.get("/v1/catalog/services"));
-    assert.deepEqual(await askDirectly(agent, { target: "/v1/catalog/services" }), { ...first, isRepeated: true });
+    assert.deepEqual(await askDirectly(agent, { target: "/v1/catalog/services" }), first);
     agent.agent.config = { ...agent.agent.config };
     await askDirectly(agent, { target: "/v1/status/leader" });
     assert.equal(agent.hot.get("/v1/catalog/services"), undefined);
