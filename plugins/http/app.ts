@@ -17,7 +17,7 @@ import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { isBlocked, mayWrite } from "../../core/config/http-access.ts";
+import { isBlocked, mayWrite } from "../../core/api/http-access.ts";
 import { escapePath } from "../../core/go/url.ts";
 import { callerOf, guardedStream, permissionFor } from "./access.ts";
 import type { ApiContext } from "./context.ts";

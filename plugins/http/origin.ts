@@ -9,7 +9,7 @@
  * Host and Origin, so refusing them would protect nothing. docs/origins.md has the whole table.
  */
 import type { AgentConfig } from "../../core/config/config.ts";
-import { isReadMethod } from "../../core/config/http-access.ts";
+import { isReadMethod } from "../../core/api/http-access.ts";
 import { parseIp } from "../../core/go/ip.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
 import { oneLine } from "../../core/types/one-line.ts";

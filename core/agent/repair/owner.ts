@@ -6,7 +6,7 @@ import { checkPermission, nodePermission, servicePermission } from "../../api/lo
 import { actionOf, ownRequest, type Repair, type Repaired } from "../../api/repair.ts";
 import { foldedKey } from "../../catalog/table.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { isBlocked, mayWrite } from "../../config/http-access.ts";
+import { isBlocked, mayWrite } from "../../api/http-access.ts";
 import { goQuote } from "../../go/text.ts";
 import type { Logger } from "../../ports/mod.ts";
 import { AgentError, failedWith, unreachable } from "../../types/errors.ts";

@@ -1,6 +1,6 @@
 /** /v1/agent/on/NODE/: some requests of /v1/agent/, carried out by the agent NODE. */
 import { ownRequest, type Repair, repairKinds } from "../../../core/api/repair.ts";
-import { isBlocked } from "../../../core/config/http-access.ts";
+import { isBlocked } from "../../../core/api/http-access.ts";
 import { inNetworks, parseUnmappedIp } from "../../../core/go/ip.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";

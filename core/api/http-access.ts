@@ -2,7 +2,7 @@
  * The limits that a configuration sets: `http_config.block_endpoints` and
  * `http_config.allow_write_http_from`.
  */
-import type { AgentConfig } from "./config.ts";
+import type { AgentConfig } from "../config/config.ts";
 import { inNetworks, parseUnmappedIp } from "../go/ip.ts";
 
 /** Returns true if one of the configured prefixes blocks the path. */
