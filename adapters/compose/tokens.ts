@@ -10,16 +10,22 @@ export const pluginPrefix = "plugin:";
 
 const port = <Name extends Capability>(name: Name): Token<Runtime[Name]> => portPrefix + name;
 
-export const tokens = {
+export const tokens: {
+  readonly clock: Token<Runtime["clock"]>;
+  readonly logger: Token<Runtime["logger"]>;
+  /** A function that opens the stores of a data directory, or of `undefined` for memory. */
+  readonly storage: Token<NonNullable<Runtime["openStorage"]>>;
+  /** Any port of `Runtime`. */
+  port<Name extends Capability>(name: Name): Token<Runtime[Name]>;
+  /** A plugin by its name, such as "ui". `undefined` leaves it out. */
+  plugin(name: string): Token<AnyPlugin | undefined>;
+} = {
   clock: port("clock"),
   logger: port("logger"),
-  /** A function that opens the stores of a data directory, or of `undefined` for memory. */
   storage: port("openStorage") as Token<NonNullable<Runtime["openStorage"]>>,
-  /** Any port of `Runtime`. */
   port,
-  /** A plugin by its name, such as "ui". `undefined` leaves it out. */
-  plugin: (name: string): Token<AnyPlugin | undefined> => pluginPrefix + name,
-} as const;
+  plugin: (name) => pluginPrefix + name,
+};
 
 export interface Override {
   readonly token: string;
