@@ -9,7 +9,7 @@ const floors = [
   ["core/ports", "core/go", "core/structures", "core/codec", "core/machine[.]ts"],
   ["core/time", "core/invites"],
   ["core/dns", "core/connect"],
-  ["core/mesh"],
+  ["core/connect/mesh"],
   ["core/hcl", "core/raft", "core/swim", "adapters/shared"],
   ["core/serf", "core/catalog", "core/peers"],
   ["core/acl", "core/rpc", "core/definitions", "adapters/node-api/http-connection", "adapters/sim/judges"],
@@ -88,7 +88,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(acl|api|plugin|catalog|config|connect|mesh|definitions|invites|go|hcl|codec|dns|ports|types|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
+          "^core/(acl|api|plugin|catalog|config|connect|definitions|invites|go|hcl|codec|dns|ports|types|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
       },
     ),
     rule(

@@ -2,8 +2,8 @@
  * `connect`: a `fetch` into the mesh. It uses the agent's HTTP client, because the `fetch` of the
  * runtimes cannot be given a connection that we have verified.
  */
-import { timeoutDefault } from "../../core/mesh/mesh.ts";
-import type { Destination, Target } from "../../core/mesh/targets.ts";
+import { timeoutDefault } from "../../core/connect/mesh/mesh.ts";
+import type { Destination, Target } from "../../core/connect/mesh/targets.ts";
 import { formatAddress, type HttpClient, type HttpClientRequest, type HttpClientResponse } from "../../core/ports/mod.ts";
 import { abortWith } from "../../core/time/cancel-source.ts";
 import type { Cancel } from "../../core/types/cancel.ts";

@@ -1,6 +1,6 @@
-/** Puts core/mesh on the runtime's ports and on the portable client. */
-import type { AgentLink } from "../../core/mesh/link.ts";
-import { leafPath, Mesh } from "../../core/mesh/mesh.ts";
+/** Puts core/connect/mesh on the runtime's ports and on the portable client. */
+import type { AgentLink } from "../../core/connect/mesh/link.ts";
+import { leafPath, Mesh } from "../../core/connect/mesh/mesh.ts";
 import { abortWith, CancelSource } from "../../core/time/cancel-source.ts";
 import { inTime } from "../../core/time/in-time.ts";
 import { messageOf } from "../../core/types/errors.ts";

@@ -3,7 +3,7 @@
  * docs/connect.md is its guide.
  *
  * ```
- * connect.ts ─► join.ts ─► core/mesh ─► the runtime's ports
+ * connect.ts ─► join.ts ─► core/connect/mesh ─► the runtime's ports
  * serve.ts ───────┘    └─► adapters/client ─► the agent
  * ```
  *

@@ -1,5 +1,5 @@
 /** `serve`: an HTTP server in the mesh. */
-import { timeoutDefault } from "../../core/mesh/mesh.ts";
+import { timeoutDefault } from "../../core/connect/mesh/mesh.ts";
 import type { Address, HttpListener, HttpServeOptions } from "../../core/ports/mod.ts";
 import type { PeerCertificate } from "../../core/ports/streams.ts";
 import { assert } from "../../core/types/errors.ts";

@@ -1,6 +1,6 @@
 /** `consul connect proxy`: flags, banner and signals around proxy/proxy.ts. */
 import { invalidLogLevel, parseLogLevel } from "../../../core/config/log-level.ts";
-import type { AgentLink } from "../../../core/mesh/link.ts";
+import type { AgentLink } from "../../../core/connect/mesh/link.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";

@@ -1,5 +1,5 @@
 /** The proxy's questions to its agent, over the client of the command line. */
-import type { AgentLink } from "../../../core/mesh/link.ts";
+import type { AgentLink } from "../../../core/connect/mesh/link.ts";
 import type { Clock, Logger } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { inTime } from "../../../core/time/in-time.ts";

@@ -1,8 +1,8 @@
 /** The listeners of a proxy, from its flags or its registration. Bad input is a `CommandError`. */
 import { splitHostPort } from "../../../core/go/host-port.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { timeoutDefault } from "../../../core/mesh/mesh.ts";
-import type { Destination } from "../../../core/mesh/targets.ts";
+import { timeoutDefault } from "../../../core/connect/mesh/mesh.ts";
+import type { Destination } from "../../../core/connect/mesh/targets.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { JsonObject } from "../../../core/types/json.ts";

@@ -4,12 +4,12 @@
  *   program ─► upstream listener ══ TLS ══► public listener ─► service
  *
  * plan.ts says which listeners there are, relay.ts serves one connection, link.ts asks the agent,
- * and registration.ts is `-register`. core/mesh knows certificates, instances and intentions.
+ * and registration.ts is `-register`. core/connect/mesh knows certificates, instances and intentions.
  *
  * - The service sees neither a connection nor a byte before the caller is authorized.
  * - A new plan keeps the connections of each listener whose address stays.
  */
-import { Mesh } from "../../../core/mesh/mesh.ts";
+import { Mesh } from "../../../core/connect/mesh/mesh.ts";
 import { formatAddress, type StreamListener, type Timer } from "../../../core/ports/mod.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";

@@ -1,5 +1,5 @@
 /** One connection through the proxy, from its acceptance to its end. */
-import type { Mesh, MeshParts } from "../../../core/mesh/mesh.ts";
+import type { Mesh, MeshParts } from "../../../core/connect/mesh/mesh.ts";
 import { type ByteStream, formatAddress, type Logger } from "../../../core/ports/mod.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";

@@ -1,9 +1,9 @@
 /** The way to an agent's HTTP API. Paths are not yet escaped, and bodies are parsed JSON. */
-import { type Clock, pause } from "../ports/clock.ts";
-import type { Cancel } from "../types/cancel.ts";
-import { AgentError } from "../types/errors.ts";
-import type { Millis } from "../types/ids.ts";
-import type { JsonObject, StringMap } from "../types/json.ts";
+import { type Clock, pause } from "../../ports/clock.ts";
+import type { Cancel } from "../../types/cancel.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+import type { JsonObject, StringMap } from "../../types/json.ts";
 
 const retryInterval: Millis = 5_000;
 

@@ -10,12 +10,12 @@
  * - Every handshake goes through the port `Tls`, which mends what a runtime fails to verify.
  * - An error never allows.
  */
-import { parseSpiffe, type ServiceId, serviceUri } from "../connect/spiffe.ts";
-import type { ByteStream, Clock, Random, Streams, Tls, TlsOptions } from "../ports/mod.ts";
-import type { PeerCertificate } from "../ports/streams.ts";
-import type { Cancel } from "../types/cancel.ts";
-import { AgentError } from "../types/errors.ts";
-import type { Millis } from "../types/ids.ts";
+import { parseSpiffe, type ServiceId, serviceUri } from "../spiffe.ts";
+import type { ByteStream, Clock, Random, Streams, Tls, TlsOptions } from "../../ports/mod.ts";
+import type { PeerCertificate } from "../../ports/streams.ts";
+import type { Cancel } from "../../types/cancel.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
 import { type AgentLink, latestOf, sharing } from "./link.ts";
 import { type Destination, type Target, targetsOf } from "./targets.ts";
 

@@ -1,6 +1,6 @@
 /** Chooses the instances to which a connection may go. */
-import type { Address } from "../ports/net.ts";
-import { between, type Random } from "../ports/random.ts";
+import type { Address } from "../../ports/net.ts";
+import { between, type Random } from "../../ports/random.ts";
 import type { AgentLink } from "./link.ts";
 
 /** A dead instance counts as healthy until its next check, so a connection tries several. */
