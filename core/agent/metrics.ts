@@ -1,4 +1,4 @@
-/** The agent's release, its memory and the state of its role, measured once a second (Consul 1.8). */
+/** Gauges of the agent's version, memory and role, sampled once a second as in Consul 1.8. */
 import type { AgentConfig } from "../config/config.ts";
 import type { Clock, Host, Metrics, MetricsSettings, MetricTap, Timer } from "../ports/mod.ts";
 import type { Millis } from "../types/ids.ts";

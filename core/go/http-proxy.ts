@@ -45,7 +45,7 @@ export function proxiesOf(env: Environment): ProxyChoice {
   };
 }
 
-/** "proxy:3128" is "http://proxy:3128". What is no address counts as no proxy, as in Go. */
+/** "proxy:3128" is "http://proxy:3128". An invalid address means no proxy, as in Go. */
 function parseProxy(given: string): HttpProxy | undefined {
   if (given === "") return undefined;
   const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(given)?.[1]?.toLowerCase();

@@ -1,7 +1,7 @@
 /**
  * Web addresses as Go's HTTP client reads them. The platforms' URL objects do not fit for two
- * reasons: they refuse "http://[127.0.0.1]:8080/", which some clients of Consul register as a check,
- * and they rewrite paths with "//", "." and "..".
+ * reasons: they refuse "http://[127.0.0.1]:8080/", which some clients of Consul register as a
+ * check, and they rewrite paths with "//", "." and "..".
  */
 import { utf8 } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";

@@ -7,8 +7,8 @@
 import type { Bytes } from "../types/bytes.ts";
 
 /**
- * Go's `ParseIP`. Undefined for anything else, also with a zone ("fe80::1%eth0"). Leading zeros mean
- * nothing: "010.0.0.1" is 10.0.0.1, as up to Go 1.16.
+ * Go's `ParseIP`. Undefined for anything else, also with a zone ("fe80::1%eth0"). Leading zeros
+ * mean nothing: "010.0.0.1" is 10.0.0.1, as up to Go 1.16.
  */
 export function parseIp(text: string): Bytes | undefined {
   return text.includes(":") ? parseIpv6(text) : parseIpv4(text, 0);
@@ -21,9 +21,9 @@ export function parseUnmappedIp(text: string): Bytes | undefined {
 }
 
 /**
- * The address that a socket takes `host` for without asking a resolver. Differs from {@link parseIp}
- * where sockets do: a zone is allowed (and left out here), and leading zeros are refused, because
- * resolvers read "010" as 8.
+ * The address that a socket takes `host` for without asking a resolver. Differs from
+ * {@link parseIp} where sockets do: a zone is allowed (and left out here), and leading zeros are
+ * refused, because resolvers read "010" as 8.
  */
 export function parseSocketIp(host: string): Bytes | undefined {
   const [bare, zone] = host.split("%", 2) as [string, string | undefined];

@@ -53,7 +53,7 @@ interface LaterField {
   readonly informs?: true;
 }
 
-/** What decoding gives: plain data under the canonical names. */
+/** The result of decoding: plain data under the canonical names. */
 export type Decoded = undefined | null | boolean | string | number | bigint | Bytes | readonly Decoded[] | DecodedFields;
 export interface DecodedFields {
   readonly [name: string]: Decoded;
@@ -229,8 +229,9 @@ function decodeCustom(
 }
 
 /**
- * A bigint beyond 2^53. Numbers of 32 and 64 bits are told apart by no endpoint. What a number is
- * worth does not help it: for an integer Go wants digits, and no sign where there can be none.
+ * A bigint beyond 2^53. Numbers of 32 and 64 bits are told apart by no endpoint. The spelling
+ * counts, not the value: for an integer Go accepts only digits, and no sign if the type is
+ * unsigned.
  */
 function decodeNumber(type: Scalar, node: NumberLiteral, context: Context | undefined): Decoded {
   const { literal } = node;

@@ -214,8 +214,8 @@ export function jsonBytes(bytes: Bytes): string {
 }
 
 /**
- * `compact` JSON with the layout of Go's `MarshalIndent`: `indent` once for each level. The first line
- * stands at `outerLevel` already.
+ * `compact` JSON with the layout of Go's `MarshalIndent`: `indent` once for each level. The first
+ * line stands at `outerLevel` already.
  */
 export function indentJson(compact: string, indent = "    ", outerLevel = 0): string {
   let out = "";

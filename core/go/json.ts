@@ -31,14 +31,14 @@ export class NumberLiteral {
   }
 }
 
-/** What is wrong with a text, in Go's words: "unexpected EOF", `json: unknown field "Foo"`. */
+/** A decoding error with Go's message: "unexpected EOF", `json: unknown field "Foo"`. */
 export class JsonError extends AgentError {
   constructor(message: string) {
     super("bad-request", { message });
   }
 }
 
-/** What a number becomes: {@link Json}, {@link ExactJson}, {@link LiteralJson}. */
+/** The representation of numbers: {@link Json}, {@link ExactJson}, {@link LiteralJson}. */
 type Numbers = "plain" | "exact" | "literal";
 
 /** Deeper nesting is refused: nothing that Consul reads comes near. */
@@ -65,7 +65,7 @@ export function parseExactJson(text: string, options: JsonOptions = { extent: "d
   return parse(text, options, "exact") as ExactJson;
 }
 
-/** The first JSON value of a request's body, numbers as written, within limits. Throws {@link JsonError}. */
+/** The first JSON value of a body, within limits, numbers as written. Throws {@link JsonError}. */
 export function readJson(body: Bytes): LiteralJson {
   return parseLiteralJson(text(body), { extent: "first", limits: jsonBodyMax });
 }

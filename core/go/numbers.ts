@@ -26,14 +26,14 @@ export function parseBool(text: string): Parsed<boolean> {
 }
 
 /**
- * The base of a number. 10: nothing but digits. 0: the prefix tells (0x, 0b, 0o, and a leading 0 for
- * octal), and single underscores may separate digits.
+ * The base of a number. 10: nothing but digits. 0: the prefix tells (0x, 0b, 0o, and a leading 0
+ * for octal), and single underscores may separate digits.
  */
 type Base = 0 | 10;
 
 const uint64Max = (1n << 64n) - 1n;
 
-/** More digits than any 64-bit number has in base 2. Longer texts are out of range without reading on. */
+/** More digits than any 64-bit number has in base 2, so longer texts are rejected unparsed. */
 const digitsMax = 160;
 
 /** A bigint beyond 2^53. */

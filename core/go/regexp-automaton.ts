@@ -18,10 +18,10 @@ import { hasCode } from "./regexp-sets.ts";
 /** The tables may hold this many numbers for each instruction, and at least `heldMin` in all. */
 const heldPerInstruction = 32;
 const heldMin = 8192;
-/** What a state and a class hold besides their lists. */
+/** The fixed size of a state or a class, without its lists. */
 const overhead = 16;
 
-/** What an assertion must know of a character. `none`: the text begins or ends there. */
+/** The kinds of characters that assertions distinguish. `none`: the start or end of the text. */
 const none = 0;
 const newline = 1;
 const word = 2;

@@ -162,7 +162,7 @@ class Parser {
       const isLazy = this.#take("?") !== this.#flags.ungreedy;
       const shown = this.#source.slice(start, this.#at);
       if (lastRepeat !== undefined) throw fault("invalid nested repetition operator", this.#source.slice(lastRepeat, this.#at));
-      // What was pushed last is repeated, also across flags, which push nothing.
+      // The repetition applies to the last item pushed, also across flags, which push nothing.
       const inner = parts.pop();
       if (inner === undefined) throw fault("missing argument to repetition operator", shown);
       const repeat: Pattern = { kind: "repeat", inner, ...bounds, isLazy };

@@ -1,5 +1,6 @@
 /**
- * Go's regular expressions, for patterns that strangers send: a match takes time linear in the text.
+ * Go's regular expressions, for patterns that strangers send: a match takes time linear in the
+ * text.
  *
  * JavaScript's own engine tries one way through a pattern after the other. For `(a+)+$` and thirty
  * letters that takes minutes. This engine follows all ways at once, as Go's does.

@@ -216,7 +216,7 @@ class Execution {
   }
 }
 
-/** Carries out `$a :=`, `$a =` or `$a, $b :=` with the last of `values`. Does nothing without tokens. */
+/** Executes `$a :=`, `$a =` or `$a, $b :=` with the last of `values`. No-op without tokens. */
 function declare(tokens: readonly Token[], values: readonly TemplateValue[], { variables }: Scope): void {
   if (tokens.length === 0) return;
   const written = tokens.map(({ text }) => text).join(" ");

@@ -81,7 +81,7 @@ const simple: Readonly<Record<string, number>> = {
   '"': 34,
 };
 
-/** What a literal in double quotes or backticks means; undefined when it is malformed. */
+/** The value of a literal in double quotes or backticks; undefined when it is malformed. */
 export function goUnquote(literal: string): string | undefined {
   const body = literal.slice(1, -1);
   if (literal.startsWith("`")) return body.replaceAll("\r", "");
@@ -102,7 +102,8 @@ export function goUnquote(literal: string): string | undefined {
     at = read.end;
   }
   const whole = Uint8Array.from(bytes);
-  // Escaped bytes need not form characters; such a string equals nothing that is text, and "\ufffd" stands for it.
+  // Escaped bytes need not form characters; such a string equals nothing that is text, and "\ufffd"
+  // stands for it.
   return strictText(whole) ?? new TextDecoder().decode(whole);
 }
 

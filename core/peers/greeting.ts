@@ -1,5 +1,5 @@
 /**
- * What two servers tell each other first, and how errors travel between them.
+ * The handshake between two servers, and the encoding of errors between them.
  *
  *   dialing: first byte 16, hello ──►      ◄── hello, or a failure that says why not
  *

@@ -45,7 +45,7 @@ export interface LinkOptions {
   readonly hello: () => Hello;
   readonly to: NodeId;
   readonly at: Address;
-  /** Returns the reason why the process that greeted at that address cannot stand for the server. */
+  /** Returns why the process that answered at that address is not accepted as the server. */
   readonly refusal: (at: Address, hello: Hello) => string | undefined;
   /** Called with each report of the process at the other end. */
   readonly onReport: (report: Report, life: string) => void;

@@ -1,4 +1,4 @@
-/** Adapts a web-standard Request and Response to `HttpApp.handle`, for the edge and for embedding. */
+/** Adapts the web's Request and Response to `HttpApp.handle`, for the edge and for embedding. */
 import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";

@@ -45,7 +45,7 @@ function mayBeBrowser(request: Asked): boolean {
   return /deflate|identity/.test(request.header("accept-encoding") ?? "");
 }
 
-/** Browsers send Sec-Fetch-Site only to HTTPS and loopback. So a proxy has ended TLS for the name. */
+/** Browsers send Sec-Fetch-Site only to HTTPS and loopback, so a proxy has terminated TLS. */
 function cameThroughTls(request: Asked): boolean {
   return request.header("sec-fetch-site") !== undefined && !request.header("origin")?.startsWith("http:");
 }

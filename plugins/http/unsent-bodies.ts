@@ -36,7 +36,7 @@ export class UnsentBodies {
     this.#clock = clock;
   }
 
-  /** The caller must keep no reference to `body`. A body counts once, and a short one not at all. */
+  /** The caller must not retain `body`. A body counts once, and a short one not at all. */
   add(body: Bytes): UnsentBody {
     const held = this.#held.get(body) ?? this.#hold(body);
     let at = 0;

@@ -1,4 +1,4 @@
-/** Forged gossip and cloned machines take no identity, and machines that really move keep theirs. */
+/** Forged gossip and cloned machines cannot take an identity; machines that move keep theirs. */
 import { parseIp } from "../../core/go/ip.ts";
 import { consulVersion } from "../../core/serf/config.ts";
 import { encodeTags } from "../../core/serf/wire.ts";

@@ -8,8 +8,8 @@
  *
  *   shelf.ts   holds entries within a number, a size and an idle time
  *
- * An entry belongs to one secret, and ends as soon as a server denies that secret, or the agent does
- * while no server answers. An unused cache has no timer and makes no call.
+ * An entry belongs to one secret, and ends as soon as a server denies that secret, or the agent
+ * does while no server answers. An unused cache has no timer and makes no call.
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { Answered, CacheApi, Cached, FetchTerms, Freshness } from "../../api/cache.ts";

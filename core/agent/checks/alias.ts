@@ -9,7 +9,7 @@ export interface LocalView {
   readonly version: number;
 }
 
-/** What an alias is judged by. */
+/** The state from which an alias check derives its status. */
 export interface AliasView {
   /** Returns the checks of a service of this agent, or the node's own checks for "". */
   checksOf(serviceId: string): readonly CheckFields[];

@@ -1,6 +1,6 @@
 /**
- * Checks that speak over a connection of their own: TLS, an HTTP/2 ping, gRPC's health protocol; and
- * UDP. Each function returns the result in Consul's words, and never rejects.
+ * Checks that speak over a connection of their own: TLS, an HTTP/2 ping, gRPC's health protocol;
+ * and UDP. Each function returns the result in Consul's words, and never rejects.
  */
 import type { CheckDefinition } from "../../definitions/definitions.ts";
 import type { ByteStream } from "../../ports/streams.ts";
@@ -32,7 +32,7 @@ export async function runHttp2Ping(ports: RunPorts, definition: CheckDefinition,
   }
 }
 
-/** Asks by gRPC's own health protocol (grpc.health.v1). "host:port/service" asks for one service. */
+/** Uses the gRPC health protocol (grpc.health.v1). "host:port/service" checks one service. */
 export async function runGrpc(ports: RunPorts, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
   const { grpc: target, grpcUseTls: secure } = definition;
   const slash = target.indexOf("/");
@@ -148,7 +148,7 @@ interface Target {
   /** "host:port" */
   readonly address: string;
   readonly secure: boolean;
-  /** What TLS is told that will be spoken (ALPN). */
+  /** The application protocol to offer in the TLS handshake (ALPN). */
   readonly protocol?: string;
 }
 

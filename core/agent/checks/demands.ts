@@ -17,7 +17,7 @@ export class Demands {
     this.#clock = clock;
   }
 
-  /** Resolves with the output of the run. Rejects with `timeout`, or with the error given to `end`. */
+  /** Resolves with the run's output. Rejects with `timeout`, or the error passed to `end`. */
   wait(id: string): Promise<string> {
     const output = this.#outputs.get(id) ?? this.#begin(id);
     this.#outputs.set(id, output);

@@ -179,8 +179,8 @@ export class ChecksDriver {
   }
 
   /**
-   * Brings the next run forward, and resolves with its output after its result was reported. Returns
-   * undefined for a check that does not run.
+   * Brings the next run forward, and resolves with its output after its result was reported.
+   * Returns undefined for a check that does not run.
    */
   demand(id: string): Promise<string> | undefined {
     if (!this.#definitions.has(id) || this.#machine.hasTtl(id)) return undefined;

@@ -1,5 +1,5 @@
 /**
- * What a check's definition comes to: if it can run here, how often, and how much output is kept.
+ * Derives from a check's definition whether it can run here, how often, and its output limit.
  */
 import { checkKind } from "../../definitions/check-kind.ts";
 import type { CheckDefinition } from "../../definitions/definitions.ts";

@@ -24,16 +24,17 @@
  * bytes. If none has, the founding becomes void. Every promise is durable before it is given.
  *
  * No disk is too slow for this. An answer may come long after the question, and a question that is
- * asked again is not written again. A server waits the longer for others, the slower its own disk is.
+ * asked again is not written again. A server waits the longer for others, the slower its own disk
+ * is.
  *
- * What this buys: of two foundings that share a server, at most one succeeds, whatever crashes,
+ * The guarantee: of two foundings that share a server, at most one succeeds, whatever crashes,
  * stalls or is cut off. So there is only one group if `bootstrap_expect` is more than half of all
  * servers that are started before the group exists. Consul 1.8 has no such guarantee. There, each
  * server writes the configuration that it sees, and two that see different members found two
  * groups. With a smaller `bootstrap_expect` two groups are possible here as well, but only if no
  * server of either set knows one of the other.
  *
- * What this costs: some 900 lines, and once, before the first election, two rounds of questions and
+ * The cost: some 900 lines, and once, before the first election, two rounds of questions and
  * two writes to each server's disk. All servers of the set must answer the first question. If a
  * majority of the set is lost for good before the group exists, nobody can tell whether it was
  * founded. The others wait, until an operator empties their data directories; Consul needs the

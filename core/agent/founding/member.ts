@@ -1,5 +1,5 @@
 /**
- * What a server answers when others found a group, and what it must remember before it answers.
+ * A server's answers to others that bootstrap a cluster, and the state it persists first.
  *
  *   free ──enrol──► enrolled ──prepare, accept──► enrolled, with a promise and what it accepted
  *    ▲ │               │
@@ -16,7 +16,7 @@ import type { Enrolment, FoundingRecord } from "./record.ts";
 
 export interface MemberView {
   readonly hasData: boolean;
-  /** A read replica never enrols. A founder asks it only if its tags were forged or are outdated. */
+  /** A read replica never enrols. It is asked only if its tags were forged or are outdated. */
   readonly isReadReplica?: boolean;
   /** Returns the live servers of the pool that are not in the founding's set. */
   readonly othersThan: (founding: Attempt) => readonly NodeId[];

@@ -139,7 +139,7 @@ class Inquiry {
     this.#message = message;
   }
 
-  /** Asks all servers, unless late answers suffice. Ends when they do, and when nobody is left to wait for. */
+  /** Asks all servers, unless late answers suffice. Ends when they do, or none is pending. */
   round(): Promise<Round> {
     const { clock, ask, founding } = this.#options;
     return new Promise((resolve) => {

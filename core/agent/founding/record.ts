@@ -79,7 +79,7 @@ export function decodeRecord(file: Bytes): FoundingRecord | undefined {
 }
 
 export interface RecordStore {
-  /** Returns an empty record if there is no file. Rejects with `storage-failed` if it is damaged. */
+  /** Returns an empty record if there is no file. Rejects with `storage-failed` if corrupt. */
   load(): Promise<FoundingRecord>;
   /** Resolves when the record is durable. */
   save(record: FoundingRecord): Promise<void>;

@@ -33,7 +33,8 @@ export function needsOfCommand(
     case "kv":
       return [command.op.op === "deleteTree" ? toDeleteTree(command.op.prefix) : toWrite("key", command.op.key)];
     case "kvHistorySet":
-      // It decides whether secrets outlive their deletion, and its purge deletes a whole tree's past.
+      // It decides whether secrets outlive their deletion, and its purge deletes a whole tree's
+      // past.
       return [{ resource: "operator", action: "write" }, toDeleteTree(command.prefix)];
     case "register":
       return needsOfRegister(command, rows, access);
@@ -66,7 +67,7 @@ export function needsOfCommand(
   }
 }
 
-/** A command about an unknown ID stays out of the log, where an earlier entry may create the row. */
+/** A command for an unknown ID is not logged, because an earlier entry may create the row. */
 function needsOfRouting(command: RoutingCommand, rows: Rows): readonly Permission[] | CommandResult {
   switch (command.kind) {
     case "preparedQueryPut": {
@@ -164,8 +165,8 @@ function needsOfKvOp({ verb, key }: Extract<TxnOp, { readonly on: "kv" }>): read
 }
 
 /**
- * Whether the caller may write the node and the service of a registration, and each check belongs to
- * one of the two. Under the premise "own", the registration then needs nothing else.
+ * Whether the caller may write the node and the service of a registration, and each check belongs
+ * to one of the two. Under the premise "own", the registration then needs nothing else.
  */
 export function ownsNames({ node, service, checks }: RegisterCommand, access: Access): boolean {
   if (!access.allows("node", "write", node) || (service && !mayWrite(access, permissionsForService(service)))) return false;

@@ -252,7 +252,7 @@ export class GuardedStore implements StoreApi {
   }
 }
 
-/** Readers with equal rights share the error about a hidden row, so each gets its own denial here. */
+/** Readers with equal rights share the error for a hidden row, so each gets its own denial. */
 function withAccessor(error: unknown, { accessor }: Caller, { rows: [resource] }: Terms): unknown {
   if (!(error instanceof AgentError) || error.cause !== "hidden" || resource === undefined || resource === "secret") return error;
   return denial(accessor, { resource, action: "read" });

@@ -1,4 +1,4 @@
-/** The operations of a role as plugins and embedding programs get them: each one checks its token. */
+/** A role's operations for plugins and embedding programs. Each one checks its token. */
 import { permissionsTo } from "../../acl/operations.ts";
 import { type Admitter, admit } from "../../api/admit.ts";
 import type { Role } from "../../api/role.ts";

@@ -151,7 +151,8 @@ export class RemoteResolver implements Resolver {
     const code = cause instanceof AgentError ? cause.code : undefined;
     const isOutage = code !== undefined && code !== "permission-denied";
     const entry = this.#known.get(secret);
-    // Callers can cause a shortage themselves. It gives them no rights, and prolongs theirs only once.
+    // Callers can cause a shortage themselves. It gives them no rights, and prolongs theirs only
+    // once.
     const isShortage = code === "rate-limited" || code === "exhausted";
     const isExtending = downPolicy === "extend-cache" || downPolicy === "async-cache";
     if (isOutage && isExtending && entry !== undefined && !(isShortage && entry.wasCrowdedOut)) {

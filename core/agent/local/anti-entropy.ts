@@ -318,7 +318,7 @@ export class AntiEntropy {
     return this.#state.services.get(check.serviceId)?.inSync === false;
   }
 
-  /** Sends a service in one command with its checks that are out of sync and have the same token. */
+  /** Syncs a service in one command with its out-of-sync checks that have the same token. */
   async #pushService(id: string, entry: LocalService): Promise<void> {
     const { service } = entry;
     const token = this.#tokenOf(entry);
@@ -357,7 +357,8 @@ export class AntiEntropy {
       if (service !== undefined && (await isSentWith(this.#tokenOf(service))))
         return logger.log("info", "Synced check with the token of its service", { check: checkId });
       if (status === "passing") return;
-      // After a restart every check is critical until it has run, and could not be made passing again.
+      // After a restart every check is critical until it has run, and could not be made passing
+      // again.
       if (this.#state.untestedChecks.has(checkId)) return this.#state.markCheck(checkId, false);
       if (await isSentWith(agentToken))
         return logger.log("warn", `Synced a failing check with another token; ${remedy}`, { check: checkId });

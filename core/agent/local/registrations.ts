@@ -370,7 +370,7 @@ export class Registrations implements LocalApi {
     return { services, checks };
   }
 
-  /** Validates the definitions of the files, and changes nothing. `task` begins an error's message. */
+  /** Validates the files' definitions without applying them. `task` prefixes error messages. */
   #acceptFiles(task: string): FileDefinitions {
     // A check in a file may belong to a service that came through the API.
     const all = new Map<string, Pick<LocalService, "service">>(
@@ -472,7 +472,7 @@ export class Registrations implements LocalApi {
     for (const id of checks) await this.#options.persisted?.forgetCheck(id);
   }
 
-  /** Starts a check that came through the API. It has the status of `earlier` until its first result. */
+  /** Starts a check registered through the API, with the status of `earlier` until it has run. */
   #addCheck(definition: CheckDefinition, earlier?: CheckFields): void {
     this.#runner?.remove(definition.id);
     this.#setCheck(definition, earlier, false);
@@ -510,7 +510,7 @@ interface AcceptedService {
   readonly isFromFile: boolean;
 }
 
-/** What the configuration files define, by ID. The checks include those of the services. */
+/** The definitions in the configuration files, by ID. Includes the checks of the services. */
 interface FileDefinitions {
   readonly services: ReadonlyMap<string, AcceptedService>;
   readonly checks: ReadonlyMap<string, CheckDefinition>;

@@ -19,7 +19,7 @@ export function shownDefinition(type: string, definition: CheckDefinition | unde
   };
 }
 
-/** Leaves out the places where people put secrets: a URL's user and query, a program's arguments. */
+/** Omits the parts that often hold secrets: a URL's user and query, a program's arguments. */
 function targetOf(kind: CheckPlan["kind"], definition: CheckDefinition): string {
   switch (kind) {
     case "http":

@@ -226,7 +226,7 @@ export interface JoinsOptions extends DiscoveriesOptions {
   readonly config: AgentConfig;
   readonly cluster: Pick<RoleCluster, "join" | "joinQuietly" | "members" | "leader">;
   readonly onExhausted: () => void;
-  /** Called when this agent is in the LAN pool that it was told to join, or was told to join none. */
+  /** Called once this agent has joined the LAN pool, or if it has no addresses to join. */
   readonly onJoined: () => void;
 }
 
@@ -241,7 +241,7 @@ export class Joins {
     this.discoveries = new Discoveries(options);
   }
 
-  /** Rejects with `rejected` and Consul's text when nobody answers at the addresses of `start_join`. */
+  /** Rejects with `rejected` and Consul's text if no address of `start_join` answers. */
   async start(): Promise<void> {
     const { config } = this.#options;
     const started = { lan: config.startJoin, wan: config.startJoinWan };

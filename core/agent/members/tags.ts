@@ -1,5 +1,5 @@
 /**
- * What this agent tells the members of its pools about itself. Consul chooses features by `build`,
+ * The Serf tags that this agent advertises. Consul chooses features by `build`,
  * so our own release has a tag of its own.
  */
 import type { Member } from "../../api/cluster.ts";

@@ -1,5 +1,5 @@
 /**
- * What a server knows of its cluster. Gossip knows the members, the group knows the leader, and the
+ * A server's view of its cluster. Gossip knows the members, the group knows the leader, and the
  * WAN pool knows the other datacenters.
  */
 import type { DatacenterMap, Evidence, Member, RaftPeer } from "../../api/cluster.ts";
@@ -100,7 +100,7 @@ export class Cluster implements RoleCluster {
     });
   }
 
-  /** The last index of each server that has answered the leader. Undefined if the leader is lost. */
+  /** The last index of each server that has answered the leader. Undefined without a leader. */
   async #logEnds(token: string | undefined): Promise<ReadonlyMap<NodeId, LogIndex> | undefined> {
     const { group, health, calls } = this.#options;
     const found = group.isLeader() ? health.current : await calls.atLeader(groupHealthCall, token).catch(() => undefined);

@@ -96,7 +96,7 @@ export class Group {
     this.#identities = identities;
   }
 
-  /** `address`: where other servers reach this one. Rejects with `config-invalid` or `storage-failed`. */
+  /** `address` is the advertised address. Rejects with `config-invalid` or `storage-failed`. */
   async start(address: Address, events: GroupEvents): Promise<void> {
     const { runtime, storage, nodeId, peers, state } = this.#options;
     const at = formatAddress(address);
@@ -198,8 +198,8 @@ export class Group {
   }
 
   /**
-   * Writes a command. Rejects like {@link propose}. Refuses a command that would return too much, and
-   * writes smaller ones before a command with a large effect. `data` is the encoded command.
+   * Writes a command. Rejects like {@link propose}. Refuses a command that would return too much,
+   * and writes smaller ones before a command with a large effect. `data` is the encoded command.
    */
   async write(command: Command, data: Bytes = encodeCommand(command)): Promise<CommandResult> {
     const { catalog } = this.#options.state;

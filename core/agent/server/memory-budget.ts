@@ -26,7 +26,7 @@ const budgetOfTotal = 1 / 3;
 const restoreShares: MemorySizes = { heap: 0.9, total: 0.75 };
 /** Some engines do not know the container's limit, and let garbage grow beyond it. */
 const garbageShare = 1.5;
-/** The shares of the budget for each of the history and the changes, and for each half of the log. */
+/** The budget's shares for the KV history, for the change log, and for each half of the log. */
 const [pastShare, logShare] = [1 / 16, 1 / 6];
 /** A command is assumed to take at most so many times its size in memory, plus that of a row. */
 const [growthFactor, rowBytes] = [16, 1024];
@@ -95,7 +95,7 @@ export class MemoryBudget {
     return Math.floor(this.#least * logShare);
   }
 
-  /** The past holds deleted records, so a deletion would free nothing if it could fill the budget. */
+  /** History keeps deleted records: if it could fill the budget, deleting would free nothing. */
   limited(retention: Retention): Retention {
     const bytesMax = Math.floor(this.#least * pastShare);
     const { changesBytesMax, versionsBytesMax } = retention;
@@ -232,8 +232,9 @@ export class MemoryBudget {
   }
 
   /**
-   * Counts twice what the reserve would not cover in a restore. The heap has little reserve, so that
-   * is its indexes. Of values there are four copies: two states, the uploaded file and its chunks.
+   * Counts twice what the reserve would not cover in a restore. The heap has little reserve, so
+   * that is its indexes. Of values there are four copies: two states, the uploaded file and its
+   * chunks.
    */
   #used(): MemorySizes {
     const { memory, catalog, logBytes } = this.#options;

@@ -31,7 +31,7 @@ const knownToAll: ReadonlySet<Command["kind"]> = new Set([
 /** An archive may hold records of the latest format. */
 const ofFormat3: ReadonlySet<Command["kind"]> = new Set(["kvHistorySet", "restoreBegin"]);
 
-/** A server that has not answered since this one started is no obstacle: it may be gone for good. */
+/** A server that has not answered since this one started is ignored: it may be gone for good. */
 export function refusalForOlder(
   { kind }: Pick<Command, "kind">,
   servers: readonly RaftServer[],

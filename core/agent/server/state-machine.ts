@@ -97,7 +97,7 @@ export class StateMachine implements SnapshotContent {
     return results;
   }
 
-  /** Answers all who wait for what has changed. If they are many, others have their turn in between. */
+  /** Wakes the blocking queries whose data changed. Yields to the event loop if they are many. */
   #wake(): void {
     const turns = new Turns(this.#clock);
     this.#waking = this.catalog.watches.flush(() => turns.over);

@@ -320,7 +320,8 @@ export class ServerStore implements StoreApi {
   /**
    * Renews a session if this server certainly leads. A leader that was replaced and does not know
    * it must not promise that a session goes on. So a leader without a lease asks a majority first.
-   * It may have none for the rest of its term, after an attempt to hand over leadership that failed.
+   * It may have none for the rest of its term, after an attempt to hand over leadership that
+   * failed.
    */
   async #renewHere(id: string): Promise<boolean> {
     const { sessions, group, clock, metrics } = this.#options;

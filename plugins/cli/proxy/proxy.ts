@@ -4,7 +4,8 @@
  *   program ─► upstream listener ══ TLS ══► public listener ─► service
  *
  * plan.ts says which listeners there are, relay.ts serves one connection, link.ts asks the agent,
- * and registration.ts is `-register`. core/connect/mesh knows certificates, instances and intentions.
+ * and registration.ts is `-register`. core/connect/mesh knows certificates, instances and
+ * intentions.
  *
  * - The service sees neither a connection nor a byte before the caller is authorized.
  * - A new plan keeps the connections of each listener whose address stays.

@@ -6,7 +6,7 @@ import { rowsBetweenPauses, sorted, type Steps } from "../../../core/types/steps
 
 type Tally = { readonly Name: string } & Record<"Total" | "Passing" | "Warning" | "Critical", number>;
 
-/** As in Consul, only its own checks decide the status of an instance, and not those of its node. */
+/** As in Consul, an instance's status depends only on its own checks, not on its node's. */
 export function* catalogOverview(dump: Iterable<NodeInfo | undefined>): Steps<JsonParts> {
   const [nodes, services, checks] = [new Tallies(), new Tallies(), new Tallies()];
   let seen = 0;

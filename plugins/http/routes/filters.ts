@@ -1,6 +1,6 @@
 /**
- * Filters for what was registered with this agent, and for members. The catalog applies the filters of queries
- * itself.
+ * Filters for what was registered with this agent, and for members. The catalog applies the filters
+ * of queries itself.
  */
 import { compileFilter } from "../../../core/catalog/filter.ts";
 import { checkFields, type FieldTable, serviceFields } from "../../../core/catalog/filter-fields.ts";

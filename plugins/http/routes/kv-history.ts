@@ -43,7 +43,7 @@ async function set({ agent }: ApiContext, request: HttpRequest): Promise<HttpRep
   return booleanReply(true, isPretty(request, agent));
 }
 
-/** An empty prefix may be an unset variable of a script, so all keys need a parameter of their own. */
+/** An empty prefix may be a script's unset variable, so "all keys" needs its own parameter. */
 function prefixOf({ query }: HttpRequest): string {
   const [prefix = "", ...more] = query.all("prefix");
   const isAll = query.has("all");

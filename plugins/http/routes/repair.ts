@@ -10,7 +10,7 @@ import { readEnable } from "./agent-register.ts";
 import { runsJson } from "./since.ts";
 
 const withId = repairKinds.filter((kind) => kind !== "maintenance");
-/** Names and IDs may hold slashes, so the node's name ends at the first words that name a repair. */
+/** Names and IDs may contain slashes, so the node name ends where the first repair is named. */
 const pathPattern = new RegExp(`^(.+?)/(?:(${withId.join("|")})/(.+)|maintenance)$`, "s");
 const loopback = ["127.0.0.0/8", "::1/128"];
 

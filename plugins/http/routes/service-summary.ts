@@ -26,8 +26,8 @@ export interface Summary {
 type Summaries = Generator<Summary | undefined, void, undefined>;
 
 /**
- * Returns the services sorted by name. Yields undefined wherever an instance is undefined, and after
- * many instances, so that other work can go on.
+ * Returns the services sorted by name. Yields undefined wherever an instance is undefined, and
+ * after many instances, so that other work can go on.
  */
 export function* summaries(instances: Iterable<CheckedInstance | undefined>): Summaries {
   const byName = new Map<string, Summary>();

@@ -1,4 +1,4 @@
-/** The cache of a client agent in virtual time, before servers whose every answer the test gives. */
+/** The cache of a client agent in virtual time, against servers that the test scripts. */
 import { AgentCache } from "../../../core/agent/cache/cache.ts";
 import { withoutAcls } from "../../../core/api/acl.ts";
 import type { Blocking, StoreApi } from "../../../core/api/store.ts";

@@ -1,6 +1,6 @@
 /**
- * A transaction can name a large tree many times. What it returns is bounded; what it changes never
- * depends on that.
+ * A transaction can name a large tree many times. Its results are bounded, and its writes never
+ * depend on that bound.
  */
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, TxnOp } from "../../../core/catalog/commands.ts";

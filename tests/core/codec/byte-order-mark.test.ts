@@ -1,4 +1,4 @@
-/** A name must arrive as it was sent, or the guard checks one row and the catalog writes another. */
+/** A name must arrive unchanged, or ACLs are checked for one row and another is written. */
 import * as cbor from "../../../core/codec/cbor.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import * as msgpack from "../../../core/codec/msgpack.ts";

@@ -4,7 +4,7 @@ import { localTime, type TimeZone } from "../../../core/types/time-zone.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
-/** Made with `zic -b slim`: 5:00 AAA until 2020, then 5:45 BTT, with summer time BSTT from 2026 on. */
+/** Made with `zic -b slim`: 5:00 AAA until 2020, then 5:45 BTT, with DST (BSTT) from 2026. */
 const zoneFile = Uint8Array.from(
   atob(
     "VFppZjIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAQAAAAEAAAAAAAAAVFppZjIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAACAAAAAwAAAA0AAAAAXguasAAAAABpvFlEAgEAAEZQAAAAAF7sAQQAAFDcAAlBQUEAQlNUVABCVFQACkJUVC01OjQ1QlNUVCxKNzksTTkuNS4wCg==",

@@ -6,7 +6,7 @@ import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 
-/** What a server says to a question: addresses, an error, nothing, or too much for a datagram. */
+/** A server's response to a query: addresses, an error, nothing, or too much for a datagram. */
 type Answer = readonly string[] | "NXDOMAIN" | "SERVFAIL" | "silence" | "cut short";
 type Zone = (name: string, type: "A" | "AAAA") => Answer;
 

@@ -1,4 +1,4 @@
-/** The hook and the extension point that the plugins for exec and telemetry use, in a real agent. */
+/** The hook and the extension point that the exec and telemetry plugins use, in a real agent. */
 import { metricSinks, type Plugin } from "../../../core/plugin/mod.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";

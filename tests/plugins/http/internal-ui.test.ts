@@ -1,4 +1,4 @@
-/** The summaries of /v1/internal/ui/ that Consul added after 1.8, for short and for long catalogs. */
+/** The summaries of /v1/internal/ui/ that Consul added after 1.8, for small and large catalogs. */
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import { shortRowsMax } from "../../../core/types/work-limits.ts";

@@ -25,7 +25,7 @@ const trailers = "00000c01050000000100889acac8b21234da8f0130";
 const notFound =
   "00005101050000000120880f108b1d75d0620d263d4c4d656400889acac8b21234da8f013500899acac8b5254207317f90b6aeb51fc54a20b677310aa88151eb2f0f1296d07abe941054be52282009c500d5c65bb8d3aa62d1bf";
 
-/** What one check did: what it said, whom it connected to, and with which TLS. */
+/** One run of a check: the bytes it sent, the address it dialed, and its TLS options. */
 interface Trial {
   readonly outcome: CheckOutcome;
   readonly dialled: string;
@@ -35,7 +35,7 @@ interface Trial {
 
 type Run = typeof runGrpc;
 
-/** Lets a check run against a peer that sends these bytes, a few at a time, and then stays silent or ends. */
+/** Runs a check against a peer that sends these bytes in pieces, then stays silent or closes. */
 async function against(run: Run, fields: Partial<CheckDefinition>, received: string, then: "silence" | "end"): Promise<Trial> {
   const clock = new VirtualClock();
   const unread = fromHex(received) as Bytes;

@@ -1,7 +1,7 @@
 /**
  * Founding a group: promises are durable before they are given, a server has one founding at a
- * time, and others go on if the founder is silent. tests/sim/founding.test.ts has whole groups under
- * faults.
+ * time, and others go on if the founder is silent. tests/sim/founding.test.ts has whole groups
+ * under faults.
  */
 import { Founding, type FoundingOptions } from "../../../../core/agent/founding/founding.ts";
 import { answerClaim, answerFounding, type MemberView } from "../../../../core/agent/founding/member.ts";

@@ -6,7 +6,7 @@ import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom } from "../../../support/virtual-clock.ts";
 
-/** Only "full" has an instance, and "down" fails. Each call is noted as its datacenter and token. */
+/** Only "full" has an instance, and "down" fails. Records each call's datacenter and token. */
 async function failOver(Failover: object, { captured = "", token = "" } = {}) {
   const query = queryFrom({ Token: captured, Service: { Service: "web", Failover } });
   const calls: string[] = [];
