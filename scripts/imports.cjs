@@ -7,7 +7,7 @@ const rule = (name, from, to) => ({ name, severity: "error", from, to });
 const floors = [
   ["core/types", "core/version[.]ts", "core/globals[.]d[.]ts", "adapters/client"],
   ["core/ports", "core/go", "core/structures", "core/codec", "core/machine[.]ts"],
-  ["core/time", "core/invites"],
+  ["core/time"],
   ["core/dns", "core/connect"],
   ["core/connect/mesh"],
   ["core/hcl", "core/raft", "core/swim", "adapters/shared"],
@@ -88,7 +88,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(acl|api|plugin|catalog|config|connect|definitions|invites|go|hcl|codec|dns|ports|types|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
+          "^core/(acl|api|plugin|catalog|config|connect|definitions|go|hcl|codec|dns|ports|types|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
       },
     ),
     rule(

@@ -1,13 +1,13 @@
 /** Connects a join code to the loading of the configuration. */
-import type { NewcomerOptions } from "../../core/agent/newcomer/newcomer.ts";
+import type { EnrollOptions } from "../../core/agent/newcomer/newcomer.ts";
 import type { Settings } from "../../core/config/decode.ts";
 import type { ConfigSources } from "../../core/config/load.ts";
 import { refuse } from "../../core/config/values.ts";
-import { parseCode, refuseCodesAmong } from "../../core/invites/code.ts";
+import { parseCode, refuseCodesAmong } from "../../core/acl/join-code.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { assert } from "../../core/types/errors.ts";
 
-interface JoinCodeOptions extends Pick<NewcomerOptions, "tell"> {
+interface JoinCodeOptions extends Pick<EnrollOptions, "tell"> {
   readonly runtime: Runtime;
   /** Counts if no source sets `join_code`. */
   readonly fallback: string | undefined;

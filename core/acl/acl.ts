@@ -16,6 +16,7 @@
  *   rules.ts    text to rules                  rule-text.ts   rules to text
  *   grants.ts   the rules of a token           templates.ts   identities and templated policies
  *   compile.ts  rules to an Access             rule-index.ts  the rule for a name
+ *   join-code.ts  the text of a join code      join-code-exchange.ts   how it is redeemed
  *   advice.ts   explain and suggest            questions.ts   their shapes      denials.ts   their memory
  */
 import type { Grants } from "../catalog/acl-records.ts";

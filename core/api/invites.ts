@@ -1,6 +1,5 @@
 /** The join codes of this datacenter (docs/join-codes.md). */
-import type { Terms } from "../invites/invites.ts";
-import type { ListedInvite } from "../invites/listing.ts";
+import type { JoinCodeTerms, ListedJoinCode } from "../catalog/join-code-records.ts";
 import type { WriteOptions } from "./store.ts";
 
 export type Sender = Pick<WriteOptions, "token">;
@@ -13,10 +12,10 @@ export interface InvitesApi {
    * terms that are out of range.
    */
   create(
-    terms?: Partial<Terms>,
+    terms?: Partial<JoinCodeTerms>,
     sender?: Sender,
   ): Promise<{ readonly id: string; readonly code: string; readonly isEncrypted: boolean }>;
-  list(sender?: Sender): Promise<readonly ListedInvite[]>;
+  list(sender?: Sender): Promise<readonly ListedJoinCode[]>;
   /** Agents that have joined stay. Rejects with `not-found`. */
   revoke(id: string, sender?: Sender): Promise<void>;
 }

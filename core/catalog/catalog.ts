@@ -21,12 +21,12 @@
  * - Each check with a service and each session names a node that exists.
  *
  * The files of this folder: catalog (applying commands), nodes, services, checks, sessions, kv,
- * txn, coordinates, autopilot, invites, acl, routing (commands), definitions (queries), filter*
+ * txn, coordinates, autopilot, join-codes, acl, routing (commands), definitions (queries), filter*
  * (expressions), watch (waiting for changes), snapshot (the state as bytes), restoring (an
  * operator's snapshot that arrives through the log), changes (the memory of the past), sight,
  * premises, departures (for ACLs). Tests: tests/core/catalog, tests/cases/catalog.
  */
-import type { Invite } from "../invites/invites.ts";
+import type { JoinCodeRecord } from "./join-code-records.ts";
 import { AgentError, assert } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { applyAcl } from "./acl.ts";
@@ -38,7 +38,7 @@ import type { Departures } from "./departures.ts";
 import { evaluate, evaluateLong, isLong } from "./definitions.ts";
 import { refusalOf } from "./excess.ts";
 import { growsState } from "./growth.ts";
-import { applyInvite } from "./invites.ts";
+import { applyJoinCode } from "./join-codes.ts";
 import { applyKv } from "./kv.ts";
 import { deregister, findNodeById, register } from "./nodes.ts";
 import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "./queries.ts";
@@ -119,8 +119,8 @@ export class Catalog {
     return this.#tables.ca.get("");
   }
 
-  get invites(): readonly Invite[] {
-    return this.#tables.invites.rows();
+  get joinCodes(): readonly JoinCodeRecord[] {
+    return this.#tables.joinCodes.rows();
   }
 
   /** Undefined until the catalog has ACLs. */
@@ -276,7 +276,7 @@ export class Catalog {
       case "inviteCreate":
       case "inviteUse":
       case "inviteRevoke":
-        return applyInvite(tables, command) ? took : tookNot;
+        return applyJoinCode(tables, command) ? took : tookNot;
       case "aclPut":
       case "aclDelete":
       case "aclBootstrap":

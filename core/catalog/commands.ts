@@ -5,7 +5,7 @@
  * that every server and every replay arrives at the same state. The proposer puts in everything
  * that depends on them, such as IDs and times.
  */
-import type { InviteKeys, Terms, Use } from "../invites/invites.ts";
+import type { JoinCodeKeys, JoinCodeTerms, JoinCodeUse } from "./join-code-records.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { AclCommand } from "./acl-records.ts";
@@ -56,7 +56,7 @@ type BareCommand =
   /** Switches the history of keys on or off for a prefix. Switching it off purges it. */
   | { readonly kind: "kvHistorySet"; readonly prefix: string; readonly isEnabled: boolean }
   | AutopilotCommand
-  | InviteCommand
+  | JoinCodeCommand
   | RoutingCommand
   | AclCommand
   | RestoreCommand
@@ -69,10 +69,10 @@ export interface BarrierCommand {
   readonly office?: { readonly leader: Leader; readonly time: LeaderTime; readonly retention: Retention };
 }
 
-/** Changes the invites of join codes. */
-export type InviteCommand =
-  | { readonly kind: "inviteCreate"; readonly keys: InviteKeys; readonly terms: Terms; readonly now: LeaderTime }
-  | { readonly kind: "inviteUse"; readonly id: string; readonly use: Use; readonly now: LeaderTime }
+/** Changes the records of join codes. */
+export type JoinCodeCommand =
+  | { readonly kind: "inviteCreate"; readonly keys: JoinCodeKeys; readonly terms: JoinCodeTerms; readonly now: LeaderTime }
+  | { readonly kind: "inviteUse"; readonly id: string; readonly use: JoinCodeUse; readonly now: LeaderTime }
   | { readonly kind: "inviteRevoke"; readonly id: string };
 
 /** Replaces autopilot's settings. */

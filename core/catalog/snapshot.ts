@@ -13,7 +13,7 @@
  * the keys that a session has locked.
  */
 import { decodeInPlace, encode } from "../codec/cbor.ts";
-import type { Invite } from "../invites/invites.ts";
+import type { JoinCodeRecord } from "./join-code-records.ts";
 import { hasOwnSlab } from "../structures/packed-rows.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
@@ -111,7 +111,7 @@ export interface SnapshotExtras {
   readonly restoring: readonly RestoringRow[];
   /**
    * Leaves out the latest changes, which mean nothing to the cluster that restores an archive, and
-   * the invites, because a restore would bring spent join codes back. Also leaves out the history
+   * the join codes, because a restore would bring spent ones back. Also leaves out the history
    * that only dev mode keeps.
    */
   readonly isForArchive?: boolean;
@@ -128,7 +128,7 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
   const lockDelays = tables.lockDelays.entries();
   const plain = [
     ...plainTables.map((name) => [name, tables[name].freeze()] as const),
-    ["invites", extras.isForArchive === true ? [] : tables.invites.freeze()],
+    ["invites", extras.isForArchive === true ? [] : tables.joinCodes.freeze()],
     ...aclTableNames.map((name) => [name, tables.acl[name].freeze()] as const),
   ] as const;
   let open = true;
@@ -364,7 +364,7 @@ export class SnapshotReader {
         }
         return;
       case "invites":
-        if (this.#trusted) for (const row of value as Invite[]) tables.invites.put(row);
+        if (this.#trusted) for (const row of value as JoinCodeRecord[]) tables.joinCodes.put(row);
         return;
       case "policies":
       case "roles":
@@ -477,7 +477,10 @@ function wholeNumber(value: unknown): number {
 }
 
 function corrupt(what: string, cause?: unknown): AgentError {
-  return new AgentError("snapshot-corrupt", { message: `Cannot restore the catalog: ${what}. Use another snapshot`, cause });
+  return new AgentError("snapshot-corrupt", {
+    message: `Cannot restore the catalog: ${what}. JoinCodeUse another snapshot`,
+    cause,
+  });
 }
 
 /**

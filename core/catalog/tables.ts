@@ -4,7 +4,7 @@
  * An index belongs to a topic (core/catalog/watch.ts): a table ("nodes", "kv"…), a service
  * ("service:web"), or "extinctions". Whenever a topic's index is raised, its watchers are woken.
  */
-import type { Invite } from "../invites/invites.ts";
+import type { JoinCodeRecord } from "./join-code-records.ts";
 import { OrderedMap } from "../structures/ordered-map.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { listedTreesMax, type TreeLimits } from "../types/work-limits.ts";
@@ -64,7 +64,7 @@ export class Tables {
   readonly autopilot = new Table<AutopilotRecord>(this.journal, () => "", {});
   /** At most one row. */
   readonly ca = new Table<CaRecord>(this.journal, () => "", {});
-  readonly invites = new Table<Invite>(this.journal, (invite) => invite.id, {});
+  readonly joinCodes = new Table<JoinCodeRecord>(this.journal, (record) => record.id, {});
   readonly acl = createAclTables(this.journal);
   readonly preparedQueries = preparedQueryTable(this.journal);
   readonly configEntries = configEntryTable(this.journal);

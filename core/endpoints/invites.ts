@@ -1,12 +1,11 @@
 /**
- * Invite.*, methods of our own (core/invites): a newcomer redeems its join code, and a client agent
+ * Invite.*, methods of our own: a newcomer redeems its join code, and a client agent
  * manages codes through a server.
  */
 import type { InvitesApi, Sender } from "../api/invites.ts";
 import { Fields } from "../codec/fields.ts";
-import type { RedeemAnswer, RedeemRequest } from "../invites/exchange.ts";
-import { defaultTerms, termsFault } from "../invites/invites.ts";
-import type { ListedInvite } from "../invites/listing.ts";
+import type { RedeemAnswer, RedeemRequest } from "../acl/join-code-exchange.ts";
+import { defaultTerms, type ListedJoinCode, termsFault } from "../catalog/join-code-records.ts";
 import type { Address } from "../ports/net.ts";
 import { AgentError } from "../types/errors.ts";
 import type { JsonObject } from "../types/json.ts";
@@ -62,10 +61,10 @@ export function remoteInvites(ask: <Reply>(call: Call<Reply>, sender?: Sender) =
   };
 }
 
-function decodeListed(fields: Fields): ListedInvite {
+function decodeListed(fields: Fields): ListedJoinCode {
   return {
     ID: fields.text("ID"),
-    Status: fields.text("Status") as ListedInvite["Status"],
+    Status: fields.text("Status") as ListedJoinCode["Status"],
     SecondsLeft: fields.unsigned("SecondsLeft"),
     Uses: fields.unsigned("Uses"),
     UsedBy: fields.texts("UsedBy"),

@@ -1,7 +1,7 @@
 /** docs/auto-join.md, typed into a terminal. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { formatCode, secretBytes } from "../../core/invites/code.ts";
+import { formatCode, secretBytes } from "../../core/acl/join-code.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 

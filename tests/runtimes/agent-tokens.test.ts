@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
-import { type NewcomerRuntime, redeem } from "../../core/agent/newcomer/redeem.ts";
-import { createKeyPair, type KeyPair } from "../../core/invites/ciphers.ts";
-import { parseCode } from "../../core/invites/code.ts";
+import { type EnrollRuntime, redeem } from "../../core/agent/newcomer/redeem.ts";
+import { createKeyPair, type KeyPair } from "../../core/acl/join-code-exchange.ts";
+import { parseCode } from "../../core/acl/join-code.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -49,7 +49,7 @@ async function cluster(change: object = {}) {
 /** Redeems a code without starting an agent, as a thief would. */
 async function tokenFor(code: string, node: string, pair?: KeyPair): Promise<string> {
   const newcomer = { ...parseCode(code), node, pair: pair ?? (await newPair()), wantsToken: true, wantsCertificate: true };
-  return (await redeem(newcomer, runtime as NewcomerRuntime, () => {})).acl?.agentToken ?? "";
+  return (await redeem(newcomer, runtime as EnrollRuntime, () => {})).acl?.agentToken ?? "";
 }
 
 describe("the token of a join code", () => {

@@ -6,10 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/embed.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
-import { formatCode, parseCode } from "../../core/invites/code.ts";
-import { createCode, sealDeposit } from "../../core/invites/exchange.ts";
-import { defaultTerms, type Terms } from "../../core/invites/invites.ts";
-import type { ListedInvite } from "../../core/invites/listing.ts";
+import { formatCode, parseCode } from "../../core/acl/join-code.ts";
+import { createCode, sealDeposit } from "../../core/acl/join-code-exchange.ts";
+import { defaultTerms, type JoinCodeTerms, type ListedJoinCode } from "../../core/catalog/join-code-records.ts";
 import { toHex } from "../../core/types/bytes.ts";
 import { createRendezvous, memoryStorage } from "../../plugins/auto-join/rendezvous/extension.ts";
 import { createAgent } from "../support/embedded.ts";
@@ -55,8 +54,8 @@ const inScene = (test: (scene: Scene) => Promise<void>) => (): Promise<void> => 
 
 interface Desk {
   readonly port: number;
-  create(terms?: Partial<Terms>): Promise<{ readonly id: string; readonly code: string }>;
-  list(): Promise<readonly ListedInvite[]>;
+  create(terms?: Partial<JoinCodeTerms>): Promise<{ readonly id: string; readonly code: string }>;
+  list(): Promise<readonly ListedJoinCode[]>;
   revoke(id: string): Promise<unknown>;
   restart(): Promise<void>;
   /** The records in which invites are kept. */
@@ -114,7 +113,7 @@ async function rendezvousDesk(scene: Scene): Promise<Desk> {
       return { id: keys.id, code };
     },
     async list() {
-      const invites: ListedInvite[] = (await admin("GET", "invites")).invites;
+      const invites: ListedJoinCode[] = (await admin("GET", "invites")).invites;
       const uses = invites.flatMap(({ UsedBy }) => UsedBy).length;
       assert.equal((await admin("GET", "tokens")).tokens.length, 1 + uses, "each use makes one token");
       return invites;

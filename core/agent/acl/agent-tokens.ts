@@ -12,7 +12,7 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import { topics, type Unwatch } from "../../catalog/watch.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { refused } from "../../endpoints/method.ts";
-import type { Use } from "../../invites/invites.ts";
+import type { JoinCodeUse } from "../../catalog/join-code-records.ts";
 import type { Logger, Timer } from "../../ports/mod.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
@@ -60,13 +60,13 @@ export class AgentTokenIssuer {
   }
 
   /** The secret of the token that was made for this use of a join code, unless it was deleted. */
-  secretOf(use: Use): string | undefined {
+  secretOf(use: JoinCodeUse): string | undefined {
     const token = this.#find("client", use.node);
     return token?.description === descriptionOf(use) ? token.secret : undefined;
   }
 
   /** Returns false if another node has the name. The catalog must be fresh. */
-  async issue(use: Use): Promise<boolean> {
+  async issue(use: JoinCodeUse): Promise<boolean> {
     const { catalog, members } = this.#options;
     const name = use.node.toLowerCase();
     const isTaken =
@@ -79,7 +79,7 @@ export class AgentTokenIssuer {
   }
 
   /** Frees the name of a use that was denied after `issue`. */
-  async withdraw(use: Use): Promise<void> {
+  async withdraw(use: JoinCodeUse): Promise<void> {
     if (this.secretOf(use) !== undefined)
       await this.#write({ kind: "aclDelete", table: "tokens", id: this.#accessor("client", use.node) });
   }
@@ -136,6 +136,6 @@ export class AgentTokenIssuer {
 }
 
 /** The claim ties the token to the key pair of one newcomer. */
-function descriptionOf({ node, claim }: Use): string {
+function descriptionOf({ node, claim }: JoinCodeUse): string {
   return `Agent token of ${node}, from a join code (${claim.slice(0, 32)})`;
 }

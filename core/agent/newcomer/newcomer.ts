@@ -10,17 +10,16 @@
  */
 import type { Setting, Settings } from "../../config/decode.ts";
 import { refuse } from "../../config/values.ts";
-import { createKeyPair, type KeyPair } from "../../invites/ciphers.ts";
-import type { JoinCode } from "../../invites/code.ts";
-import { type Grant, keysOf } from "../../invites/exchange.ts";
+import { createKeyPair, type Grant, type KeyPair, keysOf } from "../../acl/join-code-exchange.ts";
+import type { JoinCode } from "../../acl/join-code.ts";
 import type { FileStore, Host } from "../../ports/mod.ts";
 import { text, utf8 } from "../../types/bytes.ts";
 import { isOwnAddress, placement } from "./placement.ts";
-import { type NewcomerRuntime, redeem } from "./redeem.ts";
+import { type EnrollRuntime, redeem } from "./redeem.ts";
 import { type Needs, needsOf, securitySettings } from "./security.ts";
 
-export interface NewcomerOptions {
-  readonly runtime: NewcomerRuntime;
+export interface EnrollOptions {
+  readonly runtime: EnrollRuntime;
   /** The settings from flags and files. */
   readonly given: Settings;
   /** Whether an agent without `data_dir` keeps nothing. Otherwise a directory is chosen. */
@@ -34,7 +33,7 @@ type Chosen = Readonly<Record<string, Setting>>;
 type JoinRecord = { readonly pair: KeyPair; readonly node?: Setting | undefined } | { readonly settings: Chosen };
 
 /** Rejects with `config-invalid` if the code is of no use, and with `storage-failed`. */
-export async function defaultsFromCode(code: JoinCode, options: NewcomerOptions): Promise<Settings> {
+export async function defaultsFromCode(code: JoinCode, options: EnrollOptions): Promise<Settings> {
   const { runtime, given, inMemory, tell } = options;
   const { id } = await keysOf(runtime.crypto.web(), code.secret);
   const dataDir = (given.get("data_dir") as string | undefined) || (inMemory ? undefined : defaultDataDir(runtime.host, id));
@@ -60,7 +59,7 @@ export async function defaultsFromCode(code: JoinCode, options: NewcomerOptions)
 async function keptOrRedeemed(
   code: JoinCode,
   { files, stem, needs }: { readonly files: FileStore; readonly stem: string; readonly needs: Needs },
-  { runtime, given, tell }: NewcomerOptions,
+  { runtime, given, tell }: EnrollOptions,
 ): Promise<Chosen> {
   const name = `${stem}.json`;
   const keep = (record: JoinRecord): Promise<void> => files.put(name, utf8(JSON.stringify(record, null, 2)));

@@ -6,12 +6,12 @@ import type { Settings } from "../../config/decode.ts";
 import { defaultSettings } from "../../config/defaults.ts";
 import { parseHttpUrl } from "../../go/http-url.ts";
 import { inNetworks, parseUnmappedIp, specialNetworks } from "../../go/ip.ts";
-import { type Issuer, isOnLoopback } from "../../invites/code.ts";
+import { type Issuer, isOnLoopback } from "../../acl/join-code.ts";
 import type { Address, Host, Streams } from "../../ports/mod.ts";
 import { toHex } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import type { NewcomerRuntime } from "./redeem.ts";
+import type { EnrollRuntime } from "./redeem.ts";
 
 const portKeys = ["ports.http", "ports.dns", "ports.server", "ports.serf_lan", "ports.serf_wan"];
 /** The second agent of a machine gets 8510 for 8500, the third 8520. */
@@ -25,7 +25,7 @@ const loopback = "127.0.0.1";
 export async function placement(
   issuer: Issuer,
   given: Settings,
-  runtime: NewcomerRuntime,
+  runtime: EnrollRuntime,
 ): Promise<Record<string, string | number>> {
   const { host, streams, crypto } = runtime;
   const target = issuer.kind === "server" ? issuer.address : parseHttpUrl(issuer.url);

@@ -1,9 +1,16 @@
 /** Carries a newcomer's request to the issuer: by RPC to a server, by HTTP to a rendezvous. */
 import { refuse } from "../../config/values.ts";
 import { redeemCall } from "../../endpoints/invites.ts";
-import { describeIssuer, isOnLoopback } from "../../invites/code.ts";
-import { type Grant, type Newcomer, openAnswer, type RedeemRequest, redeemPath, sealRequest } from "../../invites/exchange.ts";
-import type { Denial, Obstacle } from "../../invites/invites.ts";
+import { describeIssuer, isOnLoopback } from "../../acl/join-code.ts";
+import {
+  type Grant,
+  type Enrollment,
+  openAnswer,
+  type RedeemRequest,
+  redeemPath,
+  sealRequest,
+} from "../../acl/join-code-exchange.ts";
+import type { Denial, Obstacle } from "../../catalog/join-code-records.ts";
 import type { Address, Runtime } from "../../ports/mod.ts";
 import { callOnce, RpcClient } from "../../rpc/client.ts";
 import { firstByte } from "../../rpc/first-byte.ts";
@@ -13,7 +20,7 @@ import type { Millis } from "../../types/ids.ts";
 import { isObject, type Json, type JsonObject } from "../../types/json.ts";
 import { oneLine } from "../../types/one-line.ts";
 
-export type NewcomerRuntime = Required<Pick<Runtime, "clock" | "crypto" | "host" | "streams" | "httpClient" | "openStorage">> &
+export type EnrollRuntime = Required<Pick<Runtime, "clock" | "crypto" | "host" | "streams" | "httpClient" | "openStorage">> &
   Pick<Runtime, "tls">;
 
 /** The pause after each attempt that got no answer. Together they outlast an election. */
@@ -28,7 +35,7 @@ const denials: Readonly<Record<Denial, string>> = {
   "used-up": "is used up",
 };
 
-interface Applicant extends Newcomer {
+interface Applicant extends Enrollment {
   /** Unless a grant brings TLS, a server with `verify_incoming` would not serve this agent. */
   readonly lacksTls?: boolean;
   /** The reason why no grant can bring this agent TLS, with the remedy. */
@@ -58,7 +65,7 @@ function explain(reason: Denial | Obstacle, { issuer, node, tlsFault }: Applican
 }
 
 /** Rejects with `config-invalid` if the issuer denies the code, demands TLS, or never answers. */
-export async function redeem(newcomer: Applicant, runtime: NewcomerRuntime, tell: (sentence: string) => void): Promise<Grant> {
+export async function redeem(newcomer: Applicant, runtime: EnrollRuntime, tell: (sentence: string) => void): Promise<Grant> {
   const { issuer } = newcomer;
   for (let attempt = 0; ; attempt++) {
     const outcome = await ask(newcomer, runtime).catch((error: unknown) => ({ problem: messageOf(error) }));
@@ -77,7 +84,7 @@ export async function redeem(newcomer: Applicant, runtime: NewcomerRuntime, tell
   }
 }
 
-async function ask(newcomer: Applicant, runtime: NewcomerRuntime): Promise<Grant | Denial | Obstacle> {
+async function ask(newcomer: Applicant, runtime: EnrollRuntime): Promise<Grant | Denial | Obstacle> {
   const { issuer } = newcomer;
   const web = runtime.crypto.web();
   const request = await sealRequest(web, newcomer);
@@ -94,7 +101,7 @@ async function ask(newcomer: Applicant, runtime: NewcomerRuntime): Promise<Grant
 async function askServer(
   address: Address,
   request: RedeemRequest,
-  runtime: NewcomerRuntime,
+  runtime: EnrollRuntime,
   { tlsFault }: Applicant,
 ): Promise<{ readonly answer: JsonObject; readonly demandsTls: boolean }> {
   const client = new RpcClient(runtime);
@@ -119,7 +126,7 @@ async function askServer(
   }
 }
 
-async function askRendezvous(url: string, request: RedeemRequest, { httpClient }: NewcomerRuntime): Promise<JsonObject> {
+async function askRendezvous(url: string, request: RedeemRequest, { httpClient }: EnrollRuntime): Promise<JsonObject> {
   const { status, body } = await httpClient.request({
     method: "POST",
     url: url + redeemPath,

@@ -6,7 +6,7 @@
 import type { Setting, Settings } from "../../config/decode.ts";
 import { tlsOf } from "../../config/tls.ts";
 import { Values } from "../../config/values.ts";
-import type { Grant } from "../../invites/exchange.ts";
+import type { Grant } from "../../acl/join-code-exchange.ts";
 import type { Host } from "../../ports/mod.ts";
 
 export interface Needs {

@@ -1,15 +1,15 @@
-/** A server as the issuer of join codes (core/invites). The log decides who gets the last use. */
+/** A server as the issuer of join codes. The log decides who gets the last use. */
 import { permissionsTo } from "../../acl/operations.ts";
 import type { AclApi } from "../../api/acl.ts";
 import { demandAll } from "../../api/admit.ts";
 import type { InvitesApi, Sender } from "../../api/invites.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { InviteCommand } from "../../catalog/commands.ts";
+import type { JoinCodeCommand } from "../../catalog/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Redeemer } from "../../endpoints/invites.ts";
-import { derive } from "../../invites/ciphers.ts";
 import {
   createCode,
+  derive,
   type Grant,
   grantedServersMax,
   isHostName,
@@ -17,18 +17,19 @@ import {
   type ProvenRequest,
   type RedeemAnswer,
   type RedeemRequest,
-} from "../../invites/exchange.ts";
+} from "../../acl/join-code-exchange.ts";
 import {
-  type Denial,
   defaultTerms,
-  type Invite,
+  type Denial,
+  type JoinCodeRecord,
+  type JoinCodeTerms,
+  type JoinCodeUse,
+  listed,
+  type ListedJoinCode,
   type Obstacle,
-  type Terms,
   termsFault,
-  type Use,
   withUse,
-} from "../../invites/invites.ts";
-import { type ListedInvite, listed } from "../../invites/listing.ts";
+} from "../../catalog/join-code-records.ts";
 import { type Address, type Crypto, formatAddress, type Logger } from "../../ports/mod.ts";
 import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
@@ -59,7 +60,7 @@ export class Invites implements InvitesApi, Redeemer {
   }
 
   async create(
-    { ttl = defaultTerms.ttl, usesMax = defaultTerms.usesMax }: Partial<Terms> = {},
+    { ttl = defaultTerms.ttl, usesMax = defaultTerms.usesMax }: Partial<JoinCodeTerms> = {},
     { token }: Sender = {},
   ): ReturnType<InvitesApi["create"]> {
     const { sockets, crypto, logger, store, members, config, acl } = this.#options;
@@ -79,7 +80,7 @@ export class Invites implements InvitesApi, Redeemer {
     return { id: keys.id, code, isEncrypted: members.gossipKey() !== "" };
   }
 
-  async list(): Promise<readonly ListedInvite[]> {
+  async list(): Promise<readonly ListedJoinCode[]> {
     return (await this.#current()).map((invite) => listed(invite, this.#options.store.now()));
   }
 
@@ -130,7 +131,7 @@ export class Invites implements InvitesApi, Redeemer {
     return agentToken === undefined ? "used-up" : { ...grant, ...this.#security(agentToken) };
   }
 
-  async #count(id: string, use: Use): Promise<Denial | undefined> {
+  async #count(id: string, use: JoinCodeUse): Promise<Denial | undefined> {
     const { store } = this.#options;
     if (await this.#write({ kind: "inviteUse", id, use, now: store.now() })) return undefined;
     const outcome = withUse(await this.#find(id), use, store.now());
@@ -161,16 +162,16 @@ export class Invites implements InvitesApi, Redeemer {
     return { datacenter: config.datacenter, gossipKey: members.gossipKey(), servers, ...(hostNames.length > 0 && { hostNames }) };
   }
 
-  async #find(id: string): Promise<Invite | undefined> {
+  async #find(id: string): Promise<JoinCodeRecord | undefined> {
     return (await this.#current()).find((invite) => invite.id === id);
   }
 
-  async #current(): Promise<readonly Invite[]> {
+  async #current(): Promise<readonly JoinCodeRecord[]> {
     await this.#options.store.fresh("consistent");
-    return this.#options.catalog.invites;
+    return this.#options.catalog.joinCodes;
   }
 
-  async #write(command: InviteCommand): Promise<boolean> {
+  async #write(command: JoinCodeCommand): Promise<boolean> {
     const result = await this.#options.store.write(command);
     if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
     return result.kind === "took" && result.effect;

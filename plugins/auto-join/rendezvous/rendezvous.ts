@@ -2,7 +2,7 @@
  * The meeting point: agents leave their address here, and learn those of the others.
  *
  *   request ──► rate ──► size ──► /v1/admin/…            the admin's token ──► tokens.ts
- *                            ├──► /v1/redeem             a join code ──► invites.ts
+ *                            ├──► /v1/redeem             a join code ──► join-codes.ts
  *                            └──► /v1/infrastructures/…  a token of tokens.ts ──► leases.ts
  *
  * An answer is sent only when its change is durable. No secret is stored or logged.
@@ -18,7 +18,7 @@ import { bodyLimit } from "hono/body-limit";
 import { HTTPException } from "hono/http-exception";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import { leaseRoutes, Leases } from "./leases.ts";
-import { inviteRoutes } from "./invites.ts";
+import { joinCodeRoutes } from "./join-codes.ts";
 import { defaultLimits, type Limits, rateLimiter, writeQueue } from "./limits.ts";
 import type { App, Parts } from "./parts.ts";
 import { bearerOf, refusal } from "./request.ts";
@@ -58,7 +58,7 @@ export async function createRendezvous(options: RendezvousOptions): Promise<Rend
   const tokens = new Tokens(parts, await openTable(storage, "tokens"));
   leaseRoutes(app, parts, tokens, new Leases(parts, tokens, await openTable(storage, "leases")));
   app.get("/v1/health", (context) => context.json({ status: "ok" }));
-  await inviteRoutes(app, parts, tokens);
+  await joinCodeRoutes(app, parts, tokens);
   tokenRoutes(app, parts, tokens);
   // Runtimes that take this function as their handler pass objects of their own in second place.
   return { fetch: async (request, from) => app.fetch(request, { from: typeof from === "string" ? from : "unknown" }) };

@@ -1,9 +1,9 @@
 /** `consul invite`: makes, lists and revokes the join codes of a datacenter. */
-import type { ListedInvite } from "../../../core/invites/listing.ts";
+import type { ListedJoinCode } from "../../../core/catalog/join-code-records.ts";
 import { openApi, readBody } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { type Call, defineCommand, refuseArguments } from "../command.ts";
-import { type InviteDesk, inviteFlags, runInvite } from "../invites.ts";
+import { type JoinCodeIssuer, inviteFlags, runInvite } from "../join-codes.ts";
 
 const flags = { ...inviteFlags, ...clientFlags } as const;
 const path = "/v1/operator/invites";
@@ -31,8 +31,8 @@ async function run(call: Call<typeof flags>): Promise<number> {
   const api = await openApi(call);
   return runInvite(call, {
     create: async ({ ttl, usesMax }) =>
-      readBody(await api.put(path, { ttl: `${ttl}ms`, uses: String(usesMax) })) as Awaited<ReturnType<InviteDesk["create"]>>,
-    list: async () => (await api.getJson(path)) as readonly ListedInvite[],
+      readBody(await api.put(path, { ttl: `${ttl}ms`, uses: String(usesMax) })) as Awaited<ReturnType<JoinCodeIssuer["create"]>>,
+    list: async () => (await api.getJson(path)) as readonly ListedJoinCode[],
     revoke: (id) => api.delete(`${path}/${id}`),
     remedies: { loopback: "For them, start it with -bind=ITS_ADDRESS.", unencrypted: "Start the agents with -encrypt." },
   });

@@ -1,6 +1,6 @@
 /** `consul join`: makes the agent join the cluster of other agents. */
 import { isDiscovery } from "../../../core/config/discovery-text.ts";
-import { refuseCodesAmong } from "../../../core/invites/code.ts";
+import { refuseCodesAmong } from "../../../core/acl/join-code.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";

@@ -1,13 +1,12 @@
 /** `consul rendezvous invite`: makes, lists and revokes the join codes of a meeting point. */
 import { detectAddress } from "../../../core/config/addresses.ts";
 import { endpointUrl } from "../../../core/config/atlas-names.ts";
-import { urlCharactersMax } from "../../../core/invites/code.ts";
-import { createCode, sealDeposit } from "../../../core/invites/exchange.ts";
-import type { Terms } from "../../../core/invites/invites.ts";
-import type { ListedInvite } from "../../../core/invites/listing.ts";
+import { urlCharactersMax } from "../../../core/acl/join-code.ts";
+import { createCode, sealDeposit } from "../../../core/acl/join-code-exchange.ts";
+import type { JoinCodeTerms, ListedJoinCode } from "../../../core/catalog/join-code-records.ts";
 import { fromBase64, text } from "../../../core/types/bytes.ts";
 import { type Call, CommandError, defineCommand, refuseArguments } from "../command.ts";
-import { type InviteDesk, inviteFlags, runInvite } from "../invites.ts";
+import { type JoinCodeIssuer, inviteFlags, runInvite } from "../join-codes.ts";
 import { adminFlags, askAsAdmin } from "../rendezvous/admin.ts";
 import { adminFile, dataDirectoryOf } from "../rendezvous/rendezvous.ts";
 
@@ -46,14 +45,14 @@ gossip key and a token of its own, and finds the others at the meeting point. A 
     if (call.flags.list || call.given.has("revoke")) refuseArguments(call.args);
     return runInvite(call, {
       create: (terms) => create(call, terms),
-      list: async () => (await askAsAdmin(call, { method: "GET", path }))["invites"] as readonly ListedInvite[],
+      list: async () => (await askAsAdmin(call, { method: "GET", path }))["invites"] as readonly ListedJoinCode[],
       revoke: (id) => askAsAdmin(call, { method: "DELETE", path: `${path}/${id}` }),
       remedies: { loopback: "Name its address for them with -url.", unencrypted: "Give the cluster's key with -encrypt." },
     });
   },
 });
 
-async function create(call: Call<typeof flags>, terms: Terms): ReturnType<InviteDesk["create"]> {
+async function create(call: Call<typeof flags>, terms: JoinCodeTerms): ReturnType<JoinCodeIssuer["create"]> {
   const [infrastructure, ...more] = call.args;
   if (infrastructure === undefined || more.length > 0)
     throw new CommandError("Name one infrastructure, such as me/infrastructure.");

@@ -1,7 +1,7 @@
 /** /v1/operator/invites: the join codes of this datacenter. Consul does not have them. */
 import type { InvitesApi } from "../../../core/api/invites.ts";
 import { parseDuration } from "../../../core/go/duration.ts";
-import { defaultTerms, type Terms } from "../../../core/invites/invites.ts";
+import { defaultTerms, type JoinCodeTerms } from "../../../core/catalog/join-code-records.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpRequest, Route } from "../extension.ts";
 import { isPretty, writeOptions } from "../query.ts";
@@ -37,7 +37,7 @@ export function inviteRoutes({ agent }: ApiContext): readonly Route[] {
   ];
 }
 
-function readTerms({ query }: HttpRequest): Terms {
+function readTerms({ query }: HttpRequest): JoinCodeTerms {
   const ttl = parseDuration(query.get("ttl") || `${defaultTerms.ttl}ms`);
   if (ttl.kind === "invalid") throw new Refusal(400, `Invalid ttl: ${ttl.problem}`);
   return { ttl: ttl.millis, usesMax: Number(query.get("uses") || defaultTerms.usesMax) };

@@ -3,10 +3,9 @@ import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { redeem } from "../../../core/agent/newcomer/redeem.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/commands.ts";
-import { createKeyPair, seal } from "../../../core/invites/ciphers.ts";
-import { formatCode, type Issuer, parseCode } from "../../../core/invites/code.ts";
-import { createCode, openAnswer, openRequest, sealRequest } from "../../../core/invites/exchange.ts";
-import { invitesMax } from "../../../core/invites/invites.ts";
+import { createCode, createKeyPair, openAnswer, openRequest, seal, sealRequest } from "../../../core/acl/join-code-exchange.ts";
+import { formatCode, type Issuer, parseCode } from "../../../core/acl/join-code.ts";
+import { joinCodesMax } from "../../../core/catalog/join-code-records.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const web = createCrypto().web();
@@ -87,7 +86,7 @@ describe("the exchange", () => {
   });
 });
 
-describe("the catalog's invites", () => {
+describe("the catalog's join codes", () => {
   const apply = (catalog: Catalog, command: Command) => catalog.apply(catalog.lastIndex + 1, command);
   const create = (catalog: Catalog, id: string, now = 0) =>
     apply(catalog, { kind: "inviteCreate", keys: { id, requestKey: "", verifier: "" }, terms: { ttl: 100, usesMax: 2 }, now });
@@ -109,16 +108,16 @@ describe("the catalog's invites", () => {
     assert.deepEqual([use(catalog, "x"), use(catalog, "x")], [true, true]);
     const copy = copyOf(catalog, "server");
     assert.deepEqual([use(copy, "y"), use(copy, "z"), use(copy, "x"), use(copy, "x", 100)], [true, false, true, false]);
-    assert.deepEqual(copyOf(catalog, "operator").invites, []);
+    assert.deepEqual(copyOf(catalog, "operator").joinCodes, []);
   });
 
   it("are limited in number, and expired ones make room", () => {
     const catalog = new Catalog();
-    for (let at = 0; at < invitesMax; at++) create(catalog, String(at));
+    for (let at = 0; at < joinCodesMax; at++) create(catalog, String(at));
     assert.equal(create(catalog, "more", 99).kind, "rejected");
     create(catalog, "more", 100);
     assert.deepEqual(
-      catalog.invites.map(({ id }) => id),
+      catalog.joinCodes.map(({ id }) => id),
       ["more"],
     );
   });

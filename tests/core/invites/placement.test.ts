@@ -1,11 +1,11 @@
 /** The address, ports and name that a newcomer chooses, on a machine that exists only here. */
 import { placement } from "../../../core/agent/newcomer/placement.ts";
-import type { NewcomerRuntime } from "../../../core/agent/newcomer/redeem.ts";
-import type { Issuer } from "../../../core/invites/code.ts";
+import type { EnrollRuntime } from "../../../core/agent/newcomer/redeem.ts";
+import type { Issuer } from "../../../core/acl/join-code.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-function machine(address: string, isTaken = (_port: number) => false): NewcomerRuntime {
+function machine(address: string, isTaken = (_port: number) => false): EnrollRuntime {
   return {
     host: { hostname: () => "laptop", interfaces: () => [{ address: "172.17.0.1" }, { address }] },
     crypto: { randomBytes: () => Uint8Array.of(0x3f, 0xa9) },
@@ -13,7 +13,7 @@ function machine(address: string, isTaken = (_port: number) => false): NewcomerR
       connect: async () => ({ local: { host: address }, abort() {} }),
       listen: async ({ port }: Address) => (isTaken(port) ? Promise.reject(new Error("in use")) : { close() {} }),
     },
-  } as unknown as NewcomerRuntime;
+  } as unknown as EnrollRuntime;
 }
 
 const server: Issuer = { kind: "server", address: { host: "10.0.0.1", port: 8300 } };

@@ -1,6 +1,13 @@
 /** The contract of the meeting point, for every runtime and every storage. */
-import { createKeyPair } from "../../../core/invites/ciphers.ts";
-import { createCode, type Grant, openAnswer, redeemPath, sealDeposit, sealRequest } from "../../../core/invites/exchange.ts";
+import {
+  createCode,
+  createKeyPair,
+  type Grant,
+  openAnswer,
+  redeemPath,
+  sealDeposit,
+  sealRequest,
+} from "../../../core/acl/join-code-exchange.ts";
 import type { WebCrypto } from "../../../core/ports/web-crypto.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import { assert, it } from "../../support/harness.ts";

@@ -3,9 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openDiskStorage } from "../../../adapters/compose/rendezvous-disk.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import { createKeyPair } from "../../../core/invites/ciphers.ts";
-import { createCode, sealRequest } from "../../../core/invites/exchange.ts";
-import { defaultTerms } from "../../../core/invites/invites.ts";
+import { createCode, createKeyPair, sealRequest } from "../../../core/acl/join-code-exchange.ts";
+import { defaultTerms } from "../../../core/catalog/join-code-records.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import {
   createRendezvous,

@@ -3,20 +3,19 @@
  *
  *   secret ──► id, request key, proof ──► verifier          the issuer keeps neither secret nor proof
  *
- *   newcomer ──► id, { proof, public key, node, wants } sealed with the request key
+ *   agent    ──► id, { proof, public key, node, wants } sealed with the request key
  *   issuer   ──► its own fresh public key, { grant } sealed with a key from ECDH and the proof
  *
  * The secret alone would not do as the grant's key: an eavesdropper could record the answer, and
  * open it when the used code turns up in a shell's history.
  */
 import type { WebCrypto } from "../ports/web-crypto.ts";
-import { type Bytes, toHex } from "../types/bytes.ts";
-import { isObject, type JsonObject } from "../types/json.ts";
-import { agree, createKeyPair, derive, type KeyPair, seal, unseal } from "./ciphers.ts";
-import { formatCode, type Issuer, type JoinCode, secretBytes } from "./code.ts";
-import { type Denial, type InviteKeys, type Obstacle, obstacles, type Use } from "./invites.ts";
+import { type Bytes, emptyBytes, fromHex, text, toHex, utf8 } from "../types/bytes.ts";
+import { isObject, type Json, type JsonObject } from "../types/json.ts";
+import { formatCode, type Issuer, type JoinCode, secretBytes } from "./join-code.ts";
+import { type Denial, type JoinCodeKeys, type Obstacle, obstacles, type JoinCodeUse } from "../catalog/join-code-records.ts";
 
-/** All that a newcomer needs to join. Texts that do not apply are empty. */
+/** All that a new agent needs to join. Texts that do not apply are empty. */
 export interface Grant {
   readonly datacenter: string;
   /** In base64. */
@@ -45,7 +44,7 @@ export interface Grant {
   };
 }
 
-/** The credentials that a newcomer lacks. Newcomers of earlier releases ask for none. */
+/** The credentials that a new agent lacks. Agents of earlier releases ask for none. */
 interface Wants {
   readonly wantsToken: boolean;
   readonly wantsCertificate: boolean;
@@ -56,8 +55,8 @@ export type RedeemAnswer = { readonly Denied: Denial | Obstacle } | { readonly P
 
 /** A request of somebody who knows the code. */
 export interface ProvenRequest extends Wants {
-  readonly use: Use;
-  /** False if the newcomer's name had to be changed to fit into `use`. */
+  readonly use: JoinCodeUse;
+  /** False if the agent's name had to be changed to fit into `use`. */
   readonly isNameExact: boolean;
   /** Call it only after the use is durable. `deposit` comes from {@link sealDeposit}. */
   answer(grant: Partial<Grant> & { readonly deposit?: string }): Promise<RedeemAnswer>;
@@ -75,12 +74,12 @@ const answerCharactersMax = 128 * 1024;
 /** The maximum number of servers in a grant. */
 export const grantedServersMax = 16;
 
-export async function createCode(web: WebCrypto, issuer: Issuer): Promise<{ code: string; secret: Bytes; keys: InviteKeys }> {
+export async function createCode(web: WebCrypto, issuer: Issuer): Promise<{ code: string; secret: Bytes; keys: JoinCodeKeys }> {
   const secret = web.getRandomValues(new Uint8Array(secretBytes));
   return { code: formatCode({ issuer, secret }), secret, keys: await keysOf(web, secret) };
 }
 
-export async function keysOf(web: WebCrypto, secret: Bytes): Promise<InviteKeys> {
+export async function keysOf(web: WebCrypto, secret: Bytes): Promise<JoinCodeKeys> {
   return {
     id: (await derive(web, toHex(secret), "id")).slice(0, idCharacters),
     requestKey: await derive(web, toHex(secret), "request"),
@@ -93,13 +92,13 @@ export async function sealDeposit(web: WebCrypto, secret: Bytes, part: Pick<Gran
   return seal(web, await derive(web, toHex(secret), "deposit"), part);
 }
 
-export interface Newcomer extends JoinCode, Partial<Wants> {
+export interface Enrollment extends JoinCode, Partial<Wants> {
   readonly pair: KeyPair;
   readonly node: string;
 }
 
-export async function sealRequest(web: WebCrypto, newcomer: Newcomer): Promise<RedeemRequest> {
-  const { secret, pair, node, wantsToken = false, wantsCertificate = false } = newcomer;
+export async function sealRequest(web: WebCrypto, enrollment: Enrollment): Promise<RedeemRequest> {
+  const { secret, pair, node, wantsToken = false, wantsCertificate = false } = enrollment;
   const { id, requestKey } = await keysOf(web, secret);
   const proof = await derive(web, toHex(secret), "proof");
   return {
@@ -108,17 +107,17 @@ export async function sealRequest(web: WebCrypto, newcomer: Newcomer): Promise<R
   };
 }
 
-/** Undefined unless the sender knows the code of this invite. */
+/** Undefined unless the sender knows the code of this record. */
 export async function openRequest(
   web: WebCrypto,
-  invite: InviteKeys | undefined,
+  record: JoinCodeKeys | undefined,
   sealed: string,
 ): Promise<ProvenRequest | undefined> {
-  if (invite === undefined || sealed.length > sealedCharactersMax) return undefined;
-  const { proof, publicKey, node, wantsToken, wantsCertificate } = (await unseal(web, invite.requestKey, sealed)) ?? {};
+  if (record === undefined || sealed.length > sealedCharactersMax) return undefined;
+  const { proof, publicKey, node, wantsToken, wantsCertificate } = (await unseal(web, record.requestKey, sealed)) ?? {};
   if (typeof proof !== "string" || proof === "" || typeof publicKey !== "string" || typeof node !== "string") return undefined;
   // The time of this comparison tells only about a hash, which does not lead to the proof.
-  if ((await derive(web, proof, "verifier")) !== invite.verifier) return undefined;
+  if ((await derive(web, proof, "verifier")) !== record.verifier) return undefined;
   const pair = await createKeyPair(web);
   const shared = await agree(web, pair, publicKey);
   if (shared === undefined) return undefined;
@@ -133,10 +132,10 @@ export async function openRequest(
   };
 }
 
-/** Undefined if the answer is malformed, or is not the issuer's answer to this newcomer. */
+/** Undefined if the answer is malformed, or is not the issuer's answer to this agent. */
 export async function openAnswer(
   web: WebCrypto,
-  { issuer, secret, pair }: Newcomer,
+  { issuer, secret, pair }: Enrollment,
   answer: JsonObject,
 ): Promise<Grant | Denial | Obstacle | undefined> {
   const { Denied, PublicKey, Sealed } = answer;
@@ -198,4 +197,69 @@ function securityOf({ acl, tls }: JsonObject): Pick<Grant, "acl" | "tls"> {
       },
     }),
   };
+}
+
+// The primitives: HKDF-SHA-256, AES-256-GCM and ECDH on P-256. Keys and sealed values are in hex,
+// because all of them are sent or kept as JSON.
+
+export interface KeyPair {
+  readonly publicKey: string;
+  readonly privateKey: string;
+}
+
+const curve = { name: "ECDH", namedCurve: "P-256" };
+const keyBits = 256;
+const nonceBytes = 12;
+
+const bytesOf = (hex: string): Bytes => fromHex(hex) ?? emptyBytes;
+const hexOf = (buffer: ArrayBuffer): string => toHex(new Uint8Array(buffer));
+
+/** A key that reveals neither `material` nor the keys for other purposes. */
+export async function derive(
+  { subtle }: WebCrypto,
+  material: string,
+  purpose: "id" | "request" | "proof" | "verifier" | "claim" | "answer" | "deposit" | "fingerprint",
+): Promise<string> {
+  const key = await subtle.importKey("raw", utf8(material), "HKDF", false, ["deriveBits"]);
+  const algorithm = { name: "HKDF", hash: "SHA-256", salt: utf8("proconsul join code 1"), info: utf8(purpose) };
+  return hexOf(await subtle.deriveBits(algorithm, key, keyBits));
+}
+
+export async function seal(web: WebCrypto, key: string, content: object): Promise<string> {
+  const iv = web.getRandomValues(new Uint8Array(nonceBytes));
+  const imported = await web.subtle.importKey("raw", bytesOf(key), "AES-GCM", false, ["encrypt"]);
+  return toHex(iv) + hexOf(await web.subtle.encrypt({ name: "AES-GCM", iv }, imported, utf8(JSON.stringify(content))));
+}
+
+/** Undefined unless `sealed` is an object that was sealed with this key. */
+async function unseal({ subtle }: WebCrypto, key: string, sealed: unknown): Promise<JsonObject | undefined> {
+  if (typeof sealed !== "string") return undefined;
+  const bytes = bytesOf(sealed);
+  const imported = await subtle.importKey("raw", bytesOf(key), "AES-GCM", false, ["decrypt"]);
+  try {
+    const plain = await subtle.decrypt({ name: "AES-GCM", iv: bytes.slice(0, nonceBytes) }, imported, bytes.slice(nonceBytes));
+    const content = JSON.parse(text(new Uint8Array(plain))) as Json;
+    return isObject(content) ? content : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export async function createKeyPair({ subtle }: WebCrypto): Promise<KeyPair> {
+  const { publicKey, privateKey } = await subtle.generateKey(curve, true, ["deriveBits"]);
+  return {
+    publicKey: hexOf(await subtle.exportKey("raw", publicKey)),
+    privateKey: hexOf(await subtle.exportKey("pkcs8", privateKey)),
+  };
+}
+
+/** The secret that both sides share. Undefined if `publicKey` is not a point of the curve. */
+async function agree({ subtle }: WebCrypto, own: KeyPair, publicKey: string): Promise<string | undefined> {
+  const ours = await subtle.importKey("pkcs8", bytesOf(own.privateKey), curve, false, ["deriveBits"]);
+  try {
+    const theirs = await subtle.importKey("raw", bytesOf(publicKey), curve, true, []);
+    return hexOf(await subtle.deriveBits({ name: curve.name, public: theirs }, ours, keyBits));
+  } catch {
+    return undefined;
+  }
 }

@@ -1,19 +1,19 @@
 /**
- * The meeting point as the issuer of join codes (core/invites). The admin's command makes the code,
+ * The meeting point as the issuer of join codes. The admin's command makes the code,
  * so the meeting point sees neither its secret nor the gossip key. Each use gets its own token.
  */
 import { infrastructureForm } from "../../../core/config/atlas-names.ts";
-import { openRequest, type ProvenRequest, type RedeemAnswer, redeemPath } from "../../../core/invites/exchange.ts";
+import { openRequest, type ProvenRequest, type RedeemAnswer, redeemPath } from "../../../core/acl/join-code-exchange.ts";
 import {
-  type Invite,
-  inviteIdForm,
-  invitesMax,
+  joinCodeIdForm,
+  type JoinCodeRecord,
+  joinCodesMax,
+  listed,
   statusOf,
   termsFault,
-  tooManyInvites,
+  tooManyJoinCodes,
   withUse,
-} from "../../../core/invites/invites.ts";
-import { listed } from "../../../core/invites/listing.ts";
+} from "../../../core/catalog/join-code-records.ts";
 import type { WebCrypto } from "../../../core/ports/web-crypto.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
@@ -22,25 +22,25 @@ import { bodyOf, refusal, textField } from "./request.ts";
 import { openTable, type Table } from "./table.ts";
 import type { Tokens } from "./tokens.ts";
 
-interface Row extends Invite {
+interface Row extends JoinCodeRecord {
   readonly infrastructure: string;
   /** The datacenter and the gossip key, sealed under the code's secret. */
   readonly deposit: string;
 }
 
 interface Records {
-  readonly invites: Table<Row>;
+  readonly codes: Table<Row>;
   /**
-   * By invite and claim. A repeated request gets the same answer, so a replay makes no new token.
-   * Only the newcomer can open an answer.
+   * By code and claim. A repeated request gets the same answer, so a replay makes no new token.
+   * Only the new agent can open an answer.
    */
   readonly answers: Table<RedeemAnswer>;
   readonly tokens: Tokens;
 }
 
-export async function inviteRoutes(app: App, { storage, now, audit, serially }: Parts, tokens: Tokens): Promise<void> {
-  const records: Records = { invites: await openTable(storage, "invites"), answers: await openTable(storage, "answers"), tokens };
-  const { rows } = records.invites;
+export async function joinCodeRoutes(app: App, { storage, now, audit, serially }: Parts, tokens: Tokens): Promise<void> {
+  const records: Records = { codes: await openTable(storage, "invites"), answers: await openTable(storage, "answers"), tokens };
+  const { rows } = records.codes;
   await dropOrphans(records);
   app.get("/v1/admin/invites", (context) =>
     context.json({ invites: [...rows.values()].map((row) => ({ ...listed(row, now()), Infrastructure: row.infrastructure })) }),
@@ -59,7 +59,7 @@ export async function inviteRoutes(app: App, { storage, now, audit, serially }: 
   });
   app.post(redeemPath, async (context) => {
     const body = await bodyOf(context);
-    const id = textField(body, "ID", inviteIdForm, "12 hex digits");
+    const id = textField(body, "ID", joinCodeIdForm, "12 hex digits");
     const request = await openRequest(crypto as WebCrypto, rows.get(id), textField(body, "Sealed", /^[\da-f]+$/, "in hex"));
     const answer = request === undefined ? { Denied: "unknown" } : await serially(() => redeem(records, id, request, now()));
     const who = { code_id: id, node: request?.use.node ?? "", from: context.env.from };
@@ -71,16 +71,16 @@ export async function inviteRoutes(app: App, { storage, now, audit, serially }: 
 
 /** Counts first, so that no crash leaves a token that was not counted. */
 async function redeem(
-  { invites, answers, tokens }: Records,
+  { codes, answers, tokens }: Records,
   id: string,
   request: ProvenRequest,
   now: EpochMillis,
 ): Promise<RedeemAnswer> {
   const { claim, node } = request.use;
-  const before = invites.rows.get(id);
+  const before = codes.rows.get(id);
   const row = withUse(before, request.use, now);
   if (typeof row === "string") return { Denied: row };
-  if (row !== before) await invites.put(id, row);
+  if (row !== before) await codes.put(id, row);
   const given = answers.rows.get(`${id}-${claim}`);
   if (given !== undefined) return given;
   const { infrastructure, deposit } = row;
@@ -95,23 +95,23 @@ async function redeem(
 }
 
 async function add(records: Records, row: Row, now: EpochMillis): Promise<void> {
-  const { rows } = records.invites;
+  const { rows } = records.codes;
   if (rows.has(row.id)) throw refusal(409, "A join code with this ID exists.");
   for (const old of [...rows.values()]) if (statusOf(old, now) === "expired") await remove(records, old.id);
-  if (rows.size >= invitesMax) throw refusal(409, `${tooManyInvites}.`);
-  await records.invites.put(row.id, row);
+  if (rows.size >= joinCodesMax) throw refusal(409, `${tooManyJoinCodes}.`);
+  await records.codes.put(row.id, row);
 }
 
-async function remove({ invites, answers }: Records, id: string): Promise<void> {
-  const row = invites.rows.get(id);
+async function remove({ codes, answers }: Records, id: string): Promise<void> {
+  const row = codes.rows.get(id);
   if (row === undefined) throw refusal(404, 'No join code has this ID. "consul rendezvous invite -list" shows the IDs.');
-  await invites.delete(id);
+  await codes.delete(id);
   for (const { claim } of row.uses) await answers.delete(`${id}-${claim}`);
 }
 
 /** Finishes a removal that a crash has interrupted. */
-async function dropOrphans({ invites, answers }: Records): Promise<void> {
-  for (const key of [...answers.rows.keys()]) if (!invites.rows.has(key.slice(0, key.indexOf("-")))) await answers.delete(key);
+async function dropOrphans({ codes, answers }: Records): Promise<void> {
+  for (const key of [...answers.rows.keys()]) if (!codes.rows.has(key.slice(0, key.indexOf("-")))) await answers.delete(key);
 }
 
 function rowOf(body: JsonObject, now: EpochMillis): Row {
@@ -121,7 +121,7 @@ function rowOf(body: JsonObject, now: EpochMillis): Row {
   if (fault !== undefined) throw refusal(400, `${fault}.`);
   const key = (name: string): string => textField(body, name, /^[\da-f]{64}$/, "64 hex digits");
   return {
-    id: textField(body, "id", inviteIdForm, "12 hex digits"),
+    id: textField(body, "id", joinCodeIdForm, "12 hex digits"),
     requestKey: key("requestKey"),
     verifier: key("verifier"),
     expires: now + ttl,

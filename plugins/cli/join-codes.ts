@@ -1,8 +1,13 @@
 /** The flags and the output that `consul invite` and `consul rendezvous invite` share. */
 import { formatDuration } from "../../core/go/duration.ts";
-import { describeIssuer, isOnLoopback, parseCode } from "../../core/invites/code.ts";
-import { defaultTerms, inviteIdForm, type Terms, termsFault } from "../../core/invites/invites.ts";
-import type { ListedInvite } from "../../core/invites/listing.ts";
+import { describeIssuer, isOnLoopback, parseCode } from "../../core/acl/join-code.ts";
+import {
+  defaultTerms,
+  joinCodeIdForm,
+  type JoinCodeTerms,
+  type ListedJoinCode,
+  termsFault,
+} from "../../core/catalog/join-code-records.ts";
 import { type Call, CommandError, complain, orFail, say } from "./command.ts";
 import { table } from "./table.ts";
 
@@ -14,9 +19,9 @@ export const inviteFlags = {
 } as const;
 
 /** An issuer, as a command reaches it. */
-export interface InviteDesk {
-  create(terms: Terms): Promise<{ readonly ID: string; readonly Code: string; readonly Encrypted: boolean }>;
-  list(): Promise<readonly ListedInvite[]>;
+export interface JoinCodeIssuer {
+  create(terms: JoinCodeTerms): Promise<{ readonly ID: string; readonly Code: string; readonly Encrypted: boolean }>;
+  list(): Promise<readonly ListedJoinCode[]>;
   revoke(id: string): Promise<unknown>;
   /** The sentences that end the two warnings. */
   readonly remedies: { readonly loopback: string; readonly unencrypted: string };
@@ -24,43 +29,43 @@ export interface InviteDesk {
 
 type InviteCall = Pick<Call<typeof inviteFlags>, "context" | "flags" | "given">;
 
-export async function runInvite(call: InviteCall, desk: InviteDesk): Promise<number> {
+export async function runInvite(call: InviteCall, issuer: JoinCodeIssuer): Promise<number> {
   const { context, flags, given } = call;
   if ([flags.list, given.has("revoke"), given.has("ttl") || given.has("uses")].filter(Boolean).length > 1)
     throw new CommandError("Only a single action is allowed: -list, -revoke, or a new code with -ttl and -uses");
   if (flags.list) {
-    const invites = await orFail("Error listing the join codes", desk.list());
-    const head = ["ID", ...(invites[0]?.Infrastructure ? ["Infrastructure"] : []), "Status", "Expires in", "Uses", "Used by"];
-    say(context, invites.length === 0 ? "There are no join codes" : table([head, ...invites.map(rowOf)]));
+    const codes = await orFail("Error listing the join codes", issuer.list());
+    const head = ["ID", ...(codes[0]?.Infrastructure ? ["Infrastructure"] : []), "Status", "Expires in", "Uses", "Used by"];
+    say(context, codes.length === 0 ? "There are no join codes" : table([head, ...codes.map(rowOf)]));
   } else if (given.has("revoke")) {
     // A code in the place of its ID would end up in the logs of requests.
-    if (!inviteIdForm.test(flags.revoke)) throw new CommandError("-revoke takes the ID of a code, as -list shows it");
-    await orFail("Error revoking the join code", desk.revoke(flags.revoke));
+    if (!joinCodeIdForm.test(flags.revoke)) throw new CommandError("-revoke takes the ID of a code, as -list shows it");
+    await orFail("Error revoking the join code", issuer.revoke(flags.revoke));
     say(context, `Revoked the join code ${flags.revoke}`);
-  } else await create(call, desk);
+  } else await create(call, issuer);
   return 0;
 }
 
 /** Standard output gets the code alone, for `$(consul invite)`. */
-async function create({ context, flags: { ttl, uses } }: InviteCall, desk: InviteDesk): Promise<void> {
+async function create({ context, flags: { ttl, uses } }: InviteCall, issuer: JoinCodeIssuer): Promise<void> {
   const terms = { ttl, usesMax: uses };
   const fault = termsFault(terms);
   if (fault !== undefined) throw new CommandError(fault);
-  const { ID, Code, Encrypted } = await orFail("Error creating a join code", desk.create(terms));
-  const { issuer } = parseCode(Code);
+  const { ID, Code, Encrypted } = await orFail("Error creating a join code", issuer.create(terms));
+  const code = parseCode(Code);
   say(context, Code);
   const agents = uses === 1 ? "1 agent" : `${uses} agents`;
   complain(context, `This code (ID ${ID}) admits ${agents} within ${formatDuration(ttl)}: consul agent -join-code=CODE`);
-  if (isOnLoopback(issuer))
-    complain(context, `Warning: other machines cannot reach ${describeIssuer(issuer)}. ${desk.remedies.loopback}`);
+  if (isOnLoopback(code.issuer))
+    complain(context, `Warning: other machines cannot reach ${describeIssuer(code.issuer)}. ${issuer.remedies.loopback}`);
   if (!Encrypted)
     complain(
       context,
-      `Warning: without a gossip key, anyone who reaches an agent can join with no code. ${desk.remedies.unencrypted}`,
+      `Warning: without a gossip key, anyone who reaches an agent can join with no code. ${issuer.remedies.unencrypted}`,
     );
 }
 
-function rowOf({ ID, Infrastructure, Status, SecondsLeft, Uses, UsedBy }: ListedInvite): readonly string[] {
+function rowOf({ ID, Infrastructure, Status, SecondsLeft, Uses, UsedBy }: ListedJoinCode): readonly string[] {
   return [
     ID,
     ...(Infrastructure ? [Infrastructure] : []),
