@@ -15,7 +15,7 @@
  *   access.ts   permissions and decisions      denial.ts   the errors      secrets.ts   hashing
  *   rules.ts    text to rules                  rule-text.ts   rules to text
  *   grants.ts   the rules of a token           templates.ts   identities and templated policies
- *   compile.ts  rules to an Access             rule-index.ts  the rule for a name
+ *   compile.ts  rules to an Access             rule-index.ts  the rule for a name      tokens.ts   new tokens
  *   join-code.ts  the text of a join code      join-code-exchange.ts   how it is redeemed
  *   advice.ts   explain and suggest            questions.ts   their shapes      denials.ts   their memory
  */

@@ -13,7 +13,8 @@ import { uuid } from "../../ports/mod.ts";
 import { inTurns } from "../../time/turns.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { Logins } from "../login/login.ts";
-import { builtInPolicies, find, type Ground, hashed } from "./records.ts";
+import { hashed } from "../../acl/tokens.ts";
+import { builtInPolicies, find, type Ground } from "./records.ts";
 import { allowedCharacters, checkedSources } from "./sources.ts";
 import { checkedToken, ttlFault } from "./tokens.ts";
 

@@ -10,7 +10,8 @@ import { inTurns } from "../../time/turns.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";
 import { hiddenSecret } from "../../acl/secrets.ts";
-import { find, type Ground, managementToken, newToken } from "./records.ts";
+import { newToken } from "../../acl/tokens.ts";
+import { find, type Ground, managementToken } from "./records.ts";
 
 /** Consul's agents take the first three for built-in policies. */
 const reservedSecrets = ["allow", "deny", "manage", hiddenSecret];

@@ -7,7 +7,8 @@ import { jsonStringMap } from "../../go/json-write.ts";
 import { AgentError } from "../../types/errors.ts";
 import { sameData } from "../../types/same.ts";
 import type { DraftGround } from "./drafts.ts";
-import { find, findByName, newToken } from "./records.ts";
+import { newToken } from "../../acl/tokens.ts";
+import { find, findByName } from "./records.ts";
 import { checkedLinks, checkedSources } from "./sources.ts";
 
 /** A login needs no right to write, so it may store only little. */

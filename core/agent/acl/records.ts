@@ -1,6 +1,7 @@
 /** Finds and completes records, and has those with which every cluster begins. */
 import { readOnlyPolicyId } from "../../acl/acl.ts";
 import { hashSecret } from "../../acl/secrets.ts";
+import { newToken } from "../../acl/tokens.ts";
 import {
   type AclFields,
   type AclRecordKind,
@@ -10,10 +11,7 @@ import {
   type TokenRecord,
 } from "../../catalog/acl-records.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import { jsonValue } from "../../go/json-write.ts";
-import { type Clock, type Crypto, uuid } from "../../ports/mod.ts";
-import { toBase64, utf8 } from "../../types/bytes.ts";
-import type { Json } from "../../types/json.ts";
+import type { Clock, Crypto } from "../../ports/mod.ts";
 
 /** The parts of a server against which a record is checked. */
 export interface Ground {
@@ -79,39 +77,7 @@ export function findBySecret({ catalog, crypto }: Ground, secret: string): Token
   return catalog.evaluate<"aclGrants">({ kind: "aclGrants", by: "secretHash", value: hashSecret(crypto, secret) }).answer?.token;
 }
 
-/** Completes a new token. An ID or a secret that is missing or "" becomes a random one. */
-export function newToken({ crypto, clock }: Ground, given: Partial<AclFields<"tokens">>): AclFields<"tokens"> {
-  const secret = given.secret || uuid(crypto);
-  return hashed(crypto, {
-    description: "",
-    policies: [],
-    roles: [],
-    serviceIdentities: [],
-    nodeIdentities: [],
-    templatedPolicies: [],
-    isLocal: false,
-    authMethod: "",
-    created: Math.floor(clock.wall()),
-    expires: undefined,
-    ...given,
-    id: given.id || uuid(crypto),
-    secret,
-    secretHash: hashSecret(crypto, secret),
-    hash: "",
-  });
-}
-
 export function managementToken(ground: Ground, given: Partial<AclFields<"tokens">>): AclFields<"tokens"> {
   const policies = [{ id: globalManagement.id, name: globalManagement.name }];
   return newToken(ground, { legacy: { type: "management", rules: "" }, ...given, policies });
-}
-
-/**
- * Sets the hash of a record. It covers every field, so that no change escapes replication
- * (CVE-2020-12797). Only the secret is left out, which never changes: readers who may not see it
- * could otherwise test their guesses.
- */
-export function hashed<Fields extends { readonly hash: string }>(crypto: Crypto, record: Fields): Fields {
-  const content = jsonValue({ ...record, hash: "", secret: "", secretHash: "" } as Json);
-  return { ...record, hash: toBase64(crypto.sha256().update(utf8(content)).digest()) };
 }

@@ -9,7 +9,8 @@ import { formatDuration } from "../../go/duration.ts";
 import { goQuote } from "../../go/text.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
 import { hasExpired } from "../guard/callers.ts";
-import { find, findBySecret, type Ground, hashed, newToken, reservedPrefix } from "./records.ts";
+import { hashed, newToken } from "../../acl/tokens.ts";
+import { find, findBySecret, type Ground, reservedPrefix } from "./records.ts";
 import { checkedLinks, checkedSources } from "./sources.ts";
 
 type Token = AclFields<"tokens">;

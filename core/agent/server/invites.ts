@@ -30,10 +30,10 @@ import {
   termsFault,
   withUse,
 } from "../../catalog/join-code-records.ts";
-import { type Address, type Crypto, formatAddress, type Logger } from "../../ports/mod.ts";
+import { type Address, type Clock, type Crypto, formatAddress, type Logger } from "../../ports/mod.ts";
 import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
-import type { AgentTokenIssuer } from "../acl/agent-tokens.ts";
+import { ClientTokens } from "./client-tokens.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import type { ServerStore } from "./store.ts";
@@ -43,7 +43,7 @@ interface InvitesOptions {
   readonly currentConfig: () => AgentConfig;
   readonly acl: AclApi;
   readonly tls: Pick<AgentTls, "authorities">;
-  readonly agentTokens: AgentTokenIssuer;
+  readonly clock: Clock;
   readonly sockets: boolean;
   readonly crypto: Crypto;
   readonly logger: Logger;
@@ -106,7 +106,8 @@ export class Invites implements InvitesApi, Redeemer {
   }
 
   async #admit(id: string, request: ProvenRequest): Promise<Partial<Grant> | Denial | Obstacle> {
-    const { crypto, store, currentConfig, agentTokens } = this.#options;
+    const { crypto, store, currentConfig } = this.#options;
+    const agentTokens = new ClientTokens(this.#options);
     const { acl, tls, autoEncrypt } = currentConfig();
     const grant = this.#grant();
     const invite = await this.#find(id);

@@ -375,7 +375,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const duties = new LeaderDuties({ ...caring, logger, currentConfig, features, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
-  const agentTokens = new AgentTokenIssuer({ ...given, catalog, store, members });
+  const agentTokens = new AgentTokenIssuer({ ...given, catalog, store });
 
   const core = { agentTokens, members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard, authority };
   return { ...core, budget, identities, shared, sessions, store, autopilot, health, duties, aclDuties, replication };

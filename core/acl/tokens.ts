@@ -1,0 +1,71 @@
+/** Makes the records of tokens, among them those that servers issue to agents. */
+import type { AclFields } from "../catalog/acl-records.ts";
+import { jsonValue } from "../go/json-write.ts";
+import { type Clock, type Crypto, uuid } from "../ports/mod.ts";
+import { toBase64, toHex, utf8 } from "../types/bytes.ts";
+import type { Json } from "../types/json.ts";
+import { hashSecret } from "./secrets.ts";
+
+interface Ports {
+  readonly clock: Clock;
+  readonly crypto: Crypto;
+}
+
+/** An agent that gets its token from a server (`acl.issue_agent_tokens`). */
+export interface AgentIdentity {
+  /** The roles have separate accessors, so that a server never adopts a token that a client knows. */
+  readonly role: "server" | "client";
+  readonly datacenter: string;
+  readonly node: string;
+}
+
+/** Completes a new token. An ID or a secret that is missing or "" becomes a random one. */
+export function newToken({ crypto, clock }: Ports, fields: Partial<AclFields<"tokens">>): AclFields<"tokens"> {
+  const secret = fields.secret || uuid(crypto);
+  return hashed(crypto, {
+    description: "",
+    policies: [],
+    roles: [],
+    serviceIdentities: [],
+    nodeIdentities: [],
+    templatedPolicies: [],
+    isLocal: false,
+    authMethod: "",
+    created: Math.floor(clock.wall()),
+    expires: undefined,
+    ...fields,
+    id: fields.id || uuid(crypto),
+    secret,
+    secretHash: hashSecret(crypto, secret),
+    hash: "",
+  });
+}
+
+/** A token that may write one node, and read what DNS shows. */
+export function newAgentToken(ports: Ports, agent: AgentIdentity, description: string): AclFields<"tokens"> {
+  return newToken(ports, {
+    id: agentTokenAccessor(ports.crypto, agent),
+    description,
+    nodeIdentities: [{ node: agent.node, datacenter: agent.datacenter }],
+    templatedPolicies: [{ template: "builtin/dns", name: "", datacenters: [] }],
+  });
+}
+
+/**
+ * A hash of the node's name, whose case the catalog ignores. So the log, which creates a record only
+ * once, decides between two claims to a name.
+ */
+export function agentTokenAccessor(crypto: Crypto, { role, datacenter, node }: AgentIdentity): string {
+  const hash = crypto.sha256().update(utf8(`agent token/${role}/${datacenter}/${node.toLowerCase()}`));
+  return toHex(hash.digest().subarray(0, 16)).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+}
+
+/**
+ * Sets the hash of a record. It covers every field, so that no change escapes replication
+ * (CVE-2020-12797). Only the secret is left out, which never changes: readers who may not see it
+ * could otherwise test their guesses.
+ */
+export function hashed<Fields extends { readonly hash: string }>(crypto: Crypto, record: Fields): Fields {
+  const content = jsonValue({ ...record, hash: "", secret: "", secretHash: "" } as Json);
+  return { ...record, hash: toBase64(crypto.sha256().update(utf8(content)).digest()) };
+}

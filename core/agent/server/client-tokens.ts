@@ -1,0 +1,78 @@
+/** `acl.issue_agent_tokens`: a server makes the tokens of the clients that redeem a join code. */
+import { type AgentIdentity, agentTokenAccessor, newAgentToken } from "../../acl/tokens.ts";
+import type { Member } from "../../api/cluster.ts";
+import type { Consistency, StoreApi } from "../../api/store.ts";
+import type { AclCommand, TokenRecord } from "../../catalog/acl-records.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import { refused } from "../../endpoints/method.ts";
+import type { JoinCodeUse } from "../../catalog/join-code-records.ts";
+import type { Clock, Crypto } from "../../ports/mod.ts";
+
+interface ClientTokensOptions {
+  readonly clock: Clock;
+  readonly crypto: Crypto;
+  readonly catalog: Pick<Catalog, "evaluate">;
+  readonly config: Pick<AgentConfig, "datacenter">;
+  readonly store: Pick<StoreApi, "write"> & { fresh(consistency: Consistency): Promise<void> };
+  readonly members: { members(pool: "lan"): readonly Member[] };
+}
+
+export class ClientTokens {
+  readonly #options: ClientTokensOptions;
+
+  constructor(options: ClientTokensOptions) {
+    this.#options = options;
+  }
+
+  /** The secret of the token that was made for this use of a join code, unless it was deleted. */
+  secretOf(use: JoinCodeUse): string | undefined {
+    return this.#madeFor(use)?.secret;
+  }
+
+  /** Returns false if another node has the name. The catalog must be fresh. */
+  async issue(use: JoinCodeUse): Promise<boolean> {
+    const { catalog, config, members } = this.#options;
+    const name = use.node.toLowerCase();
+    const isTaken =
+      catalog.evaluate<"nodeInfo">({ kind: "nodeInfo", node: name }).answer !== undefined ||
+      members.members("lan").some((member) => member.name.toLowerCase() === name) ||
+      this.#find("server", name) !== undefined;
+    if (isTaken) return false;
+    if (this.#find("client", name) === undefined) {
+      const client = { role: "client", datacenter: config.datacenter, node: use.node } as const;
+      const record = newAgentToken(this.#options, client, descriptionOf(use));
+      await this.#write({ kind: "aclPut", table: "tokens", index: 0, record });
+    }
+    return this.#madeFor(use) !== undefined;
+  }
+
+  /** Frees the name of a use that was denied after `issue`. */
+  async withdraw(use: JoinCodeUse): Promise<void> {
+    const token = this.#madeFor(use);
+    if (token !== undefined) await this.#write({ kind: "aclDelete", table: "tokens", id: token.id });
+  }
+
+  #madeFor(use: JoinCodeUse): TokenRecord | undefined {
+    const token = this.#find("client", use.node);
+    return token?.description === descriptionOf(use) ? token : undefined;
+  }
+
+  #find(role: AgentIdentity["role"], node: string): TokenRecord | undefined {
+    const { catalog, config, crypto } = this.#options;
+    const id = agentTokenAccessor(crypto, { role, datacenter: config.datacenter, node });
+    return catalog.evaluate<"aclToken">({ kind: "aclToken", id }).answer;
+  }
+
+  async #write(command: AclCommand): Promise<void> {
+    const { store } = this.#options;
+    const result = await store.write(command);
+    if (result.kind === "rejected") throw refused(result.message);
+    await store.fresh("default");
+  }
+}
+
+/** The claim ties the token to the key pair of one client. */
+function descriptionOf({ node, claim }: JoinCodeUse): string {
+  return `Agent token of ${node}, from a join code (${claim.slice(0, 32)})`;
+}
