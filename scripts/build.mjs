@@ -37,7 +37,11 @@ const { rendezvous, client, web, edge, ...sharing } = entryPoints;
 // Browsers and workerd have chunks of their own, which import no `node:` module either.
 await build({
   ...common,
-  entryPoints: { web, edge, "web-plugin": sharing.plugin, "web-http": sharing.http },
+  entryPoints: {
+    web,
+    edge,
+    ...Object.fromEntries(["plugin", "plugins", "http", "server"].map((name) => [`web-${name}`, sharing[name]])),
+  },
   outdir: "dist.new",
   platform: "browser",
   chunkNames: "chunks/web-[hash]",

@@ -1,6 +1,9 @@
 // Rules for dependency-cruiser about the direction of imports (see ARCHITECTURE.md).
 const rule = (name, from, to) => ({ name, severity: "error", from, to });
 
+const optional = ["exec", "telemetry", "repair", "join-codes", "prepared-queries", "acl", "connect"];
+const inOptional = `^plugins/(${optional.join("|")})/`;
+
 // The parts of the program, from bottom to top. A part is a folder without its subfolders, or a
 // plugin with all of its own. It may import only from itself and from earlier lines, so that parts
 // form no circle. A new folder has to be given a place here.
@@ -18,12 +21,15 @@ const floors = [
   ["core/tls"],
   ["core/api", "adapters/sim/gossip"],
   ["core/agent/guard", "core/agent/login"],
-  ["core/plugin", "core/endpoints", "core/agent/cache", "core/agent/events", "core/agent/leaves", "core/agent/members"],
+  ["core/endpoints", "core/agent/cache", "core/agent/events", "core/agent/leaves", "core/agent/members"],
+  ["core/plugin"],
+  ["core/agent/role[.]ts"],
   ["core/agent/acl", "core/agent/ca"],
-  ["core/archive", "core/agent/local", "core/agent/leader", "core/agent/founding", "core/agent/repair", "plugins/dns"],
+  ["core/archive", "core/agent/local", "core/agent/leader", "core/agent/founding", "plugins/dns"],
   ["core/agent/client", "core/agent/newcomer", "plugins/http", "adapters/sim/group"],
-  ["core/agent/server", "plugins/watches", "plugins/ui", "plugins/auto-join", "plugins/exec", "plugins/telemetry"],
+  ["core/agent/server", "plugins/watches", "plugins/ui", "plugins/auto-join"],
   ["core/agent", "plugins/cli"],
+  optional.map((name) => `plugins/${name}`),
   ["adapters/compose/loading"],
   ["adapters/compose"],
   ["adapters/compose/cluster"],
@@ -32,7 +38,7 @@ const floors = [
   ["adapters/playground/page"],
   ["adapters/edge", "adapters/playground"],
 ];
-const pattern = (part) => (part.endsWith("ts") ? part : part.startsWith("plugins/") ? `${part}/` : `${part}/[^/]+$`);
+const pattern = (part) => (part.endsWith("ts") ? part : part.startsWith("plugins/") ? `${part}/` : `${part}/(?!role[.]ts)[^/]+$`);
 // The pattern of no folders must match no path.
 const within = (folders) => `^(?:${folders.map(pattern).join("|") || "$"})`;
 const oneWay = floors.flatMap((folders, at) =>
@@ -88,13 +94,18 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(acl|api|plugin|catalog|config|connect|definitions|go|hcl|codec|dns|ports|types|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
+          "^core/(agent/extension[.]ts|acl|api|plugin|catalog|config|connect|definitions|go|hcl|codec|dns|ports|types|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
       },
     ),
     rule(
       "these plugins use only the public interface",
-      { path: "^plugins/(exec|telemetry)/" },
-      { pathNot: "^plugins/$1/|^core/plugin/mod[.]ts$|^plugins/http/extension[.]ts$" },
+      { path: inOptional },
+      { pathNot: "^plugins/$1/|^core/plugin/mod[.]ts$|^(core/agent|plugins/http)/extension[.]ts$|node_modules/|^jose/" },
+    ),
+    rule(
+      "only the presets import an optional plugin",
+      { pathNot: `${inOptional}|^adapters/compose/(presets|features)[.]ts$` },
+      { path: inOptional },
     ),
     rule(
       "founding has one way in",

@@ -15,6 +15,7 @@ import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { type Override, pluginPrefix, portPrefix, tokens } from "./tokens.ts";
+import { requirePlugins } from "./required-plugins.ts";
 
 /** How the program around an agent controls it. */
 type Controls = Omit<AgentDependencies, "runtime" | "storage" | "config" | "nodeId" | "plugins">;
@@ -62,6 +63,7 @@ export class Composition {
   /** Opens the storage, determines the node's ID, and creates the agent without starting it. */
   async createAgent(config: AgentConfig, plugins: readonly AnyPlugin[], controls: Controls): Promise<Agent> {
     const { runtime } = this;
+    requirePlugins(config, plugins);
     if (runtime.openStorage === undefined)
       throw new AgentError("config-invalid", { message: `The runtime "${runtime.name}" has no storage, not even in memory` });
     const storage = await runtime.openStorage(config.dataDir);

@@ -9,7 +9,7 @@ import { warningsOf } from "./warnings.ts";
 
 export async function cliDiscovery(runtime: Runtime, plugins: readonly PluginEntry[]): Promise<CliDiscovery> {
   const logger = warningsOf(runtime);
-  const added = plugins.length === 0 ? [] : await (await import("./plugins.ts")).providersOf(plugins, runtime, logger);
+  const added = plugins.length === 0 ? [] : await (await import("./command-plugins.ts")).providersOf(plugins, runtime, logger);
   return {
     names: providerNames(added),
     provider: (name) => loadProvider(name, added),

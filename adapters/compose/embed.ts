@@ -34,6 +34,7 @@ import { asPlugin } from "./loading/forms.ts";
 import { type NodeHandle, nodeHandle } from "./repair.ts";
 import { type Override, override, tokens } from "./tokens.ts";
 import { twoGroupsWarning } from "./two-groups.ts";
+import { type ExtensionPoint, repairApi } from "../../core/plugin/plugin.ts";
 
 /**
  * How long `createAgent` waits for other agents. After that it resolves, as `consul agent` does,
@@ -105,6 +106,8 @@ export interface AgentHandle {
   since(of?: { readonly node?: string; readonly service?: string } & Where): Promise<readonly CheckSince[]>;
   /** The whole agent, as plugins see it. */
   readonly api: AgentApi;
+  /** Returns what the plugins have registered at an extension point. */
+  extensions<Extension>(point: ExtensionPoint<Extension>): readonly Extension[];
   /**
    * Sends a request to the HTTP API within this process, with or without sockets. `input` is a path
    * or a Request.
@@ -192,6 +195,7 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
     changes: (selection) => changesOf(agent, selection),
     history: (key, where) => historyOf(agent.store, key, where),
     api: agent,
+    extensions: (point) => agent.extensions(point),
     local: {
       registerService: async (definition) => agent.local.registerService(parseService(definition)),
       deregisterService: (id) => agent.local.deregisterService(id),
@@ -199,7 +203,7 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
       deregisterCheck: (id) => agent.local.deregisterCheck(id),
       updateTtl: (checkId, status, output = "") => agent.local.updateTtl(checkId, status, output),
     },
-    on: (node, where) => nodeHandle(agent.repair, node, where),
+    on: (node, where) => nodeHandle(agent.extensions(repairApi)[0], node, where),
     since: (of) => sinceOf(agent.store, of),
     fetch: async (input, init) => runtime.httpServer.fetch(typeof input === "string" ? requestFor(input, base, init) : input),
     ready: () => readyWithOthers(agent, runtime.clock),

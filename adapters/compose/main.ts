@@ -41,11 +41,11 @@ function runCommand(runtime: FullRuntime): Promise<number> {
     clock: runtime.clock,
     crypto: runtime.crypto,
     processes: runtime.processes,
-    checkPlugins: async (entries) => void (await (await import("./plugins.ts")).checkPlugins(entries, runtime)),
+    checkPlugins: async (entries) => void (await (await import("./command-plugins.ts")).checkPlugins(entries, runtime)),
     discovery: async (plugins) => (await import("./discover.ts")).cliDiscovery(runtime, plugins),
     runAgent: async ({ flags }) => {
-      const [{ runAgent }, { ourPlugins }] = await Promise.all([import("./run-agent.ts"), import("./plugins.ts")]);
-      return runAgent({ runtime, flags, plugins: ourPlugins });
+      const [{ runAgent }, { full }] = await Promise.all([import("./run-agent.ts"), import("./presets.ts")]);
+      return runAgent({ runtime, flags, plugins: full });
     },
   });
 }

@@ -17,7 +17,8 @@ export interface NodeHandle {
   deregisterService(serviceId: string): Promise<Repaired["at"]>;
 }
 
-export function nodeHandle(repair: RepairApi, node: string, where: WriteOptions = {}): NodeHandle {
+export function nodeHandle(repair: RepairApi | undefined, node: string, where: WriteOptions = {}): NodeHandle {
+  if (repair === undefined) throw new AgentError("not-supported", { message: 'agent.on needs the plugin "repair"' });
   refuseUnknownOptions("on", where, ["datacenter", "token"]);
   const runsOf = async (kind: Repair["kind"], id: string): Promise<CheckRuns> => {
     const { runs } = await repair.carryOut({ kind, node, id }, where);

@@ -1,12 +1,13 @@
 /** The library `proconsul` in browsers and under workerd. `proconsul/web` names it everywhere. */
 import { AgentError } from "../../core/types/errors.ts";
-import { httpPlugin } from "../../plugins/http/plugin.ts";
-import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
 import type { OpenCells } from "./cells.ts";
 import { openIndexedDb } from "./indexed-db.ts";
 import { createRuntime } from "./runtime.ts";
 import { uncompressed } from "./uncompressed.ts";
+import { features } from "../compose/features.ts";
+import { httpPlugin } from "../../plugins/http/plugin.ts";
+import { uiPlugin } from "../../plugins/ui/plugin.ts";
 
 export type { AgentHandle } from "../compose/embed.ts";
 export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
@@ -30,7 +31,7 @@ export async function createAgent({ openCells = platformCells, ...options }: Cre
   return createEmbeddedAgent(
     {
       createRuntime: (logging) => createRuntime({ ...logging, openCells }),
-      plugins: [httpPlugin, uiPlugin],
+      plugins: [...features, httpPlugin, uiPlugin],
     },
     { ...options, listen: "none" },
   ).then(uncompressed);

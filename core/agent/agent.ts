@@ -11,7 +11,7 @@
  *
  *   local/    what was registered here        checks/    is it healthy        events/   small messages to all
  *   members/  gossip                          server/ or client/  the role    leader/, founding/  parts of a server
- *   repair/   changes at another agent        newcomer/  a join code, before the start      cache/  answers kept in memory
+ *   newcomer/  a join code, before the start      cache/  answers kept in memory
  *   leaves/   the certificates of services
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
@@ -60,15 +60,17 @@ import { AgentStore } from "./store.ts";
 import { LocalState } from "./local/local.ts";
 import { createPersisted, type Persisted } from "./local/persisted.ts";
 import { Registrations } from "./local/registrations.ts";
-import { guardedOperations } from "./guard/operations.ts";
-import { Repairs } from "./repair/repair.ts";
+import { guardedOperations } from "./operations.ts";
 import type { AddressSource, Discovered } from "../api/discovery.ts";
-import { addressSources, metricSinks } from "../plugin/plugin.ts";
+import { addressSources, type ExtensionPoint, metricSinks } from "../plugin/plugin.ts";
+import { memberCallHandlers } from "../plugin/server.ts";
+import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { discoveryStats } from "./members/discovery.ts";
 import { Joins } from "./members/retry-join.ts";
 import { type ChangesOptions, iterateChanges } from "../api/changes.ts";
 import type { Change } from "../catalog/changes.ts";
-import type { Role, RoleCluster, RoleOptions } from "../api/role.ts";
+import type { Role, RoleOptions } from "./role.ts";
+import type { RoleCluster } from "../api/cluster.ts";
 import { Server } from "./server/server.ts";
 import { agentStats } from "./stats.ts";
 import { AgentTokens } from "./tokens.ts";
@@ -118,7 +120,6 @@ export class Agent implements AgentApi {
   readonly tls: AgentTls;
   readonly cluster: RoleCluster;
   readonly events: EventsApi;
-  readonly repair: Repairs;
   readonly snapshots?: SnapshotApi;
   readonly keyring?: KeyringApi;
   readonly invites: InvitesApi;
@@ -188,8 +189,6 @@ export class Agent implements AgentApi {
       this.#central = new CentralConfig({ ...given, state: this.#localState, cache: this.cache, persisted });
     this.#registrations = this.#createRegistrations(persisted);
     this.local = this.#registrations;
-    const identity = { nodeId: dependencies.nodeId, crypto: runtime.crypto };
-    this.repair = new Repairs({ ...given, ...identity, local: this.local, config: () => this.#config, role: this.#role });
     this.#antiEntropy = new AntiEntropy({
       ...given,
       state: this.#localState,
@@ -208,7 +207,9 @@ export class Agent implements AgentApi {
       onJoined: () => dependencies.onJoined?.(),
     });
     this.#metrics = new AgentMetrics({ ...given, host, version: this.version, look: () => this.#tellMetrics() });
-    this.#plugins = new PluginHost({ ...dependencies, logger, agent: this, hooks: this.hooks, sections: config.sections });
+    const { rpc, server } = this.#role;
+    const { sections } = config;
+    this.#plugins = new PluginHost({ ...dependencies, logger, agent: this, hooks: this.hooks, sections, rpc, server });
   }
 
   get config(): AgentConfig {
@@ -224,6 +225,11 @@ export class Agent implements AgentApi {
     return own === undefined ? this.#plugins.addresses(surface) : [own];
   }
 
+  /** Returns what the plugins have registered at a point. */
+  extensions<Extension>(point: ExtensionPoint<Extension>): readonly Extension[] {
+    return this.#plugins.extensions(point);
+  }
+
   async start(): Promise<void> {
     for (const warning of this.#config.warnings) this.#logger.log("warn", warning);
     try {
@@ -233,6 +239,8 @@ export class Agent implements AgentApi {
       // Comes before anybody can ask. Others would believe an agent that denies the services it
       // has.
       this.#plugins.setUp();
+      if (this.extensions(memberCallHandlers).length > 1)
+        throw new AgentError("config-invalid", { message: "Two plugins extend memberCallHandlers. Leave one of them out" });
       this.#configureMetrics(this.#plugins.extensions(metricSinks));
       await this.#central?.load();
       await this.#registrations.loadAll();
@@ -438,10 +446,9 @@ export class Agent implements AgentApi {
       logger: this.#logger,
       onMember: (member) => this.#onMember(member),
       onUserEvent: (payload, time) => events.receive(payload, time),
-      onCall: (request, callerAddress) => this.repair.onCall(request, callerAddress),
-      onRepair: (repair, token) => this.repair.onForwarded(repair, token),
+      onCall: (request, callerAddress) => this.#onCall(request, callerAddress),
+      extensions: (point) => this.extensions(point),
       onOwnToken: (secret) => this.tokens.adopt(secret),
-      onRedemption: (redemption) => this.repair.redeem(redemption),
       onLeaderChanged: (leader) => this.hooks.notify("leaderChanged", { leader }),
       onCatalogDoubtful: () => this.#antiEntropy.syncFull(),
       onEnd: (code) => onEnd?.(code),
@@ -496,6 +503,12 @@ export class Agent implements AgentApi {
   #configureMetrics(sinks: readonly MetricTap[]): void {
     const { metrics, host } = this.#dependencies.runtime;
     metrics.configure?.(metricsSettings(this.#config.telemetry, { host, sinks }));
+  }
+
+  /** An empty answer tells the caller that no plugin here takes calls. */
+  async #onCall(request: Bytes, callerAddress: string): Promise<Bytes> {
+    const [handler] = this.extensions(memberCallHandlers);
+    return handler?.(request, callerAddress) ?? emptyBytes;
   }
 
   #onMember(member: Member): void {

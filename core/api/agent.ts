@@ -13,7 +13,6 @@
  *   prepared-queries.ts   executes prepared queries
  *   changes.ts   the stream of changes
  *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts · ca.ts
- *   role.ts      a server or a client, as the agent uses it
  */
 import type { StringMap } from "../types/json.ts";
 import type { Change } from "../catalog/changes.ts";
@@ -34,7 +33,6 @@ import type { KeyringApi } from "./keyring.ts";
 import type { LeavesApi } from "./leaves.ts";
 import type { LocalApi } from "./local.ts";
 import type { QueriesApi } from "./prepared-queries.ts";
-import type { RepairApi } from "./repair.ts";
 import type { StoreApi } from "./store.ts";
 
 export interface AgentApi {
@@ -56,7 +54,6 @@ export interface AgentApi {
   readonly local: LocalApi;
   readonly cluster: ClusterApi;
   readonly events: EventsApi;
-  readonly repair: RepairApi;
   /** Absent if the runtime cannot compress. */
   readonly snapshots?: SnapshotApi;
   /** Absent on a client agent, because only servers manage the keys. */

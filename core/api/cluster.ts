@@ -4,6 +4,7 @@ import type { Evidence } from "../serf/evidence.ts";
 import type { Member } from "../serf/member.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { ReadOptions, WriteOptions } from "./store.ts";
+import type { ListenAddress } from "../config/config.ts";
 
 export { type Accusation, type AccusationGrounds, type Evidence, noEvidence } from "../serf/evidence.ts";
 export type { Member } from "../serf/member.ts";
@@ -75,4 +76,12 @@ export interface ClusterApi {
   /** Returns the number of members that were joined. Rejects with `rejected` and Consul's text. */
   join(addresses: readonly string[], pool: "lan" | "wan"): Promise<number>;
   forceLeave(node: string, prune: boolean): Promise<void>;
+}
+
+/** The cluster as the agent itself uses it. */
+export interface RoleCluster extends ClusterApi {
+  /** The address of a listener: "server", "serf_lan" or "serf_wan". Undefined if there is none. */
+  address(surface: string): ListenAddress | undefined;
+  /** Does the same as `join`, but writes nothing to the log. For callers that try often. */
+  joinQuietly(addresses: readonly string[], pool: "lan" | "wan"): Promise<number>;
 }

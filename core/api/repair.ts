@@ -1,5 +1,4 @@
 /** Repairs at the agent that owns a service or a check, asked for at any other agent. */
-import type { NodeId } from "../types/ids.ts";
 import type { CheckRuns } from "./local.ts";
 import type { WriteOptions } from "./store.ts";
 
@@ -31,26 +30,6 @@ export interface Repaired {
   readonly at: "agent" | "catalog";
   /** Present if the repair was about a check. */
   readonly runs?: CheckRuns;
-}
-
-/** Stands in for the caller's token on the way from a server to the owner. */
-export interface Proof {
-  /** The server that has checked the token. */
-  readonly issuer: NodeId;
-  readonly secret: string;
-}
-
-/** The owner's question to the issuer of a proof: may its caller have this repair carried out? */
-export interface Redemption {
-  readonly proof: Proof;
-  readonly repair: Repair;
-  /**
-   * The name of the service that the repair concerns, or "" for the node. Undefined if the owner has
-   * nothing with that ID, and asks only whether the proof is valid.
-   */
-  readonly service: string | undefined;
-  /** Set by a server that passes the question on, so that it cannot go round in a circle. */
-  readonly isForwarded?: boolean;
 }
 
 export interface RepairApi {

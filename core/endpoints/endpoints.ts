@@ -8,7 +8,7 @@
  * decodes requests and encodes replies, and a client does the reverse. The two stand side by side,
  * so that nobody adds a field to only one of them. Two large features have their own files:
  * keyring.ts (Internal.KeyringOperation) and autopilot.ts (Operator.Autopilot…). usage.ts has a
- * method of later versions, and repair.ts and invites.ts have methods of our own.
+ * method of later versions, and invites.ts has methods of our own.
  *
  *   methods.ts      the methods that a client calls for a query or a command
  *   read-method.ts  methods that read, and how a server answers them
@@ -25,7 +25,6 @@ import type { AclAdminApi } from "../api/acl-admin.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
 import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
-import type { RoleOptions } from "../api/role.ts";
 import type { Clock, Logger } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import { aclHandlers } from "./acl.ts";
@@ -47,12 +46,11 @@ import { inviteHandlers, type Redeemer } from "./invites.ts";
 import { keyringHandlers } from "./keyring.ts";
 import { kvHandlers } from "./kvs.ts";
 import type { NamedHandler } from "./method.ts";
-import { checked } from "./needs.ts";
+import { checked, needsOf } from "./needs.ts";
 import { operatorHandlers } from "./operator.ts";
 import { executionHandlers, type QueryExecutor } from "./prepared-execution.ts";
 import { preparedQueryHandlers } from "./prepared-query.ts";
 import { readHandlers } from "./read-method.ts";
-import { redemptionHandler, repairHandler } from "./repair.ts";
 import { type SessionServer, sessionHandlers } from "./session.ts";
 import { type StatusServer, statusHandlers } from "./status.ts";
 import { txnHandlers } from "./txn.ts";
@@ -71,9 +69,6 @@ export interface RpcEndpointsOptions extends SessionServer, StatusServer, Intern
   readonly ca?: ServedCa & Enroller;
   /** Absent if prepared queries are not executed. */
   readonly queries?: QueryExecutor;
-  /** Absent if repairs are not served. */
-  readonly onRepair?: RoleOptions["onRepair"];
-  readonly onRedemption?: RoleOptions["onRedemption"];
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -109,12 +104,10 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...(autopilot === undefined ? [] : autopilotHandlers(autopilot)),
     ...(keyring === undefined ? [] : keyringHandlers(keyring)),
     ...(options.invites === undefined ? [] : inviteHandlers(options.invites)),
-    ...(options.onRepair === undefined ? [] : [repairHandler(options.onRepair)]),
-    ...(options.onRedemption === undefined ? [] : [redemptionHandler(options.onRedemption)]),
   ];
   const handlers = new Map<string, RpcHandler>([
     ...leftOutHandlers,
-    ...built.map(([method, handler]): NamedHandler => [method, checked(options.acl, method, handler)]),
+    ...built.map(([method, handler]): NamedHandler => [method, checked(options.acl, needsOf(method), handler)]),
   ]);
   return { handlers, stop: () => coordinates.stop() };
 }

@@ -6,7 +6,7 @@ import { demandAll } from "../api/admit.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 
-type Needs =
+export type RpcNeeds =
   | "open" //     nothing: the token is not looked at
   | "store" //    the handler passes the token to the store, which decides
   | "inside" //   the handler checks the token, or passes it to an API that does
@@ -16,7 +16,7 @@ const inspect = () => permissionsTo.inspect;
 const operate = () => permissionsTo.operate;
 
 /** By method, or else by service. */
-const table: Readonly<Record<string, Needs>> = {
+const table: Readonly<Record<string, RpcNeeds>> = {
   ACL: "inside",
   "ACL.Get": "open", // its argument is the secret
   "ACL.ReplicationStatus": "open",
@@ -53,21 +53,19 @@ const table: Readonly<Record<string, Needs>> = {
   "Operator.TransferLeader": operate,
   "Operator.Usage": "store",
   PreparedQuery: "store",
-  "Repair.CarryOut": "inside",
-  "Repair.Redeem": "open", // its argument is the proof
   Session: "store",
   Status: "open",
   Txn: "store",
 };
 
 /** Undefined if nobody has said who may call the method. */
-export function needsOf(method: string): Needs | undefined {
+export function needsOf(method: string): RpcNeeds | undefined {
   return table[method] ?? table[method.slice(0, method.indexOf("."))];
 }
 
-/** Puts the check in front of a handler. A method that the table lacks is for managers only. */
-export function checked(acl: AclApi, method: string, handler: RpcHandler): RpcHandler {
-  const needs: Needs = needsOf(method) ?? (() => [{ resource: "acl", action: "write" }]);
+/** Puts the check in front of a handler. Without `stated` needs, the method requires acl:write. */
+export function checked(acl: AclApi, stated: RpcNeeds | undefined, handler: RpcHandler): RpcHandler {
+  const needs: RpcNeeds = stated ?? (() => [{ resource: "acl", action: "write" }]);
   if (typeof needs === "string") return handler;
   return async (args, call) => {
     await demandAll(acl, args.text("Token"), needs(args));

@@ -11,12 +11,12 @@ import type { Millis } from "../types/ids.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { ListenAddress } from "../config/config.ts";
 import type { Hooks } from "./hooks.ts";
-import type { ExtensionPoint, Lifecycle, Plugin } from "./plugin.ts";
+import type { ExtensionPoint, Lifecycle, Plugin, PluginContext } from "./plugin.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: a list of plugins holds plugins of every configuration type
 export type AnyPlugin = Plugin<any>;
 
-export interface PluginHostOptions {
+export interface PluginHostOptions extends Pick<PluginContext<unknown>, "rpc" | "server"> {
   readonly plugins: readonly AnyPlugin[];
   readonly runtime: Runtime;
   readonly agent: AgentApi;
@@ -91,7 +91,7 @@ export class PluginHost {
   }
 
   #setUp(plugin: AnyPlugin): Lifecycle | undefined {
-    const { runtime, agent, hooks, logger, sections } = this.#options;
+    const { runtime, agent, hooks, logger, sections, rpc, server } = this.#options;
     const config = plugin.config?.schema.parse(sections[plugin.config.key ?? plugin.name]);
     const life = plugin.setup({
       config,
@@ -99,6 +99,8 @@ export class PluginHost {
       logger: logger.child(plugin.name),
       agent,
       hooks,
+      rpc,
+      server,
       extend: (point, extension) => this.#extend(point, extension),
       extensions: (point) => this.extensions(point),
       announce: (surface, address, networks = ["path" in address ? "unix" : "tcp"]) => {

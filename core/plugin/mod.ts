@@ -7,11 +7,11 @@
  */
 
 export type { ExtensionPoint, Lifecycle, Plugin, PluginContext, Schema } from "./plugin.ts";
-export { metricSinks } from "./plugin.ts";
+export { metricSinks, repairApi } from "./plugin.ts";
 export type { Hooks, HookTypes } from "./hooks.ts";
 
 // The agent: its store (the catalog), its own services and checks, the cluster, user events.
-export type { AgentTokensApi } from "../api/acl.ts";
+export type { AclApi, AgentTokensApi } from "../api/acl.ts";
 export type * from "../api/agent.ts";
 export type * from "../api/archive.ts";
 export type * from "../api/autopilot.ts";
@@ -20,7 +20,10 @@ export type * from "../api/cluster.ts";
 export * from "../api/events.ts";
 export type * from "../api/keyring.ts";
 export type * from "../api/local.ts";
+export * from "../api/repair.ts";
 export type * from "../api/store.ts";
+export type { Access, Permission } from "../acl/access.ts";
+export type { Caller } from "../acl/acl.ts";
 export type { AgentConfig } from "../config/config.ts";
 
 // Queries, commands and records of the catalog.
@@ -44,12 +47,14 @@ export { CancelSource } from "../time/cancel-source.ts";
 export { inTime as withTimeout } from "../time/in-time.ts";
 
 // Addresses, JSON and paths of keys, as Consul reads them.
-export { parseIp } from "../go/ip.ts";
+export { inNetworks, parseIp, parseUnmappedIp } from "../go/ip.ts";
+export { goQuote } from "../go/text.ts";
+export { sameData } from "../types/same.ts";
 export { parseExactJson } from "../go/json.ts";
 export { joinKeyPath } from "../types/key-path.ts";
 
 // Errors and bytes.
-export { AgentError, type AgentErrorOptions, type ErrorCode, messageOf, unreachable } from "../types/errors.ts";
+export { AgentError, type AgentErrorOptions, type ErrorCode, failedWith, messageOf, unreachable } from "../types/errors.ts";
 export {
   type Bytes,
   concat,
@@ -64,5 +69,5 @@ export {
   utf8,
 } from "../types/bytes.ts";
 export type { Cancel } from "../types/cancel.ts";
-export type { EpochMillis, LogIndex, Millis } from "../types/ids.ts";
+export type { EpochMillis, LogIndex, Millis, NodeId } from "../types/ids.ts";
 export type { Json, JsonObject, StringMap } from "../types/json.ts";

@@ -10,6 +10,8 @@ import type { Millis } from "../types/ids.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { OpenSource } from "../api/discovery.ts";
 import type { Hooks } from "./hooks.ts";
+import type { RepairApi } from "../api/repair.ts";
+import type { Rpc, ServerContext } from "./rpc.ts";
 
 /**
  * Reads the configuration section that belongs to a plugin. Throws `AgentError("config-invalid")`
@@ -55,6 +57,10 @@ export interface PluginContext<Config> {
   readonly logger: Logger;
   readonly agent: AgentApi;
   readonly hooks: Hooks;
+  /** Calls to other agents. Unstable, as all of `proconsul/server`. */
+  readonly rpc: Rpc;
+  /** The catalog and Raft of this server. Undefined on a client agent. Unstable. */
+  readonly server: ServerContext | undefined;
   extend<Extension>(point: ExtensionPoint<Extension>, extension: Extension): void;
   /** All extensions registered so far. The list is complete when `start` is called. */
   extensions<Extension>(point: ExtensionPoint<Extension>): readonly Extension[];
@@ -85,3 +91,6 @@ export const addressSources: ExtensionPoint<OpenSource> = { name: "address-sourc
 
 /** The agent owns this point. It calls each extension with every measurement that it keeps. */
 export const metricSinks: ExtensionPoint<MetricTap> = { name: "metric-sinks" };
+
+/** `agent.on(node)` of an embedded agent uses the first extension. */
+export const repairApi: ExtensionPoint<RepairApi> = { name: "repair-api" };

@@ -3,7 +3,7 @@ import type { Permission } from "../../core/acl/access.ts";
 import { anonymous, type Caller } from "../../core/acl/acl.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import { checkPermission } from "../../core/api/local-access.ts";
-import type { HttpRequest, Needs, Route } from "./extension.ts";
+import type { HttpRequest, Needs, Route } from "./route.ts";
 import { readToken } from "./query.ts";
 
 export const agentRead: Permission = { resource: "agent", action: "read" };

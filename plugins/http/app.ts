@@ -21,10 +21,10 @@ import { isBlocked, mayWrite } from "../../core/api/http-access.ts";
 import { escapePath } from "../../core/go/url.ts";
 import { callerOf, guardedStream, permissionFor } from "./access.ts";
 import type { ApiContext } from "./context.ts";
-import type { HttpReply, HttpRequest, Route } from "./extension.ts";
+import type { HttpReply, HttpRequest, Route } from "./route.ts";
 import { FetchRequest, toResponse } from "./fetch-request.ts";
 import { acceptsGzip, gzip, gzipRendered } from "./gzip.ts";
-import { splitBlocking } from "./hot-reads.ts";
+import { HotReads, splitBlocking } from "./hot-reads.ts";
 import { logError, logFinished, redact } from "./log.ts";
 import { headerToken, parseWait } from "./query.ts";
 import { ParsedRequest } from "./request.ts";
@@ -58,6 +58,7 @@ const noQuery = parseQueryString("") as QueryValues;
 export class HttpApp {
   /** The paths of all routes. */
   readonly paths: readonly string[];
+  readonly hot: HotReads = new HotReads();
   readonly #context: ApiContext;
   readonly #router = new RegExpRouter<Route>();
   /** Routes of other kinds than "api" have no metrics. */
@@ -94,15 +95,15 @@ export class HttpApp {
   #follow(config: AgentConfig): void {
     if (config === this.#config) return;
     this.#config = config;
-    this.#context.hot.clear();
+    this.hot.clear();
     this.#extra = extraHeaders(config);
   }
 
   /** Answers a target that a route has answered before, without a promise if it need not wait. */
   #readRemembered(request: DirectRequest): HttpReply | Promise<HttpReply> | undefined {
     if (hasUnusualHeader(request)) return undefined;
-    const { hot, clock } = this.#context;
-    const read = hot.get(request.target);
+    const { clock } = this.#context;
+    const read = this.hot.get(request.target);
     if (read === undefined) return this.#blockRemembered(request);
     const begun = clock.monotonic();
     const found = read.now(headerToken(request));
@@ -114,7 +115,7 @@ export class HttpApp {
   #blockRemembered(request: DirectRequest): Promise<HttpReply> | undefined {
     if (!request.target.includes("index=")) return undefined;
     const split = splitBlocking(request.target);
-    const read = split === undefined ? undefined : this.#context.hot.get(split.target);
+    const read = split === undefined ? undefined : this.hot.get(split.target);
     if (split === undefined || read === undefined || !/^\d{1,15}$/.test(split.index)) return undefined;
     try {
       return this.#wait(request, read, Number(split.index), parseWait(split.wait));
@@ -236,6 +237,7 @@ export class HttpApp {
     const request = new ParsedRequest(
       arrived,
       { path, rest: path.slice(route.path.length), query },
+      this.hot,
       streams ? closing : undefined,
     );
     try {

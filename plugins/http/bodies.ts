@@ -14,7 +14,7 @@ import {
   laterUpstream,
   tenancy,
 } from "../../core/definitions/later-fields.ts";
-import type { HttpRequest } from "./extension.ts";
+import type { HttpRequest } from "./route.ts";
 import {
   any,
   bool,

@@ -1,7 +1,7 @@
 /** The headers of the agent's cache: Cache-Control in requests, X-Cache and Age in replies. */
 import type { FetchTerms, Freshness } from "../../core/api/cache.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { HttpRequest } from "./extension.ts";
+import type { HttpRequest } from "./route.ts";
 import { Refusal } from "./reply.ts";
 
 export function cacheHeaders({ isHit, age }: Freshness): string[] {

@@ -11,8 +11,8 @@ import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { LogFollow, Logger, Metrics } from "../../core/ports/telemetry.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import type { HttpReply, HttpRequest } from "./extension.ts";
-import { type HotReads, splitBlocking } from "./hot-reads.ts";
+import type { HttpReply, HttpRequest } from "./route.ts";
+import type { PluginContext } from "../../core/plugin/plugin.ts";
 import type { JsonList, JsonParts } from "../../core/go/json-write.ts";
 import { logError } from "./log.ts";
 import { isPretty, type ReadParameters } from "./query.ts";
@@ -35,7 +35,6 @@ export interface ApiContext {
   readonly crypto: Crypto;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly hot: HotReads;
   /** Absent if the runtime cannot measure the machine. */
   readonly host?: Pick<Host, "report" | "profiler" | "memory">;
   /** Absent if the runtime does not give access to its log. */
@@ -45,6 +44,12 @@ export interface ApiContext {
    * have no connection that could close.
    */
   readonly closing?: Cancel;
+}
+
+/** Returns the parts of a plugin's context that `serveShared` and routes take. */
+export function apiContext({ agent, runtime, logger }: Pick<PluginContext<unknown>, "agent" | "runtime" | "logger">): ApiContext {
+  const { clock, compression, crypto, metrics, host, logFollow } = runtime;
+  return { agent, clock, compression, crypto, logger, metrics, ...(host && { host }), ...(logFollow && { logFollow }) };
 }
 
 export interface SharedOptions<Kind extends QueryKind> {
@@ -89,7 +94,7 @@ export interface SharedOptions<Kind extends QueryKind> {
 /** Answers a read. All equal requests get the same rendered body. */
 export async function serveShared<Kind extends QueryKind>(
   context: ApiContext,
-  request: HttpRequest,
+  request: HttpRequest & { remember?(read: ReplyRead): void },
   options: SharedOptions<Kind>,
 ): Promise<HttpReply> {
   const { parameters } = options;
@@ -102,7 +107,7 @@ export async function serveShared<Kind extends QueryKind>(
   const mayFallBack = options.staleWithoutLeader === true && consistency !== "stale";
   // This comes before the wait, so that the next thousand watchers of the target skip the route.
   if (options.dependsOnlyOnTarget && !options.staleWithoutLeader && parameters.maxStale === 0 && !request.query.has("token"))
-    remember(context, request, read);
+    request.remember?.(read);
   try {
     let shared = await read.read(blocking, token);
     if (parameters.maxStale > 0 && stalenessOf(shared) > parameters.maxStale)
@@ -161,10 +166,4 @@ function sharedRead<Kind extends QueryKind>(
       ...(list && { renderLong: (items, meta) => renderedList(items, meta, list, { pretty, consistency: shown }) }),
     },
   );
-}
-
-function remember(context: ApiContext, request: HttpRequest, read: ReplyRead): void {
-  const split = splitBlocking(request.target);
-  // The target alone does not say what a request with a body has asked.
-  if (split !== undefined && request.method === "GET") context.hot.remember(split.target, read);
 }

@@ -4,7 +4,7 @@ import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import type { HttpReply } from "./extension.ts";
+import type { HttpReply } from "./route.ts";
 import { either, tooLarge } from "./request.ts";
 
 export class FetchRequest implements DirectRequest {

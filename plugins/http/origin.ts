@@ -13,7 +13,7 @@ import { isReadMethod } from "../../core/api/http-access.ts";
 import { parseIp } from "../../core/go/ip.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
 import { oneLine } from "../../core/types/one-line.ts";
-import type { HttpReply } from "./extension.ts";
+import type { HttpReply } from "./route.ts";
 import { textReply } from "./reply.ts";
 
 type Asked = Pick<DirectRequest, "method" | "header">;

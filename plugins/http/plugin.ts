@@ -22,12 +22,12 @@ import { emptyBytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { HttpApp } from "./app.ts";
-import type { ApiContext } from "./context.ts";
-import { httpRoutes, innerApi, type Route } from "./extension.ts";
-import { HotReads } from "./hot-reads.ts";
+import { type ApiContext, apiContext } from "./context.ts";
+import { httpRoutes, innerApi, type Route } from "./route.ts";
 import { redact } from "./log.ts";
 import { refuseForeignPage } from "./origin.ts";
 import { apiRoutes } from "./routes/all.ts";
+import { missingPluginRoutes } from "./routes/left-out.ts";
 
 /**
  * The maximum size of the request line and the headers together. Go's server has the same limit: 1
@@ -53,19 +53,8 @@ class HttpSurface implements Lifecycle {
   }
 
   async start(): Promise<void> {
-    const { agent, runtime, logger } = this.#context;
-    const api: ApiContext = {
-      agent,
-      clock: runtime.clock,
-      compression: runtime.compression,
-      crypto: runtime.crypto,
-      logger,
-      metrics: runtime.metrics,
-      hot: new HotReads(),
-      closing: this.#closing,
-      ...(runtime.host === undefined ? {} : { host: runtime.host }),
-      ...(runtime.logFollow === undefined ? {} : { logFollow: runtime.logFollow }),
-    };
+    const { agent, runtime } = this.#context;
+    const api = { ...apiContext(this.#context), closing: this.#closing };
     const app = createApp(api, this.#context.extensions(httpRoutes));
     this.#app = app;
     for (const at of agent.config.httpAddrs) await this.#listen(runtime.httpServer as HttpServer, "http", at, app);
@@ -105,5 +94,6 @@ class HttpSurface implements Lifecycle {
 /** Creates the API without a listener. */
 export function createApp(context: ApiContext, extensions: readonly Route[]): HttpApp {
   const taken = new Set(extensions.map((route) => route.path));
-  return new HttpApp(context, [...extensions, ...apiRoutes(context).filter((route) => !taken.has(route.path))]);
+  const routes = [...extensions, ...apiRoutes(context).filter((route) => !taken.has(route.path))];
+  return new HttpApp(context, [...routes, ...missingPluginRoutes(routes)]);
 }

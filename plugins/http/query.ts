@@ -9,8 +9,8 @@ import type { Blocking, Consistency, ReadOptions, WriteOptions } from "../../cor
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { cacheControlOf } from "./cache.ts";
-import type { HttpRequest } from "./extension.ts";
-import { parseUint64 } from "../../core/go/numbers.ts";
+import type { HttpRequest } from "./route.ts";
+import { parseBool, parseUint64 } from "../../core/go/numbers.ts";
 import { Refusal } from "./reply.ts";
 import { isPrintable } from "./target.ts";
 import { readToken } from "./token.ts";
@@ -195,4 +195,12 @@ export function refuseUnprintableName({ rest }: HttpRequest, { http }: AgentConf
   if (!http.unprintableCharFilter || isPrintable(rest)) return;
   const remedy = "Remove it, or set disable_http_unprintable_char_filter.";
   throw new Refusal(400, `The name ${goQuote(rest)} has an unprintable character. ${remedy}`);
+}
+
+export function readEnable(request: HttpRequest): boolean {
+  const { query } = request;
+  if (!query.has("enable")) throw new Refusal(400, "Missing value for enable");
+  const enable = parseBool(query.get("enable"));
+  if ("error" in enable) throw new Refusal(400, `Invalid value for enable: ${goQuote(query.get("enable"))}`);
+  return enable.value;
 }

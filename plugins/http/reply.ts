@@ -1,7 +1,7 @@
 /** Creates replies with JSON, with text or without a body, and turns errors into replies. */
 import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
-import type { HttpReply } from "./extension.ts";
+import type { HttpReply } from "./route.ts";
 import type { SharedBody } from "./gzip.ts";
 import { indentJson } from "../../core/go/json-write.ts";
 

@@ -3,8 +3,10 @@ import type { Address } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import type { HttpRequest } from "./extension.ts";
+import type { HttpRequest } from "./route.ts";
 import type { QueryValues } from "./query-string.ts";
+import { type HotReads, splitBlocking } from "./hot-reads.ts";
+import type { ReplyRead } from "./shared.ts";
 
 /** The request that a route gets: the one that arrived, with its target parsed. */
 export class ParsedRequest implements HttpRequest {
@@ -15,10 +17,16 @@ export class ParsedRequest implements HttpRequest {
   readonly rest: string;
   readonly query: QueryValues;
   readonly #request: DirectRequest;
+  readonly #hot: HotReads;
   readonly #closing: Cancel | undefined;
 
   /** `closing` ends the request even if the client stays. */
-  constructor(request: DirectRequest, target: Pick<HttpRequest, "path" | "rest" | "query">, closing: Cancel | undefined) {
+  constructor(
+    request: DirectRequest,
+    target: Pick<HttpRequest, "path" | "rest" | "query">,
+    hot: HotReads,
+    closing: Cancel | undefined,
+  ) {
     this.method = request.method;
     this.target = request.target;
     this.from = request.from;
@@ -26,12 +34,20 @@ export class ParsedRequest implements HttpRequest {
     this.rest = target.rest;
     this.query = target.query;
     this.#request = request;
+    this.#hot = hot;
     this.#closing = closing;
   }
 
   get cancel(): Cancel {
     const { cancel } = this.#request;
     return this.#closing === undefined ? cancel : either(cancel, this.#closing);
+  }
+
+  /** Lets the next GET of this target go straight to `read`. */
+  remember(read: ReplyRead): void {
+    const split = splitBlocking(this.target);
+    // The target alone does not say what a request with a body has asked.
+    if (split !== undefined && this.method === "GET") this.#hot.remember(split.target, read);
   }
 
   header(name: string): string | undefined {

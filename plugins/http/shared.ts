@@ -10,7 +10,7 @@ import type { Blocking, Consistency, ReadMeta, Shared, SharedRead } from "../../
 import type { Bytes } from "../../core/types/bytes.ts";
 import { finish, type Steps } from "../../core/types/steps.ts";
 import { cacheHeaders } from "./cache.ts";
-import type { HttpReply } from "./extension.ts";
+import type { HttpReply } from "./route.ts";
 import type { SharedBody } from "./gzip.ts";
 import type { SharedReply } from "./reply.ts";
 import type { RouteMetrics } from "./request-metrics.ts";

@@ -10,7 +10,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { createEmbeddedAgent } from "../../adapters/compose/embed.ts";
-import { embeddedPlugins } from "../../adapters/compose/plugins.ts";
+import { embedded } from "../../adapters/compose/presets.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
 import { ServerCalls } from "../../core/agent/client/calls.ts";
 import type { ServerList } from "../../core/agent/client/server-list.ts";
@@ -208,7 +208,7 @@ async function askedFor(): Promise<ReadonlySet<string>> {
   const metrics = new CountedMetrics();
   const agent = await createEmbeddedAgent({
     createRuntime: (options) => ({ ...createRuntime(options), metrics }),
-    ...embeddedPlugins,
+    ...embedded,
   });
   await agent.stop();
   await failedCall(metrics);

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { guarded, reporter } from "../../adapters/compose/loading/guard.ts";
 import { loadForCommand } from "../../adapters/compose/loading/loading.ts";
-import { providersOf } from "../../adapters/compose/plugins.ts";
+import { providersOf } from "../../adapters/compose/command-plugins.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Lifecycle, PluginContext } from "../../core/plugin/plugin.ts";

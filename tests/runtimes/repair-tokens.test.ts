@@ -1,9 +1,9 @@
 /** Repairs with ACLs: the caller's token reaches servers, and never the owner of the service. */
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
-import type { Repairs } from "../../core/agent/repair/repair.ts";
+import type { Repairs } from "../../plugins/repair/repair.ts";
 import { decode, encode } from "../../core/codec/msgpack.ts";
-import { decodeReply, encodeForOwner } from "../../core/endpoints/repair.ts";
+import { decodeReply, encodeForOwner } from "../../plugins/repair/wire.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { type Bytes, text } from "../../core/types/bytes.ts";
 import type { JsonObject } from "../../core/types/json.ts";
@@ -11,6 +11,7 @@ import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/patience.ts";
+import { repairApi } from "../../core/plugin/mod.ts";
 
 const agents: AgentHandle[] = [];
 /** The requests that have reached the gossip port of the owner. */
@@ -36,7 +37,8 @@ async function ask(token: string, line: string, at = server): Promise<string> {
   return `${answer.status} ${await answer.text()}`;
 }
 
-const atOwner = async (request: Bytes) => decodeReply(decode(await (owner.api.repair as Repairs).onCall(request, "127.0.0.1")));
+const repairsOf = (agent: AgentHandle) => agent.extensions(repairApi)[0] as Repairs;
+const atOwner = async (request: Bytes) => decodeReply(decode(await repairsOf(owner).onCall(request, "127.0.0.1")));
 const maintenanceInCatalog = (count: number) =>
   insist(
     async () => (await server.fetch(`/v1/health/node/shop-1?token=${managementSecret}`)).text(),
@@ -49,7 +51,7 @@ describe("a repair with ACLs", () => {
     owner = await client("shop-1", await tokenWith(server.fetch, 'node "shop-1" { policy = "write" }'));
     const token = await tokenWith(server.fetch, 'service "shop" { policy = "write" }');
     await owner.local.registerService({ id: "x", name: "shop", token, checks: [{ ttl: 3_600_000 }] });
-    const repairs = owner.api.repair as Repairs;
+    const repairs = repairsOf(owner);
     const onCall = repairs.onCall.bind(repairs);
     repairs.onCall = (request, from) => {
       heard.push(request);

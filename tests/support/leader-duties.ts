@@ -45,5 +45,14 @@ export function leaderDuties({ clock, catalog, write, members = () => [], announ
     identities: { objection: () => undefined },
   };
   const sessions = new Sessions(given);
-  return { duties: new LeaderDuties({ ...given, sessions, autopilot: idle, health: idle }), sessions };
+  return {
+    duties: new LeaderDuties({
+      routines: () => [],
+      ...given,
+      sessions,
+      autopilot: idle,
+      health: idle,
+    }),
+    sessions,
+  };
 }

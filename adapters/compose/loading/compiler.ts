@@ -5,13 +5,19 @@ import { createJiti } from "jiti/static";
 import * as plugin from "../../../core/plugin/mod.ts";
 import * as discovery from "../../../plugins/auto-join/extension.ts";
 import * as http from "../../../plugins/http/extension.ts";
+import * as server from "../../../core/agent/extension.ts";
 
 const options = {
   // The cache would lie in the temporary folder, where other users could replace its code.
   fsCache: false,
   tryNative: false,
   // A plugin gets the running program's own modules, so it needs no installation beside it.
-  virtualModules: { "proconsul/plugin": plugin, "proconsul/http": http, "proconsul/discovery": discovery },
+  virtualModules: {
+    "proconsul/plugin": plugin,
+    "proconsul/http": http,
+    "proconsul/server": server,
+    "proconsul/discovery": discovery,
+  },
 };
 
 /** Returns the main file of a package, as a module in `folder` would find it. */

@@ -165,7 +165,13 @@ export class Replica {
       },
     };
     this.#sessions = new Sessions(given);
-    this.#duties = new LeaderDuties({ ...given, ...withoutGossip, ...configOf(options), sessions: this.#sessions });
+    this.#duties = new LeaderDuties({
+      routines: () => [],
+      ...given,
+      ...withoutGossip,
+      ...configOf(options),
+      sessions: this.#sessions,
+    });
   }
 
   /** Starts from the newest snapshot, if there is one, and the log. */

@@ -1,7 +1,7 @@
 /** The access control of a client, which asks its servers. */
 import { type AclApi, withoutAcls } from "../../api/acl.ts";
 import type { AclAdminApi } from "../../api/acl-admin.ts";
-import type { RoleOptions } from "../../api/role.ts";
+import type { RoleOptions } from "../role.ts";
 import { aclCall } from "../../endpoints/acl.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { roleAcl } from "../guard/acl.ts";

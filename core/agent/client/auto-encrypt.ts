@@ -8,7 +8,7 @@
  * Gossip names the servers, so every way to join works. Renewals take the way of the first request,
  * which needs no certificate. So a client recovers even after its own has expired.
  */
-import type { RoleOptions } from "../../api/role.ts";
+import type { RoleOptions } from "../role.ts";
 import type { StoreApi } from "../../api/store.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { leafNames, unknownTrustDomain } from "../../connect/automatic.ts";

@@ -12,15 +12,12 @@ import type { AutopilotApi } from "../../api/autopilot.ts";
 import type { CaApi } from "../../api/ca.ts";
 import type { InvitesApi } from "../../api/invites.ts";
 import type { QueriesApi } from "../../api/prepared-queries.ts";
-import type { Redemption, Repair, Repaired } from "../../api/repair.ts";
-import type { Role, RoleOptions } from "../../api/role.ts";
-import type { StoreApi, WriteOptions } from "../../api/store.ts";
+import type { Role, RoleOptions } from "../role.ts";
+import type { StoreApi } from "../../api/store.ts";
 import { RemoteArchives } from "../../archive/remote.ts";
 import { remoteCa } from "../../endpoints/connect-ca.ts";
 import { executeCall } from "../../endpoints/prepared-execution.ts";
-import { redemptionCall } from "../../endpoints/repair.ts";
 import type { Logger } from "../../ports/mod.ts";
-import type { CallOutcome } from "../../serf/calls.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
@@ -30,12 +27,15 @@ import { type AutoEncrypt, autoEncryptOf } from "./auto-encrypt.ts";
 import { ClientCluster } from "./cluster.ts";
 import { fromBindAddress } from "./source-address.ts";
 import { ClientServers } from "./servers.ts";
+import type { Rpc } from "../../plugin/rpc.ts";
 
 export class Client implements Role {
   readonly acl: AclApi;
   readonly store: StoreApi;
   readonly aclAdmin: AclAdminApi;
   readonly cluster: ClientCluster;
+  readonly rpc: Rpc;
+  readonly server = undefined;
   readonly snapshots: SnapshotApi;
   /**
    * Undefined, because a client could change the keys of the LAN pool only. Consul's clients refuse
@@ -81,6 +81,13 @@ export class Client implements Role {
     this.#servers = servers;
     this.acl = clientAcl(options, store);
     this.store = store;
+    this.rpc = {
+      acl: this.acl,
+      store,
+      call: (call, where) => store.call(call, where),
+      callForList: (call, where) => store.callForList(call, where),
+      callMember: (member, request) => members.call(member, request),
+    };
     this.aclAdmin = clientAclAdmin(options, store);
     this.autopilot = {
       configuration: (where) => store.autopilotConfiguration(where),
@@ -98,18 +105,6 @@ export class Client implements Role {
 
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
     return this.#servers.store.fireEvent(name, payload, where);
-  }
-
-  callMember(member: string, request: Bytes): Promise<CallOutcome> {
-    return this.#members.call(member, request);
-  }
-
-  async forwardRepair(repair: Repair, where: WriteOptions): Promise<Repaired> {
-    return this.#servers.store.repair(repair, where);
-  }
-
-  redeemProof(redemption: Redemption): Promise<boolean> {
-    return this.#servers.store.call(redemptionCall(redemption));
   }
 
   async start(): Promise<void> {

@@ -9,7 +9,7 @@
  * with what they said last.
  */
 import type { DatacenterMap, Evidence, Member, RaftPeer } from "../../api/cluster.ts";
-import type { RoleCluster } from "../../api/role.ts";
+import type { RoleCluster } from "../../api/cluster.ts";
 import type { ReadOptions, WriteOptions } from "../../api/store.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import type { AgentConfig, ListenAddress } from "../../config/config.ts";

@@ -11,7 +11,6 @@ import type { GroupHealth } from "../../api/autopilot.ts";
 import type { DatacenterMap, RaftPeer } from "../../api/cluster.ts";
 import type { InvitesApi } from "../../api/invites.ts";
 import { readKey } from "../../api/read-key.ts";
-import type { Repair, Repaired } from "../../api/repair.ts";
 import type { Blocking, ReadMeta, ReadOptions, Shared, SharedRead, StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/commands.ts";
 import type { Answers, Query, QueryKind, QueryOf, Selection } from "../../catalog/queries.ts";
@@ -27,7 +26,6 @@ import { callsFor, readMethodOf } from "../../endpoints/methods.ts";
 import { raftServersCall, removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";
 import { encodeQueryOptions } from "../../endpoints/query-options.ts";
 import type { ReadMethod } from "../../endpoints/read-method.ts";
-import { repairCall } from "../../endpoints/repair.ts";
 import { renewSessionCall } from "../../endpoints/session.ts";
 import { leaderCall, peersCall } from "../../endpoints/status.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -156,11 +154,6 @@ export class ClientStore implements StoreApi {
 
   invites(): InvitesApi {
     return remoteInvites((call, sender) => this.call(call, sender));
-  }
-
-  /** Asks a server to take a repair to its owner. */
-  repair(repair: Repair, where: WriteOptions): Promise<Repaired> {
-    return this.call(repairCall(repair), where);
   }
 
   /** Asks a server for the current Raft configuration. */

@@ -17,7 +17,7 @@ import { messageOf } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import type { Authority } from "../ca/authority.ts";
 import { founded, newAuthorityNames, pruned, rootOf, succeeding, withColons } from "../ca/roots.ts";
-import type { Duty } from "./leader.ts";
+import type { LeaderRoutine } from "../../plugin/server.ts";
 import { type Asking, changeOf, Replication, type ReplicationOptions } from "./replication.ts";
 
 const tidyInterval: Millis = 3_600_000;
@@ -33,7 +33,7 @@ interface CaDutiesOptions extends ReplicationOptions {
   readonly datacenters: { store(datacenter: string): Primary };
 }
 
-export class CaDuties implements Duty {
+export class CaDuties implements LeaderRoutine {
   readonly #options: CaDutiesOptions;
   readonly #replication: Replication<"roots">;
   #isLeading = false;

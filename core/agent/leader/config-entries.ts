@@ -11,7 +11,7 @@ import type { AgentConfig } from "../../config/config.ts";
 import type { ConfigEntry } from "../../connect/config-entries.ts";
 import { entryShapes } from "../../connect/entry-schema.ts";
 import { intentionsKind } from "../../connect/service-intentions.ts";
-import type { Duty } from "./leader.ts";
+import type { LeaderRoutine } from "../../plugin/server.ts";
 import { Replication, type ReplicationOptions } from "./replication.ts";
 import { type CopiedList, type TableCopyOptions, tableCopy } from "./table-copy.ts";
 
@@ -19,7 +19,7 @@ interface ConfigEntryDutyOptions extends ReplicationOptions, TableCopyOptions, S
   readonly currentConfig: () => Pick<AgentConfig, "bootstrapEntries">;
 }
 
-export function configEntryDuty(options: ConfigEntryDutyOptions): Duty {
+export function configEntryDuty(options: ConfigEntryDutyOptions): LeaderRoutine {
   if (!isPrimary(options.config)) return new Replication(options, "Config entry", (asking) => tableCopy(options, copied, asking));
   return { initialise: () => bootstrap(options), reconfigure: () => bootstrap(options) };
 }

@@ -1,11 +1,11 @@
 /** A secondary datacenter copies the intentions of the primary one. */
 import type { Command } from "../../catalog/commands.ts";
 import type { Intention } from "../../connect/intentions.ts";
-import type { Duty } from "./leader.ts";
+import type { LeaderRoutine } from "../../plugin/server.ts";
 import { Replication, type ReplicationOptions } from "./replication.ts";
 import { type CopiedList, type TableCopyOptions, tableCopy } from "./table-copy.ts";
 
-export function intentionDuty(options: ReplicationOptions & TableCopyOptions): Duty {
+export function intentionDuty(options: ReplicationOptions & TableCopyOptions): LeaderRoutine {
   return new Replication(options, "Intention", (asking) => tableCopy(options, copiedIntentions, asking));
 }
 

@@ -44,6 +44,7 @@ import type { LedGroup } from "./led-group.ts";
 import { Reconciliation } from "./reconcile.ts";
 import type { Sessions } from "./sessions.ts";
 import { Tombstones } from "./tombstones.ts";
+import type { LeaderRoutine } from "../../plugin/server.ts";
 
 /** The pause after a failed attempt to establish leadership. */
 const establishAgain: Millis = 5000;
@@ -52,16 +53,6 @@ const establishAgain: Millis = 5000;
  * ended.
  */
 const restoreIdleMax: Millis = 60_000;
-
-/** The leader's work for one feature. After a restore, `start` and `initialise` are called again. */
-export interface Duty {
-  start?(): void;
-  /** Writes the records that are missing. Members are not reconciled until it has succeeded. */
-  initialise?(): Promise<void>;
-  /** Called after a reload. */
-  reconfigure?(): Promise<void>;
-  stop?(): void;
-}
 
 export interface LeaderDutiesOptions {
   readonly clock: Clock;
@@ -74,7 +65,8 @@ export interface LeaderDutiesOptions {
   readonly group: Pick<LedGroup, "write" | "lastTerm">;
   readonly members: Pick<Members, "members" | "announceLeader">;
   readonly identities: Pick<Identities, "objection">;
-  readonly features?: readonly Duty[];
+  /** Those of the plugins, which are set up after this object is made. */
+  readonly routines: () => readonly LeaderRoutine[];
   readonly sessions: Sessions;
   readonly autopilot: Pick<Autopilot, "start" | "look" | "stop">;
   readonly health: Pick<HealthWatch, "start" | "stop">;
@@ -158,10 +150,10 @@ export class LeaderDuties {
 
   /** Called after a reload. Tells all servers if they are to keep more or less of the past. */
   async reconfigure(): Promise<void> {
-    const { catalog, currentConfig, group, logger, features = [] } = this.#options;
+    const { catalog, currentConfig, group, logger, routines } = this.#options;
     if (!this.#leading) return;
-    for (const duty of features)
-      await duty
+    for (const routine of routines())
+      await routine
         .reconfigure?.()
         .catch((error: unknown) => logger.log("warn", "failed to apply a reload", { error: messageOf(error) }));
     if (sameData(catalog.past.retention, currentConfig().retention)) return;
@@ -186,7 +178,7 @@ export class LeaderDuties {
     const { catalog, sessions, config } = this.#options;
     if (config.snapshotCopy) return;
     sessions.start();
-    for (const duty of this.#options.features ?? []) duty.start?.();
+    for (const routine of this.#options.routines()) routine.start?.();
     this.#tombstones.note(catalog.lastIndex);
     this.#reconciliation.start();
   }
@@ -195,8 +187,8 @@ export class LeaderDuties {
    * Writes the records of the features and the settings of autopilot, if the catalog lacks them.
    */
   async #initialise(): Promise<void> {
-    const { catalog, group, currentConfig, features = [] } = this.#options;
-    for (const duty of features) await duty.initialise?.();
+    const { catalog, group, currentConfig, routines } = this.#options;
+    for (const routine of routines()) await routine.initialise?.();
     if (catalog.autopilot !== undefined) return;
     await group.write({ kind: "autopilot", settings: currentConfig().autopilot, index: 0 });
   }
@@ -222,7 +214,7 @@ export class LeaderDuties {
     this.#reconciliation.stop();
     this.#tombstones.clear();
     sessions.stop();
-    for (const duty of this.#options.features ?? []) duty.stop?.();
+    for (const routine of this.#options.routines()) routine.stop?.();
     autopilot.stop();
     health.stop();
   }

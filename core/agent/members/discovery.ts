@@ -8,7 +8,7 @@
  * Quiet attempts come four times a second, and no cloud likes to be asked that often.
  */
 import type { AddressSource, Discovered, OpenSource } from "../../api/discovery.ts";
-import type { RoleCluster } from "../../api/role.ts";
+import type { RoleCluster } from "../../api/cluster.ts";
 import { isDiscovery, parseDiscovery } from "../../config/discovery-text.ts";
 import { pause } from "../../ports/clock.ts";
 import { type Clock, formatAddress, type Logger, type Random, shuffle } from "../../ports/mod.ts";

@@ -18,7 +18,7 @@
  * Consul joins once in its life. This agent tries its addresses again whenever it knows no live
  * server, because the servers may have been replaced. `retry_max` limits only the first join.
  */
-import type { RoleCluster } from "../../api/role.ts";
+import type { RoleCluster } from "../../api/cluster.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { isDiscovery } from "../../config/discovery-text.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";

@@ -3,7 +3,7 @@
  * WAN pool knows the other datacenters.
  */
 import type { DatacenterMap, Evidence, Member, RaftPeer } from "../../api/cluster.ts";
-import type { RoleCluster } from "../../api/role.ts";
+import type { RoleCluster } from "../../api/cluster.ts";
 import type { ReadOptions, WriteOptions } from "../../api/store.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import type { ListenAddress } from "../../config/config.ts";

@@ -12,12 +12,11 @@ import type { SnapshotApi } from "../../api/archive.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
 import { snapshotServer } from "../../archive/stream.ts";
 import { type AgentConfig, connectionsMax } from "../../config/config.ts";
-import type { RpcEndpoints } from "../../endpoints/endpoints.ts";
 import { forwarding } from "../../endpoints/forwarding.ts";
 import type { Peers } from "../../peers/peers.ts";
 import type { ByteStream, Logger, Runtime } from "../../ports/mod.ts";
 import { firstByte } from "../../rpc/first-byte.ts";
-import { createRpcServer, type RpcServer } from "../../rpc/server.ts";
+import { createRpcServer, type RpcHandler, type RpcServer } from "../../rpc/server.ts";
 import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Datacenters } from "./datacenters.ts";
@@ -34,7 +33,9 @@ export interface ListenerOptions {
   readonly config: AgentConfig;
   readonly currentConfig: () => AgentConfig;
   readonly logger: Logger;
-  readonly endpoints: RpcEndpoints;
+  readonly handlers: ReadonlyMap<string, RpcHandler>;
+  /** Methods that a caller without a client certificate may use. */
+  readonly unverifiedMethods: readonly string[];
   readonly datacenters: Datacenters;
   readonly acl: AclApi;
   readonly peers: Peers;
@@ -48,7 +49,7 @@ export interface ListenerOptions {
  * Creates the listener without starting it. Throws `config-invalid` if the runtime has no sockets.
  */
 export function createListener(options: ListenerOptions): RpcServer {
-  const { runtime, config, currentConfig, logger, endpoints, datacenters, peers } = options;
+  const { runtime, config, currentConfig, logger, handlers, datacenters, peers } = options;
   const { clock, metrics, streams, datagrams } = runtime;
   if (streams === undefined || datagrams === undefined)
     throw new AgentError("config-invalid", {
@@ -77,12 +78,12 @@ export function createListener(options: ListenerOptions): RpcServer {
     logger: logger.child("rpc"),
     metrics,
     at: { host: config.bindAddr, port: config.ports.server },
-    handlers: forwarding(endpoints.handlers, {
+    handlers: forwarding(handlers, {
       datacenter,
       forward: async (to, method, args, cancel) => datacenters.forward(to, method, await leaving(args, options), cancel),
     }),
     gate: options.tls.gate(),
-    strangerMethods,
+    strangerMethods: [...strangerMethods, ...options.unverifiedMethods],
     upgrades: new Map<number, (stream: ByteStream) => Promise<void>>([
       [firstByte.ownRaft, (stream) => peers.accept(stream)],
       [firstByte.snapshot, snapshots],

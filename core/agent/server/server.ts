@@ -13,25 +13,21 @@ import { fromBindAddress } from "../client/source-address.ts";
 import { type AclApi, withoutAcls } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { Member } from "../../api/cluster.ts";
-import { tokenForElsewhere } from "../../api/elsewhere.ts";
-import type { Redemption, Repair, Repaired } from "../../api/repair.ts";
-import type { Role, RoleOptions } from "../../api/role.ts";
-import type { StoreApi, WriteOptions } from "../../api/store.ts";
+import type { Role, RoleOptions } from "../role.ts";
+import type { StoreApi } from "../../api/store.ts";
 import { Archives, ArchiveFiles } from "../../archive/archive.ts";
 import { RoutedArchives } from "../../archive/remote.ts";
 import { Catalog } from "../../catalog/catalog.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { rpcEndpoints } from "../../endpoints/endpoints.ts";
-import { redemptionCall } from "../../endpoints/repair.ts";
 import { formatIp, parseSocketIp } from "../../go/ip.ts";
 import type { Report } from "../../peers/greeting.ts";
 import type { Location } from "../../peers/locator.ts";
 import { Peers } from "../../peers/peers.ts";
 import { type Address, formatAddress, type Logger, parseAddress, uuid } from "../../ports/mod.ts";
-import type { CallOutcome } from "../../serf/calls.ts";
 import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
-import type { Millis, NodeId } from "../../types/ids.ts";
+import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { AclAdmin } from "../acl/acl.ts";
 import { AgentTokenIssuer } from "../acl/agent-tokens.ts";
@@ -50,7 +46,7 @@ import { CaDuties } from "../leader/ca.ts";
 import { HealthWatch } from "../leader/health.ts";
 import { Identities } from "../leader/identities.ts";
 import { intentionDuty } from "../leader/intentions.ts";
-import { type Duty, LeaderDuties } from "../leader/leader.ts";
+import { LeaderDuties } from "../leader/leader.ts";
 import { Sessions } from "../leader/sessions.ts";
 import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
@@ -72,14 +68,18 @@ import { StateMachine } from "./state-machine.ts";
 import { serverStats } from "./stats.ts";
 import { ServerStore, sharedReadsOf } from "./store.ts";
 import { StoreMetrics } from "./store-metrics.ts";
-
-const redemptionTimeout: Millis = 5000;
+import type { ServerContext } from "../../plugin/rpc.ts";
+import { type LeaderRoutine, leaderRoutines, queryPrerequisites, rpcMethods } from "../../plugin/server.ts";
+import type { RpcServer } from "../../rpc/server.ts";
+import { ServerRpc } from "./rpc.ts";
 
 export class Server implements Role {
   readonly acl: AclApi;
   readonly store: StoreApi;
   readonly aclAdmin: AclAdmin;
   readonly cluster: Cluster;
+  readonly rpc: ServerRpc;
+  readonly server: ServerContext;
   readonly autopilot: AutopilotOperations;
   readonly keyring: KeyringOperations;
   readonly invites: Invites;
@@ -91,6 +91,7 @@ export class Server implements Role {
   readonly #logger: Logger;
   readonly #parts: Parts;
   readonly #tellGauges: () => void;
+  #listener: RpcServer | undefined;
   #hadLeader = false;
   #isLeaving = false;
   /** Settles when this server has established its last leadership, or given it up. */
@@ -108,6 +109,18 @@ export class Server implements Role {
     this.store = parts.guard ?? parts.store;
     this.aclAdmin = parts.aclAdmin;
     this.cluster = parts.cluster;
+    const { acl, catalog, store, group, members, datacenters, calls } = parts;
+    const { datacenter } = options.config;
+    this.rpc = new ServerRpc({ datacenter, acl, store: this.store, members, datacenters }, parts.endpoints.handlers);
+    this.server = {
+      catalog,
+      store,
+      raft: group,
+      members,
+      datacenters,
+      callLeader: (call, token) => calls.atLeader(call, token),
+      callServer: (id, call, timeout, token) => calls.at(id, call, timeout, token),
+    };
     this.autopilot = parts.autopilotOperations;
     this.keyring = parts.keyring;
     this.invites = parts.invites;
@@ -117,7 +130,8 @@ export class Server implements Role {
   }
 
   async start(): Promise<void> {
-    const { founding, peers, group, members, listener, datacenters } = this.#parts;
+    const { founding, peers, group, members, datacenters } = this.#parts;
+    this.#addExtensions();
     await founding.load();
     peers.start({
       onMessage: (from, message) => group.receive(from, message),
@@ -130,7 +144,7 @@ export class Server implements Role {
       report: () => this.#report(),
       knownIndexOf: (peer) => group.knownIndexOf(peer),
     });
-    const port = (await listener?.start())?.port;
+    const port = (await this.#listener?.start())?.port;
     await members.start(
       {
         onMember: (member, change) => this.#onMember(member, change === "reap"),
@@ -152,24 +166,24 @@ export class Server implements Role {
     this.#parts.agentTokens.start();
   }
 
+  #addExtensions(): void {
+    const { extensions, sockets } = this.#options;
+    const { store, acl, resolver, peers, datacenters, snapshots } = this.#parts;
+    store.dependOn([this.#parts.authority, ...extensions(queryPrerequisites)]);
+    const methods = extensions(rpcMethods);
+    for (const method of methods) this.rpc.register(method);
+    if (!sockets) return;
+    const unverifiedMethods = methods.filter((method) => method.allowsUnverifiedCallers).map(({ name }) => name);
+    const { handlers } = this.rpc;
+    const parts = { acl, resolver, peers, datacenters, snapshots };
+    this.#listener = createListener({ ...this.#options, ...parts, logger: this.#logger, handlers, unverifiedMethods });
+  }
+
   async fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
     const { members, datacenters } = this.#parts;
     const { datacenter = "" } = where;
     if (datacenter === "" || datacenter === this.#options.config.datacenter) await members.fireEvent(name, payload);
     else await datacenters.store(datacenter).fireEvent(name, payload, where);
-  }
-
-  callMember(member: string, request: Bytes): Promise<CallOutcome> {
-    return this.#parts.members.call(member, request);
-  }
-
-  async forwardRepair(repair: Repair, where: WriteOptions & { readonly datacenter: string }): Promise<Repaired> {
-    const token = await tokenForElsewhere(this.acl, where.token);
-    return this.#parts.datacenters.store(where.datacenter).repair(repair, { ...where, token });
-  }
-
-  redeemProof(redemption: Redemption): Promise<boolean> {
-    return this.#parts.calls.at(redemption.proof.issuer, redemptionCall({ ...redemption, isForwarded: true }), redemptionTimeout);
   }
 
   /** Resolves when the catalog accepts writes, and the leader's first duties are done. */
@@ -220,11 +234,11 @@ export class Server implements Role {
   }
 
   async stop(): Promise<void> {
-    const { datacenters, group, calls, peers, members, listener } = this.#parts;
+    const { datacenters, group, calls, peers, members } = this.#parts;
     await datacenters.stop();
     await group.stop();
     peers.stop();
-    await Promise.all([members.stop(), calls.stop(), listener?.stop()]);
+    await Promise.all([members.stop(), calls.stop(), this.#listener?.stop()]);
   }
 
   admitRegistration(bytes: number): void {
@@ -351,7 +365,6 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const reading = { catalog, shared, metrics: storeMetrics };
   const store = new ServerStore({ ...given, ...reading, group, budget, sessions, requests, datacenters });
   const authority = new Authority({ ...given, catalog, store });
-  store.dependOn(authority);
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>
     fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
@@ -365,14 +378,15 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const replication = new AclReplicator({ ...given, catalog, group, store, datacenters });
   const aclDuties = new AclDuties({ ...given, catalog, group, replication });
   const caDuties = new CaDuties({ ...given, catalog, authority, datacenters });
-  const features: readonly Duty[] = [
+  const features: readonly LeaderRoutine[] = [
     aclDuties,
     intentionDuty({ ...given, group, store, datacenters }),
     caDuties,
     configEntryDuty({ ...given, group, store, datacenters }),
   ];
   const currentConfig = () => ({ ...given.currentConfig(), retention: budget.limited(given.currentConfig().retention) });
-  const duties = new LeaderDuties({ ...caring, logger, currentConfig, features, sessions, autopilot, health });
+  const routines = () => [...features, ...given.extensions(leaderRoutines)];
+  const duties = new LeaderDuties({ ...caring, logger, currentConfig, routines, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
   const agentTokens = new AgentTokenIssuer({ ...given, catalog, store });
@@ -395,7 +409,7 @@ function groupOf(given: ReturnType<typeof givenBy>, peers: Peers, state: StateMa
 
 /** Builds what others use: plugins, operators, and callers on the server port. */
 function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof partsOf>) {
-  const { config, currentConfig, sockets, runtime, onCatalogDoubtful } = given;
+  const { config, currentConfig, runtime, onCatalogDoubtful } = given;
   const { members, datacenters, group } = parts;
   const cluster = new Cluster({ ...given, ...parts });
   const autopilotOperations = new AutopilotOperations({ ...given, ...parts });
@@ -423,6 +437,5 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
     raftStats: () => raftStatsOf(group),
     fireEvent: (name, payload) => members.fireEvent(name, payloadNamed(name, payload)),
   });
-  const listener = sockets ? createListener({ ...given, ...parts, endpoints, snapshots }) : undefined;
-  return { cluster, autopilotOperations, keyring, invites, ca, queries, archives, snapshots, endpoints, listener, aclAdmin };
+  return { cluster, autopilotOperations, keyring, invites, ca, queries, archives, snapshots, endpoints, aclAdmin };
 }

@@ -41,6 +41,7 @@ import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
 import { SharedReads } from "./shared-reads.ts";
 import { decodeCommand, encodeCommand } from "./state-machine.ts";
 import type { StoreMetrics } from "./store-metrics.ts";
+import type { QueryPrerequisite } from "../../plugin/server.ts";
 
 /** How long a write may take to enter the log, as in Consul 1.8. */
 const writeTimeout: Millis = 30_000;
@@ -55,13 +56,6 @@ const itemBytes = 500;
 interface Collected<Kind extends QueryKind> {
   readonly answer: Answers[Kind];
   readonly bytes: number;
-}
-
-/** Something that must be in the catalog before certain queries are answered. */
-export interface Prerequisite {
-  holdsBack(kind: QueryKind): boolean;
-  /** A rejection is the answer to the query. */
-  prepare(): Promise<void>;
 }
 
 export interface ServerStoreOptions {
@@ -93,7 +87,7 @@ export class ServerStore implements StoreApi {
   readonly #freshness: Freshness;
   readonly #sender: WriteSender;
   readonly #receiver: WriteReceiver;
-  #prerequisite: Prerequisite | undefined;
+  #prerequisites: readonly QueryPrerequisite[] = [];
 
   constructor(options: ServerStoreOptions) {
     const { clock, requests } = options;
@@ -107,9 +101,9 @@ export class ServerStore implements StoreApi {
     });
   }
 
-  /** The prerequisite writes through this store, so it arrives after the constructor. */
-  dependOn(prerequisite: Prerequisite): void {
-    this.#prerequisite = prerequisite;
+  /** Prerequisites write through this store, so they arrive after the constructor. */
+  dependOn(prerequisites: readonly QueryPrerequisite[]): void {
+    this.#prerequisites = prerequisites;
   }
 
   now(): number {
@@ -128,7 +122,7 @@ export class ServerStore implements StoreApi {
   ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.read<Kind>(query, options);
-    if (this.#prerequisite?.holdsBack(query.kind)) await this.#prerequisite.prepare();
+    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(query.kind)) await prerequisite.prepare();
     return this.#options.metrics.timed(query, this.#options.clock, this.#read<Kind>(query, options, view));
   }
 
@@ -187,7 +181,8 @@ export class ServerStore implements StoreApi {
     consistency: Consistency,
     catalog: Pick<CatalogView, "isLong" | "evaluate"> = this.#options.catalog,
   ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
-    if (!this.#freshness.mayAnswerNow(consistency) || this.#prerequisite?.holdsBack(query.kind)) return undefined;
+    if (!this.#freshness.mayAnswerNow(consistency)) return undefined;
+    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(query.kind)) return undefined;
     // Only the rendering of a node's services takes long.
     if (query.kind !== "nodeServices" && catalog.isLong(query)) return undefined;
     const { index, answer, isNarrowed } = catalog.evaluate<Kind>(query);
@@ -201,7 +196,7 @@ export class ServerStore implements StoreApi {
   ): Promise<Shared<Rendered>> {
     const remote = this.#remote(request.options.datacenter);
     if (remote !== undefined) return remote.readShared(request, blocking);
-    if (this.#prerequisite?.holdsBack(request.query.kind)) await this.#prerequisite.prepare();
+    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(request.query.kind)) await prerequisite.prepare();
     const at = blocking !== undefined && blocking.minIndex > 0 ? "once" : "soon";
     await this.#freshness.reach(request.options.consistency, { cancel: blocking?.cancel, at });
     const shared = await this.#options.shared.read(request, blocking);

@@ -20,9 +20,8 @@ import { decodeOrRefuse, jsonBodyBytesMax, readBody, rejected, text } from "../b
 import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { parseBool } from "../../../core/go/numbers.ts";
 import { string, struct } from "../../../core/go/json-decode.ts";
-import { readToken, refuseNamespace } from "../query.ts";
+import { readToken, refuseNamespace, readEnable } from "../query.ts";
 import { emptyReply, Refusal } from "../reply.ts";
 import { requiredName } from "./selection.ts";
 
@@ -141,14 +140,6 @@ async function serviceMaintenance(context: ApiContext, request: HttpRequest): Pr
   });
   if (!(await agent.local.setServiceMaintenance(id, enable, request.query.get("reason"), readToken(request), permit)))
     throw unknown();
-}
-
-export function readEnable(request: HttpRequest): boolean {
-  const { query } = request;
-  if (!query.has("enable")) throw new Refusal(400, "Missing value for enable");
-  const enable = parseBool(query.get("enable"));
-  if ("error" in enable) throw new Refusal(400, `Invalid value for enable: ${goQuote(query.get("enable"))}`);
-  return enable.value;
 }
 
 const checkUpdate = struct("agent.checkUpdate", { Status: string, Output: string }, tenancy);

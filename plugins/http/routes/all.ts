@@ -31,7 +31,6 @@ import { kvRoutes } from "./kv.ts";
 import { leftOutRoutes } from "./left-out.ts";
 import { operatorRoutes } from "./operator.ts";
 import { queryRoutes } from "./query.ts";
-import { repairRoutes } from "./repair.ts";
 import { serviceIntentionsView } from "./service-intentions.ts";
 import { sessionRoutes } from "./session.ts";
 import { sinceRoutes } from "./since.ts";
@@ -69,7 +68,6 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...needing("store", kvRoutes(context)),
     ...needing("inside", operatorRoutes(context)),
     ...needing("store", queryRoutes(context)),
-    ...needing("inside", repairRoutes(context)),
     ...needing("store", sessionRoutes(context)),
     ...needing("inside", sinceRoutes(context)),
     ...needing("inside", snapshotRoutes(context)),

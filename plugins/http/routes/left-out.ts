@@ -1,6 +1,6 @@
 /** Consul's endpoints that this agent refuses. docs/differences.md gives the reasons. */
 import { AgentError } from "../../../core/types/errors.ts";
-import type { Route } from "../extension.ts";
+import type { Route } from "../route.ts";
 import { textReply } from "../reply.ts";
 
 /** For an endpoint that needs something which this runtime or role lacks. */
@@ -15,3 +15,18 @@ export const leftOutRoutes: readonly Route[] = ["states", "states/mesh-gateways"
   handle: () =>
     textReply(501, "Federation states are not supported by this agent: join the datacenters directly, without mesh gateways"),
 }));
+
+/** Paths of the API that an optional plugin serves. One that ends in "/" stands for all below it. */
+const optionalPaths: Readonly<Record<string, readonly string[]>> = {
+  repair: ["/v1/agent/on/"],
+};
+
+/** Answers 501 on the paths of the plugins that this agent lacks. */
+export function missingPluginRoutes(served: readonly Route[]): readonly Route[] {
+  const isServed = (path: string): boolean =>
+    served.some((route) => (path.endsWith("/") ? route.path.startsWith(path) : route.path === path));
+  return Object.entries(optionalPaths).flatMap(([plugin, paths]) => {
+    const reply = textReply(501, `This endpoint needs the plugin "${plugin}". Import it from "proconsul/plugins"`);
+    return paths.filter((path) => !isServed(path)).map((path) => ({ path, methods: [], needs: "open", handle: () => reply }));
+  });
+}

@@ -3,7 +3,7 @@
  */
 import type { Selection } from "../../../core/catalog/queries.ts";
 import type { ApiContext } from "../context.ts";
-import type { HttpRequest } from "../extension.ts";
+import type { HttpRequest } from "../route.ts";
 import { type ReadParameters, readNear, readNodeMeta } from "../query.ts";
 import { Refusal } from "../reply.ts";
 

@@ -9,7 +9,7 @@ import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { EpochMillis, Millis } from "../../../core/types/ids.ts";
 import { callerOf, seesCheck } from "../access.ts";
 import { type ApiContext, serveShared } from "../context.ts";
-import type { HttpReply, HttpRequest, Method, Route } from "../extension.ts";
+import type { HttpReply, HttpRequest, Method, Route } from "../route.ts";
 import { isPretty, readDatacenter, readParameters, refuseNamespace } from "../query.ts";
 import { jsonBody, jsonReply, Refusal } from "../reply.ts";
 import { rendered } from "../shared.ts";

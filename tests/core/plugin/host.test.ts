@@ -10,7 +10,16 @@ const silent: Logger = { log: () => {}, enabled: () => false, child: () => silen
 const runtime = { name: "test", logger: silent, crypto: {} } as unknown as Runtime;
 
 function host(plugins: readonly AnyPlugin[], sections: Record<string, unknown> = {}): PluginHost {
-  return new PluginHost({ plugins, runtime, agent: {} as AgentApi, hooks: createHooks(() => {}), logger: silent, sections });
+  return new PluginHost({
+    rpc: {} as never,
+    server: undefined,
+    plugins,
+    runtime,
+    agent: {} as AgentApi,
+    hooks: createHooks(() => {}),
+    logger: silent,
+    sections,
+  });
 }
 
 /** A plugin that records in `diary` when it is set up, started and stopped. */

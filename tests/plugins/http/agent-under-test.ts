@@ -31,7 +31,6 @@ import { AgentError } from "../../../core/types/errors.ts";
 import type { HttpApp } from "../../../plugins/http/app.ts";
 import { createApp } from "../../../plugins/http/plugin.ts";
 import type { Route } from "../../../plugins/http/extension.ts";
-import { HotReads } from "../../../plugins/http/hot-reads.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
@@ -54,7 +53,6 @@ export interface AgentUnderTest {
   readonly agent: AgentApi & { config: AgentConfig };
   readonly catalog: Catalog;
   readonly clock: VirtualClock;
-  readonly hot: HotReads;
   readonly shared: SharedReads;
   /** The lines of the log that have the level "error". */
   readonly errors: string[];
@@ -112,7 +110,6 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     aclAdmin: noAclAdmin,
     tokens,
     addresses: () => [],
-    repair: { carryOut: () => Promise.reject(new Error("repairs need a pool: see repair.test.ts")) },
     invites: remoteInvites(() => Promise.reject(new Error("join codes need a server: see join-codes.test.ts"))),
     leaves: { read: () => Promise.reject(new Error("certificates need a server: see leaves.test.ts")) },
     ca: remoteCa({ call: () => Promise.reject(new Error("certificates need a server: see ca.test.ts")) }),
@@ -145,7 +142,6 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     tls: { serving: () => ({ verifyPeer: false }) },
     stats: () => ({ consul: { server: "true" } }),
   } satisfies AgentApi & { config: AgentConfig };
-  const hot = new HotReads();
   const followers = new Set<{ readonly level: LogLevel; readonly take: (line: string) => void }>();
   const logFollow: LogFollow = {
     follow({ level }, take) {
@@ -157,12 +153,12 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
   const writeLog = (level: LogLevel, line: string): void => {
     for (const follower of followers) if (rank(level) >= rank(follower.level)) follower.take(line);
   };
-  const app = createApp({ agent, clock, compression, crypto, logger, metrics: silentMetrics, hot, logFollow }, extensions);
+  const app = createApp({ agent, clock, compression, crypto, logger, metrics: silentMetrics, logFollow }, extensions);
   for (const command of founding(config)) apply(command);
   const setLeader = (known: boolean): void => {
     leading = known;
   };
-  return { app, agent, catalog, clock, hot, shared, errors, apply, setLeader, writeLog, followers: () => followers.size };
+  return { app, agent, catalog, clock, shared, errors, apply, setLeader, writeLog, followers: () => followers.size };
 }
 
 const rank = (level: LogLevel): number => ["trace", "debug", "info", "warn", "error"].indexOf(level);

@@ -3,10 +3,11 @@ import type { ReadMeta, SharedRead } from "../../../core/api/store.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
 import { type ApiContext, serveShared, type SharedOptions } from "../../../plugins/http/context.ts";
-import type { HttpRequest } from "../../../plugins/http/extension.ts";
+import type { DirectRequest } from "../../../core/ports/http.ts";
+import { ParsedRequest } from "../../../plugins/http/request.ts";
 import { HotReads } from "../../../plugins/http/hot-reads.ts";
 import type { ReadParameters } from "../../../plugins/http/query.ts";
-import { parseQueryString } from "../../../plugins/http/query-string.ts";
+import { parseQueryString, type QueryValues } from "../../../plugins/http/query-string.ts";
 import { rendered } from "../../../plugins/http/shared.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -15,9 +16,15 @@ const path = "/v1/nodes";
 
 function ask(readShared: (read: SharedRead<"nodes", object>) => Promise<object>, options: Partial<SharedOptions<"nodes">>) {
   const hot = new HotReads();
-  const context = { hot, agent: { config: {}, store: { readShared } } } as unknown as ApiContext;
-  const request = { method: "GET", path, rest: "", target: `${path}?index=7`, query: parseQueryString("index=7") };
-  const reply = serveShared<"nodes">(context, request as HttpRequest, {
+  const context = { agent: { config: {}, store: { readShared } } } as unknown as ApiContext;
+  const arrived = { method: "GET", target: `${path}?index=7` } as DirectRequest;
+  const request = new ParsedRequest(
+    arrived,
+    { path, rest: "", query: parseQueryString("index=7") as QueryValues },
+    hot,
+    undefined,
+  );
+  const reply = serveShared<"nodes">(context, request, {
     query: { kind: "nodes" },
     parameters: { consistency: "default", maxStale: 0, options: {} } as ReadParameters,
     showConsistency: false,

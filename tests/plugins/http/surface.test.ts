@@ -140,13 +140,13 @@ describe("shared reads", () => {
 
   it("a target is remembered once it was answered, and all are forgotten on a reload", async () => {
     const agent = await createAgentUnderTest();
-    assert.equal(agent.hot.get("/v1/catalog/services"), undefined);
+    assert.equal(agent.app.hot.get("/v1/catalog/services"), undefined);
     const first = await askDirectly(agent, { target: "/v1/catalog/services" });
-    assert.ok(agent.hot.get("/v1/catalog/services"));
+    assert.ok(agent.app.hot.get("/v1/catalog/services"));
     assert.deepEqual(await askDirectly(agent, { target: "/v1/catalog/services" }), first);
     agent.agent.config = { ...agent.agent.config };
     await askDirectly(agent, { target: "/v1/status/leader" });
-    assert.equal(agent.hot.get("/v1/catalog/services"), undefined);
+    assert.equal(agent.app.hot.get("/v1/catalog/services"), undefined);
   });
 
   it("a namespace is refused also for a target that is remembered without one", async () => {
@@ -161,8 +161,8 @@ describe("shared reads", () => {
   it("as many targets as anybody invents are remembered only up to the bound", async () => {
     const agent = await createAgentUnderTest();
     for (let key = 0; key < 9000; key++) await ask(agent, { target: `/v1/kv/k${key}` });
-    assert.equal(agent.hot.get(`/v1/kv/k${9000 - 8192 - 1}`), undefined);
-    assert.ok(agent.hot.get(`/v1/kv/k${9000 - 8192}`));
+    assert.equal(agent.app.hot.get(`/v1/kv/k${9000 - 8192 - 1}`), undefined);
+    assert.ok(agent.app.hot.get(`/v1/kv/k${9000 - 8192}`));
   });
 
   it("?cached says whether the answer was kept", async () => {

@@ -39,6 +39,8 @@ class Scene {
       setup: (context) => context.extend(innerApi, { ask: (request) => this.#answer(request) }),
     };
     this.host = new PluginHost({
+      rpc: {} as never,
+      server: undefined,
       plugins: [watchesPlugin, api],
       runtime: this.#runtime(),
       agent: { config } as AgentApi,

@@ -5,6 +5,7 @@ import type { JsonObject } from "../../../core/types/json.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { insist } from "../../support/patience.ts";
+import { type RepairApi, repairApi } from "../../../core/plugin/mod.ts";
 
 const encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 const agents: AgentHandle[] = [];
@@ -105,9 +106,10 @@ describe("a repair", () => {
 
   it("from a forbidden address is refused, even through an agent that is allowed", async () => {
     await client("near", { http_config: { allow_write_http_from: ["127.0.0.0/8"] } });
+    const repairs = server.extensions(repairApi)[0] as RepairApi;
     const repair = { kind: "service/deregister", node: "near", id: "web" } as const;
-    await assert.rejects(server.api.repair.carryOut({ ...repair, via: ["192.0.2.7"] }), /does not include 192.0.2.7/);
-    assert.deepEqual(await server.api.repair.carryOut(repair), { at: "agent" });
+    await assert.rejects(repairs.carryOut({ ...repair, via: ["192.0.2.7"] }), /does not include 192.0.2.7/);
+    assert.deepEqual(await repairs.carryOut(repair), { at: "agent" });
   });
 
   it("moves the time of a check only with its status, and Consul's own lists do not show it", async () => {

@@ -1,7 +1,7 @@
 /** A role's operations for plugins and embedding programs. Each one checks its token. */
-import { permissionsTo } from "../../acl/operations.ts";
-import { type Admitter, admit } from "../../api/admit.ts";
-import type { Role } from "../../api/role.ts";
+import { permissionsTo } from "../acl/operations.ts";
+import { type Admitter, admit } from "../api/admit.ts";
+import type { Role } from "./role.ts";
 
 type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring" | "invites" | "ca" | "queries">;
 

@@ -1,31 +1,61 @@
 /** /v1/agent/on/NODE/: some requests of /v1/agent/, carried out by the agent NODE. */
-import { ownRequest, type Repair, repairKinds } from "../../../core/api/repair.ts";
-import { isBlocked } from "../../../core/api/http-access.ts";
-import { inNetworks, parseUnmappedIp } from "../../../core/go/ip.ts";
-import type { ApiContext } from "../context.ts";
-import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { isPretty, refuseNamespace, writeOptions } from "../query.ts";
-import { blockedReply, jsonReply, Refusal } from "../reply.ts";
-import { readEnable } from "./agent-register.ts";
-import { runsJson } from "./since.ts";
+import { memberCallHandlers, rpcMethods } from "../../core/agent/extension.ts";
+import {
+  type AgentApi,
+  inNetworks,
+  ownRequest,
+  type Plugin,
+  parseUnmappedIp,
+  type Repair,
+  repairApi,
+  repairKinds,
+} from "../../core/plugin/mod.ts";
+import {
+  blockedReply,
+  type HttpReply,
+  type HttpRequest,
+  httpRoutes,
+  isBlocked,
+  isPretty,
+  jsonReply,
+  Refusal,
+  readEnable,
+  refuseNamespace,
+  runsJson,
+  writeOptions,
+} from "../http/extension.ts";
+import { Repairs } from "./repair.ts";
+import { redemptionMethod, repairMethod } from "./wire.ts";
 
 const withId = repairKinds.filter((kind) => kind !== "maintenance");
 /** Names and IDs may contain slashes, so the node name ends where the first repair is named. */
 const pathPattern = new RegExp(`^(.+?)/(?:(${withId.join("|")})/(.+)|maintenance)$`, "s");
 const loopback = ["127.0.0.0/8", "::1/128"];
 
-export function repairRoutes(context: ApiContext): readonly Route[] {
-  return [{ path: "/v1/agent/on/", methods: ["GET", "PUT"], handle: (request) => repair(context, request) }];
-}
+export const repairPlugin: Plugin = {
+  name: "repair",
+  setup({ agent, rpc, server, runtime, logger, extend }) {
+    const repairs = new Repairs({ agent, rpc, server, logger, crypto: runtime.crypto });
+    extend(repairApi, repairs);
+    extend(memberCallHandlers, (request, callerAddress) => repairs.onCall(request, callerAddress));
+    for (const method of [
+      repairMethod((repair, token) => repairs.onForwarded(repair, token)),
+      redemptionMethod((redemption) => repairs.redeem(redemption)),
+    ])
+      extend(rpcMethods, method);
+    const handle = (request: HttpRequest) => serve(agent, repairs, request);
+    extend(httpRoutes, { path: "/v1/agent/on/", methods: ["GET", "PUT"], needs: "inside", handle });
+  },
+};
 
-async function repair({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
+async function serve(agent: AgentApi, repairs: Repairs, request: HttpRequest): Promise<HttpReply> {
   const wanted = readPath(request.rest);
   const { method, path } = ownRequest(wanted);
   if (isBlocked(agent.config, path)) return blockedReply;
   // A change that came as a GET would get past `allow_write_http_from`.
   if (request.method !== method) throw new Refusal(405, `method ${request.method} not allowed`, ["Allow", `OPTIONS,${method}`]);
   refuseNamespace(request);
-  const { at, runs } = await agent.repair.carryOut(
+  const { at, runs } = await repairs.carryOut(
     {
       ...wanted,
       ...(wanted.kind.endsWith("maintenance") && { enable: readEnable(request), reason: request.query.get("reason") }),

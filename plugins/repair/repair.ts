@@ -12,38 +12,59 @@
  * Invariant: a token reaches only servers, and only the agent that its holder asked may store it.
  *
  *   proofs.ts  how a server authorises a repair      owner.ts   whether the owner obeys, and what it does
+ *   wire.ts    the requests and replies
  */
-import type { Member } from "../../api/cluster.ts";
-import type { Proof, Redemption, Repair, RepairApi, Repaired } from "../../api/repair.ts";
-import type { Role } from "../../api/role.ts";
-import type { WriteOptions } from "../../api/store.ts";
-import { foldedKey } from "../../catalog/table.ts";
-import { Fields } from "../../codec/fields.ts";
-import { decode, encode } from "../../codec/msgpack.ts";
-import { decodeProof, decodeRepair, decodeReply, encodeForOwner, errorReply, replyTo } from "../../endpoints/repair.ts";
-import { goQuote } from "../../go/text.ts";
-import type { Crypto } from "../../ports/mod.ts";
-import { type CallOutcome, callBytesMax } from "../../serf/calls.ts";
-import type { Bytes } from "../../types/bytes.ts";
-import { AgentError, type ErrorCode, failedWith } from "../../types/errors.ts";
-import type { NodeId } from "../../types/ids.ts";
+import {
+  type CallOutcome,
+  callBytesMax,
+  decode,
+  encode,
+  Fields,
+  foldedKey,
+  type ServerContext,
+} from "../../core/agent/extension.ts";
+import {
+  AgentError,
+  type Bytes,
+  type Crypto,
+  type ErrorCode,
+  failedWith,
+  goQuote,
+  type Member,
+  type Millis,
+  type Repair,
+  type RepairApi,
+  type Repaired,
+  type WriteOptions,
+} from "../../core/plugin/mod.ts";
 import { type Owner, repairForOthers, repairHere } from "./owner.ts";
-import { Proofs } from "./proofs.ts";
+import { type Proof, Proofs, type Redemption } from "./proofs.ts";
+import {
+  decodeProof,
+  decodeRepair,
+  decodeReply,
+  encodeForOwner,
+  errorReply,
+  redemptionCall,
+  repairCall,
+  replyTo,
+} from "./wire.ts";
 
 export interface RepairsOptions extends Owner {
-  readonly role: Pick<Role, "acl" | "store" | "cluster" | "callMember" | "forwardRepair" | "redeemProof">;
-  readonly nodeId: NodeId;
+  readonly server: ServerContext | undefined;
   readonly crypto: Crypto;
 }
 
-/** Each text goes on after "The agent NAME". */
-const failures: Readonly<Record<Exclude<CallOutcome["kind"], "answered">, readonly [ErrorCode, string]>> = {
+/** Each text goes on after "The agent NAME". An answer is a failure only if it is empty. */
+const failures: Readonly<Record<CallOutcome["kind"], readonly [ErrorCode, string]>> = {
+  answered: ["not-supported", 'runs without the plugin "repair". Use its own HTTP API.'],
   foreign: ["not-supported", "is an original Consul, which other agents cannot ask. Use its own HTTP API."],
   busy: ["rejected", "was not asked, because too many repairs are under way. Try again in a moment."],
   unreached: ["timeout", "does not answer, and nothing was changed. Check that UDP reaches its gossip port."],
   lost: ["timeout", "has stopped answering, and may have carried out the request. Look at its state, or try again."],
 };
 
+const redemptionTimeout: Millis = 5000;
 const noProof: Proof = { issuer: "", secret: "" };
 
 export class Repairs implements RepairApi {
@@ -52,23 +73,23 @@ export class Repairs implements RepairApi {
 
   constructor(options: RepairsOptions) {
     this.#options = options;
-    this.#proofs = new Proofs({ ...options, acl: options.role.acl });
+    this.#proofs = new Proofs({ nodeId: options.agent.nodeId, crypto: options.crypto, acl: options.rpc.acl });
   }
 
   async carryOut(repair: Repair, where: WriteOptions = {}): Promise<Repaired> {
-    const { role, config, tokens } = this.#options;
+    const { config, tokens } = this.#options.agent;
     const options = { ...where, token: tokens.toSend(where.token) };
-    const datacenter = options.datacenter || config().datacenter;
-    if (datacenter === config().datacenter) {
-      if (foldedKey(repair.node) === foldedKey(config().nodeName))
+    const datacenter = options.datacenter || config.datacenter;
+    if (datacenter === config.datacenter) {
+      if (foldedKey(repair.node) === foldedKey(config.nodeName))
         return this.#orInCatalog(repair, options, repairHere(this.#options, repair, options.token));
-      if (config().server || !config().acl.isEnabled) return this.#toOwner(repair, options);
+      if (config.server || !config.acl.isEnabled) return this.#toOwner(repair, options);
     }
     try {
-      return await role.forwardRepair(through(repair, config().advertiseAddr), { ...options, datacenter });
+      return await this.#options.rpc.call(repairCall(through(repair, config.advertiseAddr)), { ...options, datacenter });
     } catch (error) {
       if (!failedWith(error, "unknown-method")) throw error;
-      const message = `The way to ${goQuote(repair.node)} leads through an original Consul server, which passes no repair on. Use the HTTP API of that node's own agent.`;
+      const message = `The way to ${goQuote(repair.node)} leads through a server that passes no repair on: an original Consul, or one without the plugin. Use the HTTP API of that node's own agent.`;
       throw new AgentError("not-supported", { message, cause: error });
     }
   }
@@ -87,9 +108,11 @@ export class Repairs implements RepairApi {
 
   /** Answers for a proof of this server, and passes the question about any other one on. */
   async redeem(redemption: Redemption): Promise<boolean> {
-    const { role, nodeId } = this.#options;
-    const endsHere = redemption.proof.issuer === nodeId || redemption.isForwarded === true;
-    return endsHere ? this.#proofs.redeem(redemption) : role.redeemProof(redemption);
+    const { agent, rpc, server } = this.#options;
+    const { issuer } = redemption.proof;
+    if (issuer === agent.nodeId || redemption.isForwarded === true) return this.#proofs.redeem(redemption);
+    if (server === undefined) return rpc.call(redemptionCall(redemption));
+    return server.callServer(issuer, redemptionCall({ ...redemption, isForwarded: true }), redemptionTimeout);
   }
 
   #forOthers(repair: Repair, proof: Proof): Promise<Repaired> {
@@ -98,9 +121,9 @@ export class Repairs implements RepairApi {
   }
 
   async #toOwner(given: Repair, options: WriteOptions): Promise<Repaired> {
-    const { role, config } = this.#options;
+    const { cluster, config } = this.#options.agent;
     // The catalog ignores the case of names, and gossip does not.
-    const named = role.cluster.members("lan").filter(({ name }) => foldedKey(name) === foldedKey(given.node));
+    const named = cluster.members("lan").filter(({ name }) => foldedKey(name) === foldedKey(given.node));
     const member = named.find(({ status }) => status === "alive") ?? named[0];
     const repair = { ...given, node: member?.name ?? given.node };
     const send = async (proof: Proof): Promise<Repaired> => {
@@ -108,17 +131,17 @@ export class Repairs implements RepairApi {
         if (mayUseCatalog(repair)) return this.#removeFromCatalog(repair, options);
         throw noAgent(repair.node, member);
       }
-      const isSelf = member.name === config().nodeName;
+      const isSelf = member.name === config.nodeName;
       return this.#orInCatalog(repair, options, isSelf ? this.#forOthers(repair, proof) : this.#call(repair, proof));
     };
-    return config().acl.isEnabled ? this.#proofs.authorize(repair, options.token ?? "", send) : send(noProof);
+    return config.acl.isEnabled ? this.#proofs.authorize(repair, options.token ?? "", send) : send(noProof);
   }
 
   async #call(repair: Repair, proof: Proof): Promise<Repaired> {
     const request = encode(encodeForOwner(repair, proof));
     if (request.length > callBytesMax) throw tooLarge("request");
-    const outcome = await this.#options.role.callMember(repair.node, request);
-    if (outcome.kind === "answered") return decodeReply(decode(outcome.answer));
+    const outcome = await this.#options.rpc.callMember(repair.node, request);
+    if (outcome.kind === "answered" && outcome.answer.length > 0) return decodeReply(decode(outcome.answer));
     const [code, text] = failures[outcome.kind];
     throw new AgentError(code, { message: `The agent ${goQuote(repair.node)} ${text}` });
   }
@@ -134,7 +157,7 @@ export class Repairs implements RepairApi {
   }
 
   async #removeFromCatalog({ node, id }: Repair, options: WriteOptions): Promise<Repaired> {
-    const { store } = this.#options.role;
+    const { store } = this.#options.rpc;
     const { answer } = await store.read<"nodeInfo">({ kind: "nodeInfo", node }, { ...options, consistency: "default" });
     if (answer?.services.some((service) => service.id === id) !== true)
       throw new AgentError("not-found", { message: `The node ${goQuote(node)} has no service with the ID ${goQuote(id)}.` });

@@ -5,15 +5,41 @@
  * can be redeemed once, and ends with the call that carries it. So it is of no further use to the
  * owner, or to anybody who overhears it. The number of calls bounds the number of proofs.
  */
-import type { Access, Permission } from "../../acl/access.ts";
-import type { Caller } from "../../acl/acl.ts";
-import { denial } from "../../acl/denial.ts";
-import type { AclApi } from "../../api/acl.ts";
-import { actionOf, type Proof, type Redemption, type Repair } from "../../api/repair.ts";
-import { type Crypto, uuid } from "../../ports/mod.ts";
-import { AgentError, failedWith } from "../../types/errors.ts";
-import type { NodeId } from "../../types/ids.ts";
-import { sameData } from "../../types/same.ts";
+import { denial } from "../../core/agent/extension.ts";
+import {
+  type Access,
+  type AclApi,
+  AgentError,
+  actionOf,
+  type Caller,
+  type Crypto,
+  failedWith,
+  type NodeId,
+  type Permission,
+  type Repair,
+  sameData,
+  uuid,
+} from "../../core/plugin/mod.ts";
+
+/** Stands in for the caller's token on the way from a server to the owner. */
+export interface Proof {
+  /** The server that has checked the token. */
+  readonly issuer: NodeId;
+  readonly secret: string;
+}
+
+/** The owner's question to the issuer of a proof: may its caller have this repair carried out? */
+export interface Redemption {
+  readonly proof: Proof;
+  readonly repair: Repair;
+  /**
+   * The name of the service that the repair concerns, or "" for the node. Undefined if the owner
+   * has nothing with that ID, and asks only whether the proof is valid.
+   */
+  readonly service: string | undefined;
+  /** Set by a server that passes the question on, so that it cannot go round in a circle. */
+  readonly isForwarded?: boolean;
+}
 
 export interface ProofsOptions {
   readonly nodeId: NodeId;
@@ -73,7 +99,8 @@ export class Proofs {
     const { access } = caller;
     const seesNode = access.allows("node", "read", repair.node);
     if (needed === undefined) {
-      // If only missing things were answered with 404, a denial would show that a hidden one exists.
+      // If only missing things were answered with 404, a denial would show that a hidden one
+      // exists.
       const seesAll = access.allowsAll("node", "read") && (repair.kind === "maintenance" || access.allowsAll("service", "read"));
       return (failedWith(error, "not-found") ? seesAll : seesNode) ? error : deniedOrMissing(caller, repair);
     }

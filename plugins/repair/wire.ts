@@ -3,13 +3,26 @@
  * datacenter. The same request and reply then travel between that server and the owner, with a
  * proof in place of the token. With Repair.Redeem, the owner asks what the proof allows.
  */
-import type { CheckRuns } from "../api/local.ts";
-import { type Proof, type Redemption, type Repair, type Repaired, repairKinds } from "../api/repair.ts";
-import { Fields } from "../codec/fields.ts";
-import { Float, Malformed, type Value } from "../codec/msgpack.ts";
-import { AgentError, type ErrorCode, messageOf } from "../types/errors.ts";
-import { type Call, type NamedHandler, writeCall } from "./method.ts";
-import type { Struct } from "./wire-values.ts";
+import {
+  type Call,
+  Fields,
+  Float,
+  Malformed,
+  type RpcMethod,
+  type Struct,
+  type Value,
+  writeCall,
+} from "../../core/agent/extension.ts";
+import {
+  AgentError,
+  type CheckRuns,
+  type ErrorCode,
+  messageOf,
+  type Repair,
+  type Repaired,
+  repairKinds,
+} from "../../core/plugin/mod.ts";
+import type { Proof, Redemption } from "./proofs.ts";
 
 const methods = { carryOut: "Repair.CarryOut", redeem: "Repair.Redeem" };
 /** Errors are part of the reply, because those of Consul's protocol lose their code on the way. */
@@ -22,8 +35,12 @@ const keptCodes: readonly ErrorCode[] = [
   "timeout",
 ];
 
-export function repairHandler(carryOut: (repair: Repair, token: string) => Promise<Repaired>): NamedHandler {
-  return [methods.carryOut, (args) => replyTo(() => carryOut(decodeRepair(args), args.text("Token")))];
+export function repairMethod(carryOut: (repair: Repair, token: string) => Promise<Repaired>): RpcMethod {
+  return {
+    name: methods.carryOut,
+    needs: "inside",
+    handle: (args) => replyTo(() => carryOut(decodeRepair(args), args.text("Token"))),
+  };
 }
 
 export function repairCall(repair: Repair): Call<Repaired> {
@@ -32,10 +49,11 @@ export function repairCall(repair: Repair): Call<Repaired> {
   return writeCall(methods.carryOut, args, decodeReply);
 }
 
-export function redemptionHandler(redeem: (redemption: Redemption) => Promise<boolean>): NamedHandler {
-  return [
-    methods.redeem,
-    async (args) => ({
+export function redemptionMethod(redeem: (redemption: Redemption) => Promise<boolean>): RpcMethod {
+  return {
+    name: methods.redeem,
+    needs: "open", // its argument is the proof
+    handle: async (args) => ({
       Allowed: await redeem({
         proof: decodeProof(args),
         repair: decodeRepair(args),
@@ -43,7 +61,7 @@ export function redemptionHandler(redeem: (redemption: Redemption) => Promise<bo
         isForwarded: args.flag("Forwarded"),
       }),
     }),
-  ];
+  };
 }
 
 export function redemptionCall({ proof, repair, service, isForwarded = false }: Redemption): Call<boolean> {

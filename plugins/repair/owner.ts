@@ -1,24 +1,34 @@
 /** The end of a repair's way: the agent that owns the service or the check. */
-import type { Permission } from "../../acl/access.ts";
-import type { AclApi, AgentTokensApi } from "../../api/acl.ts";
-import { type LocalApi, tokenOf } from "../../api/local.ts";
-import { checkPermission, nodePermission, servicePermission } from "../../api/local-access.ts";
-import { actionOf, ownRequest, type Repair, type Repaired } from "../../api/repair.ts";
-import { foldedKey } from "../../catalog/table.ts";
-import type { AgentConfig } from "../../config/config.ts";
-import { isBlocked, mayWrite } from "../../api/http-access.ts";
-import { goQuote } from "../../go/text.ts";
-import type { Logger } from "../../ports/mod.ts";
-import { AgentError, failedWith, unreachable } from "../../types/errors.ts";
-import { sameData } from "../../types/same.ts";
-import { keepFront } from "../checks/output.ts";
+import {
+  checkPermission,
+  foldedKey,
+  keepFront,
+  nodePermission,
+  type Rpc,
+  servicePermission,
+  tokenOf,
+} from "../../core/agent/extension.ts";
+import {
+  type AgentApi,
+  type AgentConfig,
+  AgentError,
+  actionOf,
+  failedWith,
+  goQuote,
+  type Logger,
+  ownRequest,
+  type Permission,
+  type Repair,
+  type Repaired,
+  sameData,
+  unreachable,
+} from "../../core/plugin/mod.ts";
+import { isBlocked, mayWrite } from "../http/extension.ts";
 
 export interface Owner {
-  /** The role knows no default token, so other agents cannot act with that of this one. */
-  readonly role: { readonly acl: AclApi };
-  readonly tokens: AgentTokensApi;
-  readonly local: LocalApi;
-  readonly config: () => AgentConfig;
+  readonly agent: AgentApi;
+  /** `rpc.acl` knows no default token, so other agents cannot act with that of this one. */
+  readonly rpc: Rpc;
   readonly logger: Logger;
 }
 
@@ -30,7 +40,7 @@ const outputBytesMax = 16 * 1024;
 
 /** Carries out a repair whose caller has asked this agent itself, as its HTTP API would. */
 export async function repairHere(owner: Owner, repair: Repair, token: string): Promise<Repaired> {
-  const { acl } = owner.role;
+  const { acl } = owner.rpc;
   const caller = await acl.resolve(token);
   return carryOut(owner, repair, token, () => acl.demand(caller, permissionFor(owner, repair)));
 }
@@ -41,9 +51,9 @@ export async function repairHere(owner: Owner, repair: Repair, token: string): P
  */
 export async function repairForOthers(owner: Owner, repair: Repair, isAllowed: IsAllowed | undefined): Promise<Repaired> {
   const { method, path } = ownRequest(repair);
-  const refusal = refusalOf(owner.config(), repair);
+  const refusal = refusalOf(owner.agent.config, repair);
   if (refusal !== undefined) throw refused(owner, refusal);
-  if (isAllowed === undefined && owner.config().acl.isEnabled)
+  if (isAllowed === undefined && owner.agent.config.acl.isEnabled)
     throw refused(owner, "no server has authorised the request. Send it to an agent of the same release that has ACLs enabled");
   const needed = isAllowed === undefined ? permissionFor(owner, repair) : await confirmedPermission(owner, repair, isAllowed);
   if (repair.enable === true) await requireOwnToken(owner, repair, needed);
@@ -68,18 +78,17 @@ function refusalOf(config: AgentConfig, repair: Repair): string | undefined {
   return stranger === undefined ? undefined : `its allow_write_http_from does not include ${stranger}`;
 }
 
-function refused({ config }: Owner, reason: string): AgentError {
-  return new AgentError("permission-denied", { message: `The agent ${goQuote(config().nodeName)} refuses: ${reason}.` });
+function refused({ agent }: Owner, reason: string): AgentError {
+  return new AgentError("permission-denied", { message: `The agent ${goQuote(agent.config.nodeName)} refuses: ${reason}.` });
 }
 
 /** The permission that the same request needs at the HTTP API of this agent. Throws `not-found`. */
-function permissionFor({ local, config }: Owner, repair: Repair): Permission {
+function permissionFor({ agent }: Owner, repair: Repair): Permission {
   const { kind, id } = repair;
-  const holder = { local, config: config() };
-  if (kind === "maintenance") return nodePermission(holder, "write");
-  if (kind.startsWith("check/")) return checkPermission(holder, actionOf(repair), id);
-  if (!local.services.has(id) && id === "consul" && config().server) throw serversOwn();
-  return servicePermission(holder, "write", id);
+  if (kind === "maintenance") return nodePermission(agent, "write");
+  if (kind.startsWith("check/")) return checkPermission(agent, actionOf(repair), id);
+  if (!agent.local.services.has(id) && id === "consul" && agent.config.server) throw serversOwn();
+  return servicePermission(agent, "write", id);
 }
 
 /** Like `permissionFor`. Without a valid proof, the sender does not learn whether the ID exists. */
@@ -97,10 +106,10 @@ async function confirmedPermission(owner: Owner, repair: Repair, isAllowed: IsAl
 
 /** Maintenance that this agent cannot tell the catalog would succeed, and turn no traffic away. */
 async function requireOwnToken(owner: Owner, { kind, id }: Repair, needed: Permission): Promise<void> {
-  const { role, local, tokens } = owner;
+  const { local, tokens } = owner.agent;
   const service = kind === "maintenance" ? undefined : local.services.get(id);
   try {
-    const { access } = await role.acl.resolve(service === undefined ? tokens.get("agent") : tokenOf(service, tokens));
+    const { access } = await owner.rpc.acl.resolve(service === undefined ? tokens.get("agent") : tokenOf(service, tokens));
     if (access.decide(needed).isAllowed) return;
   } catch (error) {
     if (!failedWith(error, "permission-denied")) throw error;
@@ -112,7 +121,7 @@ async function requireOwnToken(owner: Owner, { kind, id }: Repair, needed: Permi
 }
 
 /** `permit` throws to forbid the repair. `token` is stored with a maintenance. */
-async function carryOut({ local }: Owner, repair: Repair, token: string, permit: () => void): Promise<Repaired> {
+async function carryOut({ agent: { local } }: Owner, repair: Repair, token: string, permit: () => void): Promise<Repaired> {
   const { kind, id, enable = false, reason = "" } = repair;
   permit();
   switch (kind) {

@@ -3,23 +3,23 @@
  * server (core/agent/client). All other parts of an agent are the same for both.
  */
 import type { StringMap } from "../types/json.ts";
-import type { AgentConfig, ListenAddress } from "../config/config.ts";
+import type { AgentConfig } from "../config/config.ts";
 import type { Denials } from "../acl/denials.ts";
-import type { AclApi, AgentTokensApi } from "./acl.ts";
-import type { AclAdminApi } from "./acl-admin.ts";
-import type { AutopilotApi } from "./autopilot.ts";
-import type { CaApi } from "./ca.ts";
-import type { ClusterApi, Member } from "./cluster.ts";
-import type { InvitesApi } from "./invites.ts";
-import type { KeyringApi } from "./keyring.ts";
-import type { SnapshotApi } from "./archive.ts";
-import type { QueriesApi } from "./prepared-queries.ts";
-import type { Redemption, Repair, Repaired } from "./repair.ts";
-import type { StoreApi, WriteOptions } from "./store.ts";
-import type { CallOutcome } from "../serf/calls.ts";
+import type { AclApi, AgentTokensApi } from "../api/acl.ts";
+import type { AclAdminApi } from "../api/acl-admin.ts";
+import type { AutopilotApi } from "../api/autopilot.ts";
+import type { CaApi } from "../api/ca.ts";
+import type { Member, RoleCluster } from "../api/cluster.ts";
+import type { InvitesApi } from "../api/invites.ts";
+import type { KeyringApi } from "../api/keyring.ts";
+import type { SnapshotApi } from "../api/archive.ts";
+import type { QueriesApi } from "../api/prepared-queries.ts";
+import type { StoreApi } from "../api/store.ts";
 import type { Logger, Runtime, Storage } from "../ports/mod.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
+import type { PluginContext } from "../plugin/plugin.ts";
+import type { Rpc, ServerContext } from "../plugin/rpc.ts";
 
 export interface Role {
   /** Here and in `store`, a caller without a secret is anonymous. The agent adds its own tokens. */
@@ -27,6 +27,8 @@ export interface Role {
   readonly aclAdmin: AclAdminApi;
   readonly store: StoreApi;
   readonly cluster: RoleCluster;
+  readonly rpc: Rpc;
+  readonly server: ServerContext | undefined;
   /** Undefined if this role has no state of its own to save. */
   readonly snapshots: SnapshotApi | undefined;
   readonly autopilot: AutopilotApi;
@@ -41,12 +43,7 @@ export interface Role {
    * is too large.
    */
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void>;
-  /** Asks one member of the LAN pool, whose `onCall` answers. */
-  callMember(member: string, request: Bytes): Promise<CallOutcome>;
-  /** Passes a repair on to a server, whose `onRepair` takes it. Servers ask only other datacenters. */
-  forwardRepair(repair: Repair, where: WriteOptions & { readonly datacenter: string }): Promise<Repaired>;
-  /** Asks another server about a proof, whose `onRedemption` answers. */
-  redeemProof(redemption: Redemption): Promise<boolean>;
+  /** Comes after the setup of the plugins, so their extensions are known. */
   start(): Promise<void>;
   /**
    * Resolves when the catalog accepts writes. If this server leads, it has also brought the catalog
@@ -71,13 +68,6 @@ export interface Role {
   stats(): Readonly<Record<string, StringMap>>;
 }
 
-export interface RoleCluster extends ClusterApi {
-  /** The address of a listener: "server", "serf_lan" or "serf_wan". Undefined if there is none. */
-  address(surface: string): ListenAddress | undefined;
-  /** Does the same as `join`, but writes nothing to the log. For callers that try often. */
-  joinQuietly(addresses: readonly string[], pool: "lan" | "wan"): Promise<number>;
-}
-
 export interface RoleOptions {
   readonly runtime: Runtime;
   readonly storage: Storage;
@@ -92,15 +82,14 @@ export interface RoleOptions {
   /** False for an agent without gossip and without an RPC listener. */
   readonly sockets: boolean;
   readonly logger: Logger;
+  readonly extensions: PluginContext<unknown>["extensions"];
   /** Called when a member of the LAN pool joins, leaves, fails or changes. */
   readonly onMember: (member: Member) => void;
   /** Called for a user event from the LAN pool. `time` is its Lamport time. */
   readonly onUserEvent: (payload: Bytes, time: number) => void;
   readonly onCall: (request: Bytes, callerAddress: string) => Promise<Bytes>;
-  readonly onRepair: (repair: Repair, token: string) => Promise<Repaired>;
   /** Called with the secret of the token that a server has issued to itself. */
   readonly onOwnToken: (secret: string) => void;
-  readonly onRedemption: (redemption: Redemption) => Promise<boolean>;
   /** Called when the leader changes. The leader is "ip:port", or undefined if there is none. */
   readonly onLeaderChanged: (leader: string | undefined) => void;
   /**

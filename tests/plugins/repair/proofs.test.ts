@@ -1,9 +1,9 @@
 /** The proof that a server gives to the owner of a service in place of the caller's token. */
-import { Proofs } from "../../../../core/agent/repair/proofs.ts";
-import { withoutAcls } from "../../../../core/api/acl.ts";
-import type { Proof, Repair } from "../../../../core/api/repair.ts";
-import { realPorts } from "../../../interop/ports.ts";
-import { assert, describe, it } from "../../../support/harness.ts";
+import { type Proof, Proofs } from "../../../plugins/repair/proofs.ts";
+import { withoutAcls } from "../../../core/api/acl.ts";
+import type { Repair } from "../../../core/api/repair.ts";
+import { realPorts } from "../../interop/ports.ts";
+import { assert, describe, it } from "../../support/harness.ts";
 
 const { crypto } = realPorts("proofs");
 const repair: Repair = { kind: "service/maintenance", node: "shop-1", id: "web", enable: true, reason: "disk" };

@@ -1,0 +1,14 @@
+/**
+ * `proconsul/plugins`: the optional features that run on every runtime. `createAgent` and
+ * `consul agent` have all of them. At the edge, import those that you need (docs/edge.md).
+ */
+import type { AnyPlugin } from "../../core/plugin/host.ts";
+import { repairPlugin } from "../../plugins/repair/plugin.ts";
+
+export { repairPlugin };
+
+/** All of them, in the order in which their leader routines run. */
+// biome-ignore format: one line for each plugin
+export const features: readonly AnyPlugin[] = [
+  repairPlugin,
+];

@@ -1,0 +1,37 @@
+/**
+ * The plugins of an agent on Node, Bun and Deno. Only this file and features.ts import an optional
+ * plugin, so one can be removed by deleting its folder and its lines there.
+ */
+import type { AnyPlugin } from "../../core/plugin/host.ts";
+import { autoJoinPlugin } from "../../plugins/auto-join/plugin.ts";
+import { dnsPlugin } from "../../plugins/dns/plugin.ts";
+import { execPlugin } from "../../plugins/exec/plugin.ts";
+import { httpPlugin } from "../../plugins/http/plugin.ts";
+import { telemetryPlugin } from "../../plugins/telemetry/plugin.ts";
+import { uiPlugin } from "../../plugins/ui/plugin.ts";
+import { watchesPlugin } from "../../plugins/watches/plugin.ts";
+import type { EmbeddedParts } from "./embed.ts";
+import { features } from "./features.ts";
+
+/** `consul agent`, and an embedded agent with sockets. */
+// biome-ignore format: one line for each plugin
+export const full: readonly AnyPlugin[] = [
+  telemetryPlugin,
+  ...features,
+  dnsPlugin,
+  httpPlugin,
+  uiPlugin,
+  watchesPlugin,
+  execPlugin,
+  autoJoinPlugin,
+];
+
+const needsSockets = ({ name }: AnyPlugin): boolean => ["telemetry", "dns", "auto-join"].includes(name);
+
+/** `createAgent`. */
+export const embedded: Omit<EmbeddedParts, "createRuntime"> = {
+  plugins: full.filter((plugin) => !needsSockets(plugin)),
+  socketPlugins: full.filter(needsSockets),
+  loadPlugins: async (entries, runtime, others) =>
+    (await import("./loading/loading.ts")).loadForAgent(entries, { runtime, others, ownsProcess: false }),
+};

@@ -1,0 +1,24 @@
+/** A feature that the configuration enables must not be silently missing. */
+import type { AgentConfig } from "../../core/config/config.ts";
+import type { AnyPlugin } from "../../core/plugin/host.ts";
+import { AgentError } from "../../core/types/errors.ts";
+
+interface Requirement {
+  readonly plugin: string;
+  /** The key of the configuration, for the error message. */
+  readonly key: string;
+  readonly isSet: (config: AgentConfig) => boolean;
+}
+
+const requirements: readonly Requirement[] = [
+  { plugin: "watches", key: "watches", isSet: (config) => config.watches.length > 0 },
+];
+
+/** Throws `config-invalid` if the configuration needs a plugin that is not among `plugins`. */
+export function requirePlugins(config: AgentConfig, plugins: readonly AnyPlugin[]): void {
+  for (const { plugin, key, isSet } of requirements)
+    if (isSet(config) && !plugins.some(({ name }) => name === plugin))
+      throw new AgentError("config-invalid", {
+        message: `The configuration sets ${key}, which needs the plugin "${plugin}". Add the plugin, or remove the setting`,
+      });
+}

@@ -1,0 +1,79 @@
+/** The RPC methods of a server, built-in and from plugins, and the calls that its plugins make. */
+import type { AclApi } from "../../api/acl.ts";
+import { tokenForElsewhere } from "../../api/elsewhere.ts";
+import type { ReadOptions, StoreApi } from "../../api/store.ts";
+import { Fields } from "../../codec/fields.ts";
+import { decode, encode } from "../../codec/msgpack.ts";
+import { argsOf, type Call, type ListCall, readCall } from "../../endpoints/method.ts";
+import { checked } from "../../endpoints/needs.ts";
+import type { Rpc } from "../../plugin/rpc.ts";
+import type { RpcMethod } from "../../plugin/server.ts";
+import type { RpcHandler } from "../../rpc/server.ts";
+import type { CallOutcome } from "../../serf/calls.ts";
+import { CancelSource } from "../../time/cancel-source.ts";
+import type { Bytes } from "../../types/bytes.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { Members } from "../members/members.ts";
+import type { Datacenters } from "./datacenters.ts";
+
+interface ServerRpcOptions {
+  readonly datacenter: string;
+  readonly acl: AclApi;
+  readonly store: StoreApi;
+  readonly members: Members;
+  readonly datacenters: Datacenters;
+}
+
+export class ServerRpc implements Rpc {
+  readonly acl: AclApi;
+  readonly store: StoreApi;
+  /** By "Service.Method". Each checks the rights of its caller. */
+  readonly handlers: Map<string, RpcHandler>;
+  readonly #options: ServerRpcOptions;
+
+  constructor(options: ServerRpcOptions, builtIn: ReadonlyMap<string, RpcHandler>) {
+    this.#options = options;
+    this.acl = options.acl;
+    this.store = options.store;
+    this.handlers = new Map(builtIn);
+  }
+
+  /** Throws `config-invalid` if the name is taken. */
+  register({ name, needs, handle }: RpcMethod): void {
+    if (this.handlers.has(name))
+      throw new AgentError("config-invalid", { message: `A plugin adds the RPC method ${name}, which exists. Rename it` });
+    this.handlers.set(name, checked(this.acl, needs, handle));
+  }
+
+  async call<Reply>(call: Call<Reply>, options: Partial<ReadOptions> = {}): Promise<Reply> {
+    const { datacenter, datacenters, members } = this.#options;
+    if (options.datacenter && options.datacenter !== datacenter) {
+      const token = await tokenForElsewhere(this.acl, options.token);
+      return datacenters.store(options.datacenter).call(call, { ...options, token });
+    }
+    const { method } = call;
+    const handler = this.handlers.get(method);
+    if (handler === undefined) throw new AgentError("unknown-method", { message: `rpc: can't find method ${method}` });
+    // Encoding both ways gives the handler and the caller exactly what they would get over a socket.
+    const args = new Fields(decode(encode(argsOf(call, { ...options, datacenter }))));
+    const reply = await handler(args, { method, from: members.serverAddress(), cancel: options.cancel ?? new CancelSource() });
+    return call.result(decode(encode(reply)));
+  }
+
+  async callForList<Item, Reply>(call: ListCall<Item, Reply>, options: ReadOptions): Promise<Reply> {
+    const { datacenter, datacenters } = this.#options;
+    if (options.datacenter && options.datacenter !== datacenter) {
+      const token = await tokenForElsewhere(this.acl, options.token);
+      return datacenters.store(options.datacenter).callForList(call, { ...options, token });
+    }
+    const fields = await this.call(
+      readCall(call.method, call.args, (reply) => new Fields(reply)),
+      options,
+    );
+    return call.result(fields.list(call.field).map(call.decodeItem), fields);
+  }
+
+  callMember(member: string, request: Bytes): Promise<CallOutcome> {
+    return this.#options.members.call(member, request);
+  }
+}

@@ -1,0 +1,61 @@
+/** A plugin's calls to other agents, and its view of the server in which it runs. */
+import type { AclApi } from "../api/acl.ts";
+import type { Member } from "../api/cluster.ts";
+import type { Consistency, ReadOptions, StoreApi } from "../api/store.ts";
+import type { Catalog } from "../catalog/catalog.ts";
+import type { Command, CommandResult } from "../catalog/commands.ts";
+import type { Call, ListCall } from "../endpoints/method.ts";
+import type { CallOutcome } from "../serf/calls.ts";
+import type { Bytes } from "../types/bytes.ts";
+import type { Cancel } from "../types/cancel.ts";
+import type { Millis, NodeId } from "../types/ids.ts";
+
+/** Calls methods of servers. Calls are anonymous unless `options` has a token. */
+export interface RpcCaller {
+  /** Rejects with the server's error, and with `unknown-method` if the server lacks the method. */
+  call<Reply>(call: Call<Reply>, options?: Partial<ReadOptions>): Promise<Reply>;
+  /** Like `call`, for a reply with a list that is decoded in turns. */
+  callForList<Item, Reply>(call: ListCall<Item, Reply>, options: ReadOptions): Promise<Reply>;
+}
+
+/**
+ * `PluginContext.rpc`, usable from `start` on. A client agent calls one of its servers. A server
+ * answers calls for its own datacenter itself. A local token is never sent to another datacenter.
+ */
+export interface Rpc extends RpcCaller {
+  /**
+   * Like `agent.acl`, but a caller without a token is anonymous. Use it for callers on the network.
+   */
+  readonly acl: AclApi;
+  /** Like `agent.store`, but without the agent's default token and rate limit. */
+  readonly store: StoreApi;
+  /** Asks one member of the LAN pool. Its `memberCallHandlers` answer. */
+  callMember(member: string, request: Bytes): Promise<CallOutcome>;
+}
+
+/** `PluginContext.server`. Nothing here checks ACLs: the plugin must do that for its callers. */
+export interface ServerContext {
+  /** This server's copy of the state. It may be stale; see `store.fresh`. */
+  readonly catalog: Catalog;
+  readonly store: StoreApi & {
+    /** Resolves when `catalog` is as fresh as the consistency mode demands. */
+    fresh(consistency: Consistency, cancel?: Cancel): Promise<void>;
+    hasLeader(): boolean;
+  };
+  readonly raft: {
+    isLeader(): boolean;
+    /** Appends to the log. Unlike `store.write`, it rejects unless this server is the leader. */
+    write(command: Command): Promise<CommandResult>;
+  };
+  readonly members: { members(pool: "lan" | "wan"): readonly Member[] };
+  readonly datacenters: {
+    /** Another datacenter. Throws `no-datacenter` if it is unknown. Tokens are sent as given. */
+    store(datacenter: string): StoreApi & RpcCaller;
+    /** The names of all datacenters, nearest first. */
+    byDistance(): readonly string[];
+  };
+  /** Calls a method at the leader. Rejects with `no-leader` if none is known. */
+  callLeader<Reply>(call: Call<Reply>, token?: string): Promise<Reply>;
+  /** Calls a method at one other server of this datacenter. */
+  callServer<Reply>(id: NodeId, call: Call<Reply>, timeout: Millis, token?: string): Promise<Reply>;
+}

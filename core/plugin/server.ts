@@ -1,0 +1,67 @@
+/** The extension points of a server. `proconsul/server` exports them. */
+import type { QueryKind } from "../catalog/queries.ts";
+import type { RpcNeeds } from "../endpoints/needs.ts";
+import type { RpcHandler } from "../rpc/server.ts";
+import type { Bytes } from "../types/bytes.ts";
+import type { ExtensionPoint } from "./plugin.ts";
+
+/** A method on the server port. Calls for another datacenter are forwarded before `handle`. */
+export interface RpcMethod {
+  /** "Service.Method". The agent does not start if the name is taken. */
+  readonly name: string;
+  /** The rights that a caller needs while ACLs are on. */
+  readonly needs: RpcNeeds;
+  /**
+   * Serves callers without a client certificate although `verify_incoming` is set. The handler must
+   * authenticate them in another way.
+   */
+  readonly allowsUnverifiedCallers?: boolean;
+  /** The message of a rejection becomes the error of the reply. */
+  readonly handle: RpcHandler;
+}
+
+/** Client agents ignore this point, and the next two. */
+export const rpcMethods: ExtensionPoint<RpcMethod> = {
+  name: "server.rpc-methods",
+  check({ name, needs, handle }) {
+    if (!/^\w+\.\w+$/.test(name) || typeof handle !== "function")
+      throw new Error(`An RPC method needs a name such as "Service.Method" and a function handle: ${name}`);
+    if (typeof needs !== "function" && !["open", "store", "inside"].includes(needs))
+      throw new Error(`An RPC method's needs is "open", "store", "inside" or a function that returns permissions: ${name}`);
+  },
+};
+
+/** Work that only the leader does. After a restore, `start` and `initialise` are called again. */
+export interface LeaderRoutine {
+  /** Called when this server has become the leader, and has applied all earlier entries. */
+  start?(): void;
+  /**
+   * Writes the records that are missing. If it rejects, the leader tries again, and reconciles no
+   * members until it has succeeded.
+   */
+  initialise?(): Promise<void>;
+  /** Called at the leader after a reload. */
+  reconfigure?(): Promise<void>;
+  /** Called when this server loses the leadership or stops, even if `start` was not called. */
+  stop?(): void;
+}
+
+export const leaderRoutines: ExtensionPoint<LeaderRoutine> = { name: "server.leader-routines" };
+
+/** Something that must be in the catalog before certain queries are answered. */
+export interface QueryPrerequisite {
+  /** Called for every read, so it must be cheap. */
+  holdsBack(kind: QueryKind): boolean;
+  /** A rejection is the answer to the query. */
+  prepare(): Promise<void>;
+}
+
+export const queryPrerequisites: ExtensionPoint<QueryPrerequisite> = { name: "server.query-prerequisites" };
+
+/**
+ * Answers `rpc.callMember` of another agent. The caller has only proved that it knows the
+ * gossip key. Calls have no method name, so the agent does not start with more than one handler.
+ */
+export const memberCallHandlers: ExtensionPoint<(request: Bytes, callerAddress: string) => Promise<Bytes>> = {
+  name: "server.member-calls",
+};
