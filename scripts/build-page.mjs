@@ -1,4 +1,4 @@
-// Builds the console's page in memory, as a step of build.mjs.
+// Builds the web UI's page in memory, as a step of build.mjs.
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { relative } from "node:path";

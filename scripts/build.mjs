@@ -32,7 +32,7 @@ for (const { types, default: built } of Object.values(exports)) entryPoints[base
 // finds either the complete old build or the complete new one.
 const stampedBefore = Date.now() / 1000;
 rmSync("dist.new", { recursive: true, force: true });
-// The meeting point is one file without `node:` imports, because it also runs at the edge.
+// The rendezvous server is one file without `node:` imports, because it also runs at the edge.
 const { rendezvous, client, web, edge, ...sharing } = entryPoints;
 // Browsers and workerd have chunks of their own, which import no `node:` module either.
 await build({

@@ -37,7 +37,7 @@ npm package also run on a Bun that you have linked with your own versions of the
 
 /**
  * The text with the licences of an executable's runtime and libraries. It searches the bytes,
- * because a file for another processor cannot be asked. Throws if it finds no runtime.
+ * because a file for another CPU architecture cannot be asked. Throws if it finds no runtime.
  */
 export function executableLicences(executable) {
   const content = executable.toString("latin1");

@@ -47,7 +47,7 @@ const answersPerBatchMax = 32;
 
 /**
  * `Datagrams` over Bun's own sockets. Receiving one packet and sending another takes 5.4 µs of
- * processor time; with node:dgram it takes 6.6.
+ * CPU time; with node:dgram it takes 6.6.
  */
 export function createDatagrams(clock: Clock): Datagrams {
   return {

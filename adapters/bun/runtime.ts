@@ -10,7 +10,7 @@ declare const Bun: { shrink?(): void; gc(isSynchronous: boolean): void };
 /**
  * The runtime on Bun. Only datagrams and memory are its own; the other ports are node-api's, which
  * pass their contracts here. `Bun.serve` is not used. It answers `direct` routes more slowly than
- * node-api's server (12.1 instead of 10.2 µs of processor time for a KV read), and has no limits
+ * node-api's server (12.1 instead of 10.2 µs of CPU time for a KV read), and has no limits
  * for headers or connections.
  */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {

@@ -26,7 +26,7 @@ export interface Lease {
   readonly session: string;
   /** Aborts with "lock-lost" when the lease ends. */
   readonly signal: AbortSignal;
-  /** Throws if the lease has ended. Reads the clock, because timers are late after a standstill. */
+  /** Throws if the lease has ended. Reads the clock, because timers are late after a pause. */
   verify(): void;
   /** Stops renewing. The session itself stays. */
   end(why: unknown): void;

@@ -29,7 +29,7 @@ export function watch<Body, State>(
 
   async function ask(address: string): Promise<Body> {
     // The first query after a failure or at another agent does not block: the cluster may have
-    // begun anew, with lower indexes.
+    // restarted, with lower indexes.
     const since = known?.address === address ? known.index : 0;
     known = undefined;
     const blocking = since > 0 && {

@@ -1,7 +1,7 @@
 /**
  * `proconsul/edge`: Consul as a Durable Object. docs/edge.md tells how to deploy it.
  *
- *   request ─► /rendezvous/… ─► the meeting point, which has tokens of its own
+ *   request ─► /rendezvous/… ─► the rendezvous server, which has tokens of its own
  *          └─► the token ─► sleeper.ts ─► the agent ─► sql-cells.ts    its log, snapshots and files
  *   alarm ─────────────────────┘              └──────► sql-agenda.ts   its deadlines, and the alarm
  *

@@ -3,8 +3,8 @@ import type { EpochMillis } from "../../core/types/ids.ts";
 import type { SqlStorage } from "./platform.ts";
 
 /**
- * The agenda in a Durable Object's SQLite. The alarm is never later than the first item. It may be
- * earlier, because moving it at each renewal would cost a write.
+ * The persistent alarms in a Durable Object's SQLite. The alarm is never later than the first item.
+ * It may be earlier, because moving it at each renewal would cost a write.
  */
 export class SqlAgenda implements Agenda {
   readonly #storage: SqlStorage;

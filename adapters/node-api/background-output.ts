@@ -68,7 +68,7 @@ export class BackgroundOutput {
     else this.#gathering = this.#clock.after(gatheringTime, () => this.#drain());
   }
 
-  /** Resolves when everything was written, or when the reader has stood still for a second. */
+  /** Resolves when everything was written, or when the reader has been blocked for a second. */
   async written(): Promise<void> {
     if (this.#gathering !== undefined) this.#drain();
     for (let before = -1; this.#current !== undefined && before !== this.#bytesTaken; ) {

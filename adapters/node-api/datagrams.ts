@@ -29,7 +29,7 @@ const sendsInFlightMax = 4096;
 const sendAttemptsMax = 4;
 /**
  * Node needs no callback for a send, because it counts its queue and reports no refusals. Without
- * the callback and the look-up of the address, an answer takes a quarter less processor time.
+ * the callback and the lookup of the address, an answer takes a quarter less CPU time.
  */
 const sendsDirectly = !("Bun" in globalThis || "Deno" in globalThis);
 const withoutLookup: Pick<SocketOptions, "lookup"> = { lookup: (host, _options, found) => found(null, host, 0) };

@@ -235,7 +235,7 @@ async function isAlive(holder: string, path: string): Promise<boolean> {
 
 /**
  * True for a process that has ended but whose parent has not asked for its exit status. If the
- * first process of a container never does that, such processes remain for ever. A process that
+ * first process of a container never does that, such processes remain forever. A process that
  * still has threads counts as alive, because they may write.
  */
 function hasEnded(pid: number): boolean {

@@ -211,7 +211,7 @@ async function addressAskedBy(client: Address, port: number): Promise<string | u
   return undefined;
 }
 
-/** The system prints addresses as numbers of 32 bits, in the order of its processor. */
+/** The system prints addresses as numbers of 32 bits, in the order of its CPU. */
 function ipIn(hex: string): string | undefined {
   const words = Uint32Array.from(hex.match(/.{8}/g) ?? [], (word) => Number.parseInt(word, 16));
   return formatIp(new Uint8Array(words.buffer));

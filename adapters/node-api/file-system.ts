@@ -56,7 +56,7 @@ export const syncedWrites: number | undefined = process.platform === "linux" ? c
 
 /**
  * Opens a regular file. Anything else with that name is refused, because reading a pipe could wait
- * for ever, and a device may have no end. "new" fails with EEXIST if the name exists; "read" and
+ * forever, and a device may have no end. "new" fails with EEXIST if the name exists; "read" and
  * "change" fail with ENOENT if it does not.
  */
 export async function openFile(

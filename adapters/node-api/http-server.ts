@@ -209,7 +209,7 @@ class Connections implements ConnectionOwner {
 
   #sweep(): void {
     const now = this.#clock.monotonic();
-    // While this process stood still, it could neither hear nor serve its clients. That time does
+    // While this process was paused, it could neither hear nor serve its clients. That time does
     // not count.
     const lost = Math.max(now - this.#now - 2 * sweepInterval, 0);
     this.#now = now;

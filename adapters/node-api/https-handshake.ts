@@ -22,7 +22,7 @@ const plainRefusal = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP reques
 /** Connections whose handshake has not ended. */
 const handshakesMax = 4096;
 
-/** The handshakes of one listener, within the budgets of strangers. */
+/** The handshakes of one listener, within the budgets of unauthenticated callers. */
 export class HttpsHandshakes {
   readonly #clock: Clock;
   readonly #places: StrangerPlaces;

@@ -1,6 +1,6 @@
 /**
  * The certificate authorities that this machine trusts, found as Go's programs find them: a company
- * adds its own authority to the machine's store, and expects every program to know it.
+ * adds its own CA to the machine's store, and expects every program to know it.
  *
  *   SSL_CERT_FILE, or the first of `bundles` that exists ─┐
  *   SSL_CERT_DIR, or `directories` ───────────────────────┼──► one list for all connections
@@ -18,7 +18,7 @@ import { isGranted } from "./permissions.ts";
 
 const tls = builtin<typeof import("node:tls")>("node:tls");
 
-/** Where distributions keep all authorities in one file. */
+/** Where distributions keep all CAs in one file. */
 const bundles: readonly string[] = [
   "/etc/ssl/certs/ca-certificates.crt",
   "/etc/pki/tls/certs/ca-bundle.crt",
@@ -35,7 +35,7 @@ const filesMax = 4096;
 const checkInterval: Millis = 60_000;
 
 /**
- * Deno trusts its own list as well, whatever else is given. It reads the given certificates anew
+ * Deno trusts its own list as well, whatever else is given. It reads the given certificates again
  * for each connection, so it gets only those that its list lacks.
  */
 const addsToItsOwn = "Deno" in globalThis;
@@ -43,7 +43,7 @@ const addsToItsOwn = "Deno" in globalThis;
 export interface Authorities {
   /** For the handshake. Empty: the runtime's own list. */
   readonly given: readonly string[];
-  /** Every authority that the handshake then trusts. */
+  /** Every CA that the handshake then trusts. */
   readonly all: readonly string[];
 }
 

@@ -159,7 +159,7 @@ async function passOn(stream: Readable | null, output: (piece: Bytes) => Promise
 
 /**
  * Stops reading after an ended command when only its leftover children could still write. The
- * command's own output is read completely, even if this process stood still or the receiver is
+ * command's own output is read completely, even if this process was paused or the receiver is
  * slow, because the system is asked for more between two looks. `moved` returns a number that grows
  * with the output. When `isOver` is true, nothing more is waited for, because a child that has left
  * the process group is not killed with it.

@@ -48,7 +48,7 @@ export class Shortages {
         return await act(Math.max(began + timeout - this.#clock.monotonic(), 0));
       } catch (error) {
         if (!isShortage(error) || this.#clock.monotonic() + pause >= deadline) throw error;
-        this.tell("The system has nothing to spare at the moment; waiting until it has", { error: goText(error) });
+        this.tell("The system is out of resources; waiting until some are free", { error: goText(error) });
       }
       await new Promise<void>((resolve) => void this.#clock.after(pause, resolve));
     }

@@ -59,7 +59,7 @@ export function connectSocket(time: Clock, names: () => Names, to: Target, optio
   // After a long turn, the timer would fire before the runtime reports a connection that is there.
   const clock = listeningClock(time);
   const { from, cancel, timeout, allowsHalfOpen = false } = options;
-  // Most connections need no name, and no command should load a resolver in vain.
+  // Most connections need no name, and no command should load a resolver needlessly.
   if ("path" in to || net().isIP(to.host) !== 0) return connectTo(clock, to, { from, allowsHalfOpen, cancel, timeout });
   const ground = {
     clock,

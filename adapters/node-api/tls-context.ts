@@ -26,7 +26,7 @@ export function contextFor(side: "client" | "server", options: TlsOptions): Secu
   const suites = cipherSuites.length === 0 && side === "server" ? servedSuites : cipherSuites.map(openSslName);
   const { SSL_OP_NO_TICKET, SSL_OP_NO_RENEGOTIATION } = crypto().constants;
   const settings: SecureContextOptions = {
-    // As in Go, a given authority counts even if another one has signed it.
+    // As in Go, a given CA counts even if another one has signed it.
     ...(caPem.length > 0 && { ca: [...caPem], allowPartialTrustChain: true }),
     ...(certificatePem !== undefined && { cert: certificatePem }),
     ...(keyPem !== undefined && { key: keyPem }),

@@ -39,7 +39,7 @@ export function duplexOver(stream: ByteStream, above: () => TLSSocket | undefine
   return duplex;
 }
 
-/** Lets `socket.end()` end the ground's writing side, without TLS's closing alert. */
+/** Lets `socket.end()` end the transport's writing side, without TLS's closing alert. */
 export function endWithoutAlert(socket: TLSSocket, ground: Duplex): void {
   socket._final = (done) => void ground.end(done);
 }

@@ -4,7 +4,7 @@
  * - It skips all signatures, the handshake's too, if its strict parser rejects the certificate
  *   (denoland/deno#36248). A copy of a server's certificate with one more byte passes without a key.
  * - It resumes a session as verified, even if the first handshake has only tolerated the peer.
- * - It trusts its own list of authorities beside the given ones.
+ * - It trusts its own list of CAs beside the given ones.
  */
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";

@@ -3,9 +3,9 @@
  *
  *   page/   tour ─► terminal ─► shell/   consul, curl ─► loopback.ts ─┐
  *                                        dig ──────────► dns.ts ──────┼─► the agent of adapters/web
- *           frame ─► the console of plugins/ui ────────► loopback.ts ─┘
+ *           frame ─► the web UI of plugins/ui ─────────► loopback.ts ─┘
  *
- * The agent, the commands and the console are the real ones. No request leaves the page.
+ * The agent, the commands and the web UI are the real ones. No request leaves the page.
  */
 import { render } from "preact";
 import { directoryInUse } from "../../core/ports/storage.ts";

@@ -11,7 +11,7 @@ export interface BatchMember {
 
 /**
  * Serves the connections or packets that became ready in one turn of the event loop together: all
- * read, all work, all send. A system call pushes our code out of the processor's caches, so a
+ * read, all work, all send. A system call pushes our code out of the CPU's caches, so a
  * request between two of them takes longer than one that follows another request. The first member
  * of a turn is served at once, because it may be the only one.
  */

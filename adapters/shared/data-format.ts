@@ -5,7 +5,7 @@
  *
  *   0   has no version file: directories from before format 1, and those of Consul's client agents
  *   1   adds the version file
- *   2   adds prepared queries, config entries, intentions, and an authority with several roots
+ *   2   adds prepared queries, config entries, intentions, and a CA with several roots
  *   3   keeps old values of keys only below the prefixes for which the history is switched on
  *
  * Raise the format when the previous release would misread anything that this one writes, such as
@@ -35,7 +35,7 @@ export async function claimDataFormat(files: Pick<FileStore, "get" | "put">, pat
     if (Number(format) > dataFormat)
       throw refusal(
         `Proconsul ${release} wrote it in format ${format}, and Proconsul ${proconsulVersion} reads formats up to ${dataFormat}. ` +
-          `Install ${release} or later, or let this agent join its cluster anew with an empty directory`,
+          `Install ${release} or later, or let this agent rejoin its cluster with an empty directory`,
       );
   }
   await files.put(dataFormatFile, utf8(`format ${dataFormat} by Proconsul ${proconsulVersion}\n`));

@@ -88,7 +88,7 @@ export async function addressesOf(
 class Attempt<Connection> {
   readonly #ground: DialGround<Connection>;
   readonly #port: number;
-  /** When the attempt fails, and when the caller will have lost its patience. */
+  /** When the attempt fails, and when the caller will have timed out. */
   readonly #failsAt: Millis;
   readonly #sharedUntil: Millis;
   readonly #stop: Cancel;

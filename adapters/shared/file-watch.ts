@@ -13,7 +13,7 @@ const lookShareMax = 1 / 50;
  *
  * The notifications of operating systems would save these looks. But there are none for network
  * file systems, and for a path through symbolic links, as in Kubernetes' config maps, each part of
- * the way would have to be watched, and watched anew after each change.
+ * the way would have to be watched, and watched again after each change.
  */
 export function createFileWatch(clock: Clock, look: (path: string) => Promise<string>): FileWatch {
   return {

@@ -6,7 +6,7 @@
  *   frame:  length 4 │ crc 4 │ bytes
  *
  * The checksum of each frame includes that of the previous one. So it shows if frames were lost,
- * doubled or swapped. The end frame has the length 0. A file without it is incomplete.
+ * duplicated or swapped. The end frame has the length 0. A file without it is incomplete.
  */
 import { encode, tryDecode } from "../../core/codec/cbor.ts";
 import { crc32 } from "../../core/codec/checksums.ts";
@@ -19,7 +19,7 @@ export const snapshotMagic = utf8("PCSNAP\u0001\n");
 export const frameHeaderBytes = 8;
 /** Most bytes of content in one frame. */
 export const frameBytesMax = 256 * 1024;
-/** Most bytes of the head. It contains the group's configuration, which has at most 255 servers. */
+/** Most bytes of the head. It contains the Raft configuration, which has at most 255 servers. */
 export const headBytesMax = 1024 * 1024;
 
 /** How many snapshots are kept; the oldest go first. Consul 1.8 also keeps 2. */

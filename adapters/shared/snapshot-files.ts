@@ -98,7 +98,7 @@ export class SnapshotFiles implements SnapshotStore {
     }
     if (names.length === 0) return undefined;
     throw new AgentError("snapshot-corrupt", {
-      message: `Cannot read any snapshot in ${this.#options.directory.path}: all ${names.length} are damaged. Restore one from a backup, or remove the data directory and let this server join its cluster anew`,
+      message: `Cannot read any snapshot in ${this.#options.directory.path}: all ${names.length} are damaged. Restore one from a backup, or remove the data directory and let this server rejoin its cluster`,
     });
   }
 
@@ -326,7 +326,7 @@ class FrameFile {
 function foreign(path: string, version: number): AgentError {
   const by = version > snapshotVersion ? "a later" : "an earlier";
   return new AgentError("storage-failed", {
-    message: `Cannot read the snapshot ${path}: it was written by ${by} version of this program, in format ${version}; this one reads and writes ${snapshotVersion}. Run that version, or remove the data directory and let this server join its cluster anew`,
+    message: `Cannot read the snapshot ${path}: it was written by ${by} version of this program, in format ${version}; this one reads and writes ${snapshotVersion}. Run that version, or remove the data directory and let this server rejoin its cluster`,
   });
 }
 

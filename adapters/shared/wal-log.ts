@@ -89,7 +89,7 @@ export interface WalOpened {
 }
 
 const segmentPattern = /^[0-9a-f]{16}\.wal$/;
-const restore = "Restore the data directory from a backup, or remove it and let this server join its cluster anew";
+const restore = "Restore the data directory from a backup, or remove it and let this server rejoin its cluster";
 
 export class WalLog {
   readonly #options: WalLogOptions;
@@ -249,7 +249,7 @@ export class WalLog {
   #foreign(name: string, version: number): AgentError {
     const by = version > formatVersion ? "a later" : "an earlier";
     return new AgentError("wal-corrupt", {
-      message: `Cannot open the log: ${this.#options.path}/${name} was written by ${by} version of this program, in format ${version}; this one reads and writes ${formatVersion}. Run that version, or remove the data directory and let this server join its cluster anew`,
+      message: `Cannot open the log: ${this.#options.path}/${name} was written by ${by} version of this program, in format ${version}; this one reads and writes ${formatVersion}. Run that version, or remove the data directory and let this server rejoin its cluster`,
     });
   }
 

@@ -2,7 +2,7 @@ import { AsnConvert } from "@peculiar/asn1-schema";
 import { Certificate, Version } from "@peculiar/asn1-x509";
 
 /**
- * Encodes a certificate anew, as version 3 in DER. The result equals `der` only if that has this
+ * Encodes a certificate again, as version 3 in DER. The result equals `der` only if that has this
  * form, and nothing was added around its signed part. Throws if it cannot be read.
  */
 export function strictFormOf(der: Uint8Array): Uint8Array {

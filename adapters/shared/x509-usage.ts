@@ -24,7 +24,7 @@ export function usageProblem(
   const encoded = (name: asn.Name): Uint8Array => new Uint8Array(AsnConvert.serialize(name));
   const hasKeyIds = extension(asn.id_ce_authorityKeyIdentifier) && extension(asn.id_ce_subjectKeyIdentifier);
   if (!isSelfSigned && !hasKeyIds && equalBytes(encoded(subject), encoded(issuer)))
-    return "it has the subject of its authority and no key identifiers, so it looks self-signed. Give it another subject";
+    return "it has the subject of its CA and no key identifiers, so it looks self-signed. Give it another subject";
 
   if (!isSelfSigned && sha1Signatures.includes(signature.algorithm)) return "it is signed with SHA-1. Sign it again with SHA-256";
 

@@ -9,7 +9,7 @@ import { type DiskPace, SimDirectory } from "./directory.ts";
 import { SimFileStore } from "./file-store.ts";
 import { SimFiles, sectorBytes } from "./files.ts";
 
-/** Knobs, drawn by the swarm. */
+/** Fault parameters, drawn at random for each seed. */
 export interface DiskFaults {
   /** How long a sync takes. */
   latencyMin: Millis;

@@ -7,7 +7,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import type { Ground, Machine } from "./ground.ts";
 import { connectPair, type SimStream } from "./stream.ts";
 
-/** Knobs, drawn by the swarm. Rates are per mille of packets. */
+/** Fault parameters, drawn at random for each seed. Rates are per mille of packets. */
 export interface NetworkFaults {
   loss: number;
   duplication: number;
@@ -34,7 +34,7 @@ interface Listener {
 
 const ephemeralPortFirst = 49_152;
 
-/** All links of the ground. */
+/** All links of the world. */
 export class Network {
   readonly faults: NetworkFaults = {
     loss: 0,

@@ -1,5 +1,5 @@
 /**
- * A runtime in which nothing real happens: time, network, disk and chance come from a seed.
+ * A runtime in which nothing real happens: time, network, disk and randomness come from a seed.
  *
  *   world.step() ──▶ earliest event ──▶ a timer fires, a packet arrives, a write is durable ──▶ the host's code runs
  *                                                                                                  └▶ plans further events

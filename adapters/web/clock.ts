@@ -3,7 +3,7 @@ import { PlatformTimer } from "../shared/platform-timer.ts";
 
 /**
  * The clock has no `listening` side. A browser delays the timers of a hidden page on purpose, and
- * that must not count as a standstill, or sessions would not end there.
+ * that must not count as a pause, or sessions would not end there.
  */
 export function createClock(): Clock {
   return {

@@ -49,7 +49,7 @@ export interface Decision {
   readonly rule: Rule | undefined;
 }
 
-/** Merged rules and a default policy. Immutable: other rights are another `Access`. */
+/** Merged rules and a default policy. Immutable: other permissions are another `Access`. */
 export interface Access {
   /** A digest of the rules and the default policy, the same at every agent; "" without ACLs. */
   readonly id: string;

@@ -1,8 +1,8 @@
 /**
- * Access control: the rights that a secret gives. This folder only decides, and does no I/O.
+ * Access control: the permissions that a secret gives. This folder only decides, and does no I/O.
  *
  *   secret ──hash──► token ──► roles, policies, identities ──► rules ──► Access ──► allowed or not
- *                    └────── Grants, in the catalog ──────┘              └ shared by equal rights
+ *                    └────── Grants, in the catalog ──────┘              └ shared by equal permissions
  *
  * The agent that holds a thing guards it: a server its catalog, and each agent its own services,
  * checks and controls. An agent passes a secret on to servers only.
@@ -27,7 +27,7 @@ export interface Caller {
   /** The public ID of the token; "" without ACLs. */
   readonly accessor: string;
   readonly access: Access;
-  /** Undefined if the rights come from the configuration instead of a token in the catalog. */
+  /** Undefined if the permissions come from the configuration instead of a token in the catalog. */
   readonly grants: Grants | undefined;
 }
 

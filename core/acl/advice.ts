@@ -57,7 +57,7 @@ export class Advice {
     };
   }
 
-  /** The rules give the least rights that allow all of `denied`. No name is widened to a prefix. */
+  /** The least-privilege rules that allow all of `denied`. No name is widened to a prefix. */
   *suggest(denied: readonly Permission[]): Steps<Suggestion> {
     const distinct = new Map(denied.map((permission) => [JSON.stringify(questionOf(permission)), permission]));
     const open = [...distinct.values()].filter((permission) => !this.#subject.access.decide(permission).isAllowed);
@@ -77,7 +77,7 @@ export class Advice {
       Notes.push('With acl = "write", the token can give itself every other right.');
     }
     if (rules.length > 0 && this.#subject.accessor === anonymous.accessor) {
-      Notes.push("Everybody has the rights of the anonymous token. Rather give the programs and agents tokens of their own.");
+      Notes.push("Everybody has the permissions of the anonymous token. Give programs and agents their own tokens instead.");
     }
     return { AccessorID: this.#subject.accessor, Rules: yield* this.#text(rules), Denied: open.map(questionOf), Notes };
   }

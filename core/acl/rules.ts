@@ -54,7 +54,7 @@ export function* parseRules(text: string, syntax: Syntax = "current"): Steps<rea
 
 /**
  * Checks the rules of a policy that is being written. Throws `rejected`. Stored policies are not
- * held to this, because their tokens would lose all rights.
+ * held to this, because their tokens would lose all permissions.
  */
 export function* checkNewRules(text: string, syntax: Syntax = "current"): Steps<void> {
   const decoded = yield* decodeRules(text, syntax);

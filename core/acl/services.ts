@@ -3,7 +3,7 @@ import type { Permission } from "./access.ts";
 import type { ServiceFields } from "../catalog/records.ts";
 import { connectName } from "../catalog/tables.ts";
 
-/** A proxy gets the traffic of its destination, so it needs that right, too (CVE-2021-38698). */
+/** A proxy gets its destination's traffic, so it needs that permission, too (CVE-2021-38698). */
 export function permissionsForService(fields: Pick<ServiceFields, "kind" | "service" | "proxy">): readonly Permission[] {
   const own: Permission = { resource: "service", action: "write", name: fields.service };
   if (fields.kind !== "connect-proxy") return [own];

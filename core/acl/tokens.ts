@@ -13,7 +13,7 @@ interface Ports {
 
 /** An agent that gets its token from a server (`acl.issue_agent_tokens`). */
 export interface AgentIdentity {
-  /** The roles have separate accessors, so that a server never adopts a token that a client knows. */
+  /** The roles have separate accessors, so a server never adopts a token that a client knows. */
   readonly role: "server" | "client";
   readonly datacenter: string;
   readonly node: string;

@@ -32,7 +32,7 @@ export async function nodeIdentity(
   if (id !== undefined) {
     if (!uuidForm.test(id))
       throw new AgentError("config-invalid", {
-        message: `failed to setup node ID: persisted NodeID is invalid: ${whyNoUuid(id)}. Mend or remove the file node-id in the data directory`,
+        message: `failed to setup node ID: persisted NodeID is invalid: ${whyNoUuid(id)}. Fix or remove the file node-id in the data directory`,
       });
     return id;
   }

@@ -17,7 +17,7 @@ export function guardedOperations(
       health: async (where = {}) => autopilot.health(await admit(agent, where, inspect)),
     },
     ca: {
-      // The signer demands the right for the identity in the request.
+      // The signer demands the permission for the identity in the request.
       sign: async (request, where = {}) => ca.sign(request, await admit(agent, where, [])),
       configuration: async (where) => ca.configuration(await admit(agent, where, operate)),
       configure: async (configuration, where = {}) => ca.configure(configuration, await admit(agent, where, operate)),

@@ -1,4 +1,4 @@
-/** Collects the certificate authority in a snapshot of Consul, so that leaves stay valid. */
+/** Collects the CA in a snapshot of Consul, so that leaf certificates stay valid. */
 import type { CaRecord, CaRootRecord } from "../catalog/ca-records.ts";
 import { Fields } from "../codec/fields.ts";
 import { Malformed, type Value } from "../codec/msgpack.ts";
@@ -21,7 +21,7 @@ export class ConsulCa {
       throw new Malformed(`its CA has more than ${recordsMax} records`);
   }
 
-  /** "foreign" stands for an authority that cannot sign here, such as Vault. Throws `Malformed`. */
+  /** "foreign" stands for a CA that cannot sign here, such as Vault. Throws `Malformed`. */
   record(): CaRecord | "foreign" | undefined {
     const roots = this.#all(recordType.root);
     const active = roots.find((fields) => fields.flag("Active"));

@@ -69,8 +69,8 @@ const aclTopics: ReadonlyMap<string, Topic> = new Map([
 ]);
 
 /**
- * Types of records that are dropped silently, because Proconsul keeps the data elsewhere, creates
- * it anew, or does not need it.
+ * Types of records that are dropped silently, because Proconsul keeps the data elsewhere, recreates
+ * it, or does not need it.
  */
 const makesAnew: ReadonlySet<number> = new Set([21, 29, 30]);
 /** Types of records that users created and would miss. */

@@ -38,7 +38,7 @@ export class RemoteArchives implements SnapshotApi {
 
   /**
    * Opens a connection that is aborted when the caller cancels. Otherwise a server that hangs would
-   * hold it for ever.
+   * hold it forever.
    */
   async #connect(cancel: Cancel | undefined): Promise<ByteStream> {
     const stream = await this.#options.connect();

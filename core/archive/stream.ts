@@ -68,7 +68,7 @@ async function serve(
   const reader = new ValueReader(stream);
   /**
    * Aborts the connection if `act` takes too long, so that a client that has stalled does not hold
-   * memory for ever.
+   * memory forever.
    */
   const within = <Value>(timeout: Millis, act: Promise<Value>): Promise<Value> => {
     const timer = options.clock.after(timeout, () => stream.abort(new AgentError("timeout", { message: "i/o timeout" })));

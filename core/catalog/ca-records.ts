@@ -3,7 +3,7 @@ import type { CaConfiguration } from "../connect/ca-settings.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import type { Indexed } from "./records.ts";
 
-/** The public part of an authority. */
+/** The public part of a CA. */
 export interface CaRoot {
   /** The certificate's fingerprint. */
   readonly id: string;
@@ -25,7 +25,7 @@ export interface CaRoot {
 
 export interface CaRootRecord extends CaRoot, Indexed {}
 
-/** A root that signs no more. Its leaves may still be in use. */
+/** A root that signs no more. Its leaf certificates may still be in use. */
 interface RetiredRoot {
   readonly root: CaRootRecord;
   readonly trustedUntil: EpochMillis;
@@ -33,7 +33,7 @@ interface RetiredRoot {
 
 export interface CaFields {
   readonly root: CaRoot;
-  /** Signs the leaves. It belongs to `intermediate` if there is one, and else to the root. */
+  /** Signs leaf certificates. It belongs to `intermediate` if there is one, else to the root. */
   readonly key: string;
   /** The certificate of a secondary datacenter, or "". */
   readonly intermediate: string;

@@ -23,8 +23,8 @@
  * The files of this folder: catalog (applying commands), nodes, services, checks, sessions, kv,
  * txn, coordinates, autopilot, join-codes, acl, routing (commands), definitions (queries), filter*
  * (expressions), watch (waiting for changes), snapshot (the state as bytes), restoring (an
- * operator's snapshot that arrives through the log), changes (the memory of the past), sight,
- * premises, departures (for ACLs). Tests: tests/core/catalog, tests/cases/catalog.
+ * operator's snapshot that arrives through the log), changes (the change history), sight,
+ * preconditions, departures (for ACLs). Tests: tests/core/catalog, tests/cases/catalog.
  */
 import type { JoinCodeRecord } from "./join-code-records.ts";
 import { AgentError, assert } from "../types/errors.ts";
@@ -128,7 +128,7 @@ export class Catalog {
     return this.#tables.changes.departures;
   }
 
-  /** How much of the past may be kept, and how much is. */
+  /** How much history may be kept, and how much is. */
   get past(): {
     readonly retention: Retention;
     readonly changes: number;
@@ -173,11 +173,11 @@ export class Catalog {
    */
   refusalOf(command: Command): CommandResult | undefined {
     const refusal = refusalOf(this.#tables, command);
-    // A refusal may depend on rows, so the guard must first decide about them.
+    // A refusal may depend on rows, so the ACL layer must first decide about them.
     return refusal === undefined || premisesHold(command, this.rows) ? refusal : outdated;
   }
 
-  /** The memory that a restore of this state needs anew, because sharing.ts cannot share it. */
+  /** The memory that a restore of this state needs again, because sharing.ts cannot share it. */
   get unsharedBytes(): { readonly indexes: number; readonly values: number } {
     const { nodes, services, checks, sessions, kv } = this.#tables;
     const rows = nodes.size + services.size + checks.size + sessions.size;

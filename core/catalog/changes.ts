@@ -1,5 +1,6 @@
 /**
- * The catalog's memory: the latest changes of all records, and earlier versions of keys.
+ * The change history of the catalog: the latest changes of all records, and earlier versions of
+ * keys.
  *
  *   command ──► tables ──effects──► took effect? ──► change-log.ts ──► evaluate-changes.ts ──► readers
  *                                                └─► kv-history.ts
@@ -139,7 +140,7 @@ export function requireKinds(names: readonly string[]): readonly SelectableKind[
   throw new AgentError("bad-request", { message });
 }
 
-/** How much of the past is kept. Each new leader writes that of its configuration into the log. */
+/** How much history is kept. Each new leader writes that of its configuration into the log. */
 export interface Retention {
   readonly changesMax: number;
   readonly changesBytesMax: number;

@@ -16,7 +16,7 @@ export function maintenanceIdOf(serviceId: string): string {
 
 /**
  * The ID of the service for which a check's ID is reserved, "" for the node, or undefined for an
- * ordinary ID. A stranger's check under such an ID would keep the owner from using it. Ignores
+ * ordinary ID. Another service's check under such an ID would keep the owner from using it. Ignores
  * case, as the catalog does.
  */
 export function reservedFor(checkId: string): string | undefined {

@@ -32,13 +32,13 @@ import type { StringMap } from "../types/json.ts";
  */
 export const commandDepthMax = 64;
 
-/** A command whose `premises` no longer hold is `rejected` as outdated. The guard sets them. */
+/** A command whose `premises` no longer hold is `rejected` as outdated. The ACL layer sets them. */
 export type Command = BareCommand & { readonly premises?: Premises };
 
 type BareCommand =
   | RegisterCommand
   | DeregisterCommand
-  /** The guard sets `author`, here and in a transaction (see {@link KvRecord}). */
+  /** The ACL layer sets `author`, here and in a transaction (see {@link KvRecord}). */
   | { readonly kind: "kv"; readonly op: KvOp; readonly now: LeaderTime; readonly author?: string }
   | { readonly kind: "sessionCreate"; readonly session: NewSession; readonly now: LeaderTime }
   /**
@@ -157,7 +157,7 @@ export type KvOp =
 
 /**
  * One operation of a transaction. `index` is a ModifyIndex to compare with. A get does not find a
- * row that the guard has marked with `isHidden`.
+ * row that the ACL layer has marked with `isHidden`.
  */
 export type TxnOp =
   | {

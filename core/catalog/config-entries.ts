@@ -78,7 +78,7 @@ export function areEntriesLong(tables: Tables, { entryKind }: QueryOf<"configEnt
   return false;
 }
 
-/** As in Consul, the right to read a service includes the protocols of any upstreams. */
+/** As in Consul, the permission to read a service includes the protocols of any upstreams. */
 export function serviceConfig(
   tables: Tables,
   query: QueryOf<"serviceConfig">,

@@ -58,7 +58,7 @@ export function rootsOf(ca: CaRecord | undefined): Answers["caRoots"] {
   return { roots, activeId: ca.root.id, trustDomain: trustDomainFor(ca.root.clusterId) };
 }
 
-/** "" while there is no authority. It changes under `topics.ca`. */
+/** "" while there is no CA. It changes under `topics.ca`. */
 export function trustDomainOf(tables: Tables): string {
   return rootsOf(tables.ca.get("")).trustDomain;
 }

@@ -1,5 +1,5 @@
 /**
- * The index at which rows of each name last left a list. The rows of a narrowed answer tell when
+ * The index at which rows of each name last left a list. The rows of a filtered answer tell when
  * something was added or changed, and these tell the rest. So its index needs no table's index,
  * which hidden writes move.
  *

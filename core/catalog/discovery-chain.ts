@@ -22,7 +22,7 @@ export function discoveryChain(tables: Tables, query: QueryOf<"discoveryChain">)
   return { ...underTopic(tables, topics.configEntries, chain), wakes: [...wakes], stales: [topics.configEntries, topics.ca] };
 }
 
-/** Names match in exact case, as in ACL rules: a right to "DB" must neither show nor steer "db". */
+/** Names match in exact case, as in ACL rules: access to "DB" must not show or route "db". */
 export function entryFinder(tables: Tables, sight?: Sight): FindEntry {
   return <Kind extends EntryKind>(kind: Kind, name: string) => {
     const row = tables.configEntries.get(foldedKey(kind, name));

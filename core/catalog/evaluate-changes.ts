@@ -1,5 +1,5 @@
 /**
- * The queries about the past: `changes`, `kvHistory` and `kvHistoryRules`.
+ * The queries about history: `changes`, `kvHistory` and `kvHistoryRules`.
  *
  *   cursor at or after the horizon    the selected changes after it, merged from their queues
  *   cursor before the horizon         reset, the selected records of the state, ready

@@ -132,7 +132,7 @@ export function byAddress(tables: Tables, address: string, sight?: Sight): Evalu
 }
 
 interface Found {
-  /** Not yet narrowed by tags. */
+  /** Not yet filtered by tags. */
   readonly rows: readonly ServiceRecord[];
   /**
    * The services whose indexes count: those of the rows or, if there are no rows, the requested

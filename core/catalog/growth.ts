@@ -33,7 +33,7 @@ export function growsState(tables: Tables, rows: Rows, command: Command): boolea
       return isLarger(command.intention, rows.intention(command.intention.id));
     case "intentionsReplace":
       return command.intentions.length > 0;
-    // An operator must be able to take rights away, and that can make a policy longer.
+    // An operator must be able to take permissions away, and that can make a policy longer.
     case "aclPut":
       return tables.acl[command.table].held(command.record as never) === undefined;
     // A restore replaces the state, and has a limit of its own.

@@ -1,6 +1,6 @@
 /**
  * Intentions: at most one from a source to a destination, however the names are spelled. A command
- * finds them only by their exact names, because the caller's rights were checked for those.
+ * finds them only by their exact names, because the caller's permissions were checked for those.
  */
 import {
   type Ends,

@@ -1,9 +1,10 @@
 /**
- * The facts on which a guard has allowed a command. Other entries may enter the log between that
- * decision and the command, so the command carries the facts, and is refused if one has changed.
+ * The facts on which the ACL layer has allowed a command. Other entries may enter the log between
+ * that decision and the command, so the command carries the facts, and is refused if one has
+ * changed.
  *
- * A premise holds only the names that rights depend on. So writers of the same row do not disturb
- * each other.
+ * A precondition holds only the names that permissions depend on. So writers of the same row do not
+ * disturb each other.
  */
 import type { Command, RegisterCommand } from "./commands.ts";
 import { isNamed } from "./routing-records.ts";
@@ -11,10 +12,10 @@ import type { Premise, Rows } from "./rows.ts";
 
 type Row = ReturnType<Rows[keyof Rows]>;
 
-/** A look-up is not noted again if it is among so many of the latest premises. */
+/** A lookup is not noted again if it is among so many of the latest preconditions. */
 const comparedMax = 8;
 
-/** Looks rows up, and notes a premise for each. */
+/** Looks rows up, and notes a precondition for each. */
 export class NotedRows implements Rows {
   readonly premises: Premise[] = [];
   readonly #rows: Rows;

@@ -51,7 +51,7 @@ function keepVersion(tables: Tables, { before, after }: Effect<"key">, versionsM
   return sharedKey;
 }
 
-/** Notes the leader, and how much of the past it wants to be kept. */
+/** Notes the leader, and how much history it wants to be kept. */
 export function takeOffice(tables: Tables, { office }: BarrierCommand): void {
   if (office === undefined) return;
   const { changes } = tables;

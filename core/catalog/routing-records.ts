@@ -16,7 +16,7 @@ export interface PreparedQuery {
   readonly name: string;
   /** The query ends with this session. */
   readonly session: string;
-  /** A secret. The query runs with its rights instead of the caller's. */
+  /** A secret. The query runs with its permissions instead of the caller's. */
   readonly token: string;
   readonly template: { readonly type: string; readonly regexp: string; readonly removesEmptyTags: boolean };
   readonly service: ServiceQuery;
@@ -115,7 +115,7 @@ export type RoutingQuery =
   | ({ readonly kind: "discoveryChain" } & ChainRequest)
   | { readonly kind: "serviceConfig"; readonly name: string; readonly upstreams: readonly string[] }
   | { readonly kind: "intention"; readonly id: string }
-  /** `isForEntries` needs a right to the destination. Consul's servers obey only `filter`. */
+  /** `isForEntries` needs a permission to the destination. Consul's servers obey only `filter`. */
   | { readonly kind: "intentions"; readonly filter?: string; readonly between?: Ends; readonly isForEntries?: boolean }
   | { readonly kind: "intentionMatch"; readonly side: Side; readonly ends: readonly IntentionEnd[] }
   | ({ readonly kind: "intentionCheck"; readonly defaultAction: Intention["action"] } & Ends)
@@ -140,7 +140,7 @@ export interface RoutingAnswers {
   readonly caRoots: { readonly roots: readonly CaRootRecord[]; readonly activeId: string; readonly trustDomain: string };
 }
 
-/** Throws `permission-denied` for "hidden". The guard knows the cause, and names the token. */
+/** Throws `permission-denied` for "hidden". The ACL layer knows the cause, and names the token. */
 export function unlessHidden<Answer>(answer: Answer | "hidden"): Answer {
   if (answer === "hidden") throw new AgentError("permission-denied", { message: "Permission denied", cause: answer });
   return answer;

@@ -1,5 +1,6 @@
 /**
- * Finds single rows as commands do, so that a guard can tell which rows a command would replace.
+ * Finds single rows as commands do, so that the ACL layer can tell which rows a command would
+ * replace.
  */
 import type { CheckRecord, NodeRecord, ServiceRecord } from "./records.ts";
 import type { ConfigEntryRecord, IntentionRecord, PreparedQueryRecord } from "./routing-records.ts";
@@ -14,7 +15,7 @@ export interface Rows {
   intention(id: string): IntentionRecord | undefined;
 }
 
-/** A look-up in {@link Rows}, and the names that it found. Null if it found no row. */
+/** A lookup in {@link Rows}, and the names that it found. Null if it found no row. */
 export type Premise = readonly [lookUp: keyof Rows, node: string, id: string, names: string | null];
 
 /** "own" is the short form for the usual registration: `replacesOnlyOwn` (premises.ts) holds. */

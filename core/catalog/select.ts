@@ -1,5 +1,5 @@
 /**
- * Narrows and sorts the rows of a catalog read: by metadata, filter expression, tags and distance.
+ * Filters and sorts the rows of a catalog read: by metadata, filter expression, tags and distance.
  */
 import { distance } from "./coordinates.ts";
 import { filterBudget } from "../types/budget.ts";

@@ -1,5 +1,5 @@
 /**
- * Narrows one evaluation to the rows that its reader may see. That comes before filters, sorting
+ * Filters one evaluation to the rows that its reader may see. That comes before filters, sorting
  * and grouping, because their results would tell about the other rows.
  */
 import { unreachable } from "../types/errors.ts";
@@ -100,12 +100,12 @@ export class Sight {
     return (entry.Kind === "proxy-defaults" || this.#shows("service", entry.Name)) && this.#count(modifyIndex);
   }
 
-  /** Counts a row that shapes the answer, and to which the reader needs no right. */
+  /** Counts a row that shapes the answer, and to which the reader needs no permission. */
   shapedBy(row: { readonly modifyIndex: number } | undefined): void {
     if (row !== undefined) this.#count(row.modifyIndex);
   }
 
-  /** A right to either end is enough, but an entry must show all its sources or none. */
+  /** A permission to either end is enough, but an entry must show all its sources or none. */
   intention({ source, destination, modifyIndex }: IntentionRecord, isForEntry = false): boolean {
     const isShown =
       (!isForEntry && this.visibility.shows("intention", source.name)) || this.#shows("intention", destination.name);
@@ -128,7 +128,7 @@ export class Sight {
     return true;
   }
 
-  /** As in Consul, a transaction shows a service and its checks without a right to the node. */
+  /** As in Consul, a transaction shows a service and its checks without node:read. */
   result({ on, record }: TxnResult): boolean {
     switch (on) {
       case "kv":
@@ -150,7 +150,7 @@ export class Sight {
     return { node, services: services.filter((row) => this.service(row)), checks: checks.filter((row) => this.check(row)) };
   }
 
-  /** A record that is renamed out of sight seems removed, and one that comes into sight new. */
+  /** A record that a rename hides looks removed, and one that a rename reveals looks new. */
   effect(effect: Effect): Effect | undefined {
     switch (effect.kind) {
       case "leader":

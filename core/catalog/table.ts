@@ -19,7 +19,7 @@ export class Table<Row, Index extends string = never> {
   readonly #keyOf: (row: Row) => string;
   readonly #indexes: readonly { readonly name: Index; readonly keyOf: KeyOf<Row>; rows: OrderedMap<Row> }[];
   #rows = new OrderedMap<Row>();
-  /** The latest look-up. A command's premises, its checks and its write ask for the same row. */
+  /** The latest lookup. A command's preconditions, checks and write ask for the same row. */
   #latestKey: string | undefined;
   #latestRow: Row | undefined;
 

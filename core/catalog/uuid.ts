@@ -10,7 +10,7 @@ export function idKey(id: string): string {
 }
 
 /**
- * Why Consul's state store refuses `id` in a look-up by UUID (go-memdb, UUIDFieldIndex); undefined
+ * Why Consul's state store refuses `id` in a lookup by UUID (go-memdb, UUIDFieldIndex); undefined
  * when it accepts it.
  */
 export function idLookupFault(id: string): string | undefined {

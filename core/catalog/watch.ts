@@ -6,7 +6,7 @@
  *                      └── stamp: readers that only ask "changed since?" compare it, which costs a write nothing
  *
  * A topic exists only while somebody watches or follows it. So a write to rows that nobody waits
- * for is one failed Map look-up, however many watchers there are elsewhere. For key-value prefixes,
+ * for is one failed Map lookup, however many watchers there are elsewhere. For key-value prefixes,
  * a write of the key `a/b` looks up `a/b` cut to each length that any watched prefix has.
  *
  * Invariants: a watcher fires once after its topics were touched, in the next flush that reaches it

@@ -199,7 +199,8 @@ interface Fault {
 
 /**
  * The library drops a byte order mark from the beginning of a longer text. A command would then
- * name another row than the one whose rights were checked. So the text gets a second mark to lose.
+ * name another row than the one whose permissions were checked. So the text gets a second mark to
+ * lose.
  */
 const exactTextBytesMax = 64;
 const byteOrderMark = [0xef, 0xbb, 0xbf];

@@ -1,10 +1,10 @@
-/** The names on which agents, commands and the meeting point must agree. */
+/** The names on which agents, commands and the rendezvous server must agree. */
 
 /** "me/infrastructure". Both parts can stand in the path of a URL as they are. */
 export const infrastructureForm = /^\w[\w.-]{0,63}\/\w[\w.-]{0,63}$/;
 
 /**
- * Returns the URL of a meeting point without a slash at its end, or undefined if `endpoint` is
+ * Returns the URL of a rendezvous server without a slash at its end, or undefined if `endpoint` is
  * none. HOST:PORT means HTTPS, so that a token travels in the clear only on request.
  */
 export function endpointUrl(endpoint: string): string | undefined {

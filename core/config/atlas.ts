@@ -25,7 +25,7 @@ export function atlasEntries(values: Values, { host, warnings, validateOnly }: A
   const token = values.text("atlas_token") || (host.env?.["ATLAS_TOKEN"] ?? "");
   const create = `consul rendezvous token create ${infrastructure}`;
   if (endpoint === "" && !validateOnly)
-    throw refuse(`-atlas-join needs a meeting point of your own, because HashiCorp's Atlas closed in 2017.
+    throw refuse(`-atlas-join needs a rendezvous server of your own, because HashiCorp's Atlas closed in 2017.
     On a machine that all agents can reach, run:
         ${create}
         consul rendezvous
@@ -34,6 +34,6 @@ export function atlasEntries(values: Values, { host, warnings, validateOnly }: A
   if (endpoint !== "" && endpointUrl(endpoint) === undefined)
     throw refuse("-atlas-endpoint (atlas_endpoint, ATLAS_ENDPOINT) must be a URL such as https://meet.example.com:7223");
   if (token === "" && !validateOnly)
-    throw refuse(`-atlas-join needs -atlas-token (atlas_token, ATLAS_TOKEN). Make one at the meeting point: ${create}`);
+    throw refuse(`-atlas-join needs -atlas-token (atlas_token, ATLAS_TOKEN). Make one at the rendezvous server: ${create}`);
   return [formatDiscovery({ provider: "atlas", options: { infrastructure, endpoint, token } })];
 }

@@ -105,9 +105,9 @@ export interface AgentConfig {
     readonly rpcMaxBurst: number;
   };
   readonly ui: boolean;
-  /** A directory that is served instead of the console, or "". */
+  /** A directory that is served instead of the web UI, or "". */
   readonly uiDir: string;
-  /** Templates of links to dashboards. The console shows the one named "service". */
+  /** Templates of links to dashboards. The web UI shows the one named "service". */
   readonly uiDashboards: Readonly<Record<string, string>>;
   readonly uiContentPath: string;
 
@@ -143,7 +143,7 @@ export interface AgentConfig {
    * of 0 means no limit.
    */
   readonly retryJoin: readonly string[];
-  /** For the banner. With `atlasJoin`, the last entry of `retryJoin` names the meeting point. */
+  /** For the banner. With `atlasJoin`, the last entry of `retryJoin` is the rendezvous server. */
   readonly atlasInfrastructure: string;
   readonly atlasJoin: boolean;
   readonly retryInterval: Millis;
@@ -169,7 +169,7 @@ export interface AgentConfig {
    */
   readonly rejoinAfterLeave: boolean;
   readonly autopilot: AutopilotConfig;
-  /** All servers keep as much of the past as the configuration of their leader says. */
+  /** All servers keep as much history as the configuration of their leader says. */
   readonly retention: Retention;
   readonly acl: AclConfig;
   readonly tls: TlsConfig;
@@ -284,7 +284,7 @@ export interface TelemetryConfig {
   readonly statsdAddress: { readonly host: string; readonly port: number } | undefined;
   /** The same for statsite, over TCP. */
   readonly statsiteAddress: { readonly host: string; readonly port: number } | undefined;
-  /** The same for a collector of Datadog, and the tags that it gets with each metric. */
+  /** The same for a DogStatsD server, and the tags that it gets with each metric. */
   readonly dogstatsdAddress: { readonly host: string; readonly port: number } | undefined;
   readonly dogstatsdTags: readonly string[];
   /**

@@ -1,5 +1,5 @@
 /**
- * The front page of core/config: how files, fragments and flags become one checked
+ * The entry point of core/config: how files, fragments and flags become one checked
  * {@link AgentConfig}.
  *
  *   built-in defaults ─▶ -dev defaults ─▶ list flags ─▶ files and directories, as given ─▶ other flags ─▶ -hcl fragments ─▶ fixed values

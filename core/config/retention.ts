@@ -1,4 +1,4 @@
-/** The sections `changes` and `kv_history`: how much of the past the servers keep. */
+/** The sections `changes` and `kv_history`: how much history the servers keep. */
 import type { Retention } from "../catalog/changes.ts";
 import { goQuote } from "../go/text.ts";
 import { historyPrefixesMax, rememberedBytesMax, rememberedChangesMax, versionsPerKeyMax } from "../types/work-limits.ts";

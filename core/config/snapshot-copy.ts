@@ -1,5 +1,5 @@
 /**
- * `snapshot_copy`: a server that holds the snapshot of another cluster, and answers look-ups from
+ * `snapshot_copy`: a server that holds the snapshot of another cluster, and answers lookups from
  * it. Only a restore changes its state. It has no gossip and no server port, so that the agents of
  * that cluster cannot take it for one of their servers.
  */

@@ -1,5 +1,5 @@
 /**
- * The certificates of the servers' own authority. A request gives its public key, its identity and
+ * The certificates of the servers' own CA. A request gives its public key, its identity and
  * its alternative names. The signer writes everything else.
  */
 import { parseIp } from "../go/ip.ts";
@@ -19,7 +19,7 @@ const shownLengthMax = 300;
 
 type Naming = Names & { readonly commonName: string };
 
-/** `label` tells the authorities of one cluster apart: "pri-" or "sec-", and eight characters. */
+/** `label` tells the CAs of one cluster apart: "pri-" or "sec-", and eight characters. */
 export function authorityNames(trustDomain: string, label: string): Naming {
   const commonName = `${label}.consul.ca.${trustDomain.slice(0, 8)}.consul`;
   return { commonName, dnsNames: [], ipAddresses: [], uris: [authorityUri(trustDomain)] };
@@ -38,7 +38,8 @@ function commonNameOf(id: AgentId | ServiceId): string {
 
 /** Returns the identity that a request is for. Throws `rejected` if nobody may have it signed. */
 export function requestedId({ uris, dnsNames, ipAddresses }: Names, ownDatacenter: string): LeafId {
-  // The rights are checked for one identity, so a second one would come for free (CVE-2022-40716).
+  // The permissions are checked for one identity, so a second one would come for free
+  // (CVE-2022-40716).
   if (uris.length !== 1) throw refusal(`CSR SAN contains an invalid number of URIs: ${uris.length}`);
   const id = parseSpiffe(uris[0] as string);
   if (id === undefined || (id.kind === "service" && (id.namespace !== "default" || id.service.includes("/"))))

@@ -1,4 +1,4 @@
-/** The configuration of the servers' authority: as an operator gives it, and as it takes effect. */
+/** The configuration of the servers' CA: as an operator gives it, and as it takes effect. */
 import { formatDuration, parseDuration } from "../go/duration.ts";
 import { goQuote } from "../go/text.ts";
 import type { KeyKind } from "../ports/certificates.ts";
@@ -20,7 +20,7 @@ export interface CaConfiguration {
 export interface CaSettings {
   readonly leafTtl: Millis;
   readonly intermediateTtl: Millis;
-  /** For the next key that the authority makes for itself. */
+  /** For the next key that the CA makes for itself. */
   readonly keyKind: KeyKind;
   /** PEM or "", as is the next. */
   readonly privateKey: string;
@@ -45,7 +45,7 @@ export interface CaKeys {
   readonly caConfig: JsonObject;
 }
 
-/** The configuration with which a new authority begins. */
+/** The configuration with which a new CA begins. */
 export function firstCaConfiguration({ caProvider, caConfig }: CaKeys): CaConfiguration {
   const { provider, config, isForced } = defaultCaConfiguration;
   return { provider: caProvider || provider, config: { ...config, ...caConfig }, isForced };

@@ -3,9 +3,9 @@
  *
  *   name ─► /etc/hosts ─► "localhost" ─► DNS, with the servers and domains of /etc/resolv.conf
  *
- * The runtimes' own look-up calls the system's resolver, which blocks a thread for each name. There
+ * The runtimes' own lookup calls the system's resolver, which blocks a thread for each name. There
  * are four such threads, and files need them, too. So a few names that no server answers for would
- * stop everything else. Here, a name without an answer costs nobody else anything: look-ups run
+ * stop everything else. Here, a name without an answer costs nobody else anything: lookups run
  * side by side, and if there are too many, the one that has waited longest gives up.
  */
 import { formatIp, parseIp, parseSocketIp, parseUnmappedIp } from "../go/ip.ts";
@@ -62,7 +62,7 @@ export class Names {
   readonly #hosts: MachineFile<Hosts>;
   readonly #settings: MachineFile<ResolverSettings>;
   readonly #services: MachineFile<Services>;
-  /** In the order in which they began. All who ask for the same name wait for one look-up. */
+  /** In the order in which they began. All who ask for the same name wait for one lookup. */
   readonly #lookups = new Map<string, Lookup>();
   /** When a server last left a question without an answer. */
   readonly #silentSince = new Map<string, Millis>();

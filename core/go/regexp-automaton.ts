@@ -6,9 +6,9 @@
  *   state: the places in the program ────┘
  *          that some way has reached
  *
- * From the second time on, a character costs two look-ups, however long the program is. RE2 does
- * the same and calls it a lazy DFA. When the tables are full, everything is forgotten, and begins
- * anew from the current state.
+ * From the second time on, a character costs two lookups, however long the program is. RE2 does
+ * the same and calls it a lazy DFA. When the tables are full, everything is forgotten, and restarts
+ * from the current state.
  */
 import type { Budget } from "../types/budget.ts";
 import type { Assertion, CodeSet } from "./regexp-parser.ts";

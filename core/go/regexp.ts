@@ -1,5 +1,5 @@
 /**
- * Go's regular expressions, for patterns that strangers send: a match takes time linear in the
+ * Go's regular expressions, for untrusted patterns: a match takes time linear in the
  * text.
  *
  * JavaScript's own engine tries one way through a pattern after the other. For `(a+)+$` and thirty
@@ -16,7 +16,7 @@
  * The npm package re2js 2.10 is a port of Go's engine. It is not used, for these reasons:
  *
  *                                            re2js       here
- *   `a{1000}` written a hundred times        1600 ms     refused      the agent stands still meanwhile
+ *   `a{1000}` written a hundred times        1600 ms     refused      the agent is blocked meanwhile
  *   compiling a common pattern               30-95 µs    5-17 µs      each filtered request compiles
  *   1,000 service names                      0.1 ms      0.02-1 ms
  *   cases recorded from Consul               53 of 55    all          tests/cases/go/regex.txt

@@ -27,7 +27,7 @@ export function fail(problem: string): never {
   throw new TemplateError(problem);
 }
 
-/** Nested loops could otherwise run for ever. */
+/** Nested loops could otherwise run forever. */
 const stepsMax = 100_000;
 const textLengthMax = 65_536;
 

@@ -37,7 +37,7 @@ const reportsOfOverlap = 2;
 
 /** Where a server may be. At least one address must be given. */
 export interface Location {
-  /** Its address in the configuration of the group, or of a founding. */
+  /** Its address in the Raft configuration, or of a bootstrap attempt. */
   readonly configured?: Address | undefined;
   /** True if its vote rests on a log. */
   readonly needsLog?: boolean;

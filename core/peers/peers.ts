@@ -13,7 +13,7 @@
  * `connection-refused`.
  *
  * Invariant: a server that speaks another version, belongs to another datacenter, or expected
- * another server here is turned away before anything else is read. So the sender of a message is
+ * another server here is rejected before anything else is read. So the sender of a message is
  * the server that greeted. While the link to a server is open, no other process speaks for it.
  */
 import type { Clock, Timer } from "../ports/clock.ts";
@@ -41,7 +41,7 @@ import { type Link, pingInterval } from "./link.ts";
 import { type Location, Locator } from "./locator.ts";
 
 const greetingTimeout: Millis = 5000;
-/** For this long the log does not repeat that servers are turned away for the same reason. */
+/** For this long the log does not repeat that servers are rejected for the same reason. */
 const refusalPause: Millis = 60_000;
 /** Requests of one other server that are being answered. */
 const requestsMax = 16_384;
@@ -206,7 +206,7 @@ export class Peers {
           const request = takeNumber(frame.body);
           if (request === undefined) throw new AgentError("bad-request", { message: "a request without a number" });
           if (open >= requestsMax) {
-            const error = new AgentError("rate-limited", { message: `${requestsMax} requests are in hand already` });
+            const error = new AgentError("rate-limited", { message: `${requestsMax} requests are already in progress` });
             outbox.push(encodeFrame(frameType.failure, encodeFailure(error), request.id), false);
             break;
           }
@@ -254,7 +254,7 @@ export class Peers {
     return (this.#link(from)?.life ?? life) !== life;
   }
 
-  /** Returns the greeting of the server at the other end, or undefined if it was turned away. */
+  /** Returns the greeting of the server at the other end, or undefined if it was rejected. */
   async #greeted(stream: ByteStream, reader: FrameReader): Promise<Hello | undefined> {
     const late = new AgentError("timeout", { message: "i/o timeout" });
     const timer = this.#options.clock.after(greetingTimeout, () => stream.abort(late));
@@ -293,14 +293,14 @@ export class Peers {
     return `the node ID ${hello.from} is in use at ${formatAddress(holder)}, so the server at ${claimant} cannot have it`;
   }
 
-  /** Writes one line in a while, because a server that is turned away keeps trying. */
+  /** Writes one line in a while, because a server that is rejected keeps trying. */
   #tellRefusal(from: Address, reason: string): void {
     const { clock, logger } = this.#options;
     const now = clock.monotonic();
     const again = reason === this.#refusal.reason && now < this.#refusal.quietUntil;
     if (again) return;
     this.#refusal = { reason, quietUntil: now + refusalPause };
-    logger.log("warn", "turned away a server", { from: formatAddress(from), reason });
+    logger.log("warn", "rejected a server", { from: formatAddress(from), reason });
   }
 
   async #answer(from: NodeId, body: Bytes, id: number, outbox: Outbox): Promise<void> {

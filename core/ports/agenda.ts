@@ -3,7 +3,7 @@ import type { EpochMillis } from "../types/ids.ts";
 /**
  * Deadlines that outlast the agent, on a platform that stops it at any moment and starts it again
  * unnoticed. Elsewhere a start gives every session and check its full time. Here that would let
- * them live for ever.
+ * them live forever.
  *
  * A change is durable before the next answer leaves the agent. An item that the agent neither gets
  * nor sets while it starts has no owner, and is dropped.

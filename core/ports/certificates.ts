@@ -10,13 +10,13 @@ export interface Certificates {
   /** Makes a self-signed certificate that may sign others. Default: with new keys. */
   createAuthority(fields: AuthorityFields, keys?: KeyPair): Promise<Credential>;
   /**
-   * Signs a certificate that may not sign others. The authority's key is ECDSA or RSA. Rejects if
-   * that key does not belong to the authority's certificate.
+   * Signs a certificate that may not sign others. The CA's key is ECDSA or RSA. Rejects if
+   * that key does not belong to the CA's certificate.
    */
   issue(authority: Credential, publicKey: string, fields: LeafFields): Promise<string>;
-  /** Like `issue`, for a certificate that may sign leaves, but no further authorities. */
+  /** Like `issue`, for a certificate that may sign leaves, but no further CAs. */
   issueIntermediate(authority: Credential, publicKey: string, fields: AuthorityFields): Promise<string>;
-  /** Signs the subject, key and limits of another authority, so that its leaves lead to both. */
+  /** Cross-signs another CA (subject, key, limits), so its leaf certificates chain to both. */
   crossSign(authority: Credential, cert: string, validity: Validity): Promise<string>;
   /** Makes a certificate signing request (PKCS #10). */
   createRequest(keys: KeyPair, fields: Names & { readonly commonName: string }): Promise<string>;
@@ -68,7 +68,7 @@ interface CommonFields extends Partial<Names>, Validity {
 }
 
 export interface AuthorityFields extends CommonFields {
-  /** Limits the DNS names in all certificates of the authority. Default: no limit. */
+  /** Limits the DNS names in all certificates of the CA. Default: no limit. */
   readonly permittedDomains?: readonly string[];
 }
 

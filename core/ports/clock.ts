@@ -17,7 +17,7 @@ export interface Clock {
   /** Calls `fire` once, no earlier than `delay` from now. Delays beyond 2^31 ms work, too. */
   after(delay: Millis, fire: () => void): Timer;
   /**
-   * A clock that does not count the time for which this process stood still
+   * A clock that does not count the time for which this process was paused
    * (core/time/listening-clock.ts). Left out: the process never does.
    */
   readonly listening?: Clock;

@@ -63,7 +63,7 @@ export interface Host {
    * they are dropped, and a line that `missing` words tells how many.
    */
   outputInBackground(missing: (lines: number) => string): void;
-  /** Resolves when all lines were written, or when the readers have stood still for a second. */
+  /** Resolves when all lines were written, or when the readers have been blocked for a second. */
   outputWritten(): Promise<void>;
   /** All of standard input, up to `bytesMax`. Rejects with `too-large` beyond that. */
   stdin(bytesMax: number): Promise<Bytes>;

@@ -14,6 +14,6 @@ export interface Profiler {
   heap(end: () => Promise<void>): Promise<Json>;
   /** Counts the sockets, timers and requests by kind, as far as the runtime knows them. */
   resources(): Readonly<Record<string, number>>;
-  /** The processor time of the process so far, in milliseconds. */
+  /** The CPU time of the process so far, in milliseconds. */
   cpuTime(): number;
 }

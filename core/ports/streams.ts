@@ -97,7 +97,7 @@ export type TlsVersion = "TLSv1.2" | "TLSv1.3";
 export interface PeerCertificate {
   /** Whether one of its alternative names covers this DNS name. */
   isFor(name: string): boolean;
-  /** Whether its signatures lead to one of these authorities (PEM). Dates are not looked at. */
+  /** Whether its signatures lead to one of these CAs (PEM). Dates are not looked at. */
   isFrom(authorities: readonly string[]): boolean;
   /** The URIs among its alternative names. */
   uris(): readonly string[];

@@ -46,7 +46,7 @@ const applyTimeMax: Millis = 5;
 /** Proposals and reads that wait; more are refused as `rate-limited`. */
 const waitersMax = 100_000;
 /**
- * A timer that fires this late shows that the process stood still, not just that it was busy for a
+ * A timer that fires this late shows that the process was paused, not just that it was busy for a
  * moment.
  */
 const stoodStillMin: Millis = 10;
@@ -529,9 +529,9 @@ export class RaftDriver {
   }
 
   /**
-   * After the process stood still (a starved machine, one long computation), its timers fire first,
+   * After the process was paused (a starved machine, one long computation), its timers fire first,
    * while messages from other servers still wait in the sockets. If the machine took that for
-   * silence, a good leader would lose its office. So the messages are handled first.
+   * silence, a good leader would lose leadership. So the messages are handled first.
    */
   readonly #onTimer = (): void => {
     const late = this.#clock.monotonic() - this.#timerAt;

@@ -133,7 +133,7 @@ export function onVoteReply(raft: RaftState, reply: VoteReply): void {
   countVotes(raft);
 }
 
-/** The leader hands over to this server. The caller has checked the term. */
+/** The leader transfers leadership to this server. The caller has checked the term. */
 export function onTimeoutNow(raft: RaftState): void {
   if (raft.role === "leader" || !raft.isVoter || raft.diskStalled) return;
   campaign(raft, true);

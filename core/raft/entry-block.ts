@@ -27,7 +27,7 @@ export class EntryBlock {
   readonly #bytes: Bytes;
 
   /**
-   * Packs as many of the consecutive `entries` from `start` to before `end` as belong into one
+   * Packs as many of the consecutive `entries` from `start` to before `end` as belong in one
    * block, but at least one.
    */
   constructor(entries: readonly LogEntry[], start: number, end: number) {

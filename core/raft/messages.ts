@@ -118,7 +118,7 @@ export interface HeartbeatReply extends Envelope {
   readonly kind: "heartbeatReply";
   readonly round: number;
 }
-/** Tells a server to campaign now, because the leader hands over to it. */
+/** Tells a server to campaign now, because the leader transfers leadership to it. */
 interface TimeoutNow extends Envelope {
   readonly kind: "timeoutNow";
 }
@@ -210,8 +210,8 @@ export type RaftInput =
    */
   | { readonly kind: "peerGone"; readonly peer: NodeId }
   /**
-   * Founds a group with this configuration and campaigns at once. Ignored if this server already
-   * has a log, a snapshot or a leader. Only one server of a group may do this.
+   * Bootstraps a cluster with this configuration and campaigns at once. Ignored if this server
+   * already has a log, a snapshot or a leader. Only one server of a group may do this.
    */
   | { readonly kind: "found"; readonly configuration: Configuration }
   /**

@@ -9,7 +9,7 @@
  *
  * In `probe` the leader sends one message, then waits for its answer or the next heartbeat. In
  * `replicate` it sends without waiting, up to the limits in flight. Without these two states, a
- * leader on a lossy link would alternate for ever between sending ahead and going back by one
+ * leader on a lossy link would alternate forever between sending ahead and going back by one
  * entry.
  */
 import { assert } from "../types/errors.ts";

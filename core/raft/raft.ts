@@ -19,7 +19,7 @@
  *  - purged ≤ snapshot ≤ applied ≤ committed ≤ last, and applied ≤ durable unless a snapshot covers
  *    it
  *  - A leader steps down when its disk finishes no part of a write for an election timeout, unless it
- *    is the only voter. Otherwise its heartbeats would keep a leader with a dead disk in office.
+ *    is the only voter. Otherwise its heartbeats would let a leader with a dead disk stay leader.
  *
  * Beyond the paper, all from Ongaro's dissertation: pre-vote (9.6), leases (6.4.1), membership
  * changes of one server at a time (4.1), leadership transfer (3.10), and writing to the leader's
@@ -397,7 +397,8 @@ export class RaftMachine implements Machine<RaftInput> {
 
   #bootstrap(configuration: Configuration): void {
     const raft = this.#raft;
-    // The term is above 0 when this server has voted before, for a group that was then not founded.
+    // The term is above 0 when this server has voted before, for a group that was then not
+    // bootstrapped.
     if (raft.term === 0) raft.changeHardState(1, undefined);
     const entry: LogEntry = { index: 1, term: 1, type: entryConfiguration, data: encodeConfiguration(configuration) };
     raft.log.append(entry);

@@ -12,12 +12,12 @@
  * different speeds.
  *
  * Suspended machines: when a laptop is closed or a virtual machine is moved, its monotonic clock
- * stands still, and others may elect a new leader meanwhile. The wall clock is set again when the
- * machine wakes up. A lease therefore holds only while both clocks say so. If the wall clock was
- * set back, nobody knows how much time has passed, and the lease ends as well. The next round
- * renews the lease; until then reads use a read index.
+ * stops, and others may elect a new leader meanwhile. The wall clock is set again when the machine
+ * wakes up. A lease therefore holds only while both clocks say so. If the wall clock was set back,
+ * nobody knows how much time has passed, and the lease ends as well. The next round renews the
+ * lease; until then reads use a read index.
  *
- * If both clocks stood still, the leader cannot notice. That can happen in a virtual machine until
+ * If both clocks stopped, the leader cannot notice. That can happen in a virtual machine until
  * it asks for the time. Use consistent reads if you suspend such machines.
  */
 import type { EpochMillis, Millis } from "../types/ids.ts";
@@ -130,7 +130,7 @@ function majorityContact(raft: RaftState): Millis {
 
 /**
  * True when this leader must step down because no majority answers: another server may lead without
- * its knowing. But a leader whose own process stood still (a starved machine, a long computation)
+ * its knowing. But a leader whose own process was paused (a starved machine, a long computation)
  * has sent no heartbeats, so it first asks again. It does that once, until the others are heard
  * again.
  */

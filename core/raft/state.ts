@@ -45,7 +45,7 @@ export class Leadership {
   readonly firstIndex: LogIndex;
   nextHeartbeat: Millis;
   /**
-   * When this leader last noticed that its own process had been standing still, so that it had sent
+   * When this leader last noticed that its own process had been paused, so that it had sent
    * no heartbeats. The silence of the others is measured from then on.
    */
   stoodStillAt: Millis = Number.NEGATIVE_INFINITY;

@@ -10,8 +10,8 @@ export interface Entrant {
 
 export interface Gate {
   /**
-   * Runs the server's side of a handshake, in bounded time. A stranger needs no certificate.
-   * Returns undefined if this server has none itself.
+   * Runs the server's side of a handshake, in bounded time. The surface "stranger" needs no
+   * certificate. Returns undefined if this server has none itself.
    */
   secure(stream: ByteStream, surface: "rpc" | "stranger"): Promise<SecureStream> | undefined;
   /** The reason why a connection is not served, or undefined. */

@@ -4,7 +4,7 @@
  *   connection ──first byte──► plain calls, one at a time
  *                          ├─► yamux ──many streams──► calls, one at a time on each stream
  *                          ├─► TLS ──first byte──► …                      (if configured)
- *                          ├─► TLS for strangers ──► plain calls of a few methods
+ *                          ├─► TLS, unverified ────► plain calls of a few methods
  *                          └─► a protocol that the agent adds (`upgrades`): Raft between our servers, snapshots
  */
 import { type ByteAllowance, ByteBudget, HeldBytes } from "../codec/byte-budget.ts";
@@ -75,7 +75,7 @@ interface RpcServerLimits {
   readonly handshakeTimeout: Millis;
   /** Default 16,384. */
   readonly connectionsMax?: number;
-  /** The file descriptors of the process, if known. Strangers get only a part of them. */
+  /** The process's file descriptors, if known. Unauthenticated callers get only a share. */
   readonly descriptorsMax?: number | undefined;
   /**
    * The maximum memory that the unanswered requests of all connections may hold together. Default:
@@ -104,7 +104,7 @@ const streamsPerClientMax = 16_384;
 const requestBytesInFlightMaxDefault = 256 * 1024 * 1024;
 /** Connections that the gate has not let in. All clients of a datacenter may arrive at once. */
 const strangerConnectionsMax = 8192;
-/** A stranger's request is so small that decoding it takes less than `strangerCallCost`. */
+/** An unauthenticated request is so small that decoding it takes less than `strangerCallCost`. */
 const strangerRequestBytesMax = 16 * 1024;
 const strangerCallCost: Millis = 2;
 const strangerTimeMax: Millis = 30_000;
@@ -115,7 +115,7 @@ type Handlers = RpcServerOptions["handlers"];
 class Server implements RpcServer {
   readonly #options: RpcServerOptions;
   #listener: StreamListener | undefined;
-  /** A connection has its entrant once the gate has let it in. */
+  /** A connection has an `entrant` once the gate has accepted it. */
   readonly #connections = new Map<ByteStream, Entrant | undefined>();
   readonly #strangers: StrangerPlaces;
   readonly #strangerTime: TimeBudget;

@@ -7,16 +7,17 @@
  *          ── ticket, a piece of the request ─►          with the last piece, the work begins
  *          ◄─ ticket, a piece of the answer ───          or none, while the work lasts
  *
- * Each slip says how much its sender has received, and the caller repeats its own until the callee
- * has moved on. So slips may be lost, doubled and overtaken.
+ * Each fragment says how much its sender has received, and the caller repeats its own until the
+ * callee has moved on. So fragments may be lost, duplicated and reordered.
  *
  * Invariants
- * - A request is carried out at most once. It needs a ticket, and no ticket is given twice. A slip
- *   that was recorded and is sent again later achieves nothing.
+ * - A request is carried out at most once. It needs a ticket, and no ticket is given twice. A
+ *   fragment that was recorded and is sent again later achieves nothing.
  * - Tickets go to the address that the pool knows of the caller, so nobody can act in its name.
  *
- * On the wire a slip is a Serf query that is not to be passed on (queries.ts). Original Serf
- * acknowledges such a query, which we never do. That tells the caller at once that it asks in vain.
+ * On the wire a fragment is a Serf query that is not to be passed on (queries.ts). Original Serf
+ * acknowledges such a query, which we never do. That tells the caller at once that its request
+ * cannot succeed.
  */
 import { Fields } from "../codec/fields.ts";
 import { decode, encode, Malformed } from "../codec/msgpack.ts";
@@ -28,7 +29,7 @@ import type { CallSlip } from "./inputs.ts";
 
 /** The maximum number of bytes of a request, and of an answer. */
 export const callBytesMax = 32 * 1024;
-/** With Serf's envelope and the caller's name, a slip stays below the 1,024 bytes of a query. */
+/** With Serf's envelope and the caller's name, a fragment fits the 1,024 bytes of a query. */
 const pieceBytesMax = 512;
 /** The maximum number of calls that a member makes at a time, and of those that it remembers. */
 const callsMax = 256;
@@ -195,7 +196,7 @@ function keyOf({ partner, id }: Pick<End, "partner" | "id">): string {
   return `${id} ${partner}`;
 }
 
-/** The content of a slip, which is the same in both directions. */
+/** The content of a fragment, which is the same in both directions. */
 interface Content {
   readonly ticket: string;
   /** `piece` begins at the byte `at` of a message of `size` bytes. */
@@ -206,7 +207,7 @@ interface Content {
   readonly received: number;
 }
 
-/** Returns false if the slip brought nothing new. */
+/** Returns false if the fragment brought nothing new. */
 function take(end: End, { at, piece, received }: Content): boolean {
   const isNext = at === end.incoming.length && piece.length > 0;
   if (isNext) end.incoming = concat([end.incoming, piece]);

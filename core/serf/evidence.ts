@@ -11,7 +11,7 @@ export interface Evidence {
   readonly health: number;
   /** The latest few hundred accusations, oldest first. */
   readonly accusations: readonly Accusation[];
-  /** When this agent's process stood still, and how late it then was. */
+  /** When this agent's process was paused, and how late it then was. */
   readonly stalls: readonly { readonly at: EpochMillis; readonly late: Millis }[];
 }
 

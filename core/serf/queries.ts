@@ -6,8 +6,9 @@
  * A query is identified by its Lamport time and a random number. Every member passes it on once,
  * even if the query's filters exclude that member.
  *
- * The slips of calls (calls.ts) look like queries and answers, but concern two members only. They
- * leave the clock alone: if it ran ahead at those two, they would drop the others' queries as old.
+ * The fragments of calls (calls.ts) look like queries and answers, but concern two members only.
+ * They leave the clock alone: if it ran ahead at those two, they would drop the others' queries as
+ * old.
  */
 import type { Address } from "../ports/net.ts";
 import { below, type Random, shuffle } from "../ports/random.ts";
@@ -118,7 +119,7 @@ export class Queries {
     this.receive(query, content);
   }
 
-  /** Drops a slip for a member that is not known. */
+  /** Drops a fragment for a member that is not known. */
   sendSlip({ way, partner, id, payload }: CallSlip): void {
     const to = this.#parts.members.get(partner);
     if (to === undefined) return;

@@ -1,13 +1,13 @@
 /**
  * Keeps the file of snapshot.ts up to date, half a second behind, as Serf does.
  *
- *   a change ─► half a second ─► the lines that differ are added ─► beyond a bound the file is written anew
+ *   a change ─► half a second ─► the lines that differ are added ─► beyond a bound the file is rewritten
  *                                             │ failed
- *                                             └─► after half a minute the file is written anew
+ *                                             └─► after half a minute the file is rewritten
  *
  * Lines are added without a sync. If a power failure loses the last ones, gossip brings their
  * content again. The line about leaving is synced, and so is the last write before closing. A file
- * that is written anew replaces the old one in one step, so that a crash leaves one or the other.
+ * that is rewritten replaces the old one in one step, so that a crash leaves one or the other.
  *
  *   whole  ⇔  the file says `#written` and ends with a line break
  */
@@ -59,7 +59,7 @@ export async function loadSnapshot(
     return { ...found, bytes: content.length, whole };
   } catch (error) {
     if (!(error instanceof AgentError) || error.code !== "too-large") throw error;
-    options.logger?.log("error", `serf: Snapshot is passed over, and will be written anew: ${error.message}`);
+    options.logger?.log("error", `serf: Snapshot is ignored, and will be rewritten: ${error.message}`);
     return undefined;
   }
 }

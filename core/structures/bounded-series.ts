@@ -12,7 +12,7 @@ export class BoundedSeries<Series> {
     this.#max = max;
   }
 
-  /** The series of `name`, which is created if it is new. A known name costs one look-up. */
+  /** The series of `name`, which is created if it is new. A known name costs one lookup. */
   of(name: string): Series {
     const known = this.#series.get(name);
     if (known !== undefined) return known;

@@ -38,7 +38,7 @@ export interface SwimConfig {
    */
   readonly buddy?: boolean;
   /**
-   * A timer that fires later than this shows that this process stood still. It could not hear the
+   * A timer that fires later than this shows that this process was paused. It could not hear the
    * others meanwhile, so their silence does not count against them (see stall.ts). With Infinity
    * stalls go unnoticed, as in memberlist.
    */

@@ -278,7 +278,7 @@ export class GossipDriver {
     return source;
   }
 
-  /** Moves a stream to the places of members. Throws if they are all taken. */
+  /** Moves a stream to the slots of members. Throws if they are all taken. */
   #promote(stream: ByteStream): void {
     const { host } = stream.remote;
     if (!this.#places.take(host)) throw tooManyStreams();

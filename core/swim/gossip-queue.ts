@@ -14,7 +14,7 @@ export interface Broadcast {
 }
 
 /**
- * Longest message in bytes. A longer one would fit into no packet and wait for ever. A packet has
+ * Longest message in bytes. A longer one would fit into no packet and wait forever. A packet has
  * 1,400 bytes, less encryption, checksum and the framing of a compound.
  */
 const contentBytesMax = 1350;

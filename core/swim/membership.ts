@@ -132,7 +132,7 @@ export class Membership {
   }
 
   /**
-   * Gives suspected members more time, because this process stood still and could hear nobody; see
+   * Gives suspected members more time, because this process was paused and could hear nobody; see
    * stall.ts.
    */
   postpone(by: Millis): void {

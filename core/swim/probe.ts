@@ -82,7 +82,7 @@ interface Running {
   /** In a repeated probe: when the first of the probes began, which have all shown the end. */
   readonly endedSince: Millis | undefined;
   /**
-   * True when this process has stood still since the ping. How long the answer took then says
+   * True when this process has been paused since the ping. How long the answer took then says
    * nothing about the network.
    */
   stalled: boolean;
@@ -204,7 +204,7 @@ export class Probe {
   }
 
   /**
-   * Gives everyone more time, because this process stood still and could hear nobody; see stall.ts.
+   * Gives everyone more time, because this process was paused and could hear nobody; see stall.ts.
    */
   postpone(by: Millis): void {
     for (const relay of this.#relays.values()) relay.expiresAt += by;
@@ -366,7 +366,7 @@ export class Probe {
  * Whether an unanswered probe shows that the target's process has ended. The kernel accepts
  * connections for a slow or paused process, and refuses them for an ended one. A firewall may
  * refuse them, too. So another connection must have worked until now (the doubt), and every helper
- * must have tried in vain.
+ * must have tried without success.
  */
 function showsEnd({ isDoubted, stream, helpers, stalled }: Running): boolean {
   return isDoubted && stream === "refused" && !stalled && helpers.length > 0 && helpers.every(({ nacked }) => nacked);

@@ -1,5 +1,5 @@
 /**
- * How a member makes up for a time in which its own process stood still, because of a long garbage
+ * How a member makes up for a time in which its own process was paused, because of a long garbage
  * collection, a blocked event loop, or a stopped process.
  *
  *        due                    woken: late by this much

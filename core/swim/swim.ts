@@ -220,7 +220,7 @@ export class SwimMachine implements GossipMachine {
 
   /**
    * When this machine next has something to do besides gossip. If it is woken much later, this
-   * process stood still. While it waits for an answer or suspects somebody, gossip rounds count,
+   * process was paused. While it waits for an answer or suspects somebody, gossip rounds count,
    * too: the next deadline is then always near, and no stall is missed.
    */
   get #deadline(): Millis {
@@ -342,7 +342,7 @@ export class SwimMachine implements GossipMachine {
     this.evidence.stalled(now, stall.late);
     this.#delegate.log(
       "warn",
-      `memberlist: This process stood still for ${Math.round(stall.late)}ms, trusting others longer for it`,
+      `memberlist: This process was paused for ${Math.round(stall.late)}ms, extending its failure timeouts`,
     );
   }
 

@@ -1,9 +1,9 @@
 import type { Cancel } from "../types/cancel.ts";
 
 /**
- * A `Cancel` together with the right to abort it. It takes a few dozen bytes, because thousands of
- * requests wait at the same time, each with one of these. The platform's AbortController takes a
- * kilobyte; it is used only where the platform itself wants one.
+ * A `Cancel` together with the ability to abort it. It takes a few dozen bytes, because
+ * thousands of requests wait at the same time, each with one of these. The platform's
+ * AbortController takes a kilobyte; it is used only where the platform itself wants one.
  */
 export class CancelSource implements Cancel {
   #aborted = false;

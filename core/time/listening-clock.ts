@@ -1,11 +1,11 @@
 /**
  * A clock for judging the silence of others. It does not count the time for which this process
- * stood still, because nobody could be heard then.
+ * was paused, because nobody could be heard then.
  *
  *   real time       0 ──── 5 ▓▓▓▓ stopped, starved, or busy with one thing ▓▓▓▓ 25 ──── 30
  *   this clock      0 ──── 5 ···················································· 5 ──── 10
  *
- * After a standstill, timers fire before the sockets are read. Without this clock, a server would
+ * After a pause, timers fire before the sockets are read. Without this clock, a server would
  * end sessions whose renewals have arrived in time, and suspect members whose answers are waiting.
  *
  * The clock must not prove to others that time has passed or not passed: a leader's lease has to
@@ -16,9 +16,9 @@ import type { EpochMillis, Millis } from "../types/ids.ts";
 
 /** While anybody waits, the clock looks at the time so often. */
 const lookInterval: Millis = 250;
-/** A look that comes so late shows a standstill, and not just a busy moment. */
+/** A look that comes so late shows a pause, and not just a busy moment. */
 const stoodStillMin: Millis = 150;
-/** After a standstill, what has arrived meanwhile has to be read and handled. */
+/** After a pause, what has arrived meanwhile has to be read and handled. */
 const readingTime: Millis = 500;
 
 export class ListeningClock implements Clock {

@@ -1,7 +1,8 @@
 /**
- * Charges a stranger's TLS handshake by the bytes that it sends. Node and Bun check every signature
- * in a chain of certificates, even in one that leads to no authority, so the sender chooses the
- * cost. They do it while they read, so the bytes have to wait for the budget before TLS gets them.
+ * Charges an unauthenticated caller's TLS handshake by the bytes that it sends. Node and Bun check
+ * every signature in a chain of certificates, even in one that leads to no CA, so the sender
+ * chooses the cost. They do it while they read, so the bytes have to wait for the budget before TLS
+ * gets them.
  */
 import type { ByteStream } from "../ports/streams.ts";
 import type { Bytes } from "../types/bytes.ts";

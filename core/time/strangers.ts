@@ -1,6 +1,7 @@
 /**
  * The budgets of callers that have not proved who they are. Every listener and method that such a
- * caller can reach uses them, so that strangers cannot take the connections or time of members.
+ * caller can reach uses them, so that unauthenticated callers cannot take the connections or time
+ * of members.
  *
  *   connection ──► StrangerPlaces ──► TimeBudget: wait ──► handshake, parsing ──► proved: place and time are given back
  *                    │ full                                                  └──► not proved: the time stays spent
@@ -12,9 +13,9 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 
-/** The share of the thread's time that strangers get at one listener or method. */
+/** The share of the thread's time that unauthenticated callers get at one listener or method. */
 export const strangerShare = 0.2;
-/** The share at a listener that asks for no certificate, where every client is a stranger. */
+/** The share at a listener that asks for no certificate, where every client is unauthenticated. */
 export const publicShare = 0.4;
 /** The time of a TLS handshake, which cannot be measured. metered-handshake.ts adds to it. */
 export const handshakeCost: Millis = 2;
@@ -26,20 +27,20 @@ const waitMax: Millis = 4000;
 const waitingMax = 8192;
 /** Beyond this, the sources whose last proof is oldest are forgotten. */
 const provenMax = 16_384;
-/** The strangers of one listener get at most this share of the file descriptors. */
+/** The unauthenticated callers of one listener get at most this share of the file descriptors. */
 const descriptorShare = 1 / 8;
 
-/** Lowers a number of places, so that strangers cannot use up the process's file descriptors. */
+/** Caps a number of slots, so that unauthenticated callers cannot exhaust file descriptors. */
 export function placesWithin(descriptors: number | undefined, placesMax: number): number {
   return Math.min(placesMax, Math.ceil((descriptors ?? Number.POSITIVE_INFINITY) * descriptorShare));
 }
 
-/** Places that never turn a newcomer away, because it may be a member. */
+/** Connection slots that never reject a new caller, because it may be a member. */
 export class StrangerPlaces {
   readonly #placesMax: number;
   /** For each source, the functions that evict its holders, oldest first. */
   readonly #holders = new Map<string, Set<() => void>>();
-  /** At index n, the sources that hold n + 1 places. The last set is never empty. */
+  /** At index n, the sources that hold n + 1 slots. The last set is never empty. */
   readonly #sourcesByCount: Set<string>[] = [];
   #taken = 0;
 
@@ -95,7 +96,7 @@ export interface Charge {
   add(time: Millis): Promise<void>;
   /** Charges the time that `part` takes instead of the estimate. It must not wait for others. */
   measure<Result>(part: () => Promise<Result>): Promise<Result>;
-  /** Gives the time back, because the caller has proved its right. */
+  /** Gives the time back, because the caller has proved its permission. */
   refund(): void;
 }
 

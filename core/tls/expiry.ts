@@ -34,7 +34,7 @@ export class Expiry {
     this.#ports = ports;
   }
 
-  /** Follows these certificates from now on. Of several authorities, the first to expire counts. */
+  /** Follows these certificates from now on. Of several CAs, the first to expire counts. */
   follow({ config, rpc, https }: Loaded, adopted: Certificate | undefined): void {
     const all: Lifetime[] = [];
     const add = (name: Lifetime["name"], source: string, of: readonly (Certificate | undefined)[], before = notice): void => {

@@ -102,7 +102,7 @@ async function loadSurface({ name, host, tls }: Runtime, config: SurfaceTls, sid
 function certificatesIn(tls: Tls, content: string): readonly Certificate[] {
   const found = splitCertificates(content);
   if (found.length === 0) throw refuse("Couldn't parse PEM: the file holds no certificate");
-  // A file that is half written would drop an authority, or a link of the chain.
+  // A file that is half written would drop a CA, or a link of the chain.
   if (found.length < content.split("-----BEGIN CERTIFICATE-----").length - 1)
     throw refuse("Couldn't parse PEM: a certificate in the file is cut off");
   return found.map((pem) => ({ pem: `${pem}\n`, expiresAt: tls.expiryOf(pem) }));

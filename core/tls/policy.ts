@@ -14,18 +14,18 @@ interface Adopted {
 export interface PolicySources {
   readonly loaded: Loaded;
   readonly adopted: Adopted | undefined;
-  /** Authorities that vouch for callers, but never for servers. */
+  /** CAs that vouch for callers, but never for servers. */
   readonly callerRoots: readonly string[];
 }
 
 export interface Policy {
-  /** For connections to servers. Its authorities alone vouch for servers. */
+  /** For connections to servers. Its CAs alone vouch for servers. */
   readonly dialing: TlsOptions & { readonly caPem: readonly string[] };
   readonly verifyServerHostname: boolean;
   readonly serving: Readonly<Record<TlsSurface, TlsOptions>>;
 }
 
-/** A "stranger" calls the server port before it has a certificate. */
+/** "stranger" is for agents that call the server port before they have a certificate. */
 export type TlsSurface = "rpc" | "stranger" | "https" | "dns";
 
 export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Policy {
@@ -66,9 +66,7 @@ export function refusalOf(policy: Policy, peer: PeerCertificate | undefined, ser
   if (!verifyPeer) return undefined;
   if (peer === undefined) return "Non-TLS connection attempted with VerifyIncoming set";
   if (serverName === undefined)
-    return peer.isFrom(caPem)
-      ? meshRefusal(peer, policy.dialing.caPem)
-      : "refused a caller without a certificate of a known authority";
+    return peer.isFrom(caPem) ? meshRefusal(peer, policy.dialing.caPem) : "refused a caller without a certificate of a known CA";
   if (!peer.isFrom(policy.dialing.caPem)) return "refused a Raft connection: its certificate is not from ca_file or ca_path";
   if (policy.verifyServerHostname && !peer.isFor(serverName))
     return `refused a Raft connection: its certificate is not valid for ${serverName}`;
@@ -76,8 +74,8 @@ export function refusalOf(policy: Policy, peer: PeerCertificate | undefined, ser
 }
 
 /**
- * The servers' own authority also signs for services, which must not pass for agents. `manualRoots`
- * are the authorities in files. Undefined says that the peer is known to be from one of them.
+ * The servers' own CA also signs for services, which must not pass for agents. `manualRoots`
+ * are the CAs in files. Undefined says that the peer is known to be from one of them.
  */
 export function meshRefusal(peer: PeerCertificate, manualRoots: readonly string[] | undefined): string | undefined {
   const kinds = peer.uris().map((uri) => parseSpiffe(uri)?.kind);

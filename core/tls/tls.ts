@@ -31,7 +31,7 @@ interface Purpose {
 interface Issued {
   readonly cert: string;
   readonly key: string;
-  /** The authorities of the servers' own files. They may vouch for servers. */
+  /** The CAs of the servers' own files. They may vouch for servers. */
   readonly roots: readonly string[];
   readonly verifyServerHostname: boolean;
 }
@@ -93,12 +93,12 @@ export class AgentTls {
     this.#change({ adopted: { identity, roots, verifyServerHostname } });
   }
 
-  /** Accepts callers of these authorities too, though never as servers. Replaces the last list. */
+  /** Accepts callers of these CAs too, though never as servers. Replaces the last list. */
   trustAlso(callerRoots: readonly string[]): void {
     this.#change({ callerRoots });
   }
 
-  /** The authorities that vouch for servers, as PEM. */
+  /** The CAs that vouch for servers, as PEM. */
   get authorities(): readonly string[] {
     return this.#policy.dialing.caPem;
   }
@@ -150,7 +150,7 @@ export class AgentTls {
       ...dialing,
       verifyPeer: true,
       endsWithoutAlert: true,
-      // An operator may give Connect the authority that is in ca_file.
+      // An operator may give Connect the CA that is in ca_file.
       refusal: (peer) => meshRefusal(peer, undefined),
       ...(verifyServerHostname && { serverName }),
     });

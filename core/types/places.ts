@@ -1,7 +1,7 @@
 /**
- * A number of places for which clients compete, such as connections.
+ * A number of slots for which clients compete, such as connections.
  *
- * A client may have at most as many places as are free. So one client can take half of all, and the
+ * A client may have at most as many slots as are free. So one client can take half of all, and the
  * next one still finds the other half (Choudhury and Hahne, "Dynamic Queue Length Thresholds for
  * Shared-Memory Packet Switches").
  */

@@ -84,7 +84,7 @@ export const queryCharactersMax = 16 * 1024;
 export const queriesPerSessionMax = 64;
 /** A name that is stored or asked for. Twice the longest name in DNS. */
 export const queryNameLengthMax = 512;
-/** The expression of a template is compiled at once, before the writer's rights are known. */
+/** The expression of a template is compiled at once, before the writer's permissions are known. */
 export const queryRegexpLengthMax = 1024;
 /** For filling in one template. */
 export const queryTemplate: StepLimits = { steps: stepsAtOnce, stepsAtOnce };

@@ -8,7 +8,7 @@ import type { ProviderRequest } from "./request.ts";
 export const accessKeys: Readonly<Record<string, DiscoveryKey>> = {
   token: { help: 'Sent as "Authorization: Bearer TOKEN".' },
   token_file: { help: "A file with the token, if that is not given. It is read for each request." },
-  ca_file: { help: "The authorities to trust, as PEM. Default: those of this machine." },
+  ca_file: { help: "The CAs to trust, as PEM. Default: those of this machine." },
   cert_file: { help: "A client certificate, as PEM." },
   key_file: { help: "The key of the client certificate, as PEM." },
 };

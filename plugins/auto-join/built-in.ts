@@ -18,7 +18,7 @@ const builtIn: Readonly<Record<string, () => Promise<{ readonly provider: Discov
   gce: () => import("./providers/gce.ts"),
   hetzner: () => import("./providers/hetzner.ts"),
   k8s: () => import("./providers/k8s.ts"),
-  // At a meeting point
+  // At a rendezvous server
   atlas: () => import("./providers/atlas.ts"),
 };
 

@@ -11,12 +11,12 @@
  *   long-json.ts   reads long answers in turns
  *   cloud/         pages and credentials of clouds
  *   providers/     one file each; request.ts and cloud/ hold the parts that they share
- *   rendezvous/    the meeting point that the provider "atlas" asks
+ *   rendezvous/    the rendezvous server that the provider "atlas" asks
  *
  * Providers share needs.ts (ports), address-list.ts and json-path.ts (answers), resolver.ts (DNS
  * servers), files.ts, port-key.ts and access-keys.ts (keys that several of them have).
  *
- * Entries come from local configuration only. Over the API, `provider=exec` would let a stranger
+ * Entries come from local configuration only. Over the API, `provider=exec` would let any caller
  * run programs.
  */
 import { addressSources, type Plugin } from "../../core/plugin/plugin.ts";

@@ -127,7 +127,7 @@ async function tlsSettings(
   }
   for (const file of files) {
     const content = await readText(context, file, unusable);
-    // An empty list would stand for the machine's authorities, which the user has not asked for.
+    // An empty list would stand for the system's root CAs, which the user has not asked for.
     caPem.push(splitCertificates(content).length > 0 ? content : unusable(`Couldn't parse PEM in: ${file}`));
   }
   return {

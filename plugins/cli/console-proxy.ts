@@ -1,6 +1,6 @@
 /**
  * The server behind `consul console`. It serves the page, and passes the page's calls to an agent.
- * It may hold credentials, so it guards against three strangers:
+ * It may hold credentials, so it guards against three kinds of attackers:
  *
  *   another site in the same browser            by the headers Origin and Sec-Fetch-Site
  *   a name that was rebound to this machine     by the header Host
@@ -22,7 +22,7 @@ interface ConsoleProxy {
 const page = consoleRoute("/ui/");
 const responseBytesMax = 512 * 1024 * 1024;
 const loopbackHost = /^(127\.0\.0\.1|localhost)(:\d+)?$/;
-/** An old Consul serves a raw value as HTML. Its scripts must not run in the console's origin. */
+/** An old Consul serves a raw value as HTML. Its scripts must not run in the web UI's origin. */
 const inert = {
   "Content-Security-Policy": "sandbox; default-src 'none'",
   "X-Content-Type-Options": "nosniff",

@@ -372,7 +372,7 @@ function addressTypesFor(type: number): readonly number[] {
   return type === recordTypes.A || type === recordTypes.AAAA ? [type] : [recordTypes.A, recordTypes.AAAA];
 }
 
-/** The response code for a failed look-up. */
+/** The response code for a failed lookup. */
 export function rcodeOf(error: unknown): number {
   return error instanceof AgentError && error.code === "no-datacenter" ? rcodes.nameError : rcodes.serverFailure;
 }

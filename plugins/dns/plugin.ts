@@ -3,7 +3,7 @@
  * on the same port, and over TLS on another.
  *
  *   UDP packet ─┐                                   ┌─► catalog: this agent's own, or a server's
- *               ├─► decode ─► target ─► look-up ────┤
+ *               ├─► decode ─► target ─► lookup ─────┤
  *   TCP frame ──┘   (message)  (names)   (lookup)   └─► recursors: names outside our zones
  *                                           │
  *                       packet ◄─ fit ◄─ records (instances, prepared)

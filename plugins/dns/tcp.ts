@@ -39,7 +39,7 @@ export class TcpConnections {
   readonly #service: TcpService;
   readonly #turns: SharedTurns;
   readonly #places = new Places(Number.POSITIVE_INFINITY, connectionsPerClientMax);
-  /** DNS has no credentials, so every connection is a stranger's. */
+  /** DNS has no credentials, so every connection is unauthenticated. */
   readonly #strangers: StrangerPlaces;
   readonly #handshakeTime: TimeBudget;
 

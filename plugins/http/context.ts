@@ -81,12 +81,12 @@ export interface SharedOptions<Kind extends QueryKind> {
   readonly errorsCarryIndex: boolean;
   /** Whether the route supports `?cached`, and then answers with X-Cache. */
   readonly cacheable?: boolean;
-  /** Whether any server may answer if the wait for a leader was in vain. */
+  /** Whether any server may answer if the wait for a leader has timed out. */
   readonly staleWithoutLeader?: boolean;
   /**
    * Lets the next GET of the same target skip the route, whatever its token. So the route must not
-   * check rights, read anything else or word errors, and neither query nor rendering may depend on
-   * the caller. It has no effect with `staleWithoutLeader`.
+   * check permissions, read anything else or word errors, and neither query nor rendering may
+   * depend on the caller. It has no effect with `staleWithoutLeader`.
    */
   readonly dependsOnlyOnTarget?: boolean;
 }

@@ -23,3 +23,116 @@ export { type ApiContext, apiContext, serveShared } from "./context.ts";
 export { blockedReply, jsonBody, jsonReply, Refusal } from "./reply.ts";
 export { runsJson } from "./routes/since.ts";
 export { rendered } from "./shared.ts";
+export type Method = "GET" | "PUT" | "POST" | "DELETE" | "PATCH";
+
+/** A request, from a socket or from inside the process. */
+export interface HttpRequest {
+  readonly method: string;
+  /** Percent-decoded once, and otherwise as it was sent. */
+  readonly path: string;
+  /**
+   * The part of the path after that of the route. "" for an exact route. It may be any text, also
+   * "../a", so check it before it becomes part of a file's name or of a URL.
+   */
+  readonly rest: string;
+  /** The path and the query as the client sent them. */
+  readonly target: string;
+  readonly query: QueryValues;
+  /** `name` must be in lower case. */
+  header(name: string): string | undefined;
+  readonly from: Address;
+  /**
+   * Reads the whole body. Rejects with `too-large` if it is longer than `bytesMax`, and with
+   * `connection-closed` if the client disconnects.
+   */
+  body(bytesMax: number): Promise<Bytes>;
+  /** Aborted when the client disconnects. */
+  readonly cancel: Cancel;
+}
+
+/** A reply that costs less than a `Response` object. The agent's own routes use it. */
+export interface HttpReply {
+  readonly status: number;
+  /** Names and values in turn, without Content-Length. */
+  readonly headers: readonly string[];
+  readonly body: Bytes;
+  /**
+   * Replaces the body. The stream ends by itself, or when the client disconnects. Only routes with
+   * `streams` may use it.
+   */
+  readonly stream?: ReadableStream<Uint8Array>;
+}
+
+/**
+ * The permissions that a route needs while ACLs are on. A permission is demanded before the route
+ * runs, and for as long as it streams. For "agent" and "node", its name defaults to that of this
+ * agent.
+ */
+export type Needs =
+  | "open" //     nothing: the token is not looked at
+  | "store" //    the route passes `readToken(request)` to the store, which decides
+  | "inside" //   the route checks the token with `agent.acl`, or passes it to an API that does
+  | Permission;
+
+/**
+ * The path "/v1/example" matches only itself. "/v1/example/" matches everything below it, and
+ * a read of "/v1/example" is redirected to it. An exact route has priority over a prefix, and a
+ * long prefix over a short one.
+ */
+export interface Route {
+  readonly path: string;
+  /**
+   * Other methods get 405 with `Allow`, and OPTIONS is answered automatically. If the list is
+   * empty, `handle` gets all methods.
+   */
+  readonly methods: readonly Method[];
+  /** By default a page is open, a GET needs agent:read, and other methods need agent:write. */
+  readonly needs?: Needs;
+  /**
+   * Replies of kind "api", the default, are compressed if the client accepts that, and
+   * `block_endpoints` and `allow_write_http_from` apply. Replies of kind "page" only get the
+   * `response_headers`.
+   */
+  readonly kind?: "api" | "page";
+  /**
+   * Returns true if the reply to this request is a stream. Streams are never compressed. By
+   * default, no reply is a stream.
+   */
+  readonly streams?: (method: string, rawQuery: string, accept: string | undefined) => boolean;
+  /**
+   * A thrown AgentError becomes the status of its code, with its message as the body. The body of a
+   * `Response` must not be compressed, and `fetch` returns it that way.
+   */
+  handle(request: HttpRequest): HttpReply | Response | Promise<HttpReply | Response>;
+}
+
+/** The extension point for routes. Use it during `setup`. */
+export const httpRoutes: ExtensionPoint<Route> = {
+  name: "http.routes",
+  check(route) {
+    if (!route.path.startsWith("/")) throw new Error(`An HTTP route's path starts with "/": ${route.path}`);
+    if (/[:*{}?#]/.test(route.path)) throw new Error(`An HTTP route's path is plain text without parameters: ${route.path}`);
+    if (!Array.isArray(route.methods) || typeof route.handle !== "function")
+      throw new Error(`An HTTP route needs a list of methods and a function handle: ${route.path}`);
+    if (typeof route.needs === "string" && !["open", "store", "inside"].includes(route.needs))
+      throw new Error(`An HTTP route's needs is "open", "store", "inside" or { resource, action }: ${route.path}`);
+  },
+};
+
+/**
+ * The HTTP API inside the process. It gives the same replies as over a socket, and compresses them
+ * only if the request asks for that.
+ */
+export interface InnerApi {
+  /**
+   * Rejects with `closed` before the HTTP plugin has started, and with `not-supported` if the route
+   * streams its reply.
+   */
+  ask(request: DirectRequest): Promise<DirectResponse>;
+}
+
+/**
+ * The HTTP plugin extends this point during its `setup`. So plugins that come `after` it can use
+ * the API.
+ */
+export const innerApi: ExtensionPoint<InnerApi> = { name: "http.inner-api" };

@@ -42,7 +42,7 @@ export function gzip(body: Bytes, compression: Compression | undefined): Bytes |
 
 async function gzipAsStream(body: Bytes): Promise<Bytes> {
   const pieces: Bytes[] = [];
-  // `Response` could collect the pieces, but Node would stand still for 20 ms to load it.
+  // `Response` could collect the pieces, but Node would block for 20 ms to load it.
   for await (const piece of through(new CompressionStream("gzip") as unknown as ByteTransform, whole(body))) pieces.push(piece);
   return concat(pieces);
 }

@@ -1,6 +1,6 @@
 /**
  * Remembers which shared read answers a request target. After the router has answered a target
- * once, the next such request needs one look-up instead of parsing and routing.
+ * once, the next such request needs one lookup instead of parsing and routing.
  */
 import { BoundedMap } from "../../core/types/bounded-map.ts";
 import type { ReplyRead } from "./shared.ts";

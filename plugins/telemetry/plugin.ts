@@ -1,5 +1,6 @@
 /**
- * Sends each metric to the collectors that the configuration names, in the forms of go-metrics.
+ * Sends each metric to the metrics servers that the configuration names, in the forms of
+ * go-metrics.
  *
  *   Metrics ──tap──► lines.ts ──100 ms, 1,400 bytes──┬─► statsd.ts     UDP, also for DogStatsD
  *                                                    └─► statsite.ts   TCP
@@ -24,12 +25,12 @@ export const telemetryPlugin: Plugin = {
 
 interface Sink {
   readonly tap: MetricTap;
-  /** Never rejects, and does not wait for the collector. */
+  /** Never rejects, and does not wait for the metrics server. */
   start(): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** One sink for each collector, if the runtime can reach them. */
+/** One sink for each configured address, if the runtime can reach them. */
 function createSinks(runtime: Runtime, telemetry: AgentConfig["telemetry"], logger: Logger): readonly Sink[] {
   const { clock, datagrams, streams, host } = runtime;
   const { statsdAddress, statsiteAddress, dogstatsdAddress, dogstatsdTags: tags } = telemetry;

@@ -13,7 +13,7 @@ import {
 } from "../../core/plugin/mod.ts";
 import { LineBatch, plainLine, taggedLine } from "./lines.ts";
 
-/** A name is looked up again after this time, because collectors move. */
+/** A name is looked up again after this time, because metrics servers move. */
 const lookupInterval: Millis = 60_000;
 
 export interface StatsdOptions {
@@ -24,7 +24,7 @@ export interface StatsdOptions {
   readonly to: Address;
   readonly resolve?: (name: string) => Promise<readonly string[]>;
   /**
-   * If given, the collector is DogStatsD, which knows tags: "consul.raft.apply:1|c|#env:prod".
+   * If given, the metrics server is DogStatsD, which knows tags: "consul.raft.apply:1|c|#env:prod".
    * These come first, then the metric's labels.
    */
   readonly tags?: readonly string[];
@@ -36,7 +36,7 @@ export class StatsdSink {
   readonly #options: StatsdOptions;
   readonly #batch: LineBatch;
   #socket: DatagramSocket | undefined;
-  /** Where the collector is now. */
+  /** Where the metrics server is now. */
   #to: Address;
   #lookup: Timer | undefined;
   #stopped = false;
@@ -60,7 +60,7 @@ export class StatsdSink {
   async #follow(name: string, resolve: (name: string) => Promise<readonly string[]>): Promise<void> {
     try {
       const addresses = await resolve(name);
-      // Collectors often listen on IPv4 only, also where "localhost" is ::1 first.
+      // Metrics servers often listen on IPv4 only, also where "localhost" is ::1 first.
       const host = addresses.find((address) => !address.includes(":")) ?? addresses[0];
       if (host !== undefined && !this.#stopped) await this.#sendTo(host);
     } catch (error) {

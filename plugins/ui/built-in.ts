@@ -1,6 +1,6 @@
 /**
  * Serves the embedded page. Its files lie under "~VERSION/", which is no datacenter's name, and
- * may be cached for ever. Every other path gets the HTML document.
+ * may be cached forever. Every other path gets the HTML document.
  */
 import { type Bytes, fromBase64, utf8 } from "../../core/types/bytes.ts";
 import { acceptsGzip, type HttpReply } from "../http/extension.ts";

@@ -1,4 +1,4 @@
-/** The console's page for any HTTP server that also answers under /v1/. It needs no agent. */
+/** The web UI's page for any HTTP server that also answers under /v1/. It needs no agent. */
 import type { PageFacts } from "./facts.ts";
 import { type PageRoute, pageRoute } from "./replies.ts";
 

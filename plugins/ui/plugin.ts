@@ -1,5 +1,5 @@
 /**
- * The web console. The agent only hands out files; the page uses the public HTTP API.
+ * The web UI. The agent only hands out files; the page uses the public HTTP API.
  *
  *   extension.ts   the route, for this plugin and for `consul console`
  *   built-in.ts    serves the page that bundle.ts holds

@@ -24,8 +24,8 @@ const outputBytesMax = 4 * 1024;
 /** How much of a response is read to find its last few kilobytes. The rest is ignored. */
 const bodyBytesMax = 1024 * 1024;
 /**
- * Consul has no time limit. This one only prevents a program that hangs from blocking its watch for
- * ever.
+ * Consul has no time limit. This one only prevents a program that hangs from blocking its watch
+ * forever.
  */
 export const programTimeout: Millis = 24 * 3_600_000;
 /** The same limit as in Go's HTTP client. */

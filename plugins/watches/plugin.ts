@@ -1,5 +1,5 @@
 /**
- * The front page of this folder: runs the `watches` of an agent's configuration.
+ * Runs the `watches` of an agent's configuration.
  *
  *   configuration ─ definition.ts ─► RunningWatch ── queries the HTTP API inside the process (watch.ts)
  *                                        └── each new state ──► handlers.ts: a program or a URL

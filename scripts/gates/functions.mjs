@@ -1,4 +1,4 @@
-// Functions have at most 70 lines: one fits on a screen, and can be understood at one sight.
+// Functions have at most 70 lines: one fits on a screen, and can be understood at a glance.
 import ts from "typescript";
 
 const linesMax = 70;

@@ -24,7 +24,7 @@ const work = join(root, `.build/server-${process.pid}`);
 const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 const seconds = Number(process.env.SOURCE_DATE_EPOCH ?? Math.floor(Date.now() / 1000));
 
-/** Debian's names for the processors, by their numbers in the header of an ELF file. */
+/** Debian's names for the CPU architectures, by their numbers in the header of an ELF file. */
 const architectures = { 62: "amd64", 183: "arm64" };
 
 const source = (name, values) => readFileSync(join(here, name), "utf8").replace(/@([A-Z_]+)@/g, (_, key) => values[key]);

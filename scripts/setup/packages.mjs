@@ -22,7 +22,7 @@ const installers = {
 
 /**
  * Installs what the build needs and, with `dev`, what checks and tests need. On Bun and Deno, an
- * installation starts the calling script anew, because they find no package that came after their
+ * installation restarts the calling script, because they find no package that came after their
  * start. So call this before anything that must happen only once.
  */
 export async function installPackages({ dev }) {

@@ -72,7 +72,7 @@ export function runJob({ command: [program, ...args], env }, onOutput = () => {}
     });
     child.once("exit", (status) => {
       signal("SIGKILL");
-      // A process that has left the group may hold the output open for ever.
+      // A process that has left the group may hold the output open forever.
       clearTimeout(grace);
       grace = setTimeout(() => finish(status), graceMillis);
     });

@@ -1,4 +1,4 @@
-/** The playground's shell before a real agent. tests/targets has the page around it. */
+/** The playground's shell against a real agent. tests/targets has the page around it. */
 import { dnsInPage } from "../../adapters/playground/dns.ts";
 import { clientOver, loopbackFetch } from "../../adapters/playground/loopback.ts";
 import { Session } from "../../adapters/playground/page/session.ts";

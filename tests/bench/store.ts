@@ -7,7 +7,7 @@
  *   node --expose-gc tests/bench/store.ts [KEYS]   Node 22.18 or later; for Node 20, bundle it first as in raft.ts
  *
  * A wait is the time between two turns of the event loop during which the main thread was running.
- * Time in which other processes had the processor does not count. Only Linux reports this;
+ * Time in which other processes had the CPU does not count. Only Linux reports this;
  * elsewhere a wait is the whole time between the turns.
  */
 import { readFileSync } from "node:fs";

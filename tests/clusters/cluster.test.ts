@@ -162,7 +162,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     const left = await extra.consul(["leave"]);
     assert.equal(left.stdout, "Graceful leave complete\n");
     assert.deepEqual(await extra.ended(), { code: 0, signal: null });
-    // The leaving server waits for its removal, but not for ever.
+    // The leaving server waits for its removal, but not forever.
     await configured(({ Servers }) => Servers.length === 3 && Servers.every(({ Node }) => Node !== "s3"));
     await answered(second.ports.http, "/v1/catalog/node/s3", ({ status, body }) => status === 200 && body.trim() === "null");
   });

@@ -37,7 +37,7 @@ function start({ name, datacenter, address }: Place, ...flags: readonly string[]
 }
 
 /**
- * Repeats a command until its output matches. With such quick gossip, a server that stood still for
+ * Repeats a command until its output matches. With such quick gossip, a server that was paused for
  * a second counts as failed, and then as alive again.
  */
 async function shows(agent: RunningAgent, args: readonly string[], wanted: RegExp): Promise<string> {

@@ -48,7 +48,7 @@ describe("a cluster whose limits were raised", () => {
 
   /**
    * Repeats a write until it is acknowledged, so it may be carried out more than once. On a slow
-   * machine, so much data at once may cost a leader its office.
+   * machine, so much data at once may cost a leader its leadership.
    */
   async function put(agent: RunningAgent, path: string, content: string): Promise<string> {
     const { body } = await insist(

@@ -1,5 +1,5 @@
 /**
- * Servers that stand still for a while, as under a debugger or on a starved machine. When they
+ * Servers that are paused for a while, as under a debugger or on a starved machine. When they
  * continue, their view of the group is outdated.
  */
 import { after, before } from "node:test";
@@ -14,7 +14,7 @@ const between = 150;
 /** Clients with this number and above are the test itself. */
 const self = 100;
 
-describe("three servers under load, some of which stand still again and again", () => {
+describe("three servers under load, some of which are paused again and again", () => {
   const random = seededRandom("pauses");
   let group: Group;
 
@@ -37,7 +37,7 @@ describe("three servers under load, some of which stand still again and again", 
       await put(old);
       group.pause(old);
       await put(await group.leader());
-      // Ask while it stands still. When it continues, it reads these requests first, before it
+      // Ask while it is paused. When it continues, it reads these requests first, before it
       // hears of the new leader.
       const answers = (["", "consistent", "", "consistent"] as const).map((mode, at) => load.read(self + at, old, key, mode));
       await load.acknowledged(between);
@@ -48,7 +48,7 @@ describe("three servers under load, some of which stand still again and again", 
     await load.finish();
   });
 
-  it("go on while followers stand still in turns, and take them back", async () => {
+  it("go on while followers are paused in turns, and take them back", async () => {
     const load = new Load(group, "followers", random);
     for (let round = 0; round < rounds; round++) {
       await load.acknowledged(between);
@@ -62,7 +62,7 @@ describe("three servers under load, some of which stand still again and again", 
     await load.finish();
   });
 
-  it("acknowledge nothing while two of them stand still, and go on when one is back", async () => {
+  it("acknowledge nothing while two of them are paused, and go on when one is back", async () => {
     const load = new Load(group, "two", random);
     await load.acknowledged(between);
     const leader = await group.leader();

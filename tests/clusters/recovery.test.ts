@@ -33,7 +33,7 @@ function argumentsFor(name: string, join_: string): readonly string[] {
 const start = (name: string, ports: Ports, seed: string): Promise<RunningAgent> =>
   RunningAgent.start({ args: argumentsFor(name, seed), ports, ready: /Consul agent running!/ });
 
-describe("a server whose two companions are lost for ever", () => {
+describe("a server whose two companions are lost forever", () => {
   const servers: Server[] = [];
   const raftFile = (server: Server, name: string): string => join(folder, server.name, "raft", name);
   after(async () => {

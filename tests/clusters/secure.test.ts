@@ -7,7 +7,7 @@ import { needsDig, type RunningAgent, temporaryFolder } from "../support/program
 import { secureCluster } from "../support/secure-cluster.ts";
 
 describe("a cluster from `consul tls init`", () => {
-  it("denies strangers, answers DNS, and enrols machines with a join code", needsDig, async (test) => {
+  it("denies unauthenticated callers, answers DNS, and enrols machines with a join code", needsDig, async (test) => {
     const { folder, printed, management, servers, addressOf, start, manage, invite, createToken } = await secureCluster(test, 2);
     const [first, second] = servers as [RunningAgent, RunningAgent];
     assert.match(printed, /export CONSUL_HTTP_TOKEN=.*management\.token/);

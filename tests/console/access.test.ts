@@ -89,7 +89,7 @@ describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } :
       assert.ok(!(await page.evaluate(() => JSON.stringify(sessionStorage))).includes(nightShift));
     }));
 
-  it("never shows an empty list to a visitor without permission", () =>
+  it("never shows an empty list to a user without permission", () =>
     visit(command.url.href, { language: "zh", theme: "dark", screen: "phone" }, async (page) => {
       await sees(page, "此数据中心需要令牌。");
       await accessible(page);

@@ -133,7 +133,7 @@ describe("the pages Cluster and Events", needsChromium, () => {
       await accessible(page);
     }));
 
-  it("map the nodes, save a snapshot, remove a member and hand over leadership", () =>
+  it("map the nodes, save a snapshot, remove a member and transfer leadership", () =>
     visit(site.url("cluster"), {}, async (page) => {
       await sees(page, "The cluster is healthy and can lose one server");
       await comparesKeys(page);
@@ -204,8 +204,8 @@ describe("the pages Cluster and Events before real Consul servers", {
         await page.getByRole("link", { name: "Cluster", exact: true }).first().click();
         for (const text of ["can lose one server", /consul-\d is leading/]) await sees(page, text);
         await comparesKeys(page);
-        await button(page, "Hand over").click();
-        await sees(page, "These servers cannot hand over leadership.");
+        await button(page, "Transfer").click();
+        await sees(page, "These servers cannot transfer leadership.");
         await page.keyboard.type("ge");
         await sees(page, "since you opened this page");
         await report(site, "critical", "no disk");

@@ -1,4 +1,4 @@
-/** Links that a visitor follows from elsewhere: into another datacenter, or out of a tutorial. */
+/** Links that a user follows from elsewhere: into another datacenter, or out of a tutorial. */
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/patience.ts";
@@ -6,7 +6,7 @@ import { RunningAgent } from "../support/program.ts";
 import { closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
 import { button } from "./support/hands.ts";
 
-describe("a link into the console", needsChromium, () => {
+describe("a link into the web UI", needsChromium, () => {
   let near: RunningAgent;
   let far: RunningAgent;
   const url = (page: string) => `http://127.0.0.1:${near.ports.http}/ui/${page}`;

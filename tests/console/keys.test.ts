@@ -9,7 +9,7 @@ import { needsChromium } from "./support/browser.ts";
 import { fillKeys } from "./support/shop-keys.ts";
 import { Site } from "./support/site.ts";
 
-describe("the console's keys", needsChromium, () => {
+describe("the web UI's keys", needsChromium, () => {
   let site: Site;
   before(async () => {
     site = await Site.start();

@@ -1,4 +1,4 @@
-/** The console under strain: size, proxies, many tabs, hostile names, thousands of instances. */
+/** The web UI under strain: size, proxies, many tabs, hostile names, thousands of instances. */
 import { once } from "node:events";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -23,7 +23,7 @@ const filesOfFirstPage = (page: Page): Promise<string[]> =>
       .map(({ name }) => name);
   });
 
-describe("the console under strain", needsChromium, () => {
+describe("the web UI under strain", needsChromium, () => {
   let site: Site;
   const register = (Service: string, Node = "box") =>
     site.put("/v1/catalog/register", { Node, Address: "10.0.0.1", Service: { Service } });

@@ -7,7 +7,7 @@ import { button, clipboard, heading, lists, press } from "./support/hands.ts";
 import { loseWorker, openShop, type Shop, spoil } from "./support/shop.ts";
 import { Site } from "./support/site.ts";
 
-describe("a night with the console", needsChromium, () => {
+describe("a night with the web UI", needsChromium, () => {
   let site: Site;
   let shop: Shop;
   before(async () => {

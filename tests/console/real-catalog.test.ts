@@ -1,4 +1,4 @@
-/** The pages of the catalog before a real Consul, which has no memory and passes no repair on. */
+/** The catalog pages against a real Consul, which has no change history and no remote repair. */
 import { after, before } from "node:test";
 import { type ConsoleCommand, startConsole } from "../support/console-command.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -21,7 +21,7 @@ describe("the catalog of a real Consul", "missing" in peer ? { skip: peer.missin
   });
   after(() => Promise.all([command.stop(), site.stop()]));
 
-  it("is live, leaves out the past, and repairs only at the agent behind the page", () =>
+  it("is live, leaves out the history, and repairs only at the agent behind the page", () =>
     visit(command.url.href, {}, async (page) => {
       await sees(page, "Waiting for the first service");
       for (const { agent } of site.group.running.slice(0, 2))

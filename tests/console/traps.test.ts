@@ -1,4 +1,4 @@
-/** Names, addresses and moments that could make the console write to the wrong place, or crash. */
+/** Names, addresses and moments that could make the web UI write to the wrong place, or crash. */
 import { after, before } from "node:test";
 import type { Page, Route } from "playwright-core";
 import { until } from "../support/group.ts";
@@ -30,7 +30,7 @@ async function leaveDuring(page: Page, url: RegExp, act: () => Promise<void>): P
   await route.request().response();
 }
 
-describe("the console among traps", needsChromium, () => {
+describe("the web UI among traps", needsChromium, () => {
   let site: Site;
   before(async () => {
     site = await Site.start({ names: ["consul-1"] });

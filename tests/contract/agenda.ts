@@ -1,7 +1,7 @@
 import type { Agenda } from "../../core/ports/agenda.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
-/** Each call of `open` gives the agenda as a new run of the agent finds it. */
+/** Each call of `open` gives the alarms as a new run of the agent finds them. */
 export function agendaContract(name: string, open: () => Agenda): void {
   describe(`agenda of ${name}`, () => {
     it("the last item of a name is there after a restart", () => {

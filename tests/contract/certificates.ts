@@ -7,7 +7,7 @@ const read = (name: string): string => readFileSync(join(process.env.TEST_ROOT!,
 /**
  * Certificates that were made for the tests and are valid for a hundred years. "server" and
  * "client" are signed by "ca", "stranger" is signed by "other-ca". "chained" comes with an
- * intermediate authority of "chained-ca", and trusts only that root.
+ * intermediate CA of "chained-ca", and trusts only that root.
  */
 export function tlsOptions(
   who: "server" | "client" | "stranger" | "chained" | "nobody",

@@ -44,7 +44,7 @@ export function clockContract(subject: Subject): void {
         }
         const took = clock.monotonic() - began;
         await all.promise;
-        // If the machine stood still while the timers were created, the later ones are due later
+        // If the machine was paused while the timers were created, the later ones are due later
         // than planned.
         if (took >= 10) continue;
         assert.deepEqual(order, [10, 20, 30]);

@@ -18,7 +18,7 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       assert.equal(host.env["PATH"], process.env["PATH"]);
     });
 
-    claim(subject, "a directory where there can be none is refused, instead of being tried for ever", async () => {
+    claim(subject, "a directory where there can be none is refused, instead of being tried forever", async () => {
       await host.writeFile(path("plain"), utf8("a file"));
       await assert.rejects(host.makeDirectory(path("plain")), /file exists/);
       await assert.rejects(host.makeDirectory(path("plain/below/it")), /not a directory/);

@@ -23,7 +23,7 @@ export interface Subject<Ports extends keyof Runtime = never> {
   readonly hearsRefusals?: boolean;
 }
 
-/** Milliseconds for something that takes no time, unless the whole machine stands still. */
+/** Milliseconds for something that takes no time, unless the whole machine is paused. */
 export const ample = 60_000;
 
 /** Tests one sentence of a contract. */
@@ -32,7 +32,7 @@ export function claim(subject: Subject, sentence: string, body: () => Promise<vo
 }
 
 /**
- * Tries again after a timeout, because the machine may stand still for longer than a handshake's
+ * Tries again after a timeout, because the machine may be paused for longer than a handshake's
  * limit of some seconds. Gives up after five attempts.
  */
 export async function beyondTimeouts<Value>(act: () => Promise<Value>): Promise<Value> {

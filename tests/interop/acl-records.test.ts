@@ -112,7 +112,7 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
     await assert.rejects(to("PUT bootstrap"), /403 .*no longer allowed/);
   });
 
-  it("a legacy token keeps its secret and its rights through Consul's guide to upgrading it", async () => {
+  it("a legacy token keeps its secret and its permissions through Consul's guide to upgrading it", async () => {
     const call = apiOf(ours());
     await call("PUT create", { ID: "aged", Rules: 'key "app" { policy = "write" }\nkey_prefix "" { policy = "write" }' });
     const writes = () =>

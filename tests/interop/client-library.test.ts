@@ -1,4 +1,4 @@
-/** `proconsul/client` before the real Consul. */
+/** `proconsul/client` against the real Consul. */
 import { after, before } from "node:test";
 import { createClient } from "../../adapters/client/client.ts";
 import { caseNames, runCase, suiteConfig } from "../adapters/client/suite.ts";
@@ -10,7 +10,7 @@ import { eventually, findPeer, type Peer, runPeer, startPeer } from "./peers.ts"
 const found = findPeer("consul");
 const path = "path" in found ? found.path : "";
 
-describe("proconsul/client before the real Consul", { skip: "missing" in found && found.missing }, () => {
+describe("proconsul/client against the real Consul", { skip: "missing" in found && found.missing }, () => {
   let peer: Peer;
   let address: string;
   before(async () => {

@@ -102,7 +102,7 @@ describe("our pool and RPC port with real Consul agents", { skip }, () => {
         () => server.output().includes("deregistering member: member=ours"),
         server.output,
       );
-      // On a machine that stands still, members answer late and are suspected. The server may warn
+      // On a machine that is paused, members answer late and are suspected. The server may warn
       // of that.
       const said = server
         .output()

@@ -65,7 +65,7 @@ describe("our agent and Consul 1.8.7, asked the same", { skip }, () => {
       const [said, expected] = [ours, theirs].map(({ agent }) => {
         const lines = agent.output.split("\n").map((line) => maskPorts(line.replace(/^ {4}\S+ /, ""), { ...agent.ports }));
         // Only our agent reports that its machine was busy, and has these two rows in its banner.
-        return lines.filter((line) => !/^\[DEBUG\]|This process stood still|^ +(Proconsul|Web UI): /.test(line));
+        return lines.filter((line) => !/^\[DEBUG\]|This process was paused|^ +(Proconsul|Web UI): /.test(line));
       }) as [string[], string[]];
       const inParts = (lines: string[]) =>
         parts.map((part) =>

@@ -4,7 +4,7 @@
  *     dc1   a real server, our client       dc2   our server, a real client       both servers in one WAN pool
  *
  * The tests follow an operator's day: list the keys, rotate them from either side, crash and come
- * back, refuse strangers.
+ * back, refuse members without the key.
  */
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";

@@ -101,7 +101,7 @@ class Group {
   }
 
   /**
-   * Each answer covers about ten seconds. On a machine that stands still some answers may be
+   * Each answer covers about ten seconds. On a machine that is paused some answers may be
    * missed, and their events need not happen again. The totals since the start contain them.
    */
   async look(): Promise<void> {

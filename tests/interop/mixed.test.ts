@@ -110,7 +110,7 @@ describe("a real Consul client agent under our server", { skip }, () => {
       for (const agent of [ours, real]) {
         const args = ["exec", "-wait=2s", `-http-addr=127.0.0.1:${agent.ports.http}`, "echo at work; echo aloud >&2; exit 3"];
         // `exec` does not wait for a node that has not acknowledged when all others are done. On a
-        // machine that stands still, it is therefore repeated.
+        // machine that is paused, it is therefore repeated.
         const { stdout, code } = await insist(
           () => run(command, args),
           (done) => done.stdout.endsWith("2 / 2 node(s) completed / acknowledged\n"),

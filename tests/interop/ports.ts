@@ -46,7 +46,7 @@ export interface OwnPool {
   readonly log: readonly string[];
 }
 
-/** Starts a pool of our own that gossips quickly, but is patient with a busy machine. */
+/** Starts a pool of our own that gossips quickly, but has long timeouts for a busy machine. */
 export async function ownPool(host: string, options: Partial<PoolOptions> = {}): Promise<OwnPool> {
   const events: PoolEvent[] = [];
   const log: string[] = [];
@@ -58,7 +58,7 @@ export async function ownPool(host: string, options: Partial<PoolOptions> = {}):
     tags: { role: "ours" },
     gossip: { gossipNodes: 3, gossipInterval: 100, probeInterval: 1000, probeTimeout: 500, suspicionMult: 4, retransmitMult: 4 },
     // A query ends when all members have answered. Its long timeout of a minute is for a machine
-    // that stands still.
+    // that is paused.
     serf: { leavePropagateDelay: 500, queryTimeoutMult: 600 },
     timing: { streamTimeout: patience },
     onEvent: (event) => events.push(event),

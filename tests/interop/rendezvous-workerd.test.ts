@@ -36,7 +36,7 @@ function folderWith(worker: string): string {
   });
 }
 
-describe("the meeting point in a Durable Object", () => {
+describe("the rendezvous server in a Durable Object", () => {
   rendezvousSuite(async () => {
     const folder = folderWith(suiteWorker);
     let host = await startWorkerd(folder);

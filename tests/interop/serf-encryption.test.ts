@@ -1,6 +1,6 @@
 /**
  * Our pool and real Serf agents with encrypted gossip: keyring files, both versions of the
- * encryption, and strangers.
+ * encryption, and members without the key.
  */
 import { createSocket } from "node:dgram";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -179,7 +179,7 @@ describe("our pool with real serf agents", { skip }, () => {
         ),
         ...events.map((event) => event.kind).filter((kind) => kind !== "join" && kind !== "update"),
       ];
-      // On a machine that stands still, members answer late and are suspected. Nothing else causes
+      // On a machine that is paused, members answer late and are suspected. Nothing else causes
       // that, so the test can wait until it is over.
       const pause = () => new Promise((resolve) => setTimeout(resolve, 10_000));
       await eventually(

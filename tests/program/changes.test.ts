@@ -78,7 +78,7 @@ describe("the memory of an agent", () => {
     assert.equal((await agent.request("DELETE", "/v1/operator/kv-history?prefix=")).status, 400);
   });
 
-  it("says how to mend a wrong request", async () => {
+  it("says how to fix a wrong request", async () => {
     for (const [path, text] of [
       ["changes?kind=keys", /"keys": the kinds are leader, /],
       ["changes?stream&after=1-x", /"1-x": expected the ID/],

@@ -1,4 +1,4 @@
-/** `consul console` before a server that tells what has reached it. */
+/** `consul console` against a server that tells what has reached it. */
 import { once } from "node:events";
 import { createServer, get } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -1,4 +1,4 @@
-/** The agent serves the console's files, on each runtime. tests/console opens them in a browser. */
+/** The agent serves the web UI's files, on each runtime. tests/console opens them in a browser. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
@@ -33,7 +33,7 @@ describe("the built-in console", () => {
     assert.deepEqual([headers["x-content-type-options"], headers["cache-control"]], ["nosniff", "no-cache"]);
   });
 
-  it("sends a script compressed or plain, to be cached for ever", async () => {
+  it("sends a script compressed or plain, to be cached forever", async () => {
     const path = `/ops/web/${/src="(.*?)"/.exec((await agent.request("GET", "/ops/web/")).body)?.[1]}`;
     const plain = await agent.request("GET", path, undefined, { "accept-encoding": "identity" });
     const zipped = await agent.request("HEAD", path, undefined, { "accept-encoding": "gzip" });

@@ -35,7 +35,7 @@ describe("consul agent -join-code", () => {
     await Promise.all([server.stop(), again.stop()]);
   });
 
-  it("founds a cluster with the code of `consul rendezvous invite`", async () => {
+  it("bootstraps a cluster with the code of `consul rendezvous invite`", async () => {
     const data = `-data-dir=${temporaryFolder()}`;
     const host = spawn(consulPath, ["rendezvous", data, "-bind=127.0.0.1", "-port=0"]);
     try {

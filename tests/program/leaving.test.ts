@@ -104,7 +104,7 @@ describe("clients that go away while they wait", () => {
         await Promise.all(gone);
       }
       await untilWaiting(server, (count) => count === 0);
-      // All of the two hundred places are free again.
+      // All of the two hundred slots are free again.
       const again = await Promise.all(Array.from({ length: 190 }, () => ask(agent, all[0] as string)));
       for (const socket of again) {
         assert.equal(socket.closed, false);

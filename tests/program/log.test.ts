@@ -56,7 +56,7 @@ describe("the log of an agent", () => {
   }
 
   if (process.platform === "linux")
-    it("has each line once and whole on a terminal that has stood still", async () => {
+    it("has each line once and whole on a terminal that was blocked", async () => {
       const { child, read, get } = await unreadAgent("terminal");
       const targets = Array.from({ length: 400 }, (_, number) => `/v1/status/leader?${number}${"x".repeat(1500)}`);
       for (const target of targets) await get(target);

@@ -92,12 +92,12 @@ describe("the requests of an agent", () => {
     return checks["c"]?.Output ?? "";
   };
 
-  it("an https check trusts the machine's authorities, for an address as for a name", async () => {
+  it("an https check trusts the system's root CAs, for an address as for a name", async () => {
     for (const host of ["127.0.0.1", "localhost"])
       assert.match(await outputOf(`https://${host}:${ports.trusted}/`, "passing"), /200 OK Output: I am the server$/);
   });
 
-  it("it refuses a server of another authority, unless it is told not to verify", async () => {
+  it("it refuses a server of another CA, unless it is told not to verify", async () => {
     const url = `https://127.0.0.1:${ports.stranger}/`;
     assert.match(await outputOf(url, "critical"), /x509: certificate signed by unknown authority/);
     assert.match(await outputOf(url, "passing", { TLSSkipVerify: true }), /I am the stranger$/);

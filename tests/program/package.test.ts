@@ -252,7 +252,7 @@ createAgent().then(async (agent) => {
   }
 
   if (runtime === "deno")
-    it("serves the console from Deno's task", async () => {
+    it("serves the web UI from Deno's task", async () => {
       const command = join(temporaryFolder(), "consul");
       writeFileSync(command, `#!/bin/sh\ncd "${root}" && exec "${runtimeProgram("deno")}" task -q consul "$@"\n`, {
         mode: 0o755,

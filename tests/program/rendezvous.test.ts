@@ -23,12 +23,12 @@ function startServer(node: string, token: string, endpoint: string): Promise<Run
   return RunningAgent.start({
     args: [...server, "-atlas-join", "-atlas=me/infrastructure", `-atlas-token=${token}`, "-log-level=trace"],
     env: { ATLAS_ENDPOINT: endpoint, SSL_CERT_FILE: pem("ca") },
-    ready: /Registered at the meeting point/,
+    ready: /Registered at the rendezvous server/,
   });
 }
 
 describe("consul rendezvous", () => {
-  it("forms a cluster that outlives it, and that strangers do not meet", async (test) => {
+  it("forms a cluster that outlives it, and that agents of other infrastructures do not join", async (test) => {
     const directory = temporaryFolder();
     const token = await tokenCommand(directory, "create", "me/infrastructure");
     const flags = [`-port=${await freePorts(1)}`, "-lease=3s", `-cert-file=${pem("server")}`, `-key-file=${pem("server.key")}`];
@@ -45,7 +45,7 @@ describe("consul rendezvous", () => {
     await host.stop("SIGKILL");
     const audit = host.output();
     for (const node of "abc") assert.match(audit, new RegExp(`"event":"join".*"node":"${node}".*"from":"127.0.0.1"`));
-    await first.said(/Cannot register at the meeting point/, beforeLoss);
+    await first.said(/Cannot register at the rendezvous server/, beforeLoss);
     await first.insist(["kv", "put", "still", "here"]);
 
     host = await startRendezvous(directory, flags);

@@ -40,7 +40,7 @@ describe("repairs from the command line", () => {
   });
   after(() => Promise.all([server, owner, far].map((agent) => agent?.stop())));
 
-  it("a failing check is listed, run, and run again when it is mended", async () => {
+  it("a failing check is listed, run, and run again when it is fixed", async () => {
     await shows("checks list -failing -service=web", /Since\nowner +service:web +web +critical +20\S+Z\n$/);
     assert.match(await type("checks run -node=owner service:web"), /^2 .*FailuresInARow +1\n.*Target +grep\n/s);
     writeFileSync(mended, "all is well");
@@ -83,7 +83,7 @@ describe("repairs from the command line", () => {
     assert.equal(await type("checks list -service=consul"), before);
   });
 
-  it("a server without a leader is repaired, and still gives the lists of the console", async () => {
+  it("a server without a leader is repaired, and still gives the lists of the web UI", async () => {
     const group = await Group.start();
     try {
       const last = await group.follower();

@@ -1,6 +1,6 @@
 /**
- * An agent that may have few file descriptors, as in many containers, while strangers open more
- * connections than that.
+ * An agent that may have few file descriptors, as in many containers, while unauthenticated callers
+ * open more connections than that.
  */
 import { chmodSync, writeFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
@@ -27,7 +27,7 @@ function open(port: number, localAddress: string): Promise<Socket> {
   });
 }
 
-/** Returns the agent's answer to a stranger who asks for the leader. Empty if there is none. */
+/** Returns the agent's answer to a new client that asks for the leader. Empty if there is none. */
 async function ask(port: number, stranger: string): Promise<string> {
   const socket = await open(port, stranger).catch(() => undefined);
   if (socket === undefined) return "";
@@ -38,7 +38,7 @@ async function ask(port: number, stranger: string): Promise<string> {
   return said;
 }
 
-describe("a server with 300 file descriptors, and strangers with 1,600 connections", () => {
+describe("a server with 300 file descriptors, and unauthenticated callers with 1,600 connections", () => {
   let agent: RunningAgent;
   const sockets: Socket[] = [];
 
@@ -74,7 +74,7 @@ describe("a server with 300 file descriptors, and strangers with 1,600 connectio
     await until<{ port: { Status: string } }>(agent, "/v1/agent/checks", ({ port }) => port.Status === "passing");
   });
 
-  it("serves the strangers when they have closed their connections", async () => {
+  it("serves the unauthenticated callers when they have closed their connections", async () => {
     await Promise.all(
       sockets.map((socket) => {
         const closed = new Promise((resolve) => socket.once("close", resolve));

@@ -1,4 +1,4 @@
-/** An agent that stood still does not take its own silence for that of others. */
+/** An agent that was paused does not take its own silence for that of others. */
 import { setTimeout as pause } from "node:timers/promises";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent } from "../support/program.ts";
@@ -6,7 +6,7 @@ import { RunningAgent } from "../support/program.ts";
 /** A session ends at twice its TTL, in seconds. */
 const ttl = 5;
 
-describe("a server that stood still for longer than sessions live", () => {
+describe("a server that was paused for longer than sessions live", () => {
   it("keeps a session whose client has renewed it all the time", async () => {
     const agent = await RunningAgent.start({ args: ["-dev", "-node=n1", `-hcl=session_ttl_min = "${ttl}s"`] });
     const created = await agent.request("PUT", "/v1/session/create", JSON.stringify({ TTL: `${ttl}s`, LockDelay: "0s" }));

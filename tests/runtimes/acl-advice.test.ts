@@ -58,7 +58,7 @@ describe("a client with two servers", () => {
     assert.match((await type(token.SecretID, "explain kv:read")).stderr, /400.*"kv". The resource is one of agent/);
   });
 
-  it("tells strangers nothing about a token, not even that it exists", async () => {
+  it("tells unauthenticated callers nothing about a token, not even that it exists", async () => {
     for (const request of ["GET /v1/acl/explain?resource=acl&access=read&", "GET /v1/acl/suggest?"]) {
       const known = await send(client, "", `${request}accessor=${token.AccessorID}`);
       assert.deepEqual([known.status, known.text], [403, (await send(client, "", `${request}accessor=none`)).text]);
@@ -67,13 +67,13 @@ describe("a client with two servers", () => {
     }
   });
 
-  it("tells strangers nothing about the names that other strangers asked for", async () => {
+  it("tells unauthenticated callers nothing about the names that other such callers asked for", async () => {
     await send(client, "", "GET /v1/kv/customers/ann");
     assert.equal((await send(client, "", "GET /v1/acl/suggest")).status, 403);
     assert.match((await send(client, managementSecret, `GET /v1/acl/suggest?accessor=${anonymous.accessor}`)).text, /customers/);
     const { stdout } = await type(managementSecret, "suggest -accessor-id=anonymous");
     assert.match(stdout, /customers/);
-    assert.match(stdout, /Everybody has the rights of the anonymous token/);
+    assert.match(stdout, /Everybody has the permissions of the anonymous token/);
   });
 
   it("suggests a policy that ends the denials of the client and of each server", async () => {

@@ -156,7 +156,7 @@ describe("the records of ACLs", () => {
       for (const [line, body, refusal] of refusals) await assert.rejects(call(line, body), refusal);
     }));
 
-  it("use the agent's default token, but no stranger can log it out", () =>
+  it("use the agent's default token, but no unauthenticated caller can log it out", () =>
     withAgent(async (call, agent) => {
       await assert.rejects(call("GET token/self", undefined, ""), /403 ACL not found/);
       const token = await call("POST login", await trustedLogin(call, "m"));

@@ -232,7 +232,7 @@ describe("several agents in one process", () => {
     assert.deepEqual(peers.map(({ node }) => node).sort(), ["a", "b"]);
   });
 
-  it("found a cluster together when they expect each other", async () => {
+  it("bootstrap a cluster together when they expect each other", async () => {
     const expecting = (node_name: string, retry_join: readonly string[]) =>
       createAgent({ config: { node_name, bootstrap_expect: 3, retry_join } });
     await using first = await expecting("a", []);

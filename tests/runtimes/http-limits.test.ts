@@ -121,7 +121,7 @@ describe("time limits of the HTTP server", () => {
     hangs("PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n12345", requestTimeout));
   it("a connection without a request", () => hangs("", idleTimeout));
 
-  it("time for which the whole server stood still does not count", () =>
+  it("time for which the whole server was paused does not count", () =>
     serving(async (dial, clock) => {
       const stream = await dial();
       stream.write(utf8("GET /a HTTP/1.1\r\nHo"));

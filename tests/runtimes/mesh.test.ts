@@ -89,7 +89,7 @@ describe("connect and serve", () => {
     await insist(async () => isStopped, Boolean);
   });
 
-  it("work under a root that another authority has signed, and end with it", async () => {
+  it("work under a root that another CA has signed, and end with it", async () => {
     const validity = { notBefore: 0, notAfter: Date.now() + 3_600_000 };
     const company = await certificates.createAuthority({ commonName: "company", ...validity });
     const { publicKey, privateKey: private_key } = await certificates.createKeys();

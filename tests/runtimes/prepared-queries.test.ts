@@ -1,4 +1,4 @@
-/** Prepared queries beyond the comparison with Consul: rights, order, limits and long answers. */
+/** Prepared queries beyond the comparison with Consul: ACLs, order, limits and long answers. */
 import { shortRowsMax } from "../../core/types/work-limits.ts";
 import { insist } from "../support/patience.ts";
 import { after, before } from "node:test";

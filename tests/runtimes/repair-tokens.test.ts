@@ -91,7 +91,7 @@ describe("a repair with ACLs", () => {
     }
   });
 
-  it("needs the right to the service's name, and no right to the node", async () => {
+  it("needs the permission to the service's name, and no permission to the node", async () => {
     const deregister = async (rules: string) => ask(await tokenWith(server.fetch, rules), "PUT on/shop-1/service/deregister/y");
     await owner.local.registerService({ id: "y", name: "bank" });
     assert.match(await deregister('service "y" { policy = "write" } node "shop-1" { policy = "write" }'), /^403/);

@@ -1,4 +1,4 @@
-/** The ports do not take a standstill of this process for the silence of a peer. */
+/** The ports do not take a pause of this process for the silence of a peer. */
 import { createServer, type Server, Socket } from "node:net";
 import { lastingListeners } from "../../adapters/deno/lasting-listener.ts";
 import { createRuntime as createDenoRuntime } from "../../adapters/deno/runtime.ts";
@@ -10,7 +10,7 @@ import { assert, describe, it } from "../support/harness.ts";
 
 const create = "Deno" in globalThis ? createDenoRuntime : createNodeRuntime;
 
-describe("a connection that is made while the process stands still", () => {
+describe("a connection that is made while the process is paused", () => {
   it("does not time out", async () => {
     const listener = await create().streams.listen({ host: "127.0.0.1", port: 0 }, () => {});
     let now = 0;

@@ -299,7 +299,7 @@ describe("a snapshot on disk", () => {
       await again.close();
     }));
 
-  it("when none is whole, opening says so instead of beginning anew", () =>
+  it("when none is whole, opening says so instead of starting over", () =>
     inTemporary(async (directory) => {
       const storage = await openAt(directory);
       const saved = await storage.snapshots.save(

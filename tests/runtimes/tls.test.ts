@@ -27,9 +27,9 @@ import { tlsFiles, verifyAll } from "../support/tls-files.ts";
 
 const runtime = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
 const limits = { clock: runtime.clock, timeout: patience };
-/** `mesh` stands for the authority of auto_encrypt. */
+/** `mesh` stands for the CA of auto_encrypt. */
 const [ours, foreign, mesh] = [await testAuthority(), await testAuthority(), await testAuthority()];
-// The library needs what the authorities above have loaded.
+// The library needs what the CAs above have loaded.
 const x509 = await import("@peculiar/x509");
 const client = await ours.issue({ role: "client" });
 const agentId = "spiffe://a.consul/agent/client/dc/dc1/id/c1";
@@ -339,7 +339,7 @@ describe("an agent's certificates", () => {
     }
     const forServers = new x509.Extension("2.16.840.1.113730.1.1", false, Uint8Array.of(3, 2, 6, 0x40));
     const table = [
-      ["O=Example", [], /has the subject of its authority/],
+      ["O=Example", [], /has the subject of its CA/],
       ["CN=a", [new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyEncipherment)], /keyUsage lacks digitalSignature/],
       ["CN=a", [new x509.ExtendedKeyUsageExtension(["2.5.29.37.0"])], /Add serverAuth/],
       ["CN=a", [forServers], /nsCertType lacks "client"/],
@@ -359,9 +359,9 @@ describe("an agent's certificates", () => {
       return startWith("CN=a", extensions, { ca_file: join(folder, "ca") });
     }
     const forAll = new x509.ExtendedKeyUsageExtension(["2.5.29.37.0"]);
-    await assert.rejects(startBelow([forAll], []), /its authority O=Example is at fault: anyExtendedKeyUsage/);
+    await assert.rejects(startBelow([forAll], []), /its CA O=Example is at fault: anyExtendedKeyUsage/);
     const [newId, oldId] = [new x509.SubjectKeyIdentifierExtension("02"), new x509.AuthorityKeyIdentifierExtension("01")];
-    await assert.rejects(startBelow([newId], [oldId]), /names another certificate of its authority/);
+    await assert.rejects(startBelow([newId], [oldId]), /names another certificate of its CA/);
   });
 
   scene("prevent the start if they cannot do what is asked", async ({ start, folder, files }) => {

@@ -16,9 +16,9 @@ import { eventually, get, machines, put, runAgentSwarm, sleep, startServer } fro
 /** The number of seeds of the swarm. Each takes about half a second. */
 const seeds = Number(process.env["AGENT_SEEDS"] ?? 8);
 /**
- * The number of seeds with foundings. Each takes about 30 ms. In seed 7, a server once answered
- * before it had read its data. In seed 33, the others once believed for ever that a server was
- * leaving.
+ * The number of seeds with bootstrap attempts. Each takes about 30 ms. In seed 7, a server once
+ * answered before it had read its data. In seed 33, the others once believed forever that a server
+ * was leaving.
  */
 const foundingSeeds = Number(process.env["FOUNDING_SEEDS"] ?? 60);
 
@@ -132,8 +132,8 @@ describe("three simulated servers under faults", () => {
 /**
  * Starts three servers, or five of which three are expected, within half a minute. Their machines
  * are slow, cut off or crash. After these faults, there must soon be one group, the same for all
- * servers, and no other may have been founded. founding-swarm.ts tests the founding alone under
- * worse faults.
+ * servers, and no other may have been bootstrapped. founding-swarm.ts tests the bootstrap alone
+ * under worse faults.
  */
 async function founding(seed: number): Promise<void> {
   const log: string[] = [];

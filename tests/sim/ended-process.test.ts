@@ -51,7 +51,7 @@ describe("a server whose process has ended", () => {
     }
   });
 
-  it("keeps the whole time without a doubt, without a helper, or if its accusers stood still", () => {
+  it("keeps the whole time without a doubt, without a helper, or if its accusers were paused", () => {
     const crashAndStall: Trial["fault"] = (world, victim) => {
       world.crash(victim);
       for (const host of world.hosts) world.at(1200, () => world.pause(host, 600));

@@ -1,5 +1,6 @@
 /**
- * Errors planted in the founding of a group (founding-swarm.ts). mutants.ts explains their purpose.
+ * Errors planted in the bootstrap of a cluster (founding-swarm.ts). mutants.ts explains their
+ * purpose.
  */
 import type { huntFounding } from "./founding-swarm.ts";
 import { load, type Mutation } from "./mutants.ts";
@@ -29,21 +30,21 @@ export const foundingMutations: readonly Mutation[] = [
   ),
   one("a promise is given twice", member, "const free = record.enrolment === undefined && ", "const free = "),
   one(
-    "found without the promise of all",
+    "bootstrap without the promise of all",
     proposal,
     'if (round.silent.length > 0) return { kind: "open", silent: round.silent };',
     "",
     1900,
   ),
   one(
-    "found without asking for agreement",
+    "bootstrap without asking for agreement",
     proposal,
     'if (typeof outcome !== "string") return outcome;',
     'if (typeof outcome !== "string") return outcome; if (ballot.round === 0) return { kind: "settled", outcome };',
     1200,
   ),
   one(
-    "a silent founder is given up without asking the others",
+    "a silent initiator is given up without asking the others",
     proposal,
     "if (promises.length < majority(round.answers.length)) return tooFew(round);",
     'if (promises.length < majority(round.answers.length)) return { kind: "settled", outcome: "void" };',
@@ -55,7 +56,7 @@ export const foundingMutations: readonly Mutation[] = [
     "const answerTimeout: Millis = 2000;",
   ),
   one(
-    "a proposal begins anew with each round",
+    "a proposal restarts with each round",
     "core/agent/founding/founding.ts",
     'if (conclusion.kind !== "open") this.#proposal = undefined;',
     "this.#proposal = undefined;",

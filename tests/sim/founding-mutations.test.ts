@@ -1,6 +1,6 @@
 /**
- * Errors planted in the founding of a group. Each leads to a forbidden state, or keeps the group
- * from being founded.
+ * Errors planted in the bootstrap of a cluster. Each leads to a forbidden state, or keeps the group
+ * from being bootstrapped.
  */
 import { foundingMutations, loadFoundingMutant } from "./founding-mutants.ts";
 import { directory, found, seeds } from "./mutation-table.ts";

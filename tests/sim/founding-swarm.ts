@@ -1,19 +1,19 @@
 /**
- * Simulates only the founding of a group (core/agent/founding/founding.ts). Gossip, Raft and the
+ * Simulates only the bootstrap of a cluster (core/agent/founding/founding.ts). Gossip, Raft and the
  * network are models of a few lines, so that a seed takes milliseconds instead of half a second.
  *
  *   gossip    who was heard of lately, spread by talks of two; silent servers fail after a while
  *   network   delays beyond every timeout, loss, halves and single servers that are cut off
  *   servers   started over half a minute, killed with writes under way, paused, one of them lost for good
- *   Raft      a founded group is one as soon as a majority of it can talk; its leader claims and adds the servers it sees
+ *   Raft      a bootstrapped group is one as soon as a majority of it can talk; its leader claims and adds the servers it sees
  *
  * The faults end after a minute. In some runs, disks and the network stay slow until the end,
- * because a founding must also succeed for users with such disks.
+ * because a bootstrap attempt must also succeed for users with such disks.
  *
- * There may be more servers than expected. The rules: founded sets that share a server are the same
- * set. No other set is founded if more than half of all servers are expected. No server gets the
- * data of two groups. In the end, when all servers but a lost one can talk, each of them is soon in
- * a group.
+ * There may be more servers than expected. The rules: bootstrapped sets that share a server are the
+ * same set. No other set is bootstrapped if more than half of all servers are expected. No server
+ * gets the data of two groups. In the end, when all servers but a lost one can talk, each of them
+ * is soon in a group.
  */
 import { World } from "../../adapters/sim/world.ts";
 import { Founding } from "../../core/agent/founding/founding.ts";
@@ -204,7 +204,7 @@ class Swarm {
     const { random } = this;
     this.disks = random.fork("disks");
     this.expect = below(random, 3) === 0 ? 3 : 2;
-    // In most runs there are enough servers to found two groups.
+    // In most runs there are enough servers to bootstrap two clusters.
     const count = below(random, 3) === 0 ? this.expect : 2 * this.expect - 1 + below(random, 3);
     this.servers = Array.from({ length: count }, (_, at) => new Server(this, String.fromCharCode(97 + at)));
     this.diskMax = [2, 50, 2500][below(random, 3)] as Millis;
@@ -241,7 +241,7 @@ class Swarm {
     for (const server of servers) world.at(between(random, 0, spread), () => void server.start());
     this.#every(100, () => this.#gossip());
     // The time until the first election varies: it may follow at once, or leave the group to its
-    // founder for a while.
+    // initiator for a while.
     this.#every([100, 1000, 5000][below(random, 3)] as Millis, () => this.#raft());
     this.#trouble(random.fork("trouble"));
     const end = troubleTime + (this.#staysSlow ? slowTime : settledTime);
@@ -295,7 +295,7 @@ class Swarm {
     if (group === undefined) {
       const other = this.groups.find((known) => known.founders.some(({ id }) => founders.some((founder) => founder.id === id)));
       if (other !== undefined)
-        this.#violated("one founding for a server", `${names(other.founders)} and ${names(founders)} are founded both`);
+        this.#violated("one bootstrap for a server", `${names(other.founders)} and ${names(founders)} are founded both`);
       if (this.groups.length > 0 && this.expect * 2 > this.servers.length)
         this.#violated("one group", `${names(this.groups[0]?.founders ?? [])} and ${names(founders)} are founded both`);
       group = { founders, members: new Set(founders.map(({ id }) => id)), committed: false };
@@ -406,7 +406,7 @@ class Swarm {
     // Faults may come at every step, or leave time to recover.
     const pauseMax = [30, 500, 8000][below(random, 3)] as Millis;
     if (below(random, 3) === 0) world.at(between(random, 1, pauseMax), again);
-    // If two servers have begun to found groups, neither can continue alone.
+    // If two servers have begun to bootstrap clusters, neither can continue alone.
     if (this.expect > 2 && servers.length > this.expect && below(random, 2) === 0) {
       const victim = servers[below(random, servers.length)] as Server;
       world.at(between(random, 100, 30_000), () => {

@@ -1,5 +1,5 @@
 /**
- * Founding a group under all kinds of faults. founding-swarm.ts lists them, and the rules.
+ * Bootstrapping a cluster under all kinds of faults. founding-swarm.ts lists them, and the rules.
  */
 import { assert, describe, it } from "../support/harness.ts";
 import { runFounding } from "./founding-swarm.ts";
@@ -7,7 +7,7 @@ import { runFounding } from "./founding-swarm.ts";
 /** The number of seeds. Each takes some 20 ms. */
 const seeds = Number(process.env["FOUNDING_SEEDS"] ?? 200);
 
-describe("servers that found a group while they are cut off, crash, stand still and are more than expected", () => {
+describe("servers that bootstrap a cluster while they are cut off, crash, are paused and are more than expected", () => {
   it("found one for each server, and each gets into one", async () => {
     let several = 0;
     for (let seed = 1; seed <= seeds; seed++) {
@@ -20,7 +20,7 @@ describe("servers that found a group while they are cut off, crash, stand still 
       }
     }
     // If each half has as many servers as expected, there may be two groups. A simulation that
-    // never founds two would prove little.
+    // never bootstraps two would prove little.
     assert.ok(several < seeds / 2, `${several} of ${seeds} seeds end with several groups`);
   });
 });

@@ -96,14 +96,14 @@ export const gossipMutations: readonly GossipMutation[] = [
     "core/swim/stall.ts",
     "if (!(late > stallTolerance)) return undefined;",
     "if (!(late > 1e9 * stallTolerance)) return undefined;",
-    "who stood still accuses nobody for it",
+    "a paused member accuses nobody for its own pause",
   ),
   one(
     "a stall gives the lost time back, and no grace to read what waits",
     "core/swim/stall.ts",
     "postpone: late + probeTimeout }",
     "postpone: Math.max(0, late - probeInterval) }",
-    "who stood still accuses nobody for it",
+    "a paused member accuses nobody for its own pause",
   ),
   one(
     "own health has no limit",

@@ -18,7 +18,7 @@ import { render, tables } from "../../adapters/sim/gossip/tables.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 describe("a pool of hundreds", () => {
-  it("knows a newcomer within a second, and so does it the pool", () => {
+  it("knows a new member within a second, and so does it the pool", () => {
     const { half, all, itself } = joining({ seed: 1, members: 200 });
     assert.ok((half ?? Infinity) < 700 && (all ?? Infinity) < 1500 && (itself ?? Infinity) < 100, `${half} ${all} ${itself}`);
   });
@@ -73,7 +73,7 @@ describe("a tenth of the members stalls again and again", () => {
     assert.ok(guarded.known !== undefined, "the real crash is found nevertheless");
   });
 
-  it("as processes that stand still: with the stall sensor they accuse nobody of their own silence", () => {
+  it("as processes that are paused: with the stall detector they accuse nobody of their own silence", () => {
     const found = variants.map((variant) => wronging({ ...stalls, variant, kind: "process", stall: 8000, run: 2 }));
     const [plain, guarded, sensing] = found;
     assert.ok(plain !== undefined && guarded !== undefined && sensing !== undefined);
@@ -100,7 +100,7 @@ describe("the tables and the command", () => {
     for (const layer of ["swim", "serf"]) {
       const { code, text } = run("--gossip", "--members", "40", "--layer", layer);
       assert.equal(code, 0, text);
-      assert.match(text, /a newcomer is known to 40 of 40/);
+      assert.match(text, /a new member is known to 40 of 40/);
       assert.match(text, /all 40 agree about all 41/);
     }
     assert.equal(run("--gossip", "--seeds", "1", "--from", "5").code, 0);

@@ -111,13 +111,13 @@ export const mutations: readonly Mutation[] = [
     ],
   },
   one(
-    "a lease by the clock that stood still",
+    "a lease by a clock that was stopped",
     "core/raft/reads.ts",
     "if (!raft.isSoleVoter && !clocksAgree(leadership, now, wall)) return false;",
     "",
   ),
   {
-    name: "keep the lease while handing over",
+    name: "keep the lease during a leadership transfer",
     file: "core/raft/transfer.ts",
     edits: [["leadership.handedOver = true;\n  leadership.leaseUntil = Number.NEGATIVE_INFINITY;", ""]],
   },
@@ -239,7 +239,7 @@ export const mutations: readonly Mutation[] = [
     "raft.compactTo = log.purged + 1;",
   ),
   one(
-    "wait for ever for a lost probe",
+    "wait forever for a lost probe",
     "core/raft/replication.ts",
     "if (reply.round > progress.waitingSince) progress.waiting = false;",
     "",

@@ -93,7 +93,7 @@ describe("a workload of one's own", () => {
     assert.ok(unanswered > 0);
   });
 
-  it("that waits for ever is a failure of liveness", async () => {
+  it("that waits forever is a failure of liveness", async () => {
     const { failure } = await simulate({ seed: 1, faults: "none", clients: 1, workload: () => new Promise(() => {}) });
     assert.equal(failure?.kind, "liveness");
   });

@@ -1,6 +1,6 @@
 /**
  * Three whole agents without data, whose disks and network are always slow. They must find a leader
- * nevertheless. Some seeds of founding-swarm.ts test the founding alone in this way, together with
+ * nevertheless. Some seeds of founding-swarm.ts test the bootstrap alone in this way, together with
  * other faults.
  */
 import type { SimHost } from "../../adapters/sim/host.ts";
@@ -28,7 +28,7 @@ const cases: Readonly<Record<string, Slowness>> = {
   "a network with 600 ms there and back": { syncs: [1, 1, 1], delay: 300 },
 };
 
-/** A founding takes some ten syncs, the start of an agent about as many, and an election a few. */
+/** A bootstrap takes about ten syncs, an agent's start about as many, and an election a few. */
 const patience: Millis = 300_000;
 
 async function findLeader(seed: number, { syncs, delay = 1 }: Slowness): Promise<void> {

@@ -36,7 +36,7 @@ export class WanderingReader {
     }
   }
 
-  /** Reads up to a write of `lastKey`. Rejects if a change is missing, doubled or out of order. */
+  /** Reads up to a write of `lastKey`. Rejects if a change is missing, duplicated or reordered. */
   async finish(lastKey: string): Promise<void> {
     let visits = 0;
     await this.wander(

@@ -6,7 +6,7 @@ import { createAgentAuthority, issueForRole, type RoleFields } from "../../core/
 import type { Credential } from "../../core/ports/certificates.ts";
 
 export interface TestAuthority {
-  /** The authority's certificate, as PEM. */
+  /** The CA's certificate, as PEM. */
   readonly ca: string;
   /** Defaults: "dc1", "consul" and 365 days. With negative `days` the certificate has expired. */
   issue(fields: Pick<RoleFields, "role"> & Partial<RoleFields> & { readonly days?: number }): Promise<Credential>;

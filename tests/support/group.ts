@@ -232,7 +232,7 @@ export class Group {
 
   /**
    * The data of each server, all at the same index. A write whose client gave up long ago may still
-   * arrive, through a server that stood still. If it arrives between the reads, they are repeated.
+   * arrive, through a server that was paused. If it arrives between the reads, they are repeated.
    */
   async #heldAtOneIndex(): Promise<readonly { readonly index: string; readonly entries: readonly Held[] }[]> {
     for (let looks = 1; ; looks++) {

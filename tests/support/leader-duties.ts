@@ -1,4 +1,4 @@
-/** A leader's duties over a catalog, with nobody to look after but the members. */
+/** The leader routines over a catalog, with nobody to manage but the members. */
 import { LeaderDuties } from "../../core/agent/leader/leader.ts";
 import { Sessions } from "../../core/agent/leader/sessions.ts";
 import type { Member } from "../../core/api/cluster.ts";
@@ -12,7 +12,7 @@ import { silent } from "./raft-driver.ts";
 export interface Surroundings {
   readonly clock: Clock;
   readonly catalog: Catalog;
-  /** Applies it, and tells the duties of it. */
+  /** Applies it, and tells the leader routines of it. */
   readonly write: (command: Command) => Promise<CommandResult>;
   readonly members?: () => readonly Member[];
   readonly announceLeader?: () => void;

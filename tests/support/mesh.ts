@@ -1,4 +1,4 @@
-/** An agent whose authority the test can use too, and attacks on both ends of a connection. */
+/** An agent whose CA the test can use too, and attacks on both ends of a connection. */
 import { X509Certificate } from "node:crypto";
 import { createClient } from "../../adapters/client/client.ts";
 import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
@@ -93,7 +93,7 @@ async function disguisesOf(mesh: TestMesh, service: string): Promise<Record<stri
   const named = async (...uris: string[]) => showing(await issue({ uris }));
   const otherUri = serviceUri({ ...id, service: "other" });
   const other = await issue({ commonName: "other", uris: [otherUri] });
-  // Signs with the name and the key of `other`, which is no authority.
+  // Signs with the name and the key of `other`, which is no CA.
   const twin = await certificates.createAuthority({ commonName: "other", ...validity }, keys);
   const stranger = await certificates.createAuthority({ commonName: "stranger", ...validity });
   return {

@@ -1,6 +1,6 @@
 /**
  * How long to wait for something that never happens, in milliseconds. That is far more than a
- * machine needs, even if it is starved and stands still for seconds now and then. It measures
+ * machine needs, even if it is starved and is paused for seconds now and then. It measures
  * nothing, and no test takes longer because of it.
  */
 export const patience = 180_000;

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "./program.ts";
 
-/** Fills a folder with the files by which a stranger could make a runtime run code. */
+/** Fills a folder with the files by which an attacker could make a runtime run code. */
 export function plantIn(folder: string): void {
   const plant = (name: string, content: string): void => writeFileSync(join(folder, name), content);
   const code = `require("node:fs").writeFileSync(${JSON.stringify(join(folder, "ran"))}, "")`;

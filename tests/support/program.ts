@@ -41,7 +41,7 @@ export const needsDig: { readonly skip: string | false } = {
   },
 };
 
-/** An agent that stands still answers when it continues, so `dig` must wait. */
+/** An agent that is paused answers when it continues, so `dig` must wait. */
 export const digPatience: readonly string[] = ["+time=60", "+tries=2"];
 
 export interface Ports {

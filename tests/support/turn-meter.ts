@@ -1,6 +1,6 @@
 /**
  * Measures the longest turn of the event loop in another Node process, in CPU time of its main
- * thread. Time for which the thread waited for a processor does not count.
+ * thread. Time for which the thread waited for a CPU does not count.
  */
 import { existsSync } from "node:fs";
 import http from "node:http";

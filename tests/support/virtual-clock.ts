@@ -1,5 +1,5 @@
 /**
- * A clock that stands still until it is told to advance. Timers fire in order of their time, then
+ * A clock that is stopped until it is told to advance. Timers fire in order of their time, then
  * in order of their creation.
  */
 import type { Clock, Timer } from "../../core/ports/clock.ts";

@@ -34,13 +34,13 @@ describe("scripts/executable", () => {
           `start ${Math.round(performance.now() - started)} ms`,
           `memory ${Math.round((memoryOf(agent.pid) * 1024) / 1e6)} MB`,
         ];
-        console.log(`MEASURED: one file of ${runtime}: ${figures.join(", ")}, \`consul version\` ${version} ms`);
+        console.log(`MEASURED: executable of ${runtime}: ${figures.join(", ")}, \`consul version\` ${version} ms`);
       } finally {
         await agent.stop();
       }
     });
 
-  it("builds for another processor and C library", async () => {
+  it("builds for another CPU architecture and C library", async () => {
     const file = readFileSync(await builtExecutable("bun", "linux-arm64-musl"));
     assert.ok(file.subarray(0, 4096).includes("/lib/ld-musl-aarch64.so.1"));
     assert.ok(file.includes("Consul agent running!"));

@@ -81,7 +81,7 @@ describe("the playground", () => {
   before(() => void execFileSync(process.execPath, [join(root, "scripts/playground.mjs"), file]));
   after(closeBrowser);
 
-  it("leads through the tour, with the console and the terminal at one agent", needsChromium, () =>
+  it("leads through the tour, with the web UI and the terminal at one agent", needsChromium, () =>
     visit(url, {}, async (page) => {
       await measure(page);
       await discoverServices(page);

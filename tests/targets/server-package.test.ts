@@ -85,7 +85,7 @@ describe("the packages for servers", { skip }, () => {
     await system.type("systemctl stop consul");
   });
 
-  it("say how to mend a configuration that only root can read", async () => {
+  it("say how to fix a configuration that only root can read", async () => {
     await system.type("chmod 600 /etc/consul.d/server.hcl; systemctl start --no-block consul");
     await system.insist("journalctl | grep 'server.hcl: permission denied.*chown -R'");
     await system.type("systemctl stop consul; chown -R root:consul /etc/consul.d; chmod -R u=rwX,g=rX,o= /etc/consul.d");
@@ -132,7 +132,7 @@ describe("the packages for servers", { skip }, () => {
     assert.deepEqual([await unit("ActiveState"), await unit("Result")], ["inactive", "success"]);
   });
 
-  it("feed the watchdog, which replaces an agent that stands still", async () => {
+  it("feed the watchdog, which replaces an agent that hangs", async () => {
     const folder = "/run/systemd/system/consul.service.d";
     await system.type(`mkdir ${folder}; printf '[Service]\\nWatchdogSec=2\\nRestartSec=0\\n' >${folder}/quick.conf
       systemctl daemon-reload; systemctl start consul`);

@@ -13,7 +13,7 @@ it("two agents with -atlas-join find each other without knowing an address", asy
     RunningAgent.start({
       args: [...args, ...atlas, "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`],
       env: { ATLAS_ENDPOINT: rendezvous.url },
-      ready: /Registered at the meeting point/,
+      ready: /Registered at the rendezvous server/,
     });
   const server = await start("-node=one", "-server", "-bootstrap-expect=1");
   const client = await start("-node=two");

@@ -58,7 +58,7 @@ describe("consul agent -dev", () => {
     assert.deepEqual([refused.code, refused.stdout], [1, ""]);
   });
 
-  it("a browser is led from the root to the console", async () => {
+  it("a browser is led from the root to the web UI", async () => {
     const page = await fetch(`http://127.0.0.1:${agent.ports.http}/`);
     assert.deepEqual([page.status, new URL(page.url).pathname], [200, "/ui/"]);
     assert.match(await page.text(), /<title>Proconsul/);

@@ -8,7 +8,7 @@ import type { Client } from "./http-connection.ts";
  * client can have at most half of it.
  */
 const requestBytesMax = 268_435_456;
-/** HTTP needs no credentials to connect, so it leaves the rest of the places to other ports. */
+/** HTTP needs no credentials to connect, so it leaves the rest of the slots to other ports. */
 const placesShareMax = 31 / 32;
 
 /** A connection's part in what its client has. */
@@ -17,7 +17,7 @@ export interface AdmittedClient extends Client {
   left(): void;
 }
 
-/** The places that connections at all ports share. */
+/** The slots that connections at all ports share. */
 interface SharedPlaces extends Pick<Places, "take" | "leave"> {
   readonly placesMax: number;
 }

@@ -1,9 +1,9 @@
 /**
- * The console expects an address bar and a network, and a frame in a file has neither. The build
- * puts the exports of this file in the place of the console's globals with the same names.
+ * The web UI expects an address bar and a network, and a frame in a file has neither. The build
+ * puts the exports of this file in the place of the web UI's globals with the same names.
  */
 
-/** The page and the console meet at the frame's element. */
+/** The page and the web UI meet at the frame's element. */
 export interface ConsoleFrame extends HTMLIFrameElement {
   readonly fetchAgent: typeof window.fetch;
   showPage?: (page: string) => void;
@@ -40,14 +40,14 @@ frame.showPage = (page) => {
   dispatchEvent(new PopStateEvent("popstate"));
 };
 
-// In a new tab, a link of the console would lead to a real agent on the visitor's machine.
+// In a new tab, a link of the web UI would lead to a real agent on the user's machine.
 for (const type of ["click", "auxclick"] as const)
   addEventListener(type, (event) => {
     const opensTab = event.button === 1 || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey;
     if (opensTab && (event.target as Element).closest("a[href^='/']")) event.preventDefault();
   });
 
-// The theme that is chosen in the console holds for the whole page.
+// The theme that is chosen in the web UI holds for the whole page.
 new MutationObserver(() => {
   frame.ownerDocument.documentElement.dataset["theme"] = document.documentElement.dataset["theme"];
 }).observe(document.documentElement, { attributeFilter: ["data-theme"] });

@@ -1,4 +1,4 @@
-/** A symbol of the console's sprite. */
+/** A symbol of the web UI's sprite. */
 export function Icon({ name }: { name: string }) {
   return (
     <svg class={name === "logo" ? undefined : "i"} aria-hidden="true">

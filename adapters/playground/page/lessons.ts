@@ -4,7 +4,7 @@ interface Lesson {
   readonly title: string;
   readonly text: string;
   readonly commands: readonly string[];
-  /** The page of the console on which the commands show, below the datacenter. */
+  /** The page of the web UI on which the commands show, below the datacenter. */
   readonly page: string;
 }
 

@@ -1,9 +1,9 @@
 /**
- * The visible part of the playground, in the console's design system.
+ * The visible part of the playground, in the web UI's design system.
  *
  *   tour.tsx  lessons.ts         the guided tour
  *   terminal.tsx  session.ts     the terminal and its state
- *   frame.ts                     the surroundings of the console, which runs in a frame
+ *   frame.ts                     the environment of the web UI, which runs in a frame
  */
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
@@ -15,7 +15,7 @@ import { Tour } from "./tour.tsx";
 
 interface PageProps {
   readonly session: Session;
-  /** The console as one HTML document. */
+  /** The web UI as one HTML document. */
   readonly consoleHtml: string;
   readonly isKept: boolean;
   readonly fetchAgent: typeof fetch;

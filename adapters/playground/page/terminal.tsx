@@ -10,7 +10,7 @@ export function Terminal({ session }: { session: Session }) {
   const log = useRef<HTMLDivElement>(null);
   const blocks = session.screen.value;
   const isBusy = session.running.value !== undefined;
-  // The screen is laid out from its end: it follows new output unless the visitor has scrolled up.
+  // The screen is laid out from its end: it follows new output unless the user has scrolled up.
   useLayoutEffect(() => void log.current?.scrollTo(0, 0), [blocks.findLast(({ kind }) => kind === "command")]);
   useLayoutEffect(() => {
     // Ctrl-C also works while a button of the tour has the focus. With a selection it copies.

@@ -2,7 +2,7 @@
  * A small shell around the real command line of `consul`. It knows nothing of the page.
  *
  *   syntax.ts  completion.ts        quotes, variables, pipes and redirects · the Tab key
- *   program.ts  files.ts  pipe.ts   the surroundings of a program
+ *   program.ts  files.ts  pipe.ts   the environment of a program
  *   consul.ts  children.ts          plugins/cli, and the handlers of `lock` and `watch`
  *   curl.ts  dig.ts  tools.ts       the other programs
  *

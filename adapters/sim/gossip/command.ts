@@ -17,7 +17,7 @@ export interface Surroundings {
   readonly print: (line: string) => void;
   /** Milliseconds of wall time. */
   readonly now: () => number;
-  /** Milliseconds of processor time that this process has used. */
+  /** Milliseconds of CPU time that this process has used. */
   readonly cpu: () => number;
   /** Bytes of memory in use. */
   readonly memory: () => number;
@@ -77,7 +77,7 @@ function large(members: number, layer: Layer, seed: string, around: Surroundings
   const started = now();
   const startedCpu = cpu();
   const took = (): string =>
-    `${((now() - started) / 1000).toFixed(0)} s (${((cpu() - startedCpu) / 1000).toFixed(0)} s of processor)`;
+    `${((now() - started) / 1000).toFixed(0)} s (${((cpu() - startedCpu) / 1000).toFixed(0)} s of CPU time)`;
   const { world, invariants } = poolOf({ seed, members, layer, variant: withStallSensor });
   print(`${members} members know one another (${layer}): ${took()}, ${megabytes(memory())} MB`);
 
@@ -89,7 +89,7 @@ function large(members: number, layer: Layer, seed: string, around: Surroundings
   const joinedAt = world.now;
   world.join(newcomer, world.hosts[0] ?? newcomer);
   const joined = world.pass(newsTimeMax, () => known >= members && newcomer.swim.memberCount > members);
-  print(`a newcomer is known to ${known} of ${members} after ${((world.now - joinedAt) / 1000).toFixed(1)} s`);
+  print(`a new member is known to ${known} of ${members} after ${((world.now - joinedAt) / 1000).toFixed(1)} s`);
 
   let heard = 0;
   if (layer === "serf") {

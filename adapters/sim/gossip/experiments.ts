@@ -1,5 +1,5 @@
 /**
- * Measures the gossip protocol: how fast news spreads, how often members are declared failed by
+ * Measures the gossip protocol: how fast updates spread, how often members are declared failed by
  * mistake, and how much Lifeguard helps.
  *
  * Each experiment makes its own pools in virtual time. The same seed gives the same numbers on
@@ -28,7 +28,7 @@ export const plainSwim: Variant = {
 /** memberlist's behaviour. */
 export const lifeguard: Variant = { name: "Lifeguard", swim: { stallTolerance: Number.POSITIVE_INFINITY } };
 /** The behaviour of Proconsul. */
-export const withStallSensor: Variant = { name: "Lifeguard and stall sensor", swim: {} };
+export const withStallSensor: Variant = { name: "Lifeguard and stall detector", swim: {} };
 
 export const variants: readonly Variant[] = [plainSwim, lifeguard, withStallSensor];
 
@@ -59,13 +59,13 @@ function timeUntil(world: GossipWorld, holds: () => boolean, timeout: Millis = s
 
 export interface JoinTimes {
   readonly members: number;
-  /** Times until half of the pool knows the newcomer, until all know it, and until it knows all. */
+  /** Times until half of the pool knows the new member, all know it, and it knows all. */
   readonly half: Millis | undefined;
   readonly all: Millis | undefined;
   readonly itself: Millis | undefined;
 }
 
-/** One newcomer joins a pool that has existed for long. */
+/** One new member joins a pool that has existed for long. */
 export function joining(options: {
   readonly seed: number | string;
   readonly members: number;
@@ -212,7 +212,7 @@ export type StallKind = "process" | "messages";
 export interface FalsePositives {
   readonly variant: string;
   readonly members: number;
-  /** The kind of stall: the whole process stands still, or only its messages wait. */
+  /** The kind of stall: the whole process is paused, or only its messages wait. */
   readonly kind: StallKind;
   /** If true, there are no probes and no exchanges of state over streams. */
   readonly streams: boolean;
@@ -246,8 +246,8 @@ export interface FalsePositives {
 }
 
 /**
- * One member crashes. Some others stall again and again, like machines with too little processor
- * time. Packets are lost.
+ * One member crashes. Some others stall again and again, like machines with too little CPU time.
+ * Packets are lost.
  */
 export function wronging(options: {
   readonly seed: number | string;

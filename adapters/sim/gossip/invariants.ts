@@ -118,7 +118,7 @@ export class Invariants implements GossipChecks {
       const accusations = this.#ownAccusations(host);
       check(
         accusations <= this.#accusations,
-        "who stood still accuses nobody for it",
+        "a paused member accuses nobody for its own pause",
         () => `${host.name} was paused until ${now.toFixed(0)} ms and accuses ${host.swim.evidence.accusations().at(-1)?.node}`,
       );
     }
@@ -204,7 +204,7 @@ export class Invariants implements GossipChecks {
         "an incarnation is its owner's",
         () => `${observer.name} knows ${name} under ${incarnation}, which it never had`,
       );
-      // Members forget the dead. A member that comes back then begins anew.
+      // Members forget the dead. A member that comes back then restarts.
       if (gone) before.known.delete(name);
       else before.known.set(name, incarnation);
       if (condition === "suspect") this.#sweepSuspicion(observer, name);

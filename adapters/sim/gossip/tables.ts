@@ -94,7 +94,7 @@ function convergence(size: TableSize, seed: number | string): Table {
     title: "Convergence: how long until everyone knows",
     head: [
       "members",
-      "a newcomer: half",
+      "a new member: half",
       "all",
       "all start at once: all know all",
       "packets each",

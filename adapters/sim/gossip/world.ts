@@ -129,7 +129,7 @@ export class GossipWorld {
     this.#pushPull(host, contact.ip, true, true);
   }
 
-  /** Ends the process without a goodbye. */
+  /** Ends the process without leaving. */
   crash(host: GossipHost): void {
     host.up = false;
     host.crashedAt = this.now;
@@ -159,7 +159,7 @@ export class GossipWorld {
 
   /**
    * Delays the member's messages in both directions, while its timers run. In the Lifeguard paper
-   * (section V), this happens to a process whose network threads get no processor time.
+   * (section V), this happens to a process whose network threads get no CPU time.
    */
   block(host: GossipHost, duration: Millis): void {
     if (!host.up || host.blockedUntil > this.now) return;
@@ -174,7 +174,7 @@ export class GossipWorld {
     });
   }
 
-  /** Leaves like an agent: says goodbye, waits until others have heard it, and ends. */
+  /** Leaves like an agent: announces its leave, waits until others have heard it, and ends. */
   leave(host: GossipHost): void {
     if (host.pausedUntil > this.now) {
       this.#whenRunning(host, () => this.leave(host));

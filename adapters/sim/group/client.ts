@@ -239,8 +239,8 @@ export class Client {
 
   #someServer(): NodeId {
     const { servers } = this.#group;
-    // A random choice may miss the only server that is left for long. So a patient client asks one
-    // after the other.
+    // A random choice may miss the only server that is left for long. So a client that keeps
+    // retrying asks one after the other.
     const at = this.patient ? this.#asked++ % servers.length : below(this.random, servers.length);
     return (servers[at] as { id: NodeId }).id;
   }

@@ -27,12 +27,12 @@ export interface Faults {
   readonly clockSpread: number;
   /** Wall clocks jump by up to a minute, forward or back. */
   readonly wallJumpEvery: Millis;
-  /** A server stands still for up to `pauseMax`, and then goes on. */
+  /** A server is paused for up to `pauseMax`, and then goes on. */
   readonly pauseEvery: Millis;
   readonly pauseMax: Millis;
   /**
    * Per mille of these pauses in which the whole machine sleeps, like a closed laptop. Its
-   * monotonic clock stands still, too.
+   * monotonic clock stops, too.
    */
   readonly sleep: number;
   readonly crashEvery: Millis;

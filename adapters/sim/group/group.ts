@@ -410,7 +410,7 @@ export class Group implements Surroundings {
     const { leader } = this;
     if (leader === undefined) return;
     this.trace.mark(this.#now, happened.transfer, leader.number, 0, 0);
-    this.trace.tell(this.#now, leader.id, leader.machine, "asked to hand over leadership");
+    this.trace.tell(this.#now, leader.id, leader.machine, "asked to transfer leadership");
     leader.deliver(() => leader.replica?.driver.transferLeadership());
     this.delicate(leader.id, "leads");
   }

@@ -1,6 +1,6 @@
 /**
  * The process on a server of a simulated group, from its start to its end. It runs the Raft driver,
- * the catalog and the leader's duties of an agent, and answers clients.
+ * the catalog and the leader routines of an agent, and answers clients.
  *
  *   RaftDriver ──committed──► Catalog ──► answers
  *        └───────elected────► LeaderDuties: barrier, then sessions end in time
@@ -53,7 +53,7 @@ const autopilotSettings: AgentConfig["autopilot"] = {
   upgradeVersionTag: "",
 };
 const idle = { start() {}, look() {}, stop() {} };
-/** A leader's duties without gossip: the simulator itself changes the members of the group. */
+/** The leader routines without gossip: the simulator itself changes the members of the group. */
 const withoutGossip = {
   members: { members: () => [], announceLeader() {} },
   identities: { objection: () => undefined },

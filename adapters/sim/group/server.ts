@@ -99,7 +99,7 @@ export class GroupServer implements Machine {
     return this.#asleepSince !== undefined;
   }
 
-  /** Stands still while the machine is asleep. */
+  /** Stops while the machine is asleep. */
   monotonic(): Millis {
     const { now } = this;
     return (now - this.#slept - (now - (this.#asleepSince ?? now))) * this.rate;
@@ -144,7 +144,7 @@ export class GroupServer implements Machine {
     this.#wakeUp();
   }
 
-  /** With `asleep`, the whole machine sleeps, and its monotonic clock stands still. */
+  /** With `asleep`, the whole machine sleeps, and its monotonic clock stops. */
   pause(asleep: boolean): void {
     this.#backlog ??= [];
     if (asleep) this.#asleepSince ??= this.now;

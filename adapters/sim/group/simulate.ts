@@ -1,10 +1,10 @@
 /**
  * Simulates a group of servers from one seed. Each server runs the Raft driver, the stores, the
- * catalog and the leader's duties of a real agent (replica.ts). Time, links, disks and clocks are
+ * catalog and the leader routines of a real agent (replica.ts). Time, links, disks and clocks are
  * virtual, and they fail as the seed says.
  *
  *   safety    clients work, faults strike, and all rules are checked after every event (ledger.ts)
- *   liveness  faults end for a majority drawn by chance; within a bound it must answer and agree
+ *   liveness  faults end for a majority drawn at random; within a bound it must answer and agree
  *   at last   the clients' history must be linearizable (history.ts)
  *
  * The same seed gives the same history, event by event, on every JavaScript engine. Whole agents
@@ -15,7 +15,7 @@
  * line, scripts/simulate and scripts/replay run it.
  *
  * Tests of your own code bring a workload. It talks to the group through a client whose operations
- * are promises, and it waits with `client.sleep`. It must not use any other time, chance or
+ * are promises, and it waits with `client.sleep`. It must not use any other time, randomness or
  * network. This example checks that a counter loses no confirmed increment, whatever fails:
  *
  * ```ts

@@ -99,7 +99,7 @@ export class AgentCache implements CacheApi {
   }
 
   async fetch<Value>(key: string, terms: FetchTerms, load: () => Promise<Value>): Promise<{ readonly value: Value } & Freshness> {
-    // No watch tells that the token has lost a right, so each request looks.
+    // No watch tells that the token has lost a permission, so each request looks.
     const { access } = await this.#parts.acl.resolve(terms.token);
     return this.#counted(await this.#fetched.fetch(this.#secretOf(terms.token), `${access.id}\n${key}`, terms, load));
   }
@@ -118,7 +118,7 @@ export class AgentCache implements CacheApi {
     return own && { meta: own.meta, rendered: own.rendered, isHit: true, age: 0 };
   }
 
-  /** Never empty, so that a watch keeps its rights when the agent gets another default token. */
+  /** Never empty, so that a watch keeps its permissions when the default token changes. */
   #secretOf(token: string | undefined): string {
     return secretOrAnonymous(token || this.#parts.tokens.get("default"));
   }

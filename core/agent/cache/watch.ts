@@ -22,10 +22,10 @@ export interface Watcher<Rendered extends object> {
   readonly onError: (error: unknown) => void;
 }
 
-/** The pause after a round in vain doubles between these, and up to as much is added at random. */
+/** The backoff after a round without progress doubles between these, plus up to 100 % jitter. */
 const retryMin: Millis = 50;
 const retryMax: Millis = 8000;
-/** A blocking read that ends sooner, and without a higher index, was in vain. */
+/** A blocking read that ends sooner, and without a higher index, made no progress. */
 const roundMin: Millis = 1000;
 
 /** Resolves when the watcher is cancelled, and does not call it after that. */

@@ -32,7 +32,7 @@ export interface AliasTarget {
  * Returns the worst status among the checks of the target and its node.
  *
  * If one of these checks is an alias itself, the check that it stands for counts instead. In Consul
- * 1.8 two aliases that once saw each other critical stay critical for ever.
+ * 1.8 two aliases that once saw each other critical stay critical forever.
  */
 export function aliasOutcome(checkId: string, target: AliasTarget, view: AliasView): CheckOutcome {
   return worstOf(target, view, new Set([checkId]));

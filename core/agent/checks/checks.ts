@@ -14,7 +14,7 @@
  *   plan.ts     what a definition comes to        driver.ts    doing the machine's I/O
  *   one run:    runs.ts  HTTP, TCP, script        connections.ts  TLS, UDP, gRPC, HTTP/2 (http2.ts)
  *               os-service.ts  docker.ts          alias.ts  remote-alias.ts
- *   standing.ts what outlasts the agent, where the runtime has an agenda
+ *   standing.ts what outlasts the agent, where the runtime has alarms
  *
  * Invariants: a check never has two runs at a time. At most `runsMax` checks run together, and at
  * most `scriptsMax` of them are processes. If a check is removed or replaced during a run, the
@@ -284,7 +284,7 @@ export class ChecksMachine implements Machine<CheckInput> {
     return entry;
   }
 
-  /** Without this, reloads that come often enough would keep a dead service healthy for ever. */
+  /** Without this, reloads that come often enough would keep a dead service healthy forever. */
   #update(now: Millis, plan: CheckPlan): void {
     const old = this.#entries.get(plan.id);
     const wasScheduled = old !== undefined && old.heapAt >= 0;

@@ -128,7 +128,7 @@ export class ChecksDriver {
     this.#keep(definition.id);
   }
 
-  /** Lets the checks go on as the agenda has them. Called once, when all checks are loaded. */
+  /** Lets the checks go on from their persisted alarms. Called once, when all checks are loaded. */
   resume(): void {
     const { agenda, clock } = this.#options;
     if (agenda === undefined) return;

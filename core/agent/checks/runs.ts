@@ -17,7 +17,7 @@ export interface RunPorts {
   readonly httpClient?: HttpClient;
   readonly streams?: Streams;
   readonly tls?: Pick<Tls, "wrap">;
-  /** The agent's own certificate and authorities, if checks use them. A check's keys win. */
+  /** The agent's own certificate and CAs, if checks use them. A check's keys win. */
   readonly agentTls?: () => Partial<TlsOptions>;
   readonly datagrams?: Datagrams;
   readonly processes?: ProcessRunner;

@@ -1,4 +1,4 @@
-/** How a check stands, and how that is kept in the agenda while the agent does not run. */
+/** The status of a check, and how it is persisted with its alarm while the agent does not run. */
 import type { CheckStatus } from "../../catalog/records.ts";
 import type { Agenda, Clock } from "../../ports/mod.ts";
 import type { Millis } from "../../types/ids.ts";

@@ -1,46 +1,46 @@
 /**
- * How the servers of a new group agree on its first members (`bootstrap_expect`). They have no log
- * yet, so they cannot ask Raft. This class is the only way into the room, and once the group exists
- * it only answers.
+ * Bootstrap (`bootstrap_expect`): how the servers of a new cluster agree on the first Raft
+ * configuration. They have no log yet, so they cannot use Raft. This class is the only entry point
+ * of this folder. Once the cluster exists, it only answers requests.
  *
- *   waiting ──enough servers are alive, and ours has the lowest ID──► enrolling ──all did──► deciding ──► founded
+ *   waiting ──enough servers are alive, and ours has the lowest ID──► enrolling ──all did──► deciding ──► done
  *      ▲                                                                  │                     │
- *      └───────────────────────── the founding is void ───────────────────┴─────────────────────┘
+ *      └───────────────────────── the bootstrap is void ──────────────────┴─────────────────────┘
  *
- * One server founds: the one with the lowest ID. Its set is all servers that it sees alive. It asks
- * them twice:
+ * One server initiates: the one with the lowest ID. Its set is all servers that it sees alive. It
+ * asks them twice:
  *
- *   enrol   All of the set must agree. Each then belongs to this founding, and to no other until
+ *   enrol   All of the set must agree. Each then belongs to this attempt, and to no other until
  *           this one is settled.
  *   accept  A majority of the set must accept "found".
  *
- * The founder then writes the set as the first configuration, and campaigns. The others have no
- * data. They vote for the founder, and get the configuration with the log.
+ * The initiator then writes the set as the first configuration, and campaigns. The others have no
+ * data. They vote for the initiator, and get the configuration with the log.
  *
- * Whether a founding succeeded is one decision of Paxos among its set: "found" or "void". The
- * founder has the first ballot. If it falls silent, another server of the set asks a majority with
- * a higher ballot. If one of them has accepted an outcome, this server completes it, and may write
- * the configuration in the founder's stead. Several may do that, because they all write the same
- * bytes. If none has, the founding becomes void. Every promise is durable before it is given.
+ * Whether a bootstrap attempt succeeded is one decision of Paxos among its set: "found" or "void".
+ * The initiator has the first ballot. If it falls silent, another server of the set asks a majority
+ * with a higher ballot. If one of them has accepted an outcome, this server completes it, and may
+ * write the configuration in the initiator's place. Several may do that, because they all write the
+ * same bytes. If none has, the bootstrap attempt becomes void. Every promise is durable before it
+ * is given.
  *
  * No disk is too slow for this. An answer may come long after the question, and a question that is
- * asked again is not written again. A server waits the longer for others, the slower its own disk
- * is.
+ * asked again is not written again. A server's timeouts grow with the latency of its disk.
  *
- * The guarantee: of two foundings that share a server, at most one succeeds, whatever crashes,
- * stalls or is cut off. So there is only one group if `bootstrap_expect` is more than half of all
- * servers that are started before the group exists. Consul 1.8 has no such guarantee. There, each
- * server writes the configuration that it sees, and two that see different members found two
- * groups. With a smaller `bootstrap_expect` two groups are possible here as well, but only if no
- * server of either set knows one of the other.
+ * The guarantee: of two bootstrap attempts that share a server, at most one succeeds, whatever
+ * crashes, stalls or is cut off. So there is only one group if `bootstrap_expect` is more than half
+ * of all servers that are started before the group exists. Consul 1.8 has no such guarantee. There,
+ * each server writes the configuration that it sees, and two that see different members bootstrap
+ * two clusters. With a smaller `bootstrap_expect` two groups are possible here as well, but only if
+ * no server of either set knows one of the other.
  *
  * The cost: some 900 lines, and once, before the first election, two rounds of questions and
  * two writes to each server's disk. All servers of the set must answer the first question. If a
  * majority of the set is lost for good before the group exists, nobody can tell whether it was
- * founded. The others wait, until an operator empties their data directories; Consul needs the
+ * bootstrapped. The others wait, until an operator empties their data directories; Consul needs the
  * same. A version of half the length broke the guarantee in 2 of 4,000 simulated runs.
  *
- *   set.ts         who founds, and with whom       proposal.ts   asking the set
+ *   set.ts         who initiates, and with whom           proposal.ts   asking the set
  *   member.ts      what a server of the set answers       record.ts   what it must remember
  *   messages.ts    questions and answers
  */
@@ -75,8 +75,8 @@ const againAfterMin: Millis = 5;
 /** How long an answer counts. Meanwhile the question is asked again (proposal.ts). */
 const answerTimeout: Millis = 30_000;
 /**
- * If a founding is silent for this long, up to twice as long, another server of its set settles it.
- * With a slow disk it is this many writes, because the others may be writing.
+ * If a bootstrap attempt is silent for this long, up to twice as long, another server of its set
+ * settles it. With a slow disk it is this many writes, because the others may be writing.
  */
 const patience: Millis = 5000;
 const patienceWrites = 4;
@@ -121,7 +121,7 @@ export class Founding {
   #damage: unknown;
   #onEnrolled: () => void = () => {};
   #state: "new" | "running" | "stopped" = "new";
-  /** True while this server may found a group. */
+  /** True while this server may bootstrap a cluster. */
   #founds = false;
   /** True while this server asks others. It has one conversation at a time. */
   #asking = false;
@@ -131,7 +131,7 @@ export class Founding {
   #changesWaiting = 0;
   /** Our own question to the others. It stays until there is an answer. */
   #proposal: Proposal | undefined;
-  /** When this server stops waiting for the founder, and settles the founding itself. */
+  /** When this server stops waiting for the initiator, and settles the bootstrap attempt itself. */
   #settleAt: Millis = 0;
   /** When this server last promised something new. */
   #promisedAt: Millis = 0;
@@ -141,7 +141,7 @@ export class Founding {
   /** The highest round and number that others named. */
   #roundHeard = 0;
   #numberHeard = 0;
-  /** How many foundings in a row were refused. */
+  /** How many bootstrap attempts in a row were refused. */
   #refusals = 0;
   /** The last one, and when its servers may be asked again. */
   #refused: { readonly servers: readonly RaftServer[]; readonly until: Millis } = { servers: [], until: 0 };
@@ -164,8 +164,8 @@ export class Founding {
 
   /**
    * Comes after the group has read its log. `onEnrolled` is called whenever this server enrols in
-   * another founding, and when it leaves one. Throws `storage-failed` if the record of promises is
-   * damaged and there is no log. With a log, the promises no longer matter.
+   * another bootstrap attempt, and when it leaves one. Throws `storage-failed` if the record of
+   * promises is damaged and there is no log. With a log, the promises no longer matter.
    */
   start(onEnrolled: () => void): void {
     const { config, group, logger } = this.#options;
@@ -173,7 +173,7 @@ export class Founding {
     this.#onEnrolled = onEnrolled;
     if (this.#damage !== undefined) {
       if (!hasData) throw this.#damage;
-      logger.log("error", "the promises of the time before there was a group cannot be read", {
+      logger.log("error", "failed to read the bootstrap state", {
         error: messageOf(this.#damage),
       });
     }
@@ -185,7 +185,7 @@ export class Founding {
     this.look();
   }
 
-  /** The servers of the founding in which this one is enrolled. */
+  /** The servers of the bootstrap attempt in which this one is enrolled. */
   get enrolledWith(): readonly RaftServer[] {
     return this.#record.enrolment?.founding.servers ?? [];
   }
@@ -221,7 +221,7 @@ export class Founding {
    */
   async answer(from: NodeId, raw: unknown): Promise<FoundingAnswer> {
     const message = readFoundingMessage(raw);
-    if (message === undefined) throw new AgentError("bad-request", { message: "no message about a founding" });
+    if (message === undefined) throw new AgentError("bad-request", { message: "not a bootstrap message" });
     const { founding } = message;
     const speaks = message.kind === "enrol" ? founding.by === from : !("ballot" in message) || message.ballot.by === from;
     const isOf = (id: NodeId): boolean => founding.servers.some((server) => server.id === id);
@@ -254,17 +254,17 @@ export class Founding {
     return decision;
   }
 
-  /** True for our own founding if its set is still the servers that we see. */
+  /** True for our own bootstrap attempt if its set is still the servers that we see. */
   #leads(enrolment: Enrolment, decision: FoundingDecision): boolean {
     return this.#isOurs(enrolment) && decision.kind === "ask" && sameServers(decision.servers, enrolment.founding.servers);
   }
 
-  /** True for our own founding if we now see other servers than its set. */
+  /** True for our own bootstrap attempt if we now see other servers than its set. */
   #isOutdated(enrolment: Enrolment, decision: FoundingDecision): boolean {
     return this.#isOurs(enrolment) && (decision.kind === "ask" || decision.kind === "follow");
   }
 
-  /** True if this server founds, and no other has taken over. */
+  /** True if this server is the initiator, and no other has taken over. */
   #isOurs({ founding, promised }: Enrolment): boolean {
     return founding.by === this.#options.nodeId && promised.round === 0 && this.#roundHeard === 0;
   }
@@ -283,7 +283,7 @@ export class Founding {
     try {
       pause = await talk();
     } catch (error) {
-      this.#options.logger.log("error", "failed to store a promise", { error: messageOf(error) });
+      this.#options.logger.log("error", "failed to persist the bootstrap state", { error: messageOf(error) });
     }
     this.#asking = false;
     if (this.#state !== "running") return;
@@ -318,7 +318,7 @@ export class Founding {
       this.#say(
         `${founding.number} ${founding.by}`,
         "warn",
-        "waiting for a majority of the servers that began to found a group",
+        "waiting for a majority of the servers that began to bootstrap the cluster",
         {
           servers: founding.servers.map(({ address }) => address).join(","),
           silent: waitsFor.join(","),
@@ -362,7 +362,7 @@ export class Founding {
     return lookInterval;
   }
 
-  /** Leaves a void founding, and tells the others of it. Returns the pause before the next try. */
+  /** Leaves a void attempt, and tells the others. Returns the delay before the next one. */
   async #voided(founding: Attempt, refusal: Refusal | undefined): Promise<Millis> {
     const { logger, nodeId } = this.#options;
     const message = { kind: "voided", founding } as const;
@@ -420,7 +420,7 @@ export class Founding {
   ): Promise<Answer> {
     if (this.#damage !== undefined) return Promise.reject(new AgentError("storage-failed", { message: messageOf(this.#damage) }));
     if (this.#changesWaiting >= changesMax)
-      return Promise.reject(new AgentError("rate-limited", { message: `${changesMax} questions about a founding are in hand` }));
+      return Promise.reject(new AgentError("rate-limited", { message: `${changesMax} bootstrap requests are in progress` }));
     this.#changesWaiting++;
     const change = this.#changes.then(async () => {
       try {

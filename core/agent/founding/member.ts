@@ -3,11 +3,11 @@
  *
  *   free ──enrol──► enrolled ──prepare, accept──► enrolled, with a promise and what it accepted
  *    ▲ │               │
- *    │ └─► claimed     └─ stays enrolled for ever if the group is founded
+ *    │ └─► claimed     └─ stays enrolled forever if the group is bootstrapped
  *    └────voided───────┘
  *
- * A server refuses every question about a founding in which it is not enrolled. It then remembers
- * the founding's number, and so can never enrol in it.
+ * A server refuses every question about a bootstrap attempt in which it is not enrolled. It then
+ * remembers the bootstrap attempt's number, and so can never enrol in it.
  */
 import type { NodeId } from "../../types/ids.ts";
 import { unreachable } from "../../types/errors.ts";
@@ -18,7 +18,7 @@ export interface MemberView {
   readonly hasData: boolean;
   /** A read replica never enrols. It is asked only if its tags were forged or are outdated. */
   readonly isReadReplica?: boolean;
-  /** Returns the live servers of the pool that are not in the founding's set. */
+  /** Returns the live servers of the pool that are not in the bootstrap attempt's set. */
   readonly othersThan: (founding: Attempt) => readonly NodeId[];
 }
 
@@ -30,7 +30,7 @@ export interface Answered {
 
 /**
  * A question that is asked again gets the same answer without another write. Otherwise a slow disk
- * would be late for each repetition anew.
+ * would be late for each repetition.
  */
 export function answerFounding(record: FoundingRecord, message: FoundingMessage, view: MemberView): Answered {
   const { founding } = message;
@@ -68,9 +68,9 @@ export function answerFounding(record: FoundingRecord, message: FoundingMessage,
 
 /**
  * Answers the leader of a group that is about to add this server. `servers` are that group's
- * members, and this server has no data. If it is already bound to a founding or to another group,
- * the answer is the servers of that one. Otherwise the answer is empty, and this server is bound to
- * the group that asks.
+ * members, and this server has no data. If it is already bound to a bootstrap attempt or to another
+ * group, the answer is the servers of that one. Otherwise the answer is empty, and this server is
+ * bound to the group that asks.
  */
 export function answerClaim(
   record: FoundingRecord,

@@ -1,7 +1,8 @@
 /**
- * The messages with which servers found a group, and their checks when they come from the network.
+ * The messages with which servers bootstrap a cluster, and their checks when they come from the
+ * network.
  *
- *   founder   ──enrol──────────────► every server of the set        enrolled │ refused
+ *   initiator ──enrol──────────────► every server of the set        enrolled │ refused
  *   proposer  ──prepare, accept────► every server of the set        promised, accepted │ behind │ refused
  *   proposer  ──voided─────────────► every server of the set        noted
  */
@@ -10,21 +11,21 @@ import type { RaftServer } from "../../raft/messages.ts";
 import { checkedIds, checkedInteger, isNodeId, type NodeId } from "../../types/ids.ts";
 
 /**
- * One attempt to found a group of exactly these servers. `number` and `by` together name it, and
- * never name another set.
+ * One attempt to bootstrap a cluster of exactly these servers. `number` and `by` together name it,
+ * and never name another set.
  */
 export interface Attempt {
   /** Higher than every number that a server of the set has heard of before. */
   readonly number: number;
-  /** The founder. */
+  /** The initiator. */
   readonly by: NodeId;
   /** The first configuration, ordered by ID. All of them are voters. */
   readonly servers: readonly RaftServer[];
 }
 
 /**
- * The ballot of a proposal in one founding. Round 0 belongs to the founder. Within a round, `by`
- * decides which ballot is higher.
+ * The ballot of a proposal in one bootstrap attempt. Round 0 belongs to the initiator. Within a
+ * round, `by` decides which ballot is higher.
  */
 export interface Ballot {
   readonly round: number;
@@ -39,13 +40,13 @@ export interface Accepted {
 }
 
 export type FoundingMessage =
-  /** "Belong to my founding, and to no other until this one is settled." */
+  /** "Belong to my bootstrap attempt, and to no other until this one is settled." */
   | { readonly kind: "enrol"; readonly founding: Attempt }
   /** "Accept no lower ballot from now on." Paxos 1a. */
   | { readonly kind: "prepare"; readonly founding: Attempt; readonly ballot: Ballot }
   /** "Accept this outcome." Paxos 2a. */
   | { readonly kind: "accept"; readonly founding: Attempt; readonly ballot: Ballot; readonly outcome: Outcome }
-  /** "This founding has failed." */
+  /** "This bootstrap attempt has failed." */
   | { readonly kind: "voided"; readonly founding: Attempt };
 
 /** All of these are durable before they are sent. */
@@ -57,7 +58,7 @@ export type FoundingAnswer =
   | { readonly kind: "accepted" }
   /** The server has promised a higher ballot. */
   | { readonly kind: "behind"; readonly promised: Ballot }
-  /** The server is not enrolled in this founding and never will be. So the founding has failed. */
+  /** The server is not enrolled in this attempt and never will be. So the attempt has failed. */
   | { readonly kind: "refused"; readonly highest: number; readonly hasData: boolean }
   /** Answers `voided`. */
   | { readonly kind: "noted" };
@@ -65,7 +66,7 @@ export type FoundingAnswer =
 /** The highest number and round. A higher one from a faulty server would leave none to try. */
 const numberMax = 2 ** 40;
 const addressLengthMax = 256;
-/** How many others an answer names. A single one makes the founder wait. */
+/** How many others an answer names. A single one makes the initiator wait. */
 export const othersMax = 16;
 
 export function sameAttempt(left: Attempt, right: Attempt): boolean {

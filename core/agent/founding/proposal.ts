@@ -1,8 +1,8 @@
 /**
  * How a proposer asks the servers of a set, and what it concludes from their answers.
  *
- * A single refusal makes the founding void. The server that refuses is not enrolled and never will
- * be, and a founding needs all servers of its set.
+ * A single refusal makes the bootstrap attempt void. The server that refuses is not enrolled and
+ * never will be, and a bootstrap attempt needs all servers of its set.
  *
  * A disk or a network may be slower than any timeout. So a proposal goes on where it was, with the
  * same question and the same ballot, and an answer counts whenever it comes. The repetitions tell
@@ -31,7 +31,7 @@ export interface ProposalOptions {
   readonly clock: Clock;
   readonly ask: AskFounding;
   readonly founding: Attempt;
-  /** Round 0 is the founder's. Any other must be promised durably by this server itself. */
+  /** Round 0 is the initiator's. Any other must be promised durably by this server itself. */
   readonly ballot: Ballot;
 }
 
@@ -39,7 +39,7 @@ export type Conclusion =
   | { readonly kind: "settled"; readonly outcome: Outcome; readonly refusal?: Refusal }
   /** Another server proposes with a higher ballot. */
   | { readonly kind: "behind"; readonly promised: Ballot }
-  /** A server of the set sees live servers that the founder does not see. */
+  /** A server of the set sees live servers that the initiator does not see. */
   | { readonly kind: "others" }
   /** Too few servers have answered yet. */
   | { readonly kind: "open"; readonly silent: readonly NodeId[] };
@@ -90,7 +90,7 @@ export class Proposal {
   }
 }
 
-/** The founder may propose "found" when all servers are enrolled. */
+/** The initiator may propose "found" when all servers are enrolled. */
 function enrolled(round: Round): Outcome | Conclusion {
   if (round.refusal !== undefined) return voided(round.refusal);
   if (round.silent.length > 0) return { kind: "open", silent: round.silent };
@@ -98,8 +98,8 @@ function enrolled(round: Round): Outcome | Conclusion {
 }
 
 /**
- * In the place of a silent founder, a server completes an outcome that may have been accepted. If
- * there is none, the founding becomes void.
+ * In the place of a silent initiator, a server completes an outcome that may have been accepted. If
+ * there is none, the bootstrap attempt becomes void.
  */
 function promised(round: Round): Outcome | Conclusion {
   const promises = round.answers.filter((answer) => answer?.kind === "promised");
@@ -169,7 +169,7 @@ class Inquiry {
   /** True if further answers would change nothing. */
   #isDecided(): boolean {
     const { length } = this.#options.founding.servers;
-    // A server that has not heard of a founding yet must not hear first that it is void.
+    // A server that has not heard of a bootstrap attempt yet must not hear first that it is void.
     if (this.#message.kind === "enrol") return this.#answers.size === length;
     let [wanted, behind] = [0, 0];
     for (const { kind } of this.#answers.values()) {
@@ -189,7 +189,7 @@ class Inquiry {
     for (const [at, answer] of answers.entries()) {
       const by = servers[at]?.id ?? "";
       if (answer?.kind === "refused") {
-        // A refusal because of data tells more than one because of another founding.
+        // A refusal because of data tells more than one because of another bootstrap attempt.
         if (refusal?.hasData !== true) refusal = { by, highest: answer.highest, hasData: answer.hasData };
       } else if (answer?.kind === "behind") {
         if (behind === undefined || compareBallots(answer.promised, behind) > 0) behind = answer.promised;

@@ -1,6 +1,6 @@
 /**
- * The promises of a server that takes part in foundings, in the file `raft/founding` of the data
- * directory:
+ * The promises of a server that takes part in bootstrap attempts, in the file `raft/founding` of
+ * the data directory:
  *
  *   CRC-32 of the rest, big-endian │ CBOR of the record
  *
@@ -27,15 +27,15 @@ import {
 
 export interface Enrolment {
   readonly founding: Attempt;
-  /** The server accepts no lower ballot. The first one is the founder's, of round 0. */
+  /** The server accepts no lower ballot. The first one is the initiator's, of round 0. */
   readonly promised: Ballot;
   readonly accepted: Accepted | undefined;
 }
 
 export interface FoundingRecord {
   /**
-   * The highest number of a founding that this server has heard of. It enrols only in foundings
-   * with a higher number.
+   * The highest number of a bootstrap attempt that this server has heard of. It enrols only in
+   * bootstrap attempts with a higher number.
    */
   readonly highest: number;
   /**
@@ -43,7 +43,7 @@ export interface FoundingRecord {
    * enrols again.
    */
   readonly claimed: readonly NodeId[];
-  /** Stays when the group has been founded. */
+  /** Stays when the group has been bootstrapped. */
   readonly enrolment: Enrolment | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Decides from gossip's members whether to found a group, which server does, and with whom. */
+/** Decides from the Serf members whether to bootstrap, which server initiates, and with whom. */
 import type { Member } from "../../api/cluster.ts";
 import { formatAddress } from "../../ports/net.ts";
 import type { RaftServer } from "../../raft/messages.ts";
@@ -16,7 +16,7 @@ export interface FoundingView {
 export type FoundingDecision =
   /** `problem` is for the log. It is undefined if there are only too few servers. */
   | { readonly kind: "wait"; readonly problem?: { readonly message: string; readonly member: string } }
-  /** Another server founds. */
+  /** Another server initiates the bootstrap. */
   | { readonly kind: "follow" }
   | { readonly kind: "ask"; readonly servers: readonly RaftServer[] };
 

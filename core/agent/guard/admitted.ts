@@ -1,6 +1,7 @@
 /**
  * Remembers the shared reads that each view's readers were allowed, and the store's key for each.
- * That depends only on rights and query, so the next such read needs neither a check nor a new key.
+ * That depends only on permissions and query, so the next such read needs neither a check nor a new
+ * key.
  */
 import type { CatalogView } from "../../api/store.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";

@@ -1,6 +1,6 @@
 /**
- * Tells waiting requests that the rights of their token have changed. All requests of one token
- * share one check and one timer.
+ * Tells waiting requests that the permissions of their token have changed. All requests of one
+ * token share one check and one timer.
  */
 import type { Caller } from "../../acl/acl.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
@@ -21,7 +21,7 @@ interface Watched {
 
 export class CallerWatches {
   readonly #options: CallerWatchesOptions;
-  /** By accessor and rights. */
+  /** By accessor and permissions. */
   readonly #watched = new Map<string, Watched>();
   #isDue = false;
   #isChecking = false;

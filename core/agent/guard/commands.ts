@@ -133,7 +133,7 @@ export function needsOfSession(id: string, catalog: Guarded): readonly Permissio
 
 /**
  * The needs of each operation. An operation that gets needs nothing, because its results are
- * narrowed. A row that an earlier operation writes is covered by the needs of that one.
+ * filtered. A row that an earlier operation writes is covered by the needs of that one.
  */
 export function needsOfOps(ops: readonly TxnOp[], rows: Rows): readonly (readonly Permission[])[] {
   const written = new Set<string>();
@@ -166,7 +166,7 @@ function needsOfKvOp({ verb, key }: Extract<TxnOp, { readonly on: "kv" }>): read
 
 /**
  * Whether the caller may write the node and the service of a registration, and each check belongs
- * to one of the two. Under the premise "own", the registration then needs nothing else.
+ * to one of the two. Under the precondition "own", the registration then needs nothing else.
  */
 export function ownsNames({ node, service, checks }: RegisterCommand, access: Access): boolean {
   if (!access.allows("node", "write", node) || (service && !mayWrite(access, permissionsForService(service)))) return false;
@@ -174,8 +174,8 @@ export function ownsNames({ node, service, checks }: RegisterCommand, access: Ac
 }
 
 /**
- * A registration needs no right to a node that it repeats. The node may change before the command
- * is applied, and a caller without that right must not change it back.
+ * A registration needs no permission to a node that it repeats. The node may change before the
+ * command is applied, and a caller without that right must not change it back.
  */
 export function sparingNode(command: RegisterCommand, rows: Rows, access: Access): RegisterCommand {
   if (command.skipNodeUpdate || mayWrite(access, onNode("node", command.node, rows))) return command;
@@ -203,7 +203,7 @@ function needsOfRegister(command: RegisterCommand, rows: Rows, access: Access): 
 
 /**
  * Whether a check changes nothing but its output and its status, and that not for the better. The
- * right to write the node is enough for this, since it would allow removing the whole service.
+ * permission to write the node is enough for this, since it would allow removing the whole service.
  */
 function reportsFailure(node: string, check: CheckFields, rows: Rows): boolean {
   if (check.status !== "critical" && check.status !== "warning") return false;
@@ -212,7 +212,7 @@ function reportsFailure(node: string, check: CheckFields, rows: Rows): boolean {
   return known.type === check.type && sameCheck(known, { ...known, ...check, status: known.status, output: known.output });
 }
 
-/** The right to write a node is enough to remove anything on it. */
+/** The permission to write a node is enough to remove anything on it. */
 function needsOfDeregister(command: DeregisterCommand, rows: Rows, access: Access): readonly Permission[] | CommandResult {
   const { node, serviceId, checkId } = command;
   const ofNode = onNode("node", node, rows);

@@ -35,7 +35,7 @@ export function lastDeparted(departures: Departures, query: Query, visibility: V
       case "session":
         return shows(kind, name);
       case "service":
-        // The names of services are listed without a right to their nodes.
+        // The names of services are listed without a permission to their nodes.
         return shows(kind, service) && (query.kind === "services" || shows("node", name));
       case "check":
         return (service === "" || shows("service", service)) && shows("node", name);

@@ -10,7 +10,7 @@ import type { TxnOp, TxnResult } from "../../catalog/commands.ts";
 import type { Rows } from "../../catalog/rows.ts";
 import { Sight, type Visibility } from "../../catalog/sight.ts";
 
-/** The right to learn whether the key or the node exists that an operation gets by its name. */
+/** The permission to learn whether the key or node that an operation names exists. */
 export function needsOfGet(op: TxnOp): readonly Permission[] {
   if (op.verb !== "get") return [];
   if (op.on === "kv") return [{ resource: "key", action: "read", name: op.key }];

@@ -1,13 +1,13 @@
 /**
- * The guard in front of a server's store. An agent without ACLs has none.
+ * ACL enforcement in front of a server's store. An agent without ACLs has none.
  *
  *   secret ──resolver──► caller ──┬─ command ── commands.ts: allowed? ─────────────► store
  *                                 └─ query ──── queries.ts: allowed? ─┬─ sees all ─► store
  *                                                                     └─ view.ts ──► store
  *
  * Invariants
- * - An answer is delivered only if the caller's rights are the same after it was made.
- * - Readers share an answer only if they see all of it, or have the same rights.
+ * - An answer is delivered only if the caller's permissions are the same after it was made.
+ * - Readers share an answer only if they see all of it, or have the same permissions.
  * - A command takes effect only on rows with the names that it was allowed for.
  * - A denial is never shared, because it names the token.
  *
@@ -15,7 +15,7 @@
  *   caller-watches.ts   revocation while a request waits      writes.ts   the checks of commands
  *   acl.ts   the agent's own tokens                           admitted.ts   the hot path
  *   redact.ts   secrets in answers                            gets.ts   hidden rows in transactions
- *   departed.ts   the index of a narrowed answer
+ *   departed.ts   the index of a filtered answer
  */
 import type { Caller } from "../../acl/acl.ts";
 import { denial } from "../../acl/denial.ts";
@@ -46,7 +46,7 @@ import { attemptsMax, type Resolver, rightsKeepChanging, secretOrAnonymous } fro
 import { Views, type ViewsOptions } from "./view.ts";
 import { GuardedWrites, type GuardedWritesOptions } from "./writes.ts";
 
-/** How often a command is decided, if its premises change each time before it is applied. */
+/** How often a command is decided, if its preconditions change each time before it is applied. */
 const decisionsMax = 16;
 
 type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer: Answers[Kind] };
@@ -131,7 +131,7 @@ export class GuardedStore implements StoreApi {
     return this.#decideAndWrite(command, options, decisionsMax);
   }
 
-  /** Not `async`, because that would be a tenth of the guard's cost. */
+  /** Not `async`, because that would be a tenth of the cost of ACL enforcement. */
   #decideAndWrite(command: Command, options: WriteOptions, decisionsLeft: number): Promise<CommandResult> {
     const isFirst = decisionsLeft === decisionsMax;
     let written: Promise<CommandResult>;
@@ -144,7 +144,7 @@ export class GuardedStore implements StoreApi {
     } catch (error) {
       return Promise.reject(error);
     }
-    // The write of a key has no premises.
+    // The write of a key has no preconditions.
     if (command.kind === "kv" || decisionsLeft === 1) return written;
     return written.then((result) =>
       result.kind === "rejected" && result.isOutdated ? this.#decideAndWrite(command, options, decisionsLeft - 1) : result,
@@ -162,8 +162,8 @@ export class GuardedStore implements StoreApi {
   }
 
   /**
-   * Makes an answer until the caller's rights are the same before and after. The read brings the
-   * catalog up to date, so a follower need not ask the leader a second time for the token.
+   * Makes an answer until the caller's permissions are the same before and after. The read brings
+   * the catalog up to date, so a follower need not ask the leader a second time for the token.
    */
   async #checked<Answer>(
     query: Query,
@@ -174,7 +174,7 @@ export class GuardedStore implements StoreApi {
     const secret = secretOrAnonymous(token);
     const terms = this.#termsOf(query);
     let caller = this.#resolver.resolveNow(secret, "stale");
-    // A denial reads nothing, so it must come from fresh rights.
+    // A denial reads nothing, so it must come from fresh permissions.
     if (caller === undefined || !mayAsk(caller.access, terms) || query.kind === "txnRead")
       caller = await this.#resolver.resolve(secret, cancel, consistency);
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
@@ -194,7 +194,7 @@ export class GuardedStore implements StoreApi {
     throw rightsKeepChanging();
   }
 
-  /** Resolves with undefined as soon as the caller's rights change. */
+  /** Resolves with undefined as soon as the caller's permissions change. */
   async #wait<Kind extends QueryKind, Rendered extends object>(
     caller: Caller,
     request: SharedRead<Kind, Rendered>,
@@ -236,7 +236,7 @@ export class GuardedStore implements StoreApi {
     return this.#store.isFresh("default") ? this.#resolver.resolveNow(secretOrAnonymous(token), "stale") : undefined;
   }
 
-  /** The rows that a command replaces must be fresh, even if the token comes from elsewhere. */
+  /** The rows that a command replaces must be fresh, even for a token of a remote datacenter. */
   async #writer({ token, cancel }: WriteOptions): Promise<Caller> {
     await this.#store.fresh("default", cancel);
     const secret = secretOrAnonymous(token);
@@ -252,7 +252,7 @@ export class GuardedStore implements StoreApi {
   }
 }
 
-/** Readers with equal rights share the error for a hidden row, so each gets its own denial. */
+/** Readers with equal permissions share the error for a hidden row, so each gets its own denial. */
 function withAccessor(error: unknown, { accessor }: Caller, { rows: [resource] }: Terms): unknown {
   if (!(error instanceof AgentError) || error.cause !== "hidden" || resource === undefined || resource === "secret") return error;
   return denial(accessor, { resource, action: "read" });

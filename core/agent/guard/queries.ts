@@ -1,4 +1,4 @@
-/** The rights that each query needs, and the kinds of rows in its answer. */
+/** The permissions that each query needs, and the kinds of rows in its answer. */
 import type { Access, Permission } from "../../acl/access.ts";
 import type { Query } from "../../catalog/queries.ts";
 import type { RoutingQuery } from "../../catalog/routing-records.ts";
@@ -13,7 +13,7 @@ export interface Terms {
   readonly demands?: Permission | "server";
   /** Replaces `demands` in a query about several names. */
   readonly demandsEach?: readonly Permission[];
-  /** The answer is narrowed unless the reader may read all of these. "secret" always narrows. */
+  /** The answer is filtered unless the reader may read all of these. "secret" always narrows. */
   readonly rows: readonly (Subject | "secret")[];
   /** All keys of the answer begin with this. */
   readonly prefix?: string;

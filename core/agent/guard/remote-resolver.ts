@@ -3,7 +3,7 @@
  * tokens. An answer holds for the shortest TTL of the records in it.
  *
  *   no server answers              the token is cached       it is not
- *   extend-cache, async-cache      its rights go on          denied
+ *   extend-cache, async-cache      its permissions go on     denied
  *   deny                           denied                    denied
  *   allow                          all but "acl"             all but "acl"
  */
@@ -80,7 +80,7 @@ export class RemoteResolver implements Resolver {
   /** Notices a change within the TTL and a second. */
   watch(caller: Caller, onChange: () => void): () => void {
     if (caller.grants !== undefined) return this.#watches.watch(caller, onChange);
-    // These rights stand in for a token that is not known yet, so only asking again can tell.
+    // These permissions stand in for a token that is not known yet, so only asking again can tell.
     const timer = this.#options.clock.after(Math.max(this.#options.config.acl.tokenTtl, watchPeriod), onChange);
     return () => timer.cancel();
   }
@@ -137,7 +137,7 @@ export class RemoteResolver implements Resolver {
     const { token, roles, policies } = grants;
     const shared = { token, roles, policies: policies.map((policy) => this.#shared(policy)) };
     const compiled = this.#callers.now(shared);
-    // The old rights must not go on while the new ones are compiled, or if that fails.
+    // The old permissions must not go on while the new ones are compiled, or if that fails.
     if (compiled === undefined) this.#forget(secret);
     const caller = compiled ?? (await this.#callers.of(shared));
     const ttl = Math.min(tokenTtl, policies.length > 0 ? policyTtl : tokenTtl, roles.length > 0 ? roleTtl : tokenTtl);
@@ -151,8 +151,8 @@ export class RemoteResolver implements Resolver {
     const code = cause instanceof AgentError ? cause.code : undefined;
     const isOutage = code !== undefined && code !== "permission-denied";
     const entry = this.#known.get(secret);
-    // Callers can cause a shortage themselves. It gives them no rights, and prolongs theirs only
-    // once.
+    // Callers can cause a shortage themselves. It gives them no permissions, and prolongs theirs
+    // only once.
     const isShortage = code === "rate-limited" || code === "exhausted";
     const isExtending = downPolicy === "extend-cache" || downPolicy === "async-cache";
     if (isOutage && isExtending && entry !== undefined && !(isShortage && entry.wasCrowdedOut)) {

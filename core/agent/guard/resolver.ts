@@ -21,9 +21,9 @@ export function secretOrAnonymous(secret: string | undefined): string {
   return secret === undefined || secret === "" ? anonymous.secret : secret;
 }
 
-/** How often work is done again because the caller's rights have changed meanwhile. */
+/** How often work is done again because the caller's permissions have changed meanwhile. */
 export const attemptsMax = 8;
 
 export function rightsKeepChanging(): AgentError {
-  return new AgentError("rate-limited", { message: "Cannot answer: the rights of the token keep changing. Try again" });
+  return new AgentError("rate-limited", { message: "Cannot answer: the permissions of the token keep changing. Try again" });
 }

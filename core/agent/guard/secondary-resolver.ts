@@ -36,7 +36,7 @@ class SecondaryResolver implements Resolver {
   }
 
   async resolve(secret: string, cancel?: Cancel, consistency?: Consistency): Promise<Caller> {
-    // The guard's checks read rows of the catalog, wherever the token comes from.
+    // The ACL checks read rows of the catalog, wherever the token comes from.
     if (consistency !== undefined && this.#current() === this.#primary) await this.#options.store.fresh(consistency, cancel);
     return this.#current().resolve(secret, cancel, consistency);
   }

@@ -1,5 +1,5 @@
 /**
- * The catalog as all readers with the same rights see it.
+ * The catalog as all readers with the same permissions see it.
  *
  * The index of an answer comes from its visible rows and from visible departures, and stays while
  * those rows stay the same. So a change of hidden rows wakes nobody, and shows in no answer.
@@ -39,7 +39,7 @@ export interface ViewsOptions {
   readonly config: Pick<AgentConfig, "acl" | "datacenter">;
 }
 
-/** The memory of all views, by rights and query. */
+/** The memory of all views, by permissions and query. */
 interface Shown {
   /** The index of the last answer, the catalog's index at that time, and the answer's digest. */
   readonly answers: BoundedMap<string, readonly number[]>;
@@ -163,7 +163,7 @@ export class View implements CatalogView, Visibility {
     return { ...query, ops: query.ops.flatMap((op) => (this.#hidesGet(op) ? [] : veiled(op, this.#options.catalog.rows, this))) };
   }
 
-  /** The catalog has narrowed all answers but those of transactions and of ACLs. */
+  /** The catalog has filtered all answers but those of transactions and of ACLs. */
   #narrowed(query: Query, answer: unknown, sight: Sight): unknown {
     if (query.kind === "txnRead") {
       const { results, errors } = answer as Answers["txnRead"];

@@ -1,6 +1,6 @@
 /**
  * Checks the commands of a known caller against a fresh catalog, and passes them on with the
- * premises of that decision.
+ * preconditions of that decision.
  */
 import type { Permission } from "../../acl/access.ts";
 import type { Caller } from "../../acl/acl.ts";
@@ -41,8 +41,8 @@ export class GuardedWrites {
    * Throws `permission-denied`. A transaction has its denials among its errors instead.
    *
    * The first attempt at a registration of the caller's own names looks no row up, which would be
-   * half of the guard's cost. The state machine looks at these rows anyway, and refuses the command
-   * as outdated if one is another's. The second attempt then looks, and decides.
+   * half of the cost of ACL enforcement. The state machine looks at these rows anyway, and refuses
+   * the command as outdated if one is another's. The second attempt then looks, and decides.
    */
   write(caller: Caller, command: Command, options: WriteOptions, isFirst: boolean): CommandResult | Promise<CommandResult> {
     if (command.kind === "txn") return this.#transact(caller, command, options);
@@ -102,7 +102,7 @@ export class GuardedWrites {
 
   #rowsFor(caller: Caller): Rows {
     const { rows } = this.#options.catalog;
-    // A manager of ACLs could give itself any right, so its commands need no premises.
+    // A manager of ACLs could give itself any permission, so its commands need no preconditions.
     return caller.access.allows("acl", "write") ? rows : new NotedRows(rows);
   }
 
@@ -111,7 +111,7 @@ export class GuardedWrites {
   }
 }
 
-/** Names each field, because a general copy would be a large part of the guard's cost. */
+/** Names each field, because a generic copy would dominate the cost of ACL enforcement. */
 function withOwnPremise(command: RegisterCommand): Required<RegisterCommand> & Command {
   const { kind, node, id, address, datacenter, taggedAddresses, nodeMeta, skipNodeUpdate, service, checks, now } = command;
   return {

@@ -1,5 +1,5 @@
 /**
- * Makes the catalog agree with what this agent registered. The agent is the authority for its node.
+ * Makes the catalog agree with what this agent registered. The agent is authoritative for its node.
  *
  *   idle ──change──► push what is out of sync          (at once, several changes in one turn together)
  *   idle ──every 60 s + up to as much again × f──► compare everything, then push
@@ -372,7 +372,7 @@ export class AntiEntropy {
   }
 
   async #register(service: ServiceFields | undefined, checks: readonly LocalCheck[], token: string): Promise<Denial> {
-    // The token of a service need not have the right to write the node.
+    // The token of a service need not have the permission to write the node.
     if (token !== this.#tokenOf(undefined)) await this.#pushNode();
     const { taggedAddresses, meta, ...node } = this.#options.node();
     const command: Command = {

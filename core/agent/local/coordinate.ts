@@ -1,7 +1,7 @@
 /**
  * Sends this agent's network coordinate to the servers, so that `near` can sort by distance.
  *
- * A coordinate is sent every 15 to 30 s, by chance. In a cluster where that would be more than 64
+ * A coordinate is sent every 15 to 30 s, at random. In a cluster where that would be more than 64
  * updates a second, all agents send less often (Consul 1.8, sync_coordinate_interval_min and
  * sync_coordinate_rate_target).
  */

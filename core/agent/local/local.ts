@@ -13,7 +13,7 @@ import type { EpochMillis } from "../../types/ids.ts";
 
 /** See central-config.ts. */
 export interface ServiceDefaults {
-  /** Accepts its own results, too, and merges them anew. */
+  /** Accepts its own results, too, and merges them again. */
   merged(service: ServiceFields): ServiceFields;
   /** Called when a service is set or removed. */
   touch(id: string): void;

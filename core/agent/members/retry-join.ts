@@ -282,7 +282,7 @@ export class Joins {
 
 /**
  * Whom an agent needs: a client needs a server; a server needs a leader, or as many servers as can
- * found a group; in the WAN pool, each other datacenter needs a live server.
+ * bootstrap a cluster; in the WAN pool, each other datacenter needs a live server.
  */
 function hasCompany(pool: PoolKind, { config, cluster }: Pick<JoinsOptions, "config" | "cluster">): boolean {
   const { datacenter, nodeName, server, bootstrapExpect } = config;

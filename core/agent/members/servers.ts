@@ -20,7 +20,7 @@ export interface ServerMember {
   readonly status: Member["status"];
   /** The server's `bootstrap_expect`, or 0. */
   readonly expect: number;
-  /** True for a server that founds a group of its own. */
+  /** True for a server that bootstraps a cluster of its own. */
   readonly bootstrap: boolean;
   readonly readReplica: boolean;
 }

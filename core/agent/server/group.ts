@@ -8,9 +8,9 @@
  *
  *   other servers ◄──bytes──► core/peers ◄──► receive(), send: Raft's messages
  *
- * A single server (dev mode, -bootstrap) founds a group of itself at its first start. Any other
- * server waits until its group is founded (core/agent/founding), or until a leader adds it. Without
- * a configuration, a Raft machine votes but never campaigns.
+ * A single server (dev mode, -bootstrap) bootstraps a cluster of itself at its first start. Any
+ * other server waits until its group is bootstrapped (core/agent/founding), or until a leader adds
+ * it. Without a configuration, a Raft machine votes but never campaigns.
  */
 import type { Command, CommandResult } from "../../catalog/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -55,7 +55,7 @@ export interface GroupOptions {
   readonly storage: Storage;
   readonly config: AgentConfig;
   readonly nodeId: NodeId;
-  /** False if the first start founds a group of this server alone. */
+  /** False if the first start bootstraps a cluster of this server alone. */
   readonly sockets: boolean;
   readonly logger: Logger;
   readonly peers: Pick<Peers, "send" | "formatOf" | "lacksEntries" | "reportOf">;

@@ -2,7 +2,7 @@
  * Shares reads among clients. Each change causes one evaluation and one rendering, however many
  * clients ask or wait.
  *
- *   read(key) ──► entry: evaluation, rendering ◄── now(key): a Map look-up and a freshness check
+ *   read(key) ──► entry: evaluation, rendering ◄── now(key): a Map lookup and a freshness check
  *                  │  ▲
  *         waiters ─┘  └─ watches: a change of its rows
  *                           ├─ somebody waits: evaluate once, render once, answer all whose index is passed
@@ -377,7 +377,7 @@ export class SharedReads {
   }
 
   #onDue(now: Millis): void {
-    // Thousands may be due together if this process stood still.
+    // Thousands may be due together if this process was paused.
     const turns = new Turns(this.#options.clock);
     for (let first = this.#waiters.late(now); first !== undefined && !turns.over; first = this.#waiters.late(now)) {
       const { entry } = first;

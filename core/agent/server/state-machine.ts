@@ -3,7 +3,7 @@
  * log, and reports them to listeners.
  *
  *   group.ts ──entries──► pieces of large commands joined ──► catalog ──► results, for the proposers
- *                                                                ├──► listeners: the leader's duties
+ *                                                                ├──► listeners: the leader routines
  *                                                                └──► watches, after the last entry
  *
  * Raft also saves and replaces the whole state through this object.

@@ -315,7 +315,7 @@ export class ServerStore implements StoreApi {
   /**
    * Renews a session if this server certainly leads. A leader that was replaced and does not know
    * it must not promise that a session goes on. So a leader without a lease asks a majority first.
-   * It may have none for the rest of its term, after an attempt to hand over leadership that
+   * It may have none for the rest of its term, after an attempt to transfer leadership that
    * failed.
    */
   async #renewHere(id: string): Promise<boolean> {

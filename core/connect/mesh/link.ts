@@ -26,7 +26,7 @@ export interface AgentLink {
 
 /**
  * Waits for the first usable answer, and resolves with a function that returns the latest one.
- * Outlives every failure, so that a certificate is renewed once its token is mended.
+ * Outlives every failure, so that a certificate is renewed once its token is fixed.
  */
 export function latestOf<Body>(
   { link, clock }: { readonly link: AgentLink; readonly clock: Clock },

@@ -7,7 +7,7 @@
  *                               └── leaf and roots, which link.ts follows
  *
  * - Only Connect's roots are trusted, and host names play no part.
- * - Every handshake goes through the port `Tls`, which mends what a runtime fails to verify.
+ * - Every handshake goes through the port `Tls`, which fixes what a runtime fails to verify.
  * - An error never allows.
  */
 import { parseSpiffe, type ServiceId, serviceUri } from "../spiffe.ts";
@@ -63,7 +63,7 @@ export class Mesh {
   static async join(parts: MeshParts, service: string, cancel: Cancel): Promise<Mesh> {
     const [leaf, roots] = await Promise.all([
       latestOf<Leaf>(parts, leafPath(service), cancel, (body) => Boolean(body.CertPEM && body.PrivateKeyPEM)),
-      // Without roots, TLS would trust the authorities of the machine.
+      // Without roots, TLS would trust the system's root CAs.
       latestOf<Roots>(parts, "/v1/agent/connect/ca/roots", cancel, (body) => body.Roots?.length > 0),
     ]);
     return new Mesh(parts, service, leaf, roots);
@@ -134,7 +134,7 @@ export class Mesh {
     }
   }
 
-  /** Older servers check the rights for one URI only, so a second proves nothing. */
+  /** Older servers check the permissions for one URI only, so a second proves nothing. */
   #identify(peer: PeerCertificate | undefined): ServiceId {
     const [uri = "", ...others] = peer?.uris() ?? [];
     const id = parseSpiffe(uri);

@@ -9,7 +9,7 @@
  *   browse.ts     asks for the others
  *   heard.ts      puts their records together
  *
- * The newcomer asks and joins. So an agent that has its cluster only answers.
+ * The joining agent asks and joins. So an agent that has its cluster only answers.
  */
 import { type DnsMessage, readMessage } from "../../../core/dns/read-message.ts";
 import { type Network, networkContains, parseNetwork, parseSocketIp } from "../../../core/go/ip.ts";

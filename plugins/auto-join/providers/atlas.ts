@@ -1,5 +1,5 @@
 /**
- * `provider=atlas`: holds a lease at a meeting point, and asks it for the others.
+ * `provider=atlas`: holds a lease at a rendezvous server, and asks it for the others.
  *
  * An agent asks after it has registered. So of two that start together, one sees the other.
  */
@@ -24,14 +24,14 @@ const registering = new WeakMap<DiscoveryContext, Promise<unknown>>();
 
 export const provider: DiscoveryProvider = {
   name: "atlas",
-  help: `The agents that are registered at a meeting point ("consul rendezvous").
+  help: `The agents that are registered at a rendezvous server ("consul rendezvous").
 An agent also registers itself. -atlas-join is short for this entry.`,
   keys: {
     infrastructure: { help: "A name such as me/infrastructure.", required: true },
-    endpoint: { help: "The URL of the meeting point. Default: ATLAS_ENDPOINT.", isAddress: true },
+    endpoint: { help: "The URL of the rendezvous server. Default: ATLAS_ENDPOINT.", isAddress: true },
     token: { help: 'A token from "consul rendezvous token create". Default: ATLAS_TOKEN.', secret: true },
     datacenter: { help: "The datacenter to look in. Default: the agent's own, or dc1." },
-    ca_file: { help: "The authority of the meeting point's certificate, in PEM. Default: those of the machine." },
+    ca_file: { help: "The CA of the rendezvous server's certificate, in PEM. Default: those of the machine." },
   },
 
   async discover(options, cancel, context) {
@@ -39,7 +39,7 @@ An agent also registers itself. -atlas-join is short for this entry.`,
     const datacenter = options["datacenter"] ?? context.agent?.config.datacenter ?? "dc1";
     const path = `/addresses?${new URLSearchParams({ pool: context.pool, datacenter })}`;
     const { addresses } = await call(options, context, { method: "GET", path, cancel });
-    if (!Array.isArray(addresses)) throw failure("the answer has no addresses. Is the endpoint a meeting point?");
+    if (!Array.isArray(addresses)) throw failure("the answer has no addresses. Is the endpoint a rendezvous server?");
     return addresses;
   },
 
@@ -53,13 +53,13 @@ An agent also registers itself. -atlas-join is short for this entry.`,
       let delay = Math.min(renewPauseMin * 2 ** failures, retryPauseMax);
       try {
         delay = renewPause(await answer);
-        if (isFirst || failures > 0) logger.log("info", "Registered at the meeting point", { cluster: pool.toUpperCase() });
+        if (isFirst || failures > 0) logger.log("info", "Registered at the rendezvous server", { cluster: pool.toUpperCase() });
         failures = 0;
-        // Groups that formed apart, while the meeting point was away, find each other this way.
+        // Groups that formed apart, while the rendezvous server was away, find each other this way.
         if (!isFirst) changed();
       } catch (error) {
         if (failures++ === 0 && !cancel.aborted)
-          logger.log("warn", "Cannot register at the meeting point, will retry", { error: messageOf(error) });
+          logger.log("warn", "Cannot register at the rendezvous server, will retry", { error: messageOf(error) });
       }
       // Agents that were started together drift apart.
       await pause(runtime.clock, between(runtime.random, 0.8 * delay, delay), cancel);
@@ -68,7 +68,7 @@ An agent also registers itself. -atlas-join is short for this entry.`,
 };
 
 function renewPause({ leaseTime }: JsonObject): Millis {
-  if (typeof leaseTime !== "number") throw failure("the answer has no lease. Is the endpoint a meeting point?");
+  if (typeof leaseTime !== "number") throw failure("the answer has no lease. Is the endpoint a rendezvous server?");
   return Math.min(Math.max(leaseTime / renewalsPerLease, renewPauseMin), renewPauseMax);
 }
 

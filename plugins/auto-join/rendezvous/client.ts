@@ -1,4 +1,4 @@
-/** Calls a meeting point, which may be slow, or something else altogether. */
+/** Calls a rendezvous server, which may be slow, or something else altogether. */
 import type { HttpClient, HttpClientRequest } from "../../../core/ports/http.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -36,7 +36,7 @@ export async function callRendezvous(client: HttpClient, call: RendezvousCall): 
   const answer = response.truncated ? undefined : objectIn(text(response.body));
   if (answer !== undefined && response.status < 300) return answer;
   const error = answer?.["error"];
-  const reason = typeof error === "string" ? error : "This is no answer of a meeting point. Check the endpoint and its proxy.";
+  const reason = typeof error === "string" ? error : "This is not a rendezvous server. Check the endpoint and its proxy.";
   const shown = oneLine(token === "" ? reason : reason.replaceAll(token, "hidden"), reasonLengthMax);
   throw new AgentError("rejected", { message: `${shown} (status ${response.status})` });
 }

@@ -1,4 +1,4 @@
-/** `proconsul/rendezvous`: the meeting point as a fetch handler. It needs only web standards. */
+/** `proconsul/rendezvous`: the rendezvous server as a fetch handler. It needs only web APIs. */
 export { fileStorage } from "./file-storage.ts";
 export { createRendezvous, type Rendezvous, type RendezvousOptions } from "./rendezvous.ts";
 export { durableObjectStorage, memoryStorage, type RendezvousStorage } from "./storage.ts";

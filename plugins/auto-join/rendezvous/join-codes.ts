@@ -1,6 +1,6 @@
 /**
- * The meeting point as the issuer of join codes. The admin's command makes the code,
- * so the meeting point sees neither its secret nor the gossip key. Each use gets its own token.
+ * The rendezvous server as the issuer of join codes. The admin's command makes the code,
+ * so the rendezvous server sees neither its secret nor the gossip key. Each use gets its own token.
  */
 import { infrastructureForm } from "../../../core/config/atlas-names.ts";
 import { openRequest, type ProvenRequest, type RedeemAnswer, redeemPath } from "../../../core/acl/join-code-exchange.ts";

@@ -104,7 +104,7 @@ export class Leases {
     const isFull = (rows: Rows | undefined, max: number): boolean =>
       (rows?.size ?? 0) >= max && this.#current(rows).length >= max;
     if (isFull(this.#byInfrastructure.get(infrastructure), leasesPerInfrastructureMax) || isFull(this.#table.rows, leasesMax))
-      throw refusal(409, "The meeting point has no room for another lease. The agent can still join those that are listed.");
+      throw refusal(409, "The rendezvous server has no room for another lease. The agent can still join those that are listed.");
   }
 
   #current(rows: Rows = new Map()): readonly Lease[] {

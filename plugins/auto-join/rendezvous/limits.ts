@@ -1,4 +1,4 @@
-/** The bounds of a meeting point. docs/rendezvous.md explains each. */
+/** The bounds of a rendezvous server. docs/rendezvous.md explains each. */
 import { parseUnmappedIp } from "../../../core/go/ip.ts";
 import { BoundedMap } from "../../../core/types/bounded-map.ts";
 import { RateLimit } from "../../../core/time/rate-limit.ts";
@@ -43,7 +43,7 @@ export function rateLimiter(limits: Limits, now: () => EpochMillis): (from: stri
 
 type Serially = <Result>(change: () => Promise<Result>, kind?: "revocation") => Promise<Result>;
 
-/** Places beyond the limit. Without them, a thief could keep a token alive by filling the queue. */
+/** Slots beyond the limit. Without them, a thief could keep a token alive by filling the queue. */
 const placesForRevocations = 16;
 
 /** Returns a function that runs one change at a time, and throws 503 if too many wait. */
@@ -52,7 +52,7 @@ export function writeQueue({ waitingWritesMax }: Limits): Serially {
   let waiting = 0;
   return (change, kind) => {
     if (waiting >= waitingWritesMax + (kind === "revocation" ? placesForRevocations : 0))
-      throw refusal(503, "The meeting point's storage is busy. Try again later.");
+      throw refusal(503, "The rendezvous server's storage is busy. Try again later.");
     waiting++;
     const result = last.then(change).finally(() => waiting--);
     last = result.catch(() => undefined);

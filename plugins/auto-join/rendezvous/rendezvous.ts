@@ -1,5 +1,5 @@
 /**
- * The meeting point: agents leave their address here, and learn those of the others.
+ * The rendezvous server: agents leave their address here, and learn those of the others.
  *
  *   request ──► rate ──► size ──► /v1/admin/…            the admin's token ──► tokens.ts
  *                            ├──► /v1/redeem             a join code ──► join-codes.ts
@@ -75,15 +75,15 @@ function guardedApp({ limits, now, audit }: Parts, adminHash: string | undefined
   const tooLarge = { error: `The body may have at most ${bodyBytesMax} bytes.` };
   app.use(bodyLimit({ maxSize: bodyBytesMax, onError: (context) => context.json(tooLarge, 413) }));
   app.use("/v1/admin/*", async (context, next) => {
-    if (!(await matchesHash(bearerOf(context), adminHash))) throw refusal(401, "This needs the meeting point's admin token.");
+    if (!(await matchesHash(bearerOf(context), adminHash))) throw refusal(401, "This needs the rendezvous server's admin token.");
     return next();
   });
-  app.notFound((context) => context.json({ error: "This meeting point for Consul agents has no such route." }, 404));
+  app.notFound((context) => context.json({ error: "This rendezvous server for Consul agents has no such route." }, 404));
   app.onError((error, context) => {
     const { from } = context.env;
     if (!(error instanceof HTTPException)) {
       audit("failed", { error: messageOf(error), from });
-      return context.json({ error: "The meeting point failed. Its log has the reason." }, 500);
+      return context.json({ error: "The rendezvous server failed. Its log has the reason." }, 500);
     }
     if (error.status === 401) {
       audit("refused", { from });

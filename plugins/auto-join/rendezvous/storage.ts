@@ -1,8 +1,8 @@
-/** The place where a meeting point keeps its records. */
+/** The place where a rendezvous server keeps its records. */
 
 /**
- * Texts under keys such as "tokens/3fa9". Only one meeting point may use a storage at a time. It
- * reads everything when it starts, and never has two writes under way.
+ * Texts under keys such as "tokens/3fa9". Only one rendezvous server may use a storage at a time.
+ * It reads everything when it starts, and never has two writes under way.
  */
 export interface RendezvousStorage {
   list(prefix: string): Promise<Iterable<readonly [key: string, value: string]>>;

@@ -56,7 +56,7 @@ export class Tokens {
   async authorize({ token, infrastructure }: { readonly token: string; readonly infrastructure: string }): Promise<string> {
     const row = this.#table.rows.get(token.slice(0, 2 * idBytes));
     if ((await matchesHash(token, row?.hash)) && row?.infrastructure === infrastructure) return row.id;
-    const mend = 'The admin of the meeting point makes one with "consul rendezvous token create".';
+    const mend = 'The admin of the rendezvous server makes one with "consul rendezvous token create".';
     throw refusal(401, `The token is unknown, revoked, or for another infrastructure. ${mend}`);
   }
 }

@@ -4,7 +4,7 @@
  *
  *   verbs.ts     create, read, update, delete and list, for any kind
  *   records.ts   finds, reads and writes the records of a kind at the agent
- *   sources.ts   the flags that give rights to a token or a role
+ *   sources.ts   the flags that give permissions to a token or a role
  *   templates.ts those for templated policies
  *   kinds.ts     the five kinds, with their layouts
  *   print.ts     the pieces of these layouts, and JSON

@@ -19,7 +19,7 @@ type Print = <Value extends ExactJson>(value: Value, show: (value: Value, withMe
 export function printer({ context, flags: { format, meta } }: Call<typeof printFlags>): Print {
   if (format !== "pretty" && format !== "json") throw new CommandError(`Unknown format: ${format}`);
   return (value, show) => {
-    // A terminal would obey the control characters in a stranger's description.
+    // A terminal would obey the control characters in an untrusted description.
     const output = format === "json" ? indentJson(jsonInOrder(value)) : show(value, meta).join("\n").replace(controls, "\ufffd");
     if (output !== "") say(context, output);
     return 0;

@@ -1,4 +1,4 @@
-/** The flags that give rights to a token or a role, and the lists that they stand for. */
+/** The flags that give permissions to a token or a role, and the lists that they stand for. */
 import { goQuote } from "../../../core/go/text.ts";
 import { CommandError } from "../command.ts";
 import type { FlagValues } from "../flags.ts";
@@ -11,8 +11,8 @@ import type { AclCall } from "./verbs.ts";
 export const sourceFlags = {
   "policy-name": listFlag("A policy, by its name.", "name"),
   "policy-id": listFlag("A policy, by the beginning of its ID.", "id"),
-  "service-identity": listFlag("The rights of this service: to register itself, and to find others.", "service[:dc,dc]"),
-  "node-identity": listFlag("The rights of the agent on this node.", "node:dc"),
+  "service-identity": listFlag("The permissions of this service: to register itself, and to find others.", "service[:dc,dc]"),
+  "node-identity": listFlag("The permissions of the agent on this node.", "node:dc"),
   ...templateFlags,
 };
 

@@ -1,4 +1,4 @@
-/** `consul acl binding-rule`: the rights that a login gets. */
+/** `consul acl binding-rule`: the permissions that a login gets. */
 import { descriptionFlag, type Fields, noMergeFlag, textFlag } from "../acl/acl.ts";
 import { bindingRules } from "../acl/kinds.ts";
 import { completeId } from "../acl/records.ts";
@@ -37,7 +37,7 @@ export const commands = {
   create: creating(
     bindingRules,
     {
-      description: "Creates a binding rule. A login gets the rights of all rules of its auth method that match.",
+      description: "Creates a binding rule. A login gets the permissions of all rules of its auth method that match.",
       examples: {
         "Give builds of the main branch a role": "-method=ci -selector='value.branch == main' -bind-type=role -bind-name=deploy",
       },
@@ -68,6 +68,6 @@ export const commands = {
       };
     },
   ),
-  delete: deleting(bindingRules, chooser, "The tokens of earlier logins keep their rights."),
+  delete: deleting(bindingRules, chooser, "The tokens of earlier logins keep their permissions."),
   list: listing(bindingRules, methodFlag, ({ method }) => (method === "" ? {} : { authmethod: method })),
 };

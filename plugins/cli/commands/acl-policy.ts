@@ -49,7 +49,7 @@ export const commands = {
   update: updating(
     policies,
     {
-      description: "Changes a policy, and with it the rights of all tokens that link to it.",
+      description: "Changes a policy, and with it the permissions of all tokens that link to it.",
       examples: { "Replace the rules": "-name=shop -rules=@shop.hcl", "Rename it": "-id=610b -name=store" },
       flags: { ...chooser.flags, ...flags, ...noMergeFlag },
       find: chooser.find,

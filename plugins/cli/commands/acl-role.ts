@@ -13,7 +13,7 @@ export const commands = {
   create: creating(
     roles,
     {
-      description: "Creates a role. A token with the role has the rights of all its policies and identities.",
+      description: "Creates a role. A token with the role has the permissions of all its policies and identities.",
       examples: { "Create a role for a team": "-name=shop -policy-name=shop-keys -service-identity=web" },
       flags,
     },
@@ -45,6 +45,6 @@ export const commands = {
       };
     },
   ),
-  delete: deleting(roles, chooser, "Tokens that link to it lose its rights."),
+  delete: deleting(roles, chooser, "Tokens that link to it lose its permissions."),
   list: listing(roles, {}),
 };

@@ -135,7 +135,7 @@ async function changes(call: AclCall<typeof updateFlags>, before: Fields): Promi
   const names = ["policy-name", "policy-id", "role-name", "role-id", "service-identity", "node-identity"] as const;
   const joined = Object.fromEntries(names.map((name) => [name, [...flags[name], ...flags[`append-${name}`]]]));
   const sources = await sourcesOf({ ...call, flags: { ...flags, ...joined } });
-  // A script for Consul 1.8 takes rights away by leaving them out, and must still do so.
+  // A script for Consul 1.8 takes permissions away by leaving them out, and must still do so.
   const keepsUnnamed = ["accessor-id", "append-", "replace-"].some(has);
   return {
     ...withoutEmpty({ Description: flags.description }),
@@ -163,7 +163,7 @@ names nor keeps with -merge-….`,
 const clone = aclCommand(
   "token clone",
   {
-    description: "Creates a token with a new secret, and with the rights and the expiry of another.",
+    description: "Creates a token with a new secret, and with the permissions and the expiry of another.",
     examples: { "Prepare to replace a token": chooser.example },
     flags: { ...idFlags, ...descriptionFlag },
   },

@@ -1,4 +1,4 @@
-/** `consul console`: serves the web console on this machine, for an agent of any make. */
+/** `consul console`: serves the web UI on this machine, for an agent of any make. */
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { toHex } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
@@ -39,7 +39,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
   if (context.httpServer === undefined) throw new CommandError("This runtime cannot serve HTTP.");
   const settings = await clientSettings(context, given, flags);
   const api = new Api(context, settings);
-  // Any answer will do, because the console is needed most when the cluster is ill.
+  // Any answer will do, because the web UI is needed most when the cluster is ill.
   await orFail("Error connecting to Consul agent", api.send({ method: "GET", path: "/v1/agent/self" }));
 
   const prefix = holdsCredentials(settings) ? `/${toHex(context.crypto.randomBytes(secretBytes))}` : "";

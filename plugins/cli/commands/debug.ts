@@ -22,7 +22,7 @@ const flags = {
 export const command = defineCommand({
   usage: "consul debug [options]",
   description: `
-Records an agent's settings, members, log, metrics, and profiles of processor and heap. An interrupt saves what has arrived.
+Records an agent's settings, members, log, metrics, and CPU and heap profiles. An interrupt saves what has arrived.
 
 Profiles need enable_debug at the agent. With ACLs, the token needs agent:read, node:read and operator:read instead.`,
   examples: [

@@ -67,7 +67,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
 
 /**
  * A key may really begin with a slash, and Consul's command drops it. If both keys exist, neither
- * is chosen: a writer of "/app/a" may have no right to "app/a".
+ * is chosen: a writer of "/app/a" may have no permission to "app/a".
  */
 async function readOne(api: Api, key: string): Promise<readonly KvPair[]> {
   if (!key.startsWith("/")) return readPairs(api, key, {});

@@ -1,4 +1,4 @@
-/** `consul rendezvous invite`: makes, lists and revokes the join codes of a meeting point. */
+/** `consul rendezvous invite`: makes, lists and revokes the join codes of a rendezvous server. */
 import { detectAddress } from "../../../core/config/addresses.ts";
 import { endpointUrl } from "../../../core/config/atlas-names.ts";
 import { urlCharactersMax } from "../../../core/acl/join-code.ts";
@@ -16,13 +16,13 @@ const flags = {
     kind: "string",
     initial: "",
     placeholder: "key",
-    help: "The cluster's gossip key. The meeting point cannot read it.",
+    help: "The cluster's gossip key. The rendezvous server cannot read it.",
   },
   url: {
     kind: "string",
     initial: "",
     placeholder: "url",
-    help: "The meeting point as the agents reach it. Default: -endpoint, or the address of the running host.",
+    help: "The rendezvous server as the agents reach it. Default: -endpoint, or the address of the running host.",
   },
   ...inviteFlags,
   ...adminFlags,
@@ -34,7 +34,7 @@ export const command = defineCommand({
   usage: "consul rendezvous invite [options] INFRASTRUCTURE",
   description: `
 Prints a join code. A new machine needs nothing else: \`consul agent -join-code=CODE\` trades the code for the datacenter, the
-gossip key and a token of its own, and finds the others at the meeting point. A code is shown only once.`,
+gossip key and a token of its own, and finds the others at the rendezvous server. A code is shown only once.`,
   examples: [
     { purpose: "Admit three agents within an hour", line: "consul rendezvous invite -uses=3 -encrypt=$KEY me/infrastructure" },
     { purpose: "See who has used the codes", line: "consul rendezvous invite -list" },
@@ -82,5 +82,5 @@ async function urlOfHost({ context, flags: given }: Call<typeof flags>): Promise
     const own = detectAddress(4, context.host);
     if (own.kind !== "problem") return url.replace(everywhere, own.address);
   }
-  throw new CommandError("Cannot tell at which address agents reach the meeting point. Name it: -url=https://meet.example.com");
+  throw new CommandError("Cannot tell the rendezvous server's address for agents. Name it: -url=https://meet.example.com");
 }

@@ -5,8 +5,8 @@ import { adminFlags, askAsAdmin } from "../rendezvous/admin.ts";
 export const command = defineCommand({
   usage: "consul rendezvous token create [options] INFRASTRUCTURE",
   description: `
-Prints a new token for -atlas-token. It opens only this infrastructure. The meeting point keeps only its hash, so it cannot be
-shown again. The meeting point need not be running.`,
+Prints a new token for -atlas-token. It opens only this infrastructure. The rendezvous server keeps only its hash, so it cannot be
+shown again. The rendezvous server need not be running.`,
   examples: [{ purpose: "Make a token", line: "consul rendezvous token create me/infrastructure" }],
   flags: { description: { kind: "string", initial: "", help: "A note for the list of tokens." }, ...adminFlags },
   flagsAnywhere: true,

@@ -6,7 +6,7 @@ import { table } from "../table.ts";
 
 export const command = defineCommand({
   usage: "consul rendezvous token list [options]",
-  description: "Lists the meeting point's tokens, the oldest first. A token's ID is its part before the dot.",
+  description: "Lists the rendezvous server's tokens, the oldest first. A token's ID is its part before the dot.",
   examples: [{ purpose: "List the tokens", line: "consul rendezvous token list" }],
   flags: adminFlags,
   async run(call) {

@@ -5,7 +5,7 @@ import { adminFlags, askAsAdmin } from "../rendezvous/admin.ts";
 export const command = defineCommand({
   usage: "consul rendezvous token revoke [options] ID",
   description: `
-Revokes the token with this ID; the whole token will do, too. The meeting point stops naming the agents that have registered
+Revokes the token with this ID; the whole token will do, too. The rendezvous server stops naming the agents that have registered
 with it. They stay members of their cluster.`,
   examples: [{ purpose: "Revoke a token", line: "consul rendezvous token revoke 3fa94c1e07b2d865" }],
   flags: adminFlags,

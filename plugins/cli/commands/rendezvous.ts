@@ -1,4 +1,4 @@
-/** `consul rendezvous`: hosts the meeting point at which agents find each other. */
+/** `consul rendezvous`: hosts the rendezvous server at which agents find each other. */
 import { expandIp } from "../../../core/config/addresses.ts";
 import { inNetworks, parseUnmappedIp, parseNetwork } from "../../../core/go/ip.ts";
 import { type Address, formatAddress, type HttpListener, type HttpServeOptions } from "../../../core/ports/mod.ts";
@@ -22,7 +22,7 @@ const flags = {
 export const command = defineCommand({
   usage: "consul rendezvous [options]",
   description: `
-Hosts the meeting point at which agents with -atlas-join find each other, until interrupted. It is no member of any cluster,
+Hosts the rendezvous server at which agents with -atlas-join find each other, until interrupted. It is no member of any cluster,
 and clusters go on without it. Each join is one line of its output.
 
 "consul rendezvous token" creates, lists and revokes the agents' tokens on this machine. To do that from elsewhere, start the
@@ -59,7 +59,7 @@ async function run(call: HostCall): Promise<number> {
   await withRendezvous(context, options, async (held) => {
     const listeners: HttpListener[] = [];
     const listen = async (at: Address, how: Pick<HttpServeOptions, "fetch" | "tls">): Promise<string> => {
-      const listener = await orFail("Error serving the meeting point", httpServer.serve({ at, limits, ...how }));
+      const listener = await orFail("Error serving the rendezvous server", httpServer.serve({ at, limits, ...how }));
       listeners.push(listener);
       return `${how.tls ? "https" : "http"}://${formatAddress({ ...at, port: (listener.local as Address).port })}`;
     };
@@ -80,7 +80,7 @@ async function run(call: HostCall): Promise<number> {
         host.stderr("Warning: tokens travel in the clear. Use -cert-file and -key-file, or a proxy with TLS.\n");
       await new Promise<void>((resolve) => {
         for (const signal of ["SIGINT", "SIGTERM"] as const) host.onSignal(signal, resolve, stop);
-        say(context, `The meeting point is at ${url} and keeps its data in ${directory}`);
+        say(context, `The rendezvous server is at ${url} and keeps its data in ${directory}`);
       });
       await held.storage.files.delete(adminFile);
     } finally {

@@ -39,7 +39,7 @@ export const command = defineCommand({
 Registers services with the agent, which keeps them until they are deregistered. Either -name and other options describe
 one, or each FILE holds a \`service\` or \`services\` in the format of the agent's configuration, HCL or JSON.
 
-A service that should survive the agent's data directory belongs into the agent's configuration instead.`,
+A service that should survive the agent's data directory belongs in the agent's configuration instead.`,
   examples: [
     { purpose: "Register a service by options", line: "consul services register -name=web -port=8080 -tag=v1" },
     { purpose: "Register what a file describes", line: "consul services register web.hcl" },

@@ -1,4 +1,4 @@
-/** `consul tls ca create`: makes the authority that signs the certificates of agents. */
+/** `consul tls ca create`: makes the CA that signs the certificates of agents. */
 import { createAgentAuthority } from "../../../core/connect/manual.ts";
 import {
   authorityDays,

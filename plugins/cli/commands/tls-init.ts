@@ -190,7 +190,7 @@ function parseServers(args: readonly string[]): readonly Server[] {
   return args.map((word) => {
     const [, name, address = ""] = /^(?:([^=]*)=)?(.*)$/s.exec(word) ?? [];
     const isIp = parseIp(address) !== undefined;
-    // No host name ends in a number, so 10.0.0.256 and 10.0.1 are slips.
+    // No host name ends in a number, so 10.0.0.256 and 10.0.1 are typos.
     const isHostName = isDnsName(address) && !/(?:^|\.)\d+$/.test(address);
     if (!(isIp || isHostName) || (name !== undefined && !isDnsName(name)))
       throw new CommandError(`"${word}" is not [NAME=]ADDRESS. Give an IP address or a host name, without a port.`);

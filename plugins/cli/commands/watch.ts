@@ -75,8 +75,8 @@ repeated, however slow the child is. If the servers have forgotten some, the lis
 type WatchCall = Call<typeof flags>;
 
 /**
- * Consul has no time limit. This one only prevents a child that hangs from blocking the watch for
- * ever.
+ * Consul has no time limit. This one only prevents a child that hangs from blocking the watch
+ * forever.
  */
 const childTimeout: Millis = 24 * 3_600_000;
 const childOutputBytesMax = 16 * 1024 * 1024;
@@ -87,7 +87,7 @@ async function run(call: WatchCall): Promise<number> {
   const [program, ...rest] = call.args;
   const argv = program === undefined ? undefined : childArgv(call, [program, ...rest]);
   const api = await openApi(call);
-  // This finds a wrong address at once, instead of retrying for ever.
+  // This finds a wrong address at once, instead of retrying forever.
   await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));
   if (watch.isStream === true) await requireChanges(api);
 

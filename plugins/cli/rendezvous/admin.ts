@@ -1,8 +1,8 @@
 /**
- * Takes a call of the admin to the meeting point. All three ways end in the same routes.
+ * Takes a call of the admin to the rendezvous server. All three ways end in the same routes.
  *
  *   -endpoint ─────────────────► over the network, with the admin token from the environment
- *   the directory is free ─────► a meeting point in this process
+ *   the directory is free ─────► a rendezvous server in this process
  *   a host has the directory ──► that host, as its admin.json says
  */
 import { endpointUrl } from "../../../core/config/atlas-names.ts";
@@ -26,7 +26,7 @@ export const adminFlags = {
     kind: "string",
     initial: "",
     placeholder: "url",
-    help: `A meeting point on another machine, instead of -data-dir. Needs its admin token in ${adminTokenVariable}.`,
+    help: `A rendezvous server on another machine, instead of -data-dir. Needs its admin token in ${adminTokenVariable}.`,
   },
 } as const;
 
@@ -47,14 +47,14 @@ export async function askAsAdmin(
   if (flags["data-dir"] !== "") throw new CommandError("Give either -endpoint or -data-dir.");
   const [endpoint, token] = [endpointUrl(flags.endpoint), context.host.env[adminTokenVariable]];
   if (endpoint === undefined) throw new CommandError("-endpoint must be a URL such as https://meet.example.com.");
-  if (!token) throw new CommandError(`-endpoint needs the meeting point's admin token in ${adminTokenVariable}.`);
+  if (!token) throw new CommandError(`-endpoint needs the rendezvous server's admin token in ${adminTokenVariable}.`);
   return callRendezvous(context.httpClient, { ...request, endpoint, token });
 }
 
 async function askDirectory(context: CliContext, directory: string, request: AdminRequest): Promise<JsonObject> {
   if ((await context.host.stat(directory)) === undefined) {
-    if (request.method !== "POST") throw new CommandError(`There is no meeting point in ${directory}. Name it with -data-dir.`);
-    context.host.stderr(`Creating a new meeting point in ${directory}\n`);
+    if (request.method !== "POST") throw new CommandError(`No rendezvous server has data in ${directory}. Check -data-dir.`);
+    context.host.stderr(`Creating a new rendezvous server in ${directory}\n`);
   }
   for (let attempt = 1; ; attempt++) {
     try {

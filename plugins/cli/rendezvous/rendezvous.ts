@@ -1,11 +1,11 @@
 /**
- * A meeting point in a data directory, which one process holds at a time.
+ * A rendezvous server in a data directory, which one process holds at a time.
  *
  *   DATA/tokens/ID, DATA/leases/ID   the records
  *   DATA/invites/, DATA/answers/     those of join codes
  *   DATA/admin.json                  while a host runs: its addresses, and the admin token
  *
- * admin.ts takes the admin's commands to the meeting point, whether or not a host runs.
+ * admin.ts takes the admin's commands to the rendezvous server, whether or not a host runs.
  */
 import type { Storage } from "../../../core/ports/storage.ts";
 import { toHex } from "../../../core/types/bytes.ts";
@@ -22,7 +22,7 @@ export const dataDirectoryFlag = {
   initial: "",
   env: "CONSUL_RENDEZVOUS_DATA_DIR",
   placeholder: "path",
-  help: "Directory of the meeting point's data. Default: .consul-rendezvous in the home directory.",
+  help: "Directory of the rendezvous server's data. Default: .consul-rendezvous in the home directory.",
 } as const;
 
 export function dataDirectoryOf({ host: { env } }: CliContext, flag: string): string {

@@ -78,7 +78,7 @@ function demandCheck(context: ApiContext, request: HttpRequest): Promise<Permit>
   return demand(context, request, () => [checkPermission(context.agent, "write", request.rest)]);
 }
 
-/** A sidecar with a token of its own is registered with that token's rights. */
+/** A sidecar with a token of its own is registered with that token's permissions. */
 async function demandService(context: ApiContext, request: HttpRequest, definition: ServiceDefinition): Promise<Permit> {
   const { agent } = context;
   const forService = await demand(context, request, () => permissionsToRegisterService(agent, definition));

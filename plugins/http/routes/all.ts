@@ -1,4 +1,4 @@
-/** All routes of the API, with the rights that they need. */
+/** All routes of the API, with the permissions that they need. */
 import { needing } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { Route } from "../extension.ts";

@@ -31,7 +31,7 @@ export function snapshotRoutes(context: ApiContext): readonly Route[] {
         const where = writeOptions(request, agent);
         if (agent.snapshots === undefined) throw notSupported("/v1/snapshot in a runtime without compression");
         if (request.method === "GET") return save(agent.snapshots, request, where);
-        // A stranger must neither fill the memory nor keep others from restoring.
+        // An unauthorized caller must neither fill the memory nor keep others from restoring.
         await demandAll(agent.acl, where.token, permissionsTo.archive);
         if (receiving) throw new AgentError("rate-limited", { message: "Cannot restore a snapshot: another is being restored" });
         receiving = true;

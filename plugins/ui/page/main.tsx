@@ -1,5 +1,5 @@
 /**
- * The console in the browser. Imports point down:
+ * The web UI in the browser. Imports point down:
  *
  *   shell/                         side bar, banners, palette, and the list of pages
  *   overview/ services/ kv/ …      one folder for each page, loaded when it is first opened

@@ -131,7 +131,7 @@ describe("a data directory", () => {
       await assert.rejects(files.put("x", utf8("x")), { code: "storage-failed", message: /input\/output error/ });
     }));
 
-  it("with pipes, devices, folders and circles where files belong says so, and does not wait or read for ever", () =>
+  it("with pipes, devices, folders and circles where files belong says so, and does not wait or read forever", () =>
     inTemporary(async (directory) => {
       const log = new NodeDirectory(directory);
       const files = new NodeFileStore(directory, []);

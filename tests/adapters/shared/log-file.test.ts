@@ -54,7 +54,7 @@ describe("a log file", () => {
     });
   }
 
-  it("is begun anew at each start, and leaves what was there alone", async () => {
+  it("is restarted at each start, and leaves what was there alone", async () => {
     const { file, files } = await scene({ files: { "log/my.txt": "old", "log/my-1.txt": "older" }, maxFiles: -1 });
     file.write("new");
     await file.flushed();

@@ -48,7 +48,7 @@ class Disk {
 const batch = (index: number) => ({ entries: [{ index, term: 1, type: 0, data: new Uint8Array(100).fill(index) }] });
 const indexes = ({ entries }: WalOpened): readonly number[] => entries.map(({ index }) => index);
 
-describe("a log whose sync failed, and whose process began anew", () => {
+describe("a log whose sync failed, and whose process restarted", () => {
   it("makes durable what it still finds in the system's memory, before anybody relies on it", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const disk = new Disk(seed);

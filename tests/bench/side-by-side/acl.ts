@@ -1,6 +1,6 @@
 /**
  * Measures the cost of ACLs: a server with them against one without. The token has a team's policy,
- * so answers about services are narrowed. DNS uses the same token, as the agent's default.
+ * so answers about services are filtered. DNS uses the same token, as the agent's default.
  */
 import { managementSecret, tokenWith } from "../../support/acl.ts";
 import { type RunningAgent, temporaryFolder } from "../../support/program.ts";
@@ -49,6 +49,6 @@ export async function* acl(terms: Terms): AsyncGenerator<Figure> {
     yield { name: `with ACLs: ${name}`, unit: "/s", value: 1000 * on.rate };
     yield { name: `with ACLs: ${name}, loss`, unit: "%", value: 100 * (1 - on.rate / off.rate) };
     // Other programs on the machine disturb this figure less.
-    yield { name: `with ACLs: ${name}, loss per processor time`, unit: "%", value: 100 * (1 - off.processor / on.processor) };
+    yield { name: `with ACLs: ${name}, loss per CPU time`, unit: "%", value: 100 * (1 - off.processor / on.processor) };
   }
 }

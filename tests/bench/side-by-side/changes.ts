@@ -33,7 +33,7 @@ export async function* changes(terms: Terms): AsyncGenerator<Figure> {
     }
     const name = `changes and history, ${clients === 1 ? "1 client" : `${clients} clients`}`;
     yield* withError(`${name}, fewer KV puts`, rates);
-    yield* withError(`${name}, more processor time for one`, times);
+    yield* withError(`${name}, more CPU time for one`, times);
   }
   const value = (memoryOf(ours.pid) - memoryOf(baseline.pid)) / 1024;
   yield { name: "changes and history, more memory when full of small values", unit: "MiB", value };

@@ -30,7 +30,7 @@ export async function* cluster({ command, seconds }: Terms): AsyncGenerator<Figu
     const each = (processorOfAll(group) - used) / written.requests;
     yield { name: `3 servers, KV put through ${name}, 64 clients`, unit: "/s", value: written.perSecond };
     yield { name: `3 servers, KV put through ${name}, 64 clients, 99 % within`, unit: "ms", value: written.slowest };
-    yield { name: `3 servers, KV put through ${name}, processor time of all for one`, unit: "µs", value: each * 1000 };
+    yield { name: `3 servers, KV put through ${name}, CPU time of all for one`, unit: "µs", value: each * 1000 };
   }
   await write(leader.ports.http, "read", "hello");
   await answered(follower.ports.http, "/v1/kv/read?stale", ({ status }) => status === 200);

@@ -40,7 +40,7 @@ async function* compare(
   const [ours, bare] = await alternating(both, terms.seconds, run);
   yield { name: `${name}: bare socket`, unit: "/s", value: 1000 * bare.rate };
   yield { name: `${name}: our share of that`, unit: "%", value: (100 * ours.rate) / bare.rate };
-  yield { name: `${name}: our share per processor time`, unit: "%", value: (100 * bare.processor) / ours.processor };
+  yield { name: `${name}: our share per CPU time`, unit: "%", value: (100 * bare.processor) / ours.processor };
 }
 
 async function startRepeater(agent: RunningAgent): Promise<Server> {

@@ -1,6 +1,6 @@
 /**
  * Generates load: HTTP requests with wrk, and DNS questions with dnsperf. These programs need less
- * processor time than the servers that they measure.
+ * CPU time than the servers that they measure.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -19,7 +19,7 @@ const path = (key: number): string => `/v1/kv/mem/${key % 100}/${key}`;
 
 /**
  * Writes the keys that `next` returns, one after the other on one connection. Uses a plain socket,
- * because Node's HTTP client would need more processor time than the server.
+ * because Node's HTTP client would need more CPU time than the server.
  */
 function client(port: number, next: () => number): Promise<void> {
   return new Promise((resolve, reject) => {

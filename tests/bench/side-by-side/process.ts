@@ -1,4 +1,4 @@
-/** The memory and the processor time of a process, as Linux reports them. */
+/** The memory and the CPU time of a process, as Linux reports them. */
 import { readdirSync, readFileSync } from "node:fs";
 
 /** Resident memory in KiB. */
@@ -7,7 +7,7 @@ export function memoryOf(pid: number): number {
 }
 
 /**
- * The processor time of all threads in milliseconds. The kernel counts it here in nanoseconds, but
+ * The CPU time of all threads in milliseconds. The kernel counts it here in nanoseconds, but
  * in /proc/PID/stat only in hundredths of a second.
  */
 export function processorOf(pid: number): number {

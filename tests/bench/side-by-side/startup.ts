@@ -1,5 +1,5 @@
 /**
- * Measures the time to start a server, its memory and processor time while it is idle, and the time
+ * Measures the time to start a server, its memory and CPU time while it is idle, and the time
  * that a command takes.
  */
 import { setTimeout as pause } from "node:timers/promises";
@@ -29,7 +29,7 @@ export async function* startup(terms: Terms): AsyncGenerator<Figure> {
   const [used, since] = [processorOf(agent.pid), performance.now()];
   await pause(idle);
   const share = (processorOf(agent.pid) - used) / (performance.now() - since);
-  yield { name: "processor, idle", unit: "% of a core", value: 100 * share };
+  yield { name: "CPU, idle", unit: "% of a core", value: 100 * share };
 
   // The machine drifts by more than the commands differ, so Consul's runs after each of ours.
   const peer = findPeer("consul");

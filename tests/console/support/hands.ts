@@ -1,4 +1,4 @@
-/** Short names for what a visitor does most. */
+/** Short names for what a user does most. */
 import type { Locator, Page } from "playwright-core";
 
 export const button = (within: Page | Locator, name: string): Locator =>

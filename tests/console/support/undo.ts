@@ -3,7 +3,7 @@ import { sees, visit } from "./browser.ts";
 import { button, heading, press } from "./hands.ts";
 import type { Site } from "./site.ts";
 
-/** Removes a node, registers a part of it anew, and undoes. `nodes` is the address of that page. */
+/** Removes a node, registers a part of it again, and undoes. `nodes` is that page's URL. */
 export async function undoKeepsNewer(site: Site, nodes: string): Promise<void> {
   const register = (Service: string, Port: number, checks: readonly string[]) =>
     site.put("/v1/catalog/register", {

@@ -32,7 +32,7 @@ describe("an explanation", () => {
     assert.match(Reason, /another spelling/);
   });
 
-  it("traces a right to intentions back to the rule of the service", () => {
+  it("traces a permission to intentions back to the rule of the service", () => {
     const rule = 'service_prefix "" { policy = "write" }';
     const { Rule, WouldAllow } = finish(adviceFor(rule).explain({ resource: "intention", action: "write", name: "web" }));
     assert.deepEqual([Rule, WouldAllow], [rule, 'service "web" { policy = "write" intentions = "write" }']);

@@ -151,7 +151,7 @@ describe("a login with a JWT", () => {
     await assert.rejects(bind(`${noise}${"0".repeat(21)}guest`), /cannot evaluate the selector/);
   });
 
-  it("shows strangers no credential in the address of the keys", async () => {
+  it("shows unauthenticated callers no credential in the address of the keys", async () => {
     const { bind } = methodOf("jwt", { JWKSURL: "https://ann:password@id.test/keys?key=password" });
     await assert.rejects(bind("a.b.c"), { message: 'fetching keys: "https://id.test/keys" answered with status 404' });
   });

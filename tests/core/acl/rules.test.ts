@@ -84,7 +84,7 @@ describe("an Access", () => {
     );
   });
 
-  it("has another id for each difference in rights", () => {
+  it("has another id for each difference in permissions", () => {
     const texts = [
       "",
       ...['key "a"', 'key "b"', 'key_prefix "a"', 'node "a"'].flatMap((head) => [

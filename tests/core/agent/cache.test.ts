@@ -156,7 +156,7 @@ describe("a cached read", () => {
     assert.deepEqual([await waiting, await read()], ["MISS 3", "HIT 3 0"]);
   });
 
-  it("does not spin before a server that never blocks", async () => {
+  it("does not spin against a server that never blocks", async () => {
     const { reply, fill, calls } = setUp();
     await fill();
     await reply(7);

@@ -115,7 +115,7 @@ describe("an agent's certificates for services", () => {
     assert.equal((await leaves.read("web")).leaf, leaf);
   });
 
-  it("belong to one token, which loses them with its rights, even while it waits", async () => {
+  it("belong to one token, which loses them with its permissions, even while it waits", async () => {
     await using agent = await createAgent({ config: { ...aclConfig, connect } });
     const { leaves, acl } = agent.api;
     const token = await tokenWith(agent.fetch, 'service "web" { policy = "write" }');

@@ -164,7 +164,7 @@ describe("an operator's snapshot", () => {
     assert.equal(world.catalog.restoringId, undefined);
   });
 
-  it("starts the time of each session anew, and forgets those that are gone", async () => {
+  it("restarts the time of each session, and forgets those that are gone", async () => {
     const world = new World();
     await world.leader.establish(() => {});
     const session = (id: string): Command => ({

@@ -1,4 +1,4 @@
-/** Odd authorities in archives. tests/interop/connect-ca.test.ts has real ones. */
+/** Odd CAs in archives. tests/interop/connect-ca.test.ts has real ones. */
 import { ConsulCa } from "../../../core/archive/consul-ca.ts";
 import type { CaRecord } from "../../../core/catalog/ca-records.ts";
 import { faultOf } from "../../../core/catalog/snapshot-rows.ts";

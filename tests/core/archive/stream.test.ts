@@ -107,7 +107,7 @@ describe("a server that is sent snapshots to restore", () => {
     await assert.rejects(world.settle(pushed), /No path to datacenter/);
   });
 
-  it("holds one at a time, and not for ever where nothing more comes", async () => {
+  it("holds one at a time, and not forever where nothing more comes", async () => {
     const world = new VirtualWorld();
     const restored: number[] = [];
     const connect = await listening(world, () => ({

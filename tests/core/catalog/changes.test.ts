@@ -1,4 +1,4 @@
-/** The catalog's memory: the log of changes, and the history of keys. */
+/** The log of changes, and the history of keys. */
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { type Change, defaultRetention, type Retention } from "../../../core/catalog/changes.ts";
 import type { Command, KvOp } from "../../../core/catalog/commands.ts";

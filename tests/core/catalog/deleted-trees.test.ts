@@ -43,7 +43,7 @@ describe("a deleted tree of keys", () => {
     assert.equal(table.size, count + 1);
   });
 
-  it("leaves the locks that were taken anew on keys of the same names", () => {
+  it("leaves the locks that were taken again on keys of the same names", () => {
     const table = filled();
     table.deleteTree("a/");
     assert.deepEqual(table.heldBy("s"), []);

@@ -1,6 +1,6 @@
 /**
  * Everything that a command can bring into the catalog can also be saved. Otherwise the log would
- * grow for ever.
+ * grow forever.
  */
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { type Command, commandDepthMax, type RegisterCommand } from "../../../core/catalog/commands.ts";

@@ -221,7 +221,7 @@ describe("sources", () => {
     );
   });
 
-  it("that are not UTF-8 are refused in HCL with the place, and mended in JSON", async () => {
+  it("that are not UTF-8 are refused in HCL with the place, and fixed in JSON", async () => {
     const host = configHost({
       "a.hcl": Uint8Array.from([0x61, 0x3d, 0x0a, 0x22, 0xff, 0x22]),
       "b.json": Uint8Array.from([...'{"node_name":"x'].map((letter) => letter.charCodeAt(0)).concat([0xff, 0x22, 0x7d])),
@@ -245,7 +245,7 @@ describe("sources", () => {
 });
 
 describe("telemetry", () => {
-  it("takes a collector's address, and says what is wrong with rules of the filter", async () => {
+  it("takes a metrics server's address, and says what is wrong with rules of the filter", async () => {
     const { telemetry, warnings } = await loadConfig(
       {
         ...dev,

@@ -110,7 +110,7 @@ describe("auto_encrypt", () => {
     await assert.rejects(server.call("ConnectCA.Sign", await requestOf({}), ""), /Permission denied/);
   });
 
-  it("only an operator gets an intermediate, which can sign no further authority", async () => {
+  it("only an operator gets an intermediate, which can sign no further CA", async () => {
     await using server = await signer();
     const { answer } = await server.agent.store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" });
     const ask = async (uri: string, token?: string) =>

@@ -88,7 +88,7 @@ describe("the certificate authority", () => {
     assert.deepEqual([roots.length, active?.cert, active?.intermediates], [2, RootCert, []]);
   });
 
-  it("comes back with a snapshot, and begins anew after one from before its first use", async () => {
+  it("comes back with a snapshot, and restarts after one from before its first use", async () => {
     await using agent = await createAgent({ config: { connect } });
     const get = async (path: string) => (await agent.fetch(path)).text();
     const save = async () => (await agent.fetch("/v1/snapshot")).arrayBuffer();

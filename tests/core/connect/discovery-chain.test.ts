@@ -141,7 +141,7 @@ describe("discovery chains", () => {
   });
 });
 
-describe("a reader with few rights", () => {
+describe("a reader with few permissions", () => {
   function linked(): Rig {
     const rig = new Rig();
     rig.grant("t", "node_prefix::read service:out:read service:OUT2:read service:db:read");

@@ -24,7 +24,7 @@ describe("the text of a join code", () => {
     }
   });
 
-  it("is refused with any one character wrong, missing, doubled or swapped, and when it is cut", () => {
+  it("is refused with any one character wrong, missing, duplicated or swapped, and when it is cut", () => {
     for (let at = 0; at < code.length; at++) {
       const [head, own, tail] = [code.slice(0, at), code.charAt(at), code.slice(at + 1)];
       const wrong = [..."0123456789abcdefghjkmnpqrstuvwxyz!", "", own + own].map((other) => head + other + tail);
@@ -62,7 +62,7 @@ describe("the exchange", () => {
       assert.equal(await openRequest(web, keys, sealed), undefined);
   });
 
-  it("lets no issuer write to the newcomer's terminal", async () => {
+  it("lets no issuer write to the joining agent's terminal", async () => {
     const { newcomer, request } = await begin(server);
     const evil = "a\n\x1b[2J".repeat(200);
     assert.equal(await openAnswer(web, newcomer, await request.answer({ ...grant, datacenter: evil.slice(0, 6) })), undefined);
@@ -75,7 +75,7 @@ describe("the exchange", () => {
     await assert.rejects(redeem({ ...newcomer, issuer: rendezvous }, runtime as never, tell), { code: "config-invalid" });
   });
 
-  it("lets no server name a provider, and no meeting point choose the gossip key", async () => {
+  it("lets no server name a provider, and no rendezvous server choose the gossip key", async () => {
     for (const [issuer, servers] of [
       [server, ["provider=exec command=evil"]],
       [rendezvous, []],

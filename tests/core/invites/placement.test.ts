@@ -1,4 +1,4 @@
-/** The address, ports and name that a newcomer chooses, on a machine that exists only here. */
+/** The address, ports and name that a joining agent chooses, on a machine that exists only here. */
 import { placement } from "../../../core/agent/newcomer/placement.ts";
 import type { EnrollRuntime } from "../../../core/agent/newcomer/redeem.ts";
 import type { Issuer } from "../../../core/acl/join-code.ts";
@@ -19,8 +19,8 @@ function machine(address: string, isTaken = (_port: number) => false): EnrollRun
 const server: Issuer = { kind: "server", address: { host: "10.0.0.1", port: 8300 } };
 const rendezvous: Issuer = { kind: "rendezvous", url: "https://meet.example.com" };
 
-describe("a newcomer", () => {
-  it("binds to its way to the issuer, unless that leads to a meeting point through the internet", async () => {
+describe("a joining agent", () => {
+  it("binds to its way to the issuer, unless that leads to a rendezvous server through the internet", async () => {
     assert.deepEqual(await placement(server, new Map(), machine("8.8.4.4")), { bind_addr: "8.8.4.4" });
     assert.deepEqual(await placement(rendezvous, new Map(), machine("10.0.0.2")), { bind_addr: "10.0.0.2" });
     assert.deepEqual(await placement(rendezvous, new Map(), machine("8.8.4.4")), {});

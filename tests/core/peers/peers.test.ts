@@ -278,7 +278,7 @@ describe("two servers", () => {
     await assert.rejects(world.settle(a.peers.request("b", utf8("x"), 1000)), { code: "rejected" });
   });
 
-  it("turn away who speaks another version, is of another datacenter, or meant somebody else", async () => {
+  it("reject a peer that speaks another version, is of another datacenter, or meant somebody else", async () => {
     for (const [more, to] of [
       [{ datacenter: "dc2" }, "b"],
       [{}, "c"],
@@ -294,7 +294,7 @@ describe("two servers", () => {
     }
   });
 
-  it("say who was turned away and who does not answer, and do not go on about it", async () => {
+  it("say who was rejected and who does not answer, and do not go on about it", async () => {
     const world = new VirtualWorld();
     const said: string[] = [];
     const log = (message: string): void => void said.push(message);
@@ -303,9 +303,9 @@ describe("two servers", () => {
     a.peers.connectTo(new Map([["c", located("10.0.0.2")]]));
     b.peers.connectTo(new Map([["d", located("10.0.0.4")]]));
     await world.pass(30_000);
-    assert.deepEqual(said.sort(), ["no connection to server", "turned away a server"]);
+    assert.deepEqual(said.sort(), ["no connection to server", "rejected a server"]);
     await world.pass(60_000);
-    assert.deepEqual(said.slice(2), ["turned away a server"]);
+    assert.deepEqual(said.slice(2), ["rejected a server"]);
   });
 
   it("tell a request that was not sent from one whose answer was lost", async () => {

@@ -11,7 +11,7 @@ import { seededRandom, silent } from "../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
 /**
- * The clock of a process that can be made to stand still. When the process continues, its timers
+ * The clock of a process that can be paused. When the process continues, its timers
  * fire first, before it reads what waits in its sockets.
  */
 class Halting implements Clock {
@@ -296,7 +296,7 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
-  it("keeps its leader when that stood still for less than an election timeout", async () => {
+  it("keeps its leader when that was paused for less than an election timeout", async () => {
     const group = await began();
     const { leader } = group;
     const { id, term } = leader.state();
@@ -312,7 +312,7 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
-  it("loses one that stands still again and again, and is alone: it is excused once", async () => {
+  it("loses one that is paused again and again, and is alone: it is excused once", async () => {
     const group = await began();
     const { leader } = group;
     const { process } = group.members.get(leader.state().id) as Member;
@@ -350,7 +350,7 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
-  it("hands leadership over without an election timeout", async () => {
+  it("transfers leadership without an election timeout", async () => {
     const group = await began();
     await group.propose("x");
     const before = group.leader;

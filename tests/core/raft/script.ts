@@ -1,7 +1,7 @@
 /**
  * The interpreter of tests/cases/raft: a group in which nothing happens unless a command says so.
- * Messages wait for delivery, slow disks wait for a sync, and time stands still. The heartbeat and
- * election timeouts are 100 ms, the lease is 50 ms, and nothing is random.
+ * Messages wait for delivery, slow disks wait for a sync, and time does not advance. The heartbeat
+ * and election timeouts are 100 ms, the lease is 50 ms, and nothing is random.
  *
  *   servers a b c [learners=d,e]   a fresh group; a line `limits key=value` before it sets limits
  *   servers - a                    a server without a configuration
@@ -11,7 +11,7 @@
  *   drop [b] [a>b] [kind]          loses them instead
  *   settle                         delivers until no message is left; prints neither messages nor writes
  *   run 20                         time advances and messages arrive at once; prints none of them
- *   sleep a 80                     time advances and messages arrive at once, except at a, whose monotonic clock stands still
+ *   sleep a 80                     time advances and messages arrive at once, except at a, whose monotonic clock stops
  *   wall a -500                    sets a's wall clock
  *   slow a | fast a | sync a       whether writes wait for `sync`
  *   part a                         a's disk has finished a part of its write
@@ -60,7 +60,7 @@ interface Server {
   assembler: Assembler;
   slow: boolean;
   writing: TakenWrite | undefined;
-  /** How long its monotonic clock has stood still in total. */
+  /** How long its monotonic clock has been stopped in total. */
   slept: number;
   asleep: boolean;
   wallOffset: number;

@@ -161,7 +161,7 @@ describe("a snapshot on its way to a follower", () => {
     await whole();
   });
 
-  it("begins anew when its leader has another file by now, though it is of the same index", async () => {
+  it("restarts when its leader has another file by now, though it is of the same index", async () => {
     const { from, offsets, carry, save, whole } = await cutOff();
     await save();
     void from.transfer.sendTo("b");

@@ -37,10 +37,10 @@ async function serving(handlers: Record<string, RpcHandler>, options: Partial<Rp
   return { world, server, client, lines };
 }
 
-describe("strangers at the server port", () => {
+describe("unauthenticated callers at the server port", () => {
   const ping = { "Status.Ping": async () => ({}) };
 
-  it("lose their places to newcomers, while a member keeps its connection", async () => {
+  it("lose their slots to new callers, while a member keeps its connection", async () => {
     const limits = { connectionsPerClientMax: () => 4, handshakeTimeout: 5000, connectionsMax: 16, descriptorsMax: 64 };
     const { world, client } = await serving(ping, { limits });
     await world.settle(client.call(at, "Status.Ping", {}, { timeout: 1000 }));
@@ -308,7 +308,7 @@ describe("the server port", () => {
     assert.deepEqual(lines, ["error: rpc: too many connections"]);
   });
 
-  it("a session without calls is closed after its idle time, and the next call dials anew", async () => {
+  it("a session without calls is closed after its idle time, and the next call dials again", async () => {
     const { world, client } = await serving({ "Status.Ping": async () => ({}) });
     await world.settle(client.call(at, "Status.Ping", {}));
     await world.pass(128_000);

@@ -1,4 +1,4 @@
-/** Calls between two members, over a network that loses, doubles and delays their slips. */
+/** Calls between two members, over a network that loses, duplicates and delays their fragments. */
 import { webcrypto } from "node:crypto";
 import type { Crypto } from "../../../core/ports/mod.ts";
 import { type CallOutcome, Calls, callBytesMax } from "../../../core/serf/calls.ts";
@@ -11,7 +11,7 @@ class Pair {
   readonly clock = new VirtualClock();
   readonly served: Bytes[] = [];
   readonly sent: CallSlip[] = [];
-  /** One delay for each copy that arrives of the slip with this number. */
+  /** One delay for each copy that arrives of the fragment with this number. */
   delays: (count: number) => readonly number[] = () => [1];
   workTime = 0;
   readonly caller = this.member("caller");
@@ -42,7 +42,7 @@ class Pair {
 }
 
 describe("a call", () => {
-  it("of the largest size is carried out once, although slips are lost, doubled and overtaken", async () => {
+  it("of the largest size is carried out once, although fragments are lost, duplicated and reordered", async () => {
     const pair = new Pair();
     pair.delays = (count) => (count % 5 === 0 ? [] : count % 3 === 0 ? [2, 400] : [count % 40]);
     const request = Uint8Array.from({ length: callBytesMax }, (_, at) => at % 251);
@@ -85,7 +85,7 @@ describe("a call", () => {
     assert.equal(pair.served.length, 1);
   });
 
-  it("gets no answer to a slip that was cut off", async () => {
+  it("gets no answer to a fragment that was cut off", async () => {
     const pair = new Pair();
     await pair.call();
     const [first] = pair.sent.splice(0) as [CallSlip];

@@ -277,7 +277,7 @@ describe("enabling encryption member by member", () => {
 });
 
 describe("recorded gossip played again", () => {
-  it("changes nothing, not even for a member that restarted since: no event, query, goodbye or change of keys happens twice", async () => {
+  it("changes nothing, not even for a member that restarted since: no event, query, leave or change of keys happens twice", async () => {
     const world = new VirtualWorld();
     const random = createRandom(seedOf("replay"));
     const recorded: { readonly to: Address; readonly payload: Uint8Array }[] = [];

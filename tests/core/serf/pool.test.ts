@@ -46,7 +46,7 @@ async function agent(world: VirtualWorld, name: string, host: string, options: P
 
 const status = (pool: Pool, name: string) => pool.members().find((member) => member.name === name)?.status;
 
-describe("strangers at the gossip port", () => {
+describe("unauthenticated callers at the gossip port", () => {
   /** The head of an encrypted message of 20 MB, and all of it but the end. */
   const unfinished = concat([Uint8Array.of(10, 1, 0x40, 0, 0), new Uint8Array(16 * 1024 * 1024 - 5)]);
   for (const [what, count, sent] of [
@@ -159,7 +159,7 @@ describe("a gossip pool", () => {
     assert.equal(await pool.join([]), 0);
   });
 
-  it("a crash is failed, a goodbye is left, each told once and in order", async () => {
+  it("a crash is failed, a graceful leave is left, each told once and in order", async () => {
     const world = new VirtualWorld();
     const a = await agent(world, "a", "10.0.0.1");
     const b = await agent(world, "b", "10.0.0.2");
@@ -233,7 +233,7 @@ describe("a gossip pool", () => {
     assert.equal(counted()[2], back);
   });
 
-  it("of a process that stood still tells the length, and accuses nobody for it", async () => {
+  it("of a process that was paused tells the length, and accuses nobody for it", async () => {
     const world = new VirtualWorld();
     let stalledUntil = 0;
     // Timers fire when the process runs again.
@@ -263,7 +263,7 @@ describe("a gossip pool", () => {
       accusations.filter(({ grounds }) => grounds.kind === "probe"),
       [],
     );
-    assert.ok(a.log.some((line) => /stood still for \d+ms/.test(line)));
+    assert.ok(a.log.some((line) => /was paused for \d+ms/.test(line)));
     await a.pool.stop();
     await b.pool.stop();
   });
@@ -300,7 +300,7 @@ describe("a gossip pool", () => {
     await a.pool.stop();
   });
 
-  it("joins nobody after its goodbye", async () => {
+  it("joins nobody after its leave", async () => {
     const world = new VirtualWorld();
     await agent(world, "a", "10.0.0.1");
     const { pool } = await agent(world, "b", "10.0.0.2");

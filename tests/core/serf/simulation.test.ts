@@ -73,7 +73,7 @@ describe("a pool in virtual time", () => {
     }
   });
 
-  it("a member that is only cut off is failed, and alive again once it is reachable, without joining anew", () => {
+  it("a member that is only cut off is failed, and alive again once it is reachable, without joining again", () => {
     const simulation = pool(6, "cut");
     const victim = last(simulation);
     victim.cut = true;
@@ -95,7 +95,7 @@ describe("a pool in virtual time", () => {
     for (const host of simulation.hosts) for (const { event } of host.events) assert.equal(event.kind, "join");
   });
 
-  it("with a tenth of all packets lost and a tenth doubled nobody is declared failed for ten minutes", () => {
+  it("with a tenth of all packets lost and a tenth duplicated nobody is declared failed for ten minutes", () => {
     const simulation = pool(10, "loss", { lossPerMille: 100, duplicatesPerMille: 100, delayMin: 1, delayMax: 80 });
     simulation.pass(600_000);
     for (const host of simulation.hosts) for (const { event } of host.events) assert.notEqual(event.kind, "failed");

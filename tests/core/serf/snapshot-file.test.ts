@@ -1,5 +1,5 @@
 /**
- * The file of a pool's snapshot. Lines are added to it, it is written anew when it gets too long,
+ * The file of a pool's snapshot. Lines are added to it, it is rewritten when it gets too long,
  * and it is read back whatever a crash has left of it.
  */
 import { fc } from "../../support/property.ts";
@@ -98,7 +98,7 @@ describe("the file of a snapshot", () => {
     ]);
   });
 
-  it("of which a part of the last line is missing is written anew", async () => {
+  it("of which a part of the last line is missing is rewritten", async () => {
     const place = new Place();
     place.held = utf8("alive: a 10.0.0.1:8301\nalive: b 10.0.0.2:83");
     await place.open();
@@ -106,7 +106,7 @@ describe("the file of a snapshot", () => {
     assert.equal(place.text, "alive: a 10.0.0.1:8301\nclock: 0\nevent-clock: 0\nquery-clock: 0\n");
   });
 
-  it("is written anew when it has grown beyond its bound, which grows with the members", async () => {
+  it("is rewritten when it has grown beyond its bound, which grows with the members", async () => {
     const place = new Place();
     await place.open();
     let largest = 0;
@@ -126,7 +126,7 @@ describe("the file of a snapshot", () => {
     assert.ok(place.text.length > 2 * 128 * 1024 && place.text.length <= 2000 * 256, `${place.text.length} bytes`);
   });
 
-  it("takes a goodbye durably, and what the end still finds", async () => {
+  it("stores a leave durably, and what the end still finds", async () => {
     const place = new Place();
     await place.open();
     await place.become({ alive: alive("a"), clock: 1 });
@@ -143,7 +143,7 @@ describe("the file of a snapshot", () => {
     assert.deepEqual(other.calls, ['append "" sync']);
   });
 
-  it("after a goodbye a later life counts", async () => {
+  it("after a leave a later life counts", async () => {
     const place = new Place();
     place.held = utf8("alive: a 10.0.0.1:8301\nclock: 3\nleave\n");
     await place.open();
@@ -151,7 +151,7 @@ describe("the file of a snapshot", () => {
     assert.deepEqual(parseSnapshot(place.text, options), { ...emptySnapshot, alive: alive("b"), clock: 9 });
   });
 
-  it("on a full disk is left alone for half a minute, and then written anew", async () => {
+  it("on a full disk is left alone for half a minute, and then rewritten", async () => {
     const place = new Place();
     await place.open();
     await place.become({ alive: alive("a") });
@@ -180,7 +180,7 @@ describe("the file of a snapshot", () => {
       throw new AgentError("too-large", { message: "Cannot read it" });
     };
     await place.open();
-    assert.match(place.log[0] ?? "", /^serf: Snapshot is passed over/);
+    assert.match(place.log[0] ?? "", /^serf: Snapshot is ignored/);
     assert.deepEqual(await place.become({ clock: 1 }), ["put"]);
   });
 

@@ -61,7 +61,7 @@ describe("the snapshot of a pool", () => {
     assert.deepEqual(parseSnapshot(renderSnapshot(content), { rejoinAfterLeave: false }), content);
   });
 
-  it("after a goodbye nothing counts, unless rejoining was wanted", () => {
+  it("after a leave nothing counts, unless rejoining was wanted", () => {
     assert.deepEqual(parseSnapshot(`${written}leave\n`, { rejoinAfterLeave: false }).alive.size, 0);
     assert.deepEqual(parseSnapshot(`${written}leave\n`, { rejoinAfterLeave: true }).alive.size, 2);
   });
@@ -80,7 +80,7 @@ describe("the snapshot of a pool", () => {
     );
   });
 
-  it("a restarted member joins again by itself, and hears no old event anew", async () => {
+  it("a restarted member joins again by itself, and hears no old event again", async () => {
     const world = new VirtualWorld();
     const files = memoryFiles();
     const a = await agent(world, "10.0.0.1");

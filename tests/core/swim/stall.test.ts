@@ -1,5 +1,5 @@
 /**
- * A process that stood still does not blame others for its own silence. The scripts are in
+ * A process that was paused does not blame others for its own silence. The scripts are in
  * tests/cases/swim/stall*.txt.
  */
 import { EvidenceLog } from "../../../core/swim/evidence.ts";
@@ -9,7 +9,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 
 const config = lanDefaults;
 
-describe("the stall sensor", () => {
+describe("the stall detector", () => {
   it("says nothing of a timer that fires in time, early, or a little late", () => {
     for (const now of [0, 1000, 1250]) assert.equal(stallOf({ dueAt: 1000, now, config }), undefined);
     assert.equal(stallOf({ dueAt: Number.POSITIVE_INFINITY, now: 5, config }), undefined);

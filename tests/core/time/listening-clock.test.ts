@@ -1,9 +1,9 @@
-/** Own standstill is not read as the silence of others. */
+/** The process's own pause is not read as the silence of others. */
 import { ListeningClock } from "../../../core/time/listening-clock.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
-/** A process that can stand still: its timers fire late, and all at once. */
+/** A process that can be paused: its timers fire late, and all at once. */
 class StoppableClock extends VirtualClock {
   #stopped = 0;
 
@@ -35,7 +35,7 @@ describe("a clock that judges the silence of others", () => {
     assert.equal(real.pending, 0);
   });
 
-  it("does not count the time for which the process stood still", async () => {
+  it("does not count the time for which the process was paused", async () => {
     const { real, fired, after } = listening();
     after(20_000);
     await real.advance(5000);

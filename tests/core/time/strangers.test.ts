@@ -1,11 +1,11 @@
-/** The places and the time that callers get before they have proved anything. */
+/** The slots and the time that callers get before they have proved anything. */
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { meteredHandshake } from "../../../core/time/metered-handshake.ts";
 import { placesWithin, StrangerPlaces, TimeBudget } from "../../../core/time/strangers.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
-describe("the places of strangers", () => {
+describe("the slots of unauthenticated callers", () => {
   function evictedAfter(placesMax: number, arrivals: string): string {
     const places = new StrangerPlaces(placesMax);
     const evicted: string[] = [];
@@ -16,7 +16,7 @@ describe("the places of strangers", () => {
     return evicted.join(" ");
   }
 
-  it("go to a newcomer at the cost of the oldest", () => assert.equal(evictedAfter(2, "a b c d"), "a b"));
+  it("go to a new caller at the cost of the oldest", () => assert.equal(evictedAfter(2, "a b c d"), "a b"));
   it("are taken from the source that has the most", () => assert.equal(evictedAfter(3, "m x1 x2 x3 x4 y"), "x1 x2 x3"));
   it("are not held by one that has proved itself", () => assert.equal(evictedAfter(2, "m! n! a b c"), "a"));
   it("leave most file descriptors to others", () => {
@@ -24,7 +24,7 @@ describe("the places of strangers", () => {
   });
 });
 
-describe("the time of strangers", () => {
+describe("the time of unauthenticated callers", () => {
   function budget() {
     const clock = new VirtualClock();
     const time = new TimeBudget(clock, 0.1);

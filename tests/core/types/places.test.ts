@@ -1,14 +1,14 @@
 import { Places } from "../../../core/types/places.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-/** Takes places for a client until it gets no more. Returns how many it got. */
+/** Takes slots for a client until it gets no more. Returns how many it got. */
 function fill(places: Places, client: string): number {
   let taken = 0;
   while (places.take(client)) taken++;
   return taken;
 }
 
-describe("places for which clients compete", () => {
+describe("slots for which clients compete", () => {
   it("are at most half taken by one client, and each further one finds half of the rest", () => {
     const places = new Places(1000);
     assert.deepEqual(

@@ -72,20 +72,20 @@ describe("the provider atlas", () => {
   });
 
   const lies: readonly (readonly [string, () => Response, RegExp])[] = [
-    ["a web page", () => new Response("<html>"), /no answer of a meeting point/],
+    ["a web page", () => new Response("<html>"), /not a rendezvous server/],
     ["other JSON", () => Response.json({ addresses: "10.0.0.1" }), /has no addresses/],
     ["a command", () => Response.json({ addresses: ["provider=exec command=reboot"] }), /not HOST or HOST:PORT/],
-    ["a flood", () => Response.json({ addresses: Array(20_000).fill("10.0.0.1") }), /no answer of a meeting point/],
+    ["a flood", () => Response.json({ addresses: Array(20_000).fill("10.0.0.1") }), /not a rendezvous server/],
     ["a redirect", () => new Response(null, { status: 307, headers: { location: "/elsewhere" } }), /status 307/],
     ["the token in an error", () => Response.json({ error: "bad\ns3cret" }, { status: 401 }), /bad hidden \(status 401\)/],
   ];
   for (const [name, answer, error] of lies)
-    it(`reports a meeting point that answers with ${name}`, async () => {
+    it(`reports a rendezvous server that answers with ${name}`, async () => {
       await using liar = await serve(answer);
       await assert.rejects(find(liar.url), error);
     });
 
-  it("gives up on a meeting point that is silent for 10 s", async () => {
+  it("gives up on a rendezvous server that is silent for 10 s", async () => {
     const clock = new VirtualClock();
     await using slow = await serve(() => new Promise(() => void clock.advance(10_000)));
     const client = createHttpClient({

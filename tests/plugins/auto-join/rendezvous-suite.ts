@@ -1,4 +1,4 @@
-/** The contract of the meeting point, for every runtime and every storage. */
+/** The contract of the rendezvous server, for every runtime and every storage. */
 import {
   createCode,
   createKeyPair,
@@ -17,7 +17,7 @@ export const suiteOptions = {
   limits: { leaseTime: 60_000, requestBurst: 40, requestsPerSecond: 1, leasesPerInfrastructureMax: 18, tokensMax: 3 },
 };
 
-/** An empty meeting point with `suiteOptions`. */
+/** An empty rendezvous server with `suiteOptions`. */
 export interface Subject {
   fetch(path: string, init: RequestInit, facts: { readonly from: string; readonly now: number }): Promise<Response>;
   /** Keeps only the storage. */

@@ -34,16 +34,16 @@ async function subjectOver(storage: RendezvousStorage, close = async (): Promise
   };
 }
 
-describe("the meeting point in memory", () => rendezvousSuite(() => subjectOver(memoryStorage())));
+describe("the rendezvous server in memory", () => rendezvousSuite(() => subjectOver(memoryStorage())));
 
-describe("the meeting point on disk", () =>
+describe("the rendezvous server on disk", () =>
   rendezvousSuite(async () => {
     const directory = mkdtempSync(join(tmpdir(), "proconsul-"));
     const storage = await openDiskStorage(directory);
     return subjectOver(storage, () => storage.close().then(() => rmSync(directory, { recursive: true })));
   }));
 
-describe("the meeting point", () => {
+describe("the rendezvous server", () => {
   const url = "http://meet/v1/admin/tokens";
   const headers = { authorization: `Bearer ${suiteOptions.adminToken}` };
   const creation = (): Request => new Request(url, { method: "POST", headers, body: '{"infrastructure":"me/a"}' });

@@ -132,7 +132,7 @@ describe("tables", () => {
 });
 
 describe("nearest", () => {
-  it("finds a slip of the finger and nothing else", () => {
+  it("finds a typo and nothing else", () => {
     const commands = ["members", "monitor", "join", "kv", "leave"];
     assert.equal(nearest("memebrs", commands), "members");
     assert.equal(nearest("mambers", commands), "members");

@@ -116,7 +116,7 @@ describe("watch", () => {
     assert.deepEqual(pauses, [1000]);
   });
 
-  it("retries a failed query ever more slowly, and begins anew", async () => {
+  it("retries a failed query ever more slowly, and restarts", async () => {
     const refused = { error: "dial tcp: connect: connection refused" };
     const answers = [
       state(5, "MQ=="),

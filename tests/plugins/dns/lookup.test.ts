@@ -180,7 +180,7 @@ describe("a prepared query", () => {
     assert.match(printReply(reply as Uint8Array).join(), / 7 SRV .*addr.dc2.consul.*subnet 192.0.2.0\/24\/24/);
   });
 
-  it("with use_cache is drawn anew from a young answer, and from an old one while the servers are away", async () => {
+  it("with use_cache is drawn again from a young answer, and from an old one while the servers are away", async () => {
     const { on, asked, orders } = executing(true);
     const { agent, configure } = on.agent;
     const clock = new VirtualClock();

@@ -148,7 +148,7 @@ describe("a DNS connection", () => {
     assert.ok(stream.aborted);
   });
 
-  it("has one question in hand at a time", async () => {
+  it("has one question in progress at a time", async () => {
     const bench = new Bench();
     const stream = bench.connection(await bench.start());
     bench.fake.store.local = false;

@@ -59,7 +59,7 @@ describe("a question that was answered before", () => {
     assert.deepEqual(printReply(await answer(on, packet, "tcp")), printReply(await answer(on, packet)));
   });
 
-  it("is answered anew after a change of what it asks about", async () => {
+  it("is answered again after a change of what it asks about", async () => {
     const on = await warm();
     const [service, node] = [encodeQuery("web.service.consul", "A"), encodeQuery("node-a.node.consul", "A")];
     await answer(on, service);
@@ -120,7 +120,7 @@ describe("a question that was answered before", () => {
     assert.equal(await rcode(), rcodes.serverFailure);
   });
 
-  it("is answered anew under a new configuration", async () => {
+  it("is answered again under a new configuration", async () => {
     const on = await warm();
     const packet = encodeQuery("web.service.consul", "A");
     await answer(on, packet);

@@ -130,7 +130,7 @@ describe("a token gets nothing that its rules forbid", () => {
     assert.match(await send(token, "GET /v1/health/node/safe"), /"disk"/);
   });
 
-  it("by a byte order mark, which a decoder would drop between the guard and the catalog", async () => {
+  it("by a byte order mark, which a decoder would drop between the ACL layer and the catalog", async () => {
     // The log decodes long texts in another way than short ones.
     const ID = "_nomad-task-".padEnd(80, "0");
     const far = (Service: object) => ({ Node: "far", SkipNodeUpdate: true, Service });

@@ -148,7 +148,7 @@ describe("an agent that denies by default", () => {
     assert.doesNotMatch(lines.join(), /Service deregistration blocked by ACLs/);
   });
 
-  it("tells a token, but not the anonymous one, that a list was narrowed", async () => {
+  it("tells a token, but not the anonymous one, that a list was filtered", async () => {
     const header = async (token: string) =>
       (await ask(token, "GET /v1/agent/members")).headers.get("x-consul-results-filtered-by-acls");
     assert.deepEqual(await Promise.all([await tokenWith(agent.fetch, writesWeb), "", managementSecret].map(header)), [

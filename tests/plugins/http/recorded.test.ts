@@ -66,7 +66,7 @@ async function replay(name: string, way: Way, skip: (exchange: Exchange) => bool
     const repeated = exchange.method === "GET" ? 2 : 1;
     for (let time = 0; time < repeated; time++) {
       const answer = way(agent, { ...exchange, target, body });
-      // The clock stands still, so the test must move it until the request has waited long enough.
+      // The clock is stopped, so the test must move it until the request has waited long enough.
       if (target.includes("wait=")) await agent.clock.advance(1000);
       const given = shown.write(await answer);
       if (given !== exchange.expected) {

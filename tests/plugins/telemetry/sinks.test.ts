@@ -69,7 +69,7 @@ describe("a statsd sink", () => {
     assert.deepEqual([packets, isClosed()], [["a:1.000000|c\n"], true]);
   });
 
-  it("follows the name of a collector, which may not be known at first", async () => {
+  it("follows the name of a metrics server, which may not be known at first", async () => {
     const clock = new VirtualClock();
     const sent: string[] = [];
     const bind: Datagrams["bind"] = async (at) => ({ local: at, send: ({ host }) => sent.push(host), close: async () => {} });
@@ -145,7 +145,7 @@ describe("a statsite sink", () => {
     return { world, accepted, warnings, statsite, next };
   }
 
-  it("warns once while the collector is away, and connects again after it has hung up", async () => {
+  it("warns once while the metrics server is away, and connects again after it has hung up", async () => {
     const { world, accepted, warnings, statsite, next } = await connectedLate();
     assert.deepEqual(warnings, ["cannot send metrics to statsite"]);
     statsite.tap("counter", "a", { op: "set" }, 1);
@@ -159,7 +159,7 @@ describe("a statsite sink", () => {
     assert.equal(accepted.length, 2);
   });
 
-  it("drops numbers while the collector does not read, and goes on afterwards", async () => {
+  it("drops numbers while the metrics server does not read, and goes on afterwards", async () => {
     const { world, statsite, next } = await connectedLate();
     for (let count = 0; count < 1000; count++) statsite.tap("counter", "x".repeat(1000), {}, 1);
     await world.pass(1000);

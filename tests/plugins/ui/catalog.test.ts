@@ -1,4 +1,4 @@
-/** The console's reasoning about health, without a browser. */
+/** The web UI's reasoning about health, without a browser. */
 import { utf8 } from "../../../core/types/bytes.ts";
 import { parseList } from "../../../plugins/ui/page/base/json-list.ts";
 import { finish } from "../../../core/types/steps.ts";
@@ -17,7 +17,7 @@ function node(Node: string, services: string[], ...Checks: Check[]): NodeRecord 
   return { ID: "", Node, Address: "10.0.0.1", Meta: null, Services, Checks };
 }
 
-describe("the console's catalog", () => {
+describe("the web UI's catalog", () => {
   const catalog = finish(
     buildCatalog([
       node("api-1", ["web", "cart"], check("serfHealth", "critical"), check("a", "critical", "web")),

@@ -59,7 +59,7 @@ describe("following a part of the state", () => {
     await ended;
   });
 
-  it("failures are told and tried again after 5 s times their number squared, at most 3 min; a success begins anew", async () => {
+  it("failures are told and tried again after 5 s times their number squared, at most 3 min; a success restarts", async () => {
     const { clock, failures, asked, stop, ended } = watched([...Array.from({ length: 8 }, () => "refused"), [1, "x"], "refused"]);
     await settle();
     await clock.advance(2_000_000);

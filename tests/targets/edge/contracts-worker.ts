@@ -16,7 +16,7 @@ export class Contracts {
   async fetch(): Promise<Response> {
     const { storage } = this.#state;
     agendaContract("workerd", () => new SqlAgenda(storage));
-    it("a start drops the items of the agenda that have no owner", async () => {
+    it("a start drops the alarms that have no owner", async () => {
       const agenda = new SqlAgenda(storage);
       for (const name of ["owned", "orphan"]) agenda.set(name, {});
       await agenda.droppingUnclaimed(async () => agenda.get("owned"));

@@ -58,7 +58,7 @@ describe("the example project in workerd", () => {
     assert.equal(await status("/v1/agent/self", { "X-Consul-Token": token }), 200);
   });
 
-  it("serves nobody if its variables are wrong, and says how to mend them", async (test) => {
+  it("serves nobody if its variables are wrong, and says how to fix them", async (test) => {
     for (const [variables, sentence] of [
       [{ CONSUL_HTTP_TOKEN: "" }, /Set the secret CONSUL_HTTP_TOKEN/],
       [{ CONSUL_LOCAL_CONFIG: "{" }, /CONSUL_LOCAL_CONFIG must be JSON/],

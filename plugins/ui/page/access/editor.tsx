@@ -9,7 +9,7 @@ import { type AclRecord, isBuiltIn, type Kind, keyOf, pageOf, pathOf, titleOf } 
 import { type Editing, Sources } from "./sources.tsx";
 import { t } from "./words.ts";
 
-/** Holds only the visitor's changes, so that the other fields follow the agent. */
+/** Holds only the user's changes, so that the other fields follow the agent. */
 export function Editor({ kind, saved }: { kind: Exclude<Kind, "auth-methods">; saved: AclRecord }) {
   const [draft, setDraft] = useState<{ base: AclRecord; changes: AclRecord }>();
   const mayNotWrite = useDenied("acl", "write");
@@ -17,7 +17,7 @@ export function Editor({ kind, saved }: { kind: Exclude<Kind, "auth-methods">; s
   const record = { ...saved, ...draft?.changes };
   const change = (more: AclRecord) => setDraft({ base: draft?.base ?? saved, changes: { ...draft?.changes, ...more } });
   const save = async () => {
-    // The API replaces a whole record, so an old copy would give revoked rights back.
+    // The API replaces a whole record, so an old copy would give revoked permissions back.
     const current = id ? await call<AclRecord>("GET", pathOf(kind, id)) : {};
     const fields = Object.keys(draft?.changes ?? {}) as (keyof AclRecord)[];
     if (fields.some((field) => JSON.stringify(current[field]) !== JSON.stringify(draft?.base[field])))

@@ -43,7 +43,7 @@ export const pathOf = (kind: Kind, key: string): string => `acl/${singulars[kind
 
 export type SourceList = "Roles" | "Policies" | "ServiceIdentities" | "NodeIdentities" | "TemplatedPolicies";
 
-/** Everything that gives a token or a role its rights. `at` is the position in its list. */
+/** Everything that gives a token or a role its permissions. `at` is the position in its list. */
 export function sourcesOf(record: AclRecord): readonly { list: SourceList; at: number; name: string; page?: string }[] {
   const within = (name: string, datacenters?: readonly string[]) => ({
     name: datacenters?.length ? `${name} (${datacenters})` : name,

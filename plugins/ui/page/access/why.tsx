@@ -17,7 +17,7 @@ const resources = [...named, "acl", "keyring", "mesh", "operator"];
 const every = 10_000;
 const optionsOf = (words: readonly string[]) => words.map((word) => [word, word] as const);
 
-/** Without `accessor` it is about the visitor's token, and needs no rights. */
+/** Without `accessor` it is about the user's token, and needs no permissions. */
 export function Why({ accessor }: { accessor?: string }) {
   const { data, error } = useLive<{ Rules: string; Notes: readonly string[] }>("acl/suggest", { query: { accessor }, every });
   if (data === null) return accessor ? null : <Empty icon="access" title={t.cannotExplain} />;

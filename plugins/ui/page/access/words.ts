@@ -20,7 +20,7 @@ export const t = words(
     gone: "This was deleted, or has expired",
     name: "Name",
     description: "Description",
-    rights: "Rights",
+    rights: "Permissions",
     rules: "Rules",
     type: "Type",
     accessor: "Accessor",

@@ -20,7 +20,7 @@ interface RequestOptions {
   readonly signal?: AbortSignal;
   /** Statuses besides 2xx that are no error. */
   readonly accept?: readonly number[];
-  /** Replaces the visitor's token. */
+  /** Replaces the user's token. */
   readonly token?: string;
 }
 
@@ -36,7 +36,7 @@ const t = words(
 
 /**
  * Consul 1.8 and many reverse proxies decode a path, and resolve its segments "", "." and "..". A
- * request about the node "../leave" would so stop the agent, with the visitor's token.
+ * request about the node "../leave" would so stop the agent, with the user's token.
  */
 export const leadsAstray = (path: string): boolean => /\/\/|\/\.\.?(?:\/|$)/.test(decodeURIComponent(path));
 

@@ -1,8 +1,8 @@
 /**
- * The ground under all pages. State lives in signals: a component that reads one is drawn again
+ * The base layer of all pages. State lives in signals: a component that reads one is drawn again
  * when it changes.
  *
- *   settings.ts  words.ts  time.ts   the visitor's choices, and text in their language
+ *   settings.ts  words.ts  time.ts   the user's choices, and text in their language
  *   router.ts                        the address bar
  *   api.ts  agent.ts                 single requests, and the agent that answers them
  *   denial.ts                        the rule that a refused request lacks
@@ -23,7 +23,7 @@ interface Places {
 
 export const facts: PageFacts & Places = JSON.parse(document.getElementById("facts")!.textContent);
 
-/** The address of the console, with a slash at its end. */
+/** The address of the web UI, with a slash at its end. */
 export const root = new URL(document.baseURI);
 // A relative base would change its meaning with every step in the history.
 document.querySelector("base")!.href = root.href;

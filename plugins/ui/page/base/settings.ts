@@ -1,4 +1,4 @@
-/** The visitor's choices. Assigning to a signal stores it. */
+/** The user's choices. Assigning to a signal stores it. */
 import { type Signal, signal } from "@preact/signals";
 
 /** A signal that the browser keeps. A stored value that does not fit is ignored. */

@@ -1,4 +1,4 @@
-/** Text in the visitor's language. Each folder has its own words, so they load with its page. */
+/** Text in the user's language. Each folder has its own words, so they load with its page. */
 import { settings } from "./settings.ts";
 
 /** Returns an object whose fields are always in the current language. Types keep both complete. */
@@ -21,13 +21,13 @@ const nameLengthMax = 200;
 /** A joiner before a pictograph is part of an emoji. */
 const invisible = /(?!\u200d\p{Extended_Pictographic})[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\u115f\u1160\u3164\uffa0]/gu;
 
-/** Makes a stranger's name fit to show: marks invisible characters, and cuts an endless name. */
+/** Makes an untrusted name fit to show: marks invisible characters, and cuts an endless name. */
 export function visible(name: string): string {
   const short = name.length > nameLengthMax ? `${name.slice(0, nameLengthMax)}…` : name;
   return short.replace(invisible, (mark) => `‹U+${mark.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0")}›`);
 }
 
-/** Quotes a stranger's text, so that a copied command runs nothing else. */
+/** Quotes untrusted text, so that a copied command runs nothing else. */
 export function shellWord(text: string): string {
   if (/^(?!=)[\w./:%=-]+$/.test(text)) return text;
   const octal = (mark: string) => [...new TextEncoder().encode(mark)].map((byte) => `\\${byte.toString(8)}`).join("");

@@ -92,7 +92,7 @@ const stepWidth = 3;
 /** The class of a stroke, and the height of its middle. */
 const strokes = { ok: ["p0", 15], warn: ["p1", 12], crit: ["p2", 8], maint: ["pm", 15], lost: ["pu", 15] } as const;
 
-/** The worst state of each half hour. The time before the servers' memory begins is grey. */
+/** The worst state of each half hour. The time before the change history begins is grey. */
 export function Pulse({ subject, past }: { subject: Service | Instance; past: Past }) {
   const spans = past.of(subject);
   // Most days are quiet, and stay the same picture through any change of the catalog.

@@ -1,4 +1,4 @@
-/** The servers' memory. A real Consul has none, and every hook here then answers undefined. */
+/** The change history. A real Consul has none, and every hook here then returns undefined. */
 import { computed } from "@preact/signals";
 import { useMemo } from "preact/hooks";
 import { features } from "../base/agent.ts";
@@ -19,9 +19,9 @@ interface Memory {
 async function readChanges(response: Response, before: Memory | undefined): Promise<Memory> {
   const all: Change[] = [...(before?.changes ?? []), ...(await response.json())];
   const afterReset = all.slice(all.findLastIndex(({ Kind }) => Kind === "reset") + 1);
-  // The servers forget more wisely than by age alone. After an error, the query begins anew.
+  // The servers forget more wisely than by age alone. After an error, the query restarts.
   if (before && (afterReset.length < all.length || all.length > 2 * changesMax))
-    throw new Error("The memory has to be read again");
+    throw new Error("The change history has to be read again");
   const changes = before ? all : afterReset.slice(-changesMax);
   const told = before?.knownFrom ?? Date.parse(response.headers.get("X-Consul-Changes-Since") ?? "");
   return { changes, knownFrom: changes.length === all.length ? told || 0 : Date.parse(changes[0]?.Time ?? "") || Date.now() };

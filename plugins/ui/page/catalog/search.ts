@@ -40,7 +40,7 @@ export function matcher(search: string): (subject: Subject) => boolean {
   return (subject) => tests.every((test) => test(subject));
 }
 
-/** Uses no regular expression, since a link with many stars could make one run for ever. */
+/** Uses no regular expression, since a link with many stars could make one run forever. */
 function fits(value: string, [first = "", ...pieces]: readonly string[]): boolean {
   const last = pieces.pop();
   if (last === undefined) return value === first;
@@ -56,7 +56,7 @@ function fits(value: string, [first = "", ...pieces]: readonly string[]): boolea
 const slipsMax = 2;
 const typedLengthMax = 40;
 
-/** The name that the fewest slips of the finger turn into `typed`, if any is near. */
+/** The name that the fewest typos turn into `typed`, if any is near. */
 export function nearest(typed: string, names: readonly string[]): string | undefined {
   if (typed.length > typedLengthMax || typed.length <= slipsMax) return undefined;
   let best: string | undefined;

@@ -137,7 +137,7 @@ async function countKeys(): Promise<KeyCounts | undefined> {
   return ring && { members: ring.NumNodes, holders: Object.values(ring.Keys) };
 }
 
-/** The agent's answer holds the secret keys, so only the visitor may ask for it. */
+/** The agent's answer holds the secret keys, so only the user may ask for it. */
 function Keyring() {
   const [counts, setCounts] = useState<KeyCounts>();
   return (

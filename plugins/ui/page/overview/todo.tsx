@@ -117,7 +117,7 @@ function Item({ trouble }: { trouble: Trouble }) {
   );
 }
 
-/** Without the servers' memory, the page knows only when it first saw the trouble. */
+/** Without the change history, the page knows only when it first saw the trouble. */
 function Age({ trouble }: { trouble: Trouble }) {
   const since = useSince()(trouble.causes);
   const [seenAt] = useState(Date.now);

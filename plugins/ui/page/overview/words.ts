@@ -82,8 +82,8 @@ export const t = words(
 export const guide = words(
   {
     running: "Your agent is running.",
-    give: "Give it a service to look after.",
-    looksAfter: (name: string) => `It looks after ${name}.`,
+    give: "Give it a service to manage.",
+    looksAfter: (name: string) => `It manages ${name}.`,
     changes: "This page changes by itself as soon as you run each command.",
     start: "Start an agent",
     leads: (name: string, place: string, n: number) => `${name} is the leader of ${place}, a cluster of ${spelled(n)}.`,

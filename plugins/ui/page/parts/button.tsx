@@ -21,7 +21,7 @@ interface ButtonProps {
   readonly busy?: string | undefined;
   /** True if Enter in a field of its form presses it. */
   readonly submits?: boolean;
-  /** A rejection is shown to the visitor. */
+  /** A rejection is shown to the user. */
   readonly onClick: () => unknown;
   readonly children?: ComponentChildren;
 }

@@ -57,9 +57,9 @@ interface Question {
   readonly title: string;
   readonly icon?: string;
   readonly body: ComponentChildren;
-  /** The button's text, which names the deed. */
+  /** The button's text, which names the action. */
   readonly deed: string;
-  /** A name that the visitor has to type first. */
+  /** A name that the user has to type first. */
   readonly typed?: string | undefined;
   /** Further buttons. */
   readonly others?: ComponentChildren;

@@ -1,4 +1,4 @@
-/** The outcome of what the visitor has done: a failure, a success, or an offer to undo it. */
+/** The outcome of what the user has done: a failure, a success, or an offer to undo it. */
 import { signal } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
 import { statusOf } from "../base/api.ts";
@@ -25,7 +25,7 @@ const lifetimes = { plain: 5000, detailed: minute / 2, undo: 10 * minute };
 const notices = signal<readonly Shown[]>([]);
 const pathIn = (within: string): string => href([route.value.page, ...route.value.rest], {}, within);
 
-/** `within` is the datacenter of the deed, which the visitor may have left meanwhile. */
+/** `within` is the datacenter of the action, which the user may have left meanwhile. */
 export function notify(notice: Notice, within = datacenter.value): void {
   const shown = { ...notice, datacenter: within, path: pathIn(within) };
   // A newer outcome replaces an older one, but must not take away a chance to undo.
@@ -37,7 +37,7 @@ function dismiss(notice: Notice): void {
   notices.value = notices.value.filter((other) => other !== notice);
 }
 
-/** Runs a deed and shows its failure. Never rejects. */
+/** Runs an action and shows its failure. Never rejects. */
 export async function attempt({ run, writes }: { run: () => unknown; writes?: boolean | undefined }): Promise<void> {
   try {
     await run();

@@ -41,7 +41,7 @@ export function Loading() {
 }
 
 interface Permission {
-  /** A plural in the visitor's language, such as "keys". */
+  /** A plural in the user's language, such as "keys". */
   readonly things: string;
   /** The ACL rule that allows reading them. */
   readonly rule: string;

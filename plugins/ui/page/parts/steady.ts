@@ -3,7 +3,7 @@ import { useKeys } from "../base/keyboard.ts";
 
 /**
  * Keeps the order of rows while `isHeld()`, so that none moves away under a hand. New rows go to
- * the end. `moved` counts the rows that are out of order. A new `view` always sorts anew.
+ * the end. `moved` counts the rows that are out of order. A new `view` always sorts again.
  */
 export function useSteady<Row>(sorted: readonly Row[], keyOf: (row: Row) => string, isHeld: () => boolean, view = "") {
   const [sortings, setSortings] = useState(0);

@@ -76,7 +76,7 @@ function curlOf({ Definition: { Method, Target } }: Runs): string {
   return ["curl", "-i", ...method, "--url", Target].map(shellWord).join(" ");
 }
 
-/** Puts whole seconds into the visitor's language, and leaves other durations as Go writes them. */
+/** Puts whole seconds into the user's language, and leaves other durations as Go writes them. */
 const spanText = (span: string): string => (/^\d+s$/.test(span) ? durationText(Number.parseInt(span, 10) * 1000) : span);
 
 function Schedule({ NextRun, Definition: { Interval, Timeout, TTL, FailuresBeforeCritical } }: Runs) {

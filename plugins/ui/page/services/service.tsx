@@ -82,7 +82,7 @@ function Verdict({ service: { instances, health }, since }: { service: Service; 
   );
 }
 
-/** The dashboard of the agent's configuration, and the visitor's own links. */
+/** The dashboard of the agent's configuration, and the user's own links. */
 function Links({ service }: { service: Service }) {
   return [{ name: t.dashboard, url: facts.dashboard ?? "" }, ...settings.links.value].map(({ name, url }, at) => {
     const address = linkAddress(url, { service: service.name, datacenter: datacenter.value });

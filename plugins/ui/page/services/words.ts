@@ -16,7 +16,7 @@ export const t = words(
     register: "Register",
     registerService: "Register a service",
     checkUrl: "URL to check every 10 s",
-    belongsTo: (agent: string) => `The agent ${agent} will look after it. Only the name is required.`,
+    belongsTo: (agent: string) => `The agent ${agent} will manage it. Only the name is required.`,
     needsName: "A service needs a name.",
     badPort: "A port is a number up to 65535.",
     badUrl: "The URL must begin with http:// or https://.",

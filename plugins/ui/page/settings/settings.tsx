@@ -2,8 +2,8 @@
  * The page Settings. It changes the signals of base/settings.ts, which the browser keeps.
  *
  *   look.tsx    light or dark
- *   token.tsx   the token, and its rights in words
- *   links.tsx   the visitor's own links on services
+ *   token.tsx   the token, and its permissions in words
+ *   links.tsx   the user's own links on services
  */
 import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";

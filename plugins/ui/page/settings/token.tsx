@@ -9,7 +9,7 @@ import { readBounded } from "../kv/store/bounded.ts";
 import { askWorker } from "../kv/worker/client.ts";
 import { t } from "./words.ts";
 
-/** Each deed needs this access to all of these resources. */
+/** Each action needs this access to all of these resources. */
 const deeds = [
   ["readCatalog", "read", "service", "node"],
   ["repair", "write", "service", "node"],
@@ -45,7 +45,7 @@ export function Token() {
 const readFolders = async (response: Response) =>
   askWorker("pickFolders", { json: await readBounded(response), count: foldersMax });
 
-/** A token may not read its own rules, so the page asks about each deed and each top folder. */
+/** A token may not read its own rules, so the page asks about each action and each top folder. */
 function Rights() {
   const top = useLive("kv/", { query: { keys: true, separator: "/" }, read: readFolders, every: minute });
   const folders = top.data ?? [];

@@ -53,7 +53,7 @@ export function ContactBanner() {
   }
 }
 
-/** The catalog stands still without a leader, so only gossip knows which servers are alive. */
+/** The catalog does not change without a leader, so only gossip knows which servers are alive. */
 function Leaderless() {
   const voters = useLive<string[]>("status/peers").data?.length;
   const members = useLive<{ Status: number; Tags: { role?: string } }[]>(atHome.value ? "agent/members" : undefined).data;

@@ -14,7 +14,7 @@ export const pages = new Map<string, PageEntry>([
   ["overview", { load: () => import("../overview/overview.tsx"), styled: true }],
   ["services", { load: () => import("../services/services.tsx"), styled: true }],
   ["nodes", { load: () => import("../nodes/nodes.tsx") }],
-  // Keys and the visitor
+  // Keys and the user
   ["kv", { load: () => import("../kv/kv.tsx"), styled: true }],
   ["locks", { load: () => import("../locks/locks.tsx") }],
   ["access", { load: () => import("../access/access.tsx"), styled: true }],

@@ -59,7 +59,7 @@ export function Shell() {
   );
 }
 
-/** Leads there once, so that a visitor who may read only keys can still go and read them. */
+/** Leads there once, so that a user who may read only keys can still go and read them. */
 function useSignInWhenLockedOut(): void {
   const { data, error } = useCatalog();
   const lockedOut = refused.value && settings.token.value === "" && (data?.nodes.length === 0 || error?.status === 403);

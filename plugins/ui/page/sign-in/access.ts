@@ -1,4 +1,4 @@
-/** Asks the agent what the visitor's token may do. */
+/** Asks the agent what the user's token may do. */
 import { useEffect, useState } from "preact/hooks";
 import { agentLost, scope } from "../base/agent.ts";
 import { call, statusOf } from "../base/api.ts";
@@ -13,7 +13,7 @@ export interface Right {
 /** Consul answers at most this many questions at once. */
 export const rightsMax = 64;
 
-/** The rights that the token lacks. Undefined while loading; null if the agent cannot tell. */
+/** The permissions that the token lacks. Undefined while loading; null if the agent cannot tell. */
 export function useLacking(rights: readonly Right[]): readonly Right[] | null | undefined {
   const body = JSON.stringify(rights);
   const question = scope.value + body;

@@ -1,4 +1,4 @@
-/** Asks for a token, and keeps it only if the agent knows it. access.ts tells its rights. */
+/** Asks for a token, and keeps it only if the agent knows it. access.ts tells its permissions. */
 import { batch } from "@preact/signals";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { request } from "../base/api.ts";

@@ -429,7 +429,7 @@ describe("the runner", () => {
 describe("a run on demand", () => {
   const hourly = { id: "c", http: "http://web/", interval: 3_600_000 };
 
-  it("serves all who ask, comes at most once a second, and begins the interval anew", async () => {
+  it("serves all who ask, comes at most once a second, and restarts the interval", async () => {
     const bench = new Bench();
     bench.add(hourly);
     const asked = [bench.runner.demand("c"), bench.runner.demand("c")];
@@ -455,7 +455,7 @@ describe("a run on demand", () => {
     assert.deepEqual(counts, [1, 2, 0, 1]);
   });
 
-  it("is not awaited for ever, nor after the check was removed", async () => {
+  it("is not awaited forever, nor after the check was removed", async () => {
     const bench = new Bench();
     bench.http = () => new Promise(() => {});
     bench.add({ ...hourly, timeout: 600_000 });

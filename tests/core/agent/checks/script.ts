@@ -6,13 +6,13 @@
  *       [every=10s] [timeout=…] [ttl=…] [service=…] [reap=…] [successes=N] [warnings=N] [failures=N]
  *   reload ID …                     the same for a check whose definition in a file has changed
  *   remove ID
- *   finish ID STATUS [OUTPUT…]      the run in hand ends; "finish! …" with a result that holds at once
- *   excuse ID                       this machine had nothing to spare for the run in hand
+ *   finish ID STATUS [OUTPUT…]      the current run ends; "finish! …" with a result that holds at once
+ *   excuse ID                       this machine had nothing to spare for the current run
  *   update ID STATUS [OUTPUT…]      of a TTL check
  *   changed                         a local check or service changed
  *   pass DURATION                   time goes by
  *
- * There is no chance in these tests: a check first runs half an interval after it was added.
+ * There is no randomness in these tests: a check first runs half an interval after it was added.
  */
 import type { CheckStatus } from "../../../../core/catalog/records.ts";
 import { checkDefinition } from "../../../../core/definitions/defaults.ts";

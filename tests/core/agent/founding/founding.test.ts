@@ -1,7 +1,7 @@
 /**
- * Founding a group: promises are durable before they are given, a server has one founding at a
- * time, and others go on if the founder is silent. tests/sim/founding.test.ts has whole groups
- * under faults.
+ * Bootstrapping a cluster: promises are durable before they are given, a server has one bootstrap
+ * attempt at a time, and others go on if the initiator is silent. tests/sim/founding.test.ts has
+ * whole groups under faults.
  */
 import { Founding, type FoundingOptions } from "../../../../core/agent/founding/founding.ts";
 import { answerClaim, answerFounding, type MemberView } from "../../../../core/agent/founding/member.ts";
@@ -53,7 +53,7 @@ interface Asked {
   readonly answer: (answer: FoundingAnswer) => void;
 }
 
-/** A server in a pool of `pool`. Records what it asks, and what it founds. */
+/** A server in a pool of `pool`. Records what it asks, and what it bootstraps. */
 async function server(self: string, pool = "abc", more: Partial<FoundingOptions> & { readonly hasData?: boolean } = {}) {
   const clock = new VirtualClock();
   const founded: string[] = [];
@@ -91,8 +91,8 @@ async function server(self: string, pool = "abc", more: Partial<FoundingOptions>
 const enrolled: FoundingAnswer = { kind: "enrolled", others: [] };
 const accepted: FoundingAnswer = { kind: "accepted" };
 
-describe("a server that founds a group", () => {
-  it("asks all others to enrol, then a majority to agree, and founds", async () => {
+describe("a server that bootstraps a cluster", () => {
+  it("asks all others to enrol, then a majority to agree, and bootstraps", async () => {
     const { reply, founded } = await server("a");
     assert.equal(await reply(() => enrolled), "enrol b, enrol c");
     assert.deepEqual(founded, []);
@@ -119,7 +119,7 @@ describe("a server that founds a group", () => {
     assert.equal(asked.length, 2);
   });
 
-  it("never founds where there is data", async () => {
+  it("never bootstraps where there is data", async () => {
     const { asked, clock } = await server("a", "abc", { hasData: true });
     await clock.advance(60_000);
     assert.equal(asked.length, 0);
@@ -147,7 +147,7 @@ describe("a server that founds a group", () => {
     assert.deepEqual(founded, []);
     seen.pool = "abcd";
     await clock.advance(100);
-    // The founding of three is declared void by a majority; then there is one of four.
+    // The bootstrap of three is declared void by a majority; then there is one of four.
     assert.equal(await reply(() => ({ kind: "promised", accepted: undefined })), "prepare b, prepare c");
     const outcomes = asked.map(({ message }) => message.kind === "accept" && message.outcome);
     assert.deepEqual(outcomes, ["void", "void"]);
@@ -159,7 +159,7 @@ describe("a server that founds a group", () => {
     assert.deepEqual(founded, ["abcd"]);
   });
 
-  it("founds nothing any more where a server has data", async () => {
+  it("no longer bootstraps where a server has data", async () => {
     const { reply, asked, clock, founded } = await server("a");
     await reply(({ to }) => (to === "c" ? { kind: "refused", highest: 1, hasData: true } : enrolled));
     assert.deepEqual(
@@ -171,7 +171,7 @@ describe("a server that founds a group", () => {
     assert.deepEqual([asked.length, founded.length], [0, 0]);
   });
 
-  it("stays bound to its founding over a restart, and completes it", async () => {
+  it("stays bound to its bootstrap attempt over a restart, and completes it", async () => {
     const store = files();
     const first = await server("a", "abc", { files: store });
     await first.reply(() => enrolled);
@@ -184,7 +184,7 @@ describe("a server that founds a group", () => {
   });
 });
 
-describe("a server whose founder is silent", () => {
+describe("a server whose initiator is silent", () => {
   const orphan = async () => {
     const one = await server("b");
     await one.founder.answer("a", { kind: "enrol", founding: founding("a", "abc") });
@@ -194,7 +194,7 @@ describe("a server whose founder is silent", () => {
     return one;
   };
 
-  it("has the founding declared void, when nobody of a majority agreed to it", async () => {
+  it("has the bootstrap attempt declared void, when nobody of a majority agreed to it", async () => {
     const { reply, founded, founder } = await orphan();
     const promised: FoundingAnswer = { kind: "promised", accepted: undefined };
     assert.equal(await reply(() => promised), "prepare a, prepare c");
@@ -203,7 +203,7 @@ describe("a server whose founder is silent", () => {
     assert.deepEqual(founder.enrolledWith, []);
   });
 
-  it("founds in its stead, when one did", async () => {
+  it("bootstraps in its place, when one did", async () => {
     const { reply, founded } = await orphan();
     await reply(() => ({ kind: "promised", accepted: { ballot: { round: 0, by: "a" }, outcome: "found" } }));
     await reply(() => accepted);
@@ -286,7 +286,7 @@ describe("what a server promised", () => {
   const enrol = (record: FoundingRecord, to: Attempt, view = free) =>
     answerFounding(record, { kind: "enrol", founding: to }, view);
 
-  it("binds it to one founding, until that is void", () => {
+  it("binds it to one bootstrap attempt, until that is void", () => {
     const first = enrol(emptyRecord, founding("a", "abc"));
     assert.equal(first.answer.kind, "enrolled");
     assert.equal(enrol(first.record, founding("a", "abc")).answer.kind, "enrolled");
@@ -366,7 +366,7 @@ describe("the file of promises", () => {
   });
 });
 
-describe("messages about a founding", () => {
+describe("messages about a bootstrap attempt", () => {
   it("come back as they went out; anything else is none", () => {
     const of = founding("a", "ab");
     const messages: FoundingMessage[] = [

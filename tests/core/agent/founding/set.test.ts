@@ -1,4 +1,4 @@
-/** The decision which server founds the group, and with which others, by what each server sees. */
+/** Which server initiates the bootstrap, and with which others, given what each server sees. */
 import { decideFounding } from "../../../../core/agent/founding/set.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { members } from "../described.ts";

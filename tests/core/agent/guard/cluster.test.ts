@@ -1,4 +1,4 @@
-/** The guard behind real surfaces: HTTP with its hot path, DNS and RPC, at each kind of agent. */
+/** ACL enforcement through HTTP with its hot path, DNS and RPC, at each kind of agent. */
 import { Resolver } from "node:dns/promises";
 import type { ClusterMember } from "../../../../adapters/compose/cluster/cluster.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts";
@@ -62,7 +62,7 @@ async function answersDnsByCurrentToken({ api, dns }: ClusterMember, leader: Clu
 }
 
 describe("in a cluster that denies by default", () => {
-  it("leader, followers and client give each request the rights of its own token", async () => {
+  it("leader, followers and client give each request the permissions of its own token", async () => {
     await using cluster = await createCluster({ clients: 1, config: { ...aclConfig, dns_config: { allow_stale: false } } });
     const leader = await cluster.leader();
     const client = cluster.clients[0] as ClusterMember;

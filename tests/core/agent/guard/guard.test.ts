@@ -48,7 +48,7 @@ function rigWith(rules: string): Rig {
   return rig;
 }
 
-describe("the guard decides about a command:", () => {
+describe("the ACL layer decides about a command:", () => {
   const team = "service:web:write";
   const tree = "key_prefix:a/:write key:a/1:read";
   const cases: readonly (readonly [title: string, rules: string, command: Command, refusal: RegExp | undefined])[] = [
@@ -132,7 +132,7 @@ describe("a registration of the caller's own names enters the log once, and then
   });
 });
 
-describe("the guard", () => {
+describe("the ACL layer", () => {
   it("lists no keys among the changes for a token that enable_key_list_policy lets only read them", async () => {
     const rig = new Rig({ demandsKeyList: true });
     rig.grant("t", "key_prefix::read key_prefix:a/:list node_prefix::read service_prefix::read session_prefix::read");
@@ -146,7 +146,7 @@ describe("the guard", () => {
     assert.deepEqual(await names({ prefix: "b/1" }), ["b/1"]);
   });
 
-  it("shares a rendering among equal rights, and no denial", async () => {
+  it("shares a rendering among equal permissions, and no denial", async () => {
     const rig = rigWith("key_prefix:a/:read");
     rig.grant("u", "key_prefix:a/:read");
     rig.grant("v", "key_prefix:b/:read");
@@ -196,7 +196,7 @@ describe("the guard", () => {
     for (const get of gets) assert.deepEqual(await outcomes(get), await outcomes(get, removal()));
   });
 
-  it("applies no part of a large command whose premises have changed", () => {
+  it("applies no part of a large command whose preconditions have changed", () => {
     const rig = rigWith("");
     rig.apply(...Array.from({ length: 2000 }, (_, at) => onN1("n1", { service: serviceFields(`s${at}`) })));
     const command: Command = { ...removal(), premises: [["node", "n1", "", "n1"]] };
@@ -224,7 +224,7 @@ describe("the guard", () => {
     assert.deepEqual([await kinds("t"), await kinds("u")], [["horizon", "tree"], ["horizon"]]);
   });
 
-  it("demands the right to list keys if the configuration says so", async () => {
+  it("demands the permission to list keys if the configuration says so", async () => {
     const rig = new Rig({ demandsKeyList: true });
     rig.grant("t", "key_prefix::read");
     await assert.rejects(rig.read("t", list), /key:list/);

@@ -45,7 +45,7 @@ describe("intentions", () => {
     { kind: "intentionsReplace", destination: endOf(name), intentions: [putIntention("c", "web => db").intention] },
   ];
 
-  it("of db cannot be changed with the right to DB", async () => {
+  it("of db cannot be changed with the permission to DB", async () => {
     const rig = filled();
     for (const command of byNames("db")) await assert.rejects(rig.guard.write(command, { token: "upper" }), /Permission denied/);
     const before = rig.catalog.evaluate({ kind: "intentions" });
@@ -57,7 +57,7 @@ describe("intentions", () => {
     assert.equal(rig.catalog.evaluate<"intentionCheck">(check).answer, true);
   });
 
-  it("are matched only with a right to every name, and form entries only with one to the destination", async () => {
+  it("are matched only with a permission to every name, and form entries only with one to the destination", async () => {
     const rig = filled();
     await assert.rejects(rig.read("web", matchOf("web", "db")), /'intention:read' on "db"/);
     const found = await rig.guard.read<"intentions">(

@@ -71,7 +71,7 @@ const queries: readonly Query[] = [
   { kind: "session", id: sessionIds[0] as string },
 ];
 
-/** Tells the kind of a row by its fields, so that it shares nothing with the guard's tables. */
+/** Tells the kind of a row by its fields, so that it shares nothing with the ACL layer's tables. */
 function isVisible(rights: Rights, given: unknown): boolean {
   const row = given as Readonly<Record<string, unknown>>;
   const may = (kind: string, field: string) => !row[field] || levelOf(rights, kind, row[field] as string) !== "deny";
@@ -128,7 +128,7 @@ const anyPast = fc.array(anyCommand, { minLength: 15, maxLength: 40 });
 /** The answers of these show every visible row that they look at. */
 const plain = queries.filter((query) => !/changes|txnRead|kvKeys|"services"|tags|filter|nodeMeta/.test(JSON.stringify(query)));
 
-describe("for random rights and catalogs, the guard", () => {
+describe("for random permissions and catalogs, the ACL layer", () => {
   it("answers with the unguarded answer, filtered row by row", async () => {
     await fc.assert(
       fc.asyncProperty(anyRights, anyPast, async (rights, past) => {
@@ -231,7 +231,7 @@ describe("for random rights and catalogs, the guard", () => {
 });
 
 describe("a long answer", () => {
-  it("is narrowed like a short one, and looks like one if all is hidden", async () => {
+  it("is filtered like a short one, and looks like one if all is hidden", async () => {
     const levels = { "key_prefix:app/1/n00": "read", "node_prefix:n000": "read", "node:n1": "read", "service:web": "read" };
     const rights = { defaultPolicy: "deny", levels } as const;
     const rig = rigWith(rights);

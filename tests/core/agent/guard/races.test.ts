@@ -1,4 +1,4 @@
-/** The guard checks a command before earlier ones in the log are applied. */
+/** The ACL layer checks a command before earlier ones in the log are applied. */
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
 import type { Command } from "../../../../core/catalog/commands.ts";
@@ -84,7 +84,7 @@ describe("a registration right behind another write to its node", () => {
     assert.match(await outcome(), /Permission denied/);
   });
 
-  it("does not bring the node back for a caller without rights", async () => {
+  it("does not bring the node back for a caller without permissions", async () => {
     await write(registration("old"));
     await Promise.allSettled([write(removal("old")), write(registration("old", { skipNodeUpdate: true }), "")]);
     assert.equal(await infoOf("old"), undefined);

@@ -1,6 +1,6 @@
 /**
- * A guard with the real store, shared reads and catalog. Commands are applied at once, without
- * Raft.
+ * The ACL layer with the real store, shared reads and catalog. Commands are applied at once,
+ * without Raft.
  */
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { Denials } from "../../../../core/acl/denials.ts";
@@ -51,7 +51,7 @@ export class Rig {
   readonly guard: GuardedStore;
   /** The tokens of the writes that went to another datacenter. */
   readonly sent: (string | undefined)[] = [];
-  /** These enter the log after the guard's next decision, and ahead of its command. */
+  /** These enter the log after the ACL layer's next decision, and ahead of its command. */
   readonly ahead: Command[] = [];
   readonly #acl: Partial<AclConfig>;
 
@@ -84,7 +84,7 @@ export class Rig {
     this.guard = new GuardedStore({ ...parts, resolver, acl: roleAcl(resolver, new Denials(clock)) });
   }
 
-  /** Applies one batch behind the guard's back. Returns the last result. */
+  /** Applies one batch without the ACL layer. Returns the last result. */
   apply(...commands: readonly Command[]) {
     const results = commands.map((command) => this.catalog.apply(this.catalog.lastIndex + 1, command));
     this.catalog.watches.flush();

@@ -29,7 +29,7 @@ describe("prepared queries, config entries and intentions", () => {
       assert.deepEqual(restored.evaluate<typeof query.kind>(query), catalog.evaluate<typeof query.kind>(query));
   });
 
-  it("are shown by the reader's rights, and without captured tokens", async () => {
+  it("are shown by the reader's permissions, and without captured tokens", async () => {
     const { guard } = filled();
     const queries = await guard.read<"preparedQueries">({ kind: "preparedQueries" }, as("t"));
     assert.equal(queries.answer.map(({ id, token }) => `${id} ${token}`).join(), "q <hidden>");
@@ -55,7 +55,7 @@ describe("prepared queries, config entries and intentions", () => {
       }
   });
 
-  it("are written only with rights to all that they replace or name", async () => {
+  it("are written only with permissions to all that they replace or name", async () => {
     const { guard } = filled();
     const denied: readonly Command[] = [
       putDefaults("DB"),
@@ -77,7 +77,7 @@ describe("a secondary datacenter", () => {
     assert.deepEqual(rig.sent, [""]);
   });
 
-  it("copies only the difference, and nothing from a narrowed list", async () => {
+  it("copies only the difference, and nothing from a filtered list", async () => {
     const [primary, secondary] = [filled(), filled()];
     primary.apply({ kind: "intentionDelete", id: "b" }, putIntention("c", "api => db"));
     const parts = {

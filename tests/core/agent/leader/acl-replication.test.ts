@@ -152,7 +152,7 @@ describe("ACL replication", () => {
     assert.deepEqual([await change(putToken("u")), clock.pending], ["", 0]);
   });
 
-  it("uses the bootstrap up, so that no stranger takes over a datacenter that becomes the primary", async () => {
+  it("uses the bootstrap up, so that no unauthenticated caller takes over a datacenter that becomes the primary", async () => {
     const { change, catalog, tokens } = twoDatacenters();
     await change(putToken(anonymous.accessor));
     assert.notEqual(catalog.evaluate({ kind: "aclResetIndex" }).answer, 0);

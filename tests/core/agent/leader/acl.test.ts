@@ -1,4 +1,4 @@
-/** The leader's duties for ACLs, in virtual time. */
+/** The leader routines for ACLs, in virtual time. */
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { AclDuties } from "../../../../core/agent/leader/acl.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";

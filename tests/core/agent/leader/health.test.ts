@@ -117,7 +117,7 @@ describe("the health of a group", () => {
     assert.ok(judgeHealth(view({ ...withStats("c", { ...well, lastContact: 900 }), contactGrace: 1000 })).healthy);
   });
 
-  it("says since when, and begins anew only where it changes", () => {
+  it("says since when, and restarts only where it changes", () => {
     const before = judgeHealth(view()).servers ?? [];
     const changes = withStats("c", { ...well, lastTerm: 2 });
     const since = (now: number, changed: Partial<HealthView>) =>

@@ -1,4 +1,4 @@
-/** The duties of a leader: it repeats steps that fail, and ends all work when it leads no more. */
+/** The leader routines: failed steps are retried, and all work ends when leadership is lost. */
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../../core/catalog/commands.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
@@ -58,7 +58,7 @@ describe("a server that begins to lead", () => {
     assert.deepEqual(seen, { leading: 1, announced: 1, looks: 1 });
   });
 
-  it("looks after the members although its first words failed, and begins only once", async () => {
+  it("manages the members although its first words failed, and begins only once", async () => {
     const { clock, leader, failures, seen, establish, written } = world();
     failures.push(undefined, late);
     const established = establish();
@@ -83,7 +83,7 @@ describe("a server that begins to lead", () => {
     assert.equal(seen.leading, 0);
   });
 
-  it("again, while it still looks at the members for its last time in office, has one timer for that", async () => {
+  it("again, while it still looks at the members for its last term, has one timer for that", async () => {
     const { clock, leader, seen, establish } = world();
     await establish();
     // Leadership goes and comes back while a look is under way.

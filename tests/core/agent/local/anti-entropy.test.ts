@@ -125,7 +125,7 @@ describe("anti-entropy", () => {
     assert.deepEqual(catalog.told, ["register node", "deregister stale", "deregister old"]);
   });
 
-  it("mends within two minutes what somebody else changed in the catalog", async () => {
+  it("fixes within two minutes what somebody else changed in the catalog", async () => {
     const { clock, state, catalog } = await running();
     state.setService(service("web"), "");
     await settle();

@@ -74,7 +74,7 @@ describe("the central defaults of a proxy", () => {
     assert.deepEqual([disk.size, watches.size], [0, 0]);
   });
 
-  it("are asked anew for another token or another destination", async () => {
+  it("are asked again for another token or another destination", async () => {
     const { central, answer, config, register, tokens, watches } = await agentOn();
     await answer({ a: 1 });
     tokens.set("default", "second");

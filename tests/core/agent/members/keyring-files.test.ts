@@ -69,7 +69,7 @@ describe("the keyring files", () => {
     const warning = "warn: keyring doesn't include key provided with -encrypt, using keyring";
     assert.deepEqual([other.keys, other.log], [{ lan: [first], wan: [first] }, [warning, warning]]);
     assert.equal(other.lan, `["${first}"]`);
-    // The missing file is written anew, so its key differs from that of the other file.
+    // The missing file is rewritten, so its key differs from that of the other file.
     const half = await start({ encrypt: second, lan: `["${first}"]` });
     assert.deepEqual([half.keys, half.log], [{ lan: [first], wan: [second] }, [warning]]);
     assert.deepEqual((await start({ encrypt: "aGVsbG8=", lan: `["${first}"]`, client: true })).log, [warning]);

@@ -63,7 +63,7 @@ describe("the networks of a pool", () => {
     assert.equal(refuseAddress("nonsense"), "IP nonsense is not allowed");
   });
 
-  it("leave Consul's patience with failed members, unless the configuration has another", () => {
+  it("leave Consul's reconnect timeout for failed members, unless the configuration has another", () => {
     assert.deepEqual([rules([]).reconnectTimeout, rules([], 5000).reconnectTimeout], [undefined, 5000]);
   });
 });

@@ -78,7 +78,7 @@ describe("a server of a group", () => {
     assert.deepEqual([leaders, sent], [["b"], ["heartbeatReply to b"]]);
   });
 
-  it("refuses what a leader decided, where another leads: its successor gave every session its full time anew", async () => {
+  it("refuses what a leader decided, where another leads: its successor gave every session its full time again", async () => {
     const { group, sent, clock } = await follower();
     group.receive("b", encodeMessage(heartbeat));
     await clock.advance(10);

@@ -1,4 +1,4 @@
-/** The budget of a server's memory, before a runtime whose garbage the test controls. */
+/** The budget of a server's memory, on a runtime whose garbage the test controls. */
 import { MemoryBudget } from "../../../../core/agent/server/memory-budget.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command } from "../../../../core/catalog/commands.ts";
@@ -133,7 +133,7 @@ describe("the budget of memory", () => {
   });
 });
 
-describe("the memory that a restore needs anew", () => {
+describe("the memory that a restore needs again", () => {
   it("includes the names of keys until their tombstones are reaped", () => {
     const catalog = new Catalog();
     const key = "k".repeat(5000);

@@ -120,7 +120,7 @@ const held: Held = {
 };
 const nothing: Held = { hardState: { term: 0, votedFor: undefined }, entries: [], snapshot: undefined };
 
-/** A disk that fails for ever after `changes` changes. The earlier changes stay. */
+/** A disk that fails forever after `changes` changes. The earlier changes stay. */
 function stopping(files: FileStore, changes: number): FileStore {
   let left = changes;
   const change = (act: () => Promise<void>): Promise<void> => (left-- > 0 ? act() : Promise.reject(new Error("killed")));

@@ -171,7 +171,7 @@ describe("shared reads", () => {
     assert.equal(world.clock.pending, 0);
   });
 
-  it("wait as long as asked, or the default, never longer than the longest, and a sixteenth more by chance", async () => {
+  it("wait as long as asked, or the default, never longer than the longest, and a sixteenth more at random", async () => {
     const world = new World({}, 0.5);
     world.set("k", "v");
     const asked = world.begin(world.key("k"), 1, { wait: 16_000 });

@@ -211,7 +211,7 @@ describe("k8s", () => {
 });
 
 describe("k8s over TLS", () => {
-  it("trusts only the pod's authority", async () => {
+  it("trusts only the pod's CA", async () => {
     const act = async (port: number) => {
       const env = { KUBERNETES_SERVICE_HOST: "127.0.0.1", KUBERNETES_SERVICE_PORT: String(port) };
       assert.equal(await discover(consulPods, { env, files: inPod("ca") }), allServers);

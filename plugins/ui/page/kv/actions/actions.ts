@@ -4,7 +4,7 @@
  *   naming.tsx      new, copy and move, which all ask for a name
  *   delete.tsx      with confirmation and undo
  *   import.tsx      with a preview, which also serves a copy that overwrites
- *   export.ts       files for the visitor
+ *   export.ts       files for the user
  *   carry-out.tsx   writes with progress, and says how far a failed one has come
  */
 import type { Command } from "../../base/commands.ts";

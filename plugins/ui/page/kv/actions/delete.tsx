@@ -9,7 +9,7 @@ import { carryOut, Progress } from "./carry-out.tsx";
 import { exportKeys } from "./export.ts";
 import { t } from "./words.ts";
 
-/** To delete more keys, the visitor has to type the name of their folder. */
+/** To delete more keys, the user has to type the name of their folder. */
 const untypedKeysMax = 100;
 const namedKeysMax = 3;
 

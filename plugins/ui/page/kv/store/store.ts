@@ -59,7 +59,7 @@ export function useVersions(key: string, isKept: boolean): readonly Version[] {
 
 /**
  * Asks the leader for a key, or for all keys of a folder. Every plan of writes begins here, so this
- * rejects if the visitor turns to another datacenter meanwhile.
+ * rejects if the user turns to another datacenter meanwhile.
  */
 export async function readEntries(path: string): Promise<readonly Entry[]> {
   const dc = datacenter.value;
@@ -104,7 +104,7 @@ export const progress = signal<number | undefined>(undefined);
 export async function transactAll(
   operations: readonly Operation[],
 ): Promise<{ done: number; changedKey?: string; error?: unknown }> {
-  // The visitor may turn to another datacenter meanwhile.
+  // The user may turn to another datacenter meanwhile.
   const dc = datacenter.value;
   let done = 0;
   try {

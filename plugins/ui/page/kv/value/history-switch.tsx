@@ -13,7 +13,7 @@ interface Rule {
 
 const rulesPath = "operator/kv-history";
 
-/** Switches the history of a key's folder. A visitor who may not read the setting sees nothing. */
+/** Switches the history of a key's folder. A user who may not read the setting sees nothing. */
 export function HistorySwitch({ path }: { path: string }) {
   const rules = useLive<readonly Rule[]>(rulesPath).data;
   if (!rules) return null;

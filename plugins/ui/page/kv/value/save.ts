@@ -23,7 +23,7 @@ async function saveNow(key: string): Promise<void> {
   const after = { Key: key, Value: encodeText(sent.text), Flags: base?.Flags ?? "0" };
   const isWritten = (await transact([writing({ before: base, after })])) === undefined;
   const [stored] = await readEntries(key);
-  // The visitor may have typed on, closed the editor or left the datacenter meanwhile.
+  // The user may have typed on, closed the editor or left the datacenter meanwhile.
   const text = draftOf(key)?.text;
   if (text === undefined || datacenter.value !== within) return;
   const storedText = stored && textOf(stored);

@@ -28,7 +28,7 @@ export const t = words(
     discard: "Discard mine",
     discardTitle: "Discard your changes?",
     discardBody: "They are not saved, and cannot be brought back.",
-    becameDeleted: "Somebody deleted this key while you were editing. Save again to create it anew.",
+    becameDeleted: "Somebody deleted this key while you were editing. Save again to recreate it.",
     becameBinary: "Somebody saved a binary value while you were editing. Save again to replace it.",
     overtaken: (age: string) => `Somebody saved this key${age && ` ${age} ago,`} while you were editing.`,
     differences: ({ all, merging }: { all: number; merging: number }) =>
