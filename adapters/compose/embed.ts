@@ -35,6 +35,7 @@ import { type NodeHandle, nodeHandle } from "./repair.ts";
 import { type Override, override, tokens } from "./tokens.ts";
 import { twoGroupsWarning } from "./two-groups.ts";
 import { type ExtensionPoint, repairApi } from "../../core/plugin/plugin.ts";
+import type { Network } from "../../core/agent/network.ts";
 
 /**
  * How long `createAgent` waits for other agents. After that it resolves, as `consul agent` does,
@@ -132,6 +133,8 @@ export interface EmbeddedParts {
   /** Defaults for `config`. */
   readonly settings?: object;
   readonly plugins: readonly AnyPlugin[];
+  /** Absent on a runtime without sockets. */
+  readonly network?: Network;
   /** Run only in an agent that has sockets. */
   readonly socketPlugins?: readonly AnyPlugin[];
   /** Adds the modules that the configuration names to the `others`. */
@@ -161,7 +164,7 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
   const plugins = composition.plugins(await pluginsOf(parts, options, config, runtime), parts.socketPlugins);
   let fatal: AgentError | undefined;
   const agent = await composition.createAgent(config, plugins, {
-    sockets: listen !== "none",
+    network: listen === "none" ? undefined : parts.network,
     onEnd: (code) => {
       if (code !== 0)
         fatal = new AgentError("storage-failed", { message: "The agent stopped: its log can no longer be written" });

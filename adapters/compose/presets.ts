@@ -12,6 +12,7 @@ import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { watchesPlugin } from "../../plugins/watches/plugin.ts";
 import type { EmbeddedParts } from "./embed.ts";
 import { features } from "./features.ts";
+import { network } from "../../core/agent/network.ts";
 
 /** `consul agent`, and an embedded agent with sockets. */
 // biome-ignore format: one line for each plugin
@@ -30,6 +31,7 @@ const needsSockets = ({ name }: AnyPlugin): boolean => ["telemetry", "dns", "aut
 
 /** `createAgent`. */
 export const embedded: Omit<EmbeddedParts, "createRuntime"> = {
+  network,
   plugins: full.filter((plugin) => !needsSockets(plugin)),
   socketPlugins: full.filter(needsSockets),
   loadPlugins: async (entries, runtime, others) =>

@@ -35,6 +35,7 @@ import { Composition } from "./container.ts";
 import { withJoinCode } from "./join-code.ts";
 import { followBySyslog } from "./syslog.ts";
 import { ServiceStates } from "./service-state.ts";
+import { network } from "../../core/agent/network.ts";
 
 const gracefulLeaveMax: Millis = 15_000;
 /**
@@ -159,7 +160,7 @@ interface Start {
 async function start({ runtime, plugins }: RunAgentOptions, { sources, config, files, states, onEnd }: Start): Promise<Agent> {
   const { host, logger } = runtime;
   const agent = await new Composition(runtime).createAgent(config, plugins, {
-    sockets: true,
+    network,
     readConfig: () => loadConfig(sources, host),
     configFiles: sources.files,
     setLogLevel: (level) => {

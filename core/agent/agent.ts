@@ -49,7 +49,7 @@ import { AgentMetrics, metricsSettings } from "./metrics.ts";
 import { AntiEntropy } from "./local/anti-entropy.ts";
 import { AgentCache } from "./cache/cache.ts";
 import { ChecksDriver } from "./checks/driver.ts";
-import { Client } from "./client/client.ts";
+import type { Network } from "./network.ts";
 import { CentralConfig } from "./local/central-config.ts";
 import { CoordinateSender } from "./local/coordinate.ts";
 import { Events } from "./events/events.ts";
@@ -81,8 +81,8 @@ export interface AgentDependencies {
   readonly config: AgentConfig;
   readonly nodeId: string;
   readonly plugins: readonly AnyPlugin[];
-  /** False: the agent has no gossip and no RPC listener, and serves its own process alone. */
-  readonly sockets: boolean;
+  /** Without it, the agent has no gossip and no RPC listener, and serves its own process alone. */
+  readonly network?: Network | undefined;
   /**
    * Reads the configuration sources again. If this is missing, a reload keeps the configuration,
    * and only reads the registrations again.
@@ -234,7 +234,7 @@ export class Agent implements AgentApi {
     for (const warning of this.#config.warnings) this.#logger.log("warn", warning);
     try {
       await this.tokens.load();
-      if (this.#dependencies.sockets) this.#warnAboutSecurity();
+      if (this.#dependencies.network) this.#warnAboutSecurity();
       await this.tls.start();
       // Comes before anybody can ask. Others would believe an agent that denies the services it
       // has.
@@ -353,7 +353,7 @@ export class Agent implements AgentApi {
     this.#coordinateSender.stop();
     await this.#role.leave();
     // Gives requests that other agents have already sent the time to be answered.
-    if (this.#dependencies.sockets && this.#config.server) await this.#pause(this.#config.leaveDrainTime);
+    if (this.#dependencies.network && this.#config.server) await this.#pause(this.#config.leaveDrainTime);
     this.#logger.log("info", "Graceful exit completed");
     this.#dependencies.onEnd?.(0);
   }
@@ -435,10 +435,11 @@ export class Agent implements AgentApi {
   }
 
   #createRole(events: Events): Role {
-    const { config, sockets, onEnd } = this.#dependencies;
+    const { config, onEnd } = this.#dependencies;
+    const network = config.snapshotCopy ? undefined : this.#dependencies.network;
     const options: RoleOptions = {
       ...this.#dependencies,
-      sockets: sockets && !config.snapshotCopy,
+      createPool: network?.createPool,
       tls: this.tls,
       currentConfig: () => this.#config,
       tokens: this.tokens,
@@ -453,7 +454,11 @@ export class Agent implements AgentApi {
       onCatalogDoubtful: () => this.#antiEntropy.syncFull(),
       onEnd: (code) => onEnd?.(code),
     };
-    return config.server ? new Server(options) : new Client(options);
+    if (config.server) return new Server(options, network?.createListener);
+    if (network !== undefined) return network.createClient(options);
+    throw new AgentError("config-invalid", {
+      message: "A client agent reaches its servers through sockets: start it with them, or as a server (server = true)",
+    });
   }
 
   /** Also creates the driver that runs the checks. */

@@ -20,6 +20,7 @@ import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { PluginContext } from "../plugin/plugin.ts";
 import type { Rpc, ServerContext } from "../plugin/rpc.ts";
+import type { MembersOptions } from "./members/members.ts";
 
 export interface Role {
   /** Here and in `store`, a caller without a secret is anonymous. The agent adds its own tokens. */
@@ -79,8 +80,8 @@ export interface RoleOptions {
   readonly nodeId: string;
   readonly tokens: AgentTokensApi;
   readonly denials: Denials;
-  /** False for an agent without gossip and without an RPC listener. */
-  readonly sockets: boolean;
+  /** Undefined for an agent without a network. */
+  readonly createPool: MembersOptions["createPool"];
   readonly logger: Logger;
   readonly extensions: PluginContext<unknown>["extensions"];
   /** Called when a member of the LAN pool joins, leaves, fails or changes. */

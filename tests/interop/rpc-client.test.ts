@@ -18,6 +18,7 @@ import { ownGround } from "../support/own-ground.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { eventually, findPeer, startPeer } from "./peers.ts";
 import { realPorts } from "./ports.ts";
+import { createGossipPool } from "../../core/agent/members/pool.ts";
 
 /** A loopback network that belongs to this process. */
 const { network } = await ownGround();
@@ -280,7 +281,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
       storage: {} as Storage,
       config: { ...config, dataDir: undefined },
       nodeId: registration.id,
-      sockets: true,
+      createPool: createGossipPool,
       logger: ports.logger,
       agentLogger: ports.logger,
     });

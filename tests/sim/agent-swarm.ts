@@ -17,6 +17,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import { configHost } from "../core/config/host.ts";
 import type { Catch } from "./mutants.ts";
 import { WanderingReader } from "./wandering-reader.ts";
+import { network } from "../../core/agent/network.ts";
 
 /** A server on a simulated machine, as `consul agent -server` starts it. */
 export function startServer(
@@ -52,7 +53,7 @@ export async function startAgent(host: SimHost, settings: object, parts: Partial
   );
   const storage = await runtime.openStorage(config.dataDir);
   const nodeId = await nodeIdentity(config, storage.files, runtime.crypto, runtime.logger);
-  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], sockets: true, ...parts });
+  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], network, ...parts });
   await agent.start();
   return agent;
 }

@@ -13,6 +13,7 @@ import type { SimHost } from "../../adapters/sim/host.ts";
 import { World } from "../../adapters/sim/world.ts";
 import { configHost } from "../core/config/host.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { network } from "../../core/agent/network.ts";
 
 async function startServer(host: SimHost, datacenter: string, settings: Readonly<Record<string, unknown>>): Promise<Agent> {
   const { runtime } = host;
@@ -24,7 +25,7 @@ async function startServer(host: SimHost, datacenter: string, settings: Readonly
   const config = await loadConfig(sources, configHost({}, [host.address]));
   const storage = await runtime.openStorage(config.dataDir);
   const nodeId = await nodeIdentity(config, storage.files, runtime.crypto, runtime.logger);
-  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], sockets: true });
+  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], network });
   await agent.start();
   return agent;
 }

@@ -11,6 +11,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import { configHost } from "../core/config/host.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { eventually, get, put, sleep } from "./agent-swarm.ts";
+import { network } from "../../core/agent/network.ts";
 
 /** One agent: its settings, given the addresses of all agents of the case in their order. */
 interface Starting {
@@ -135,7 +136,7 @@ async function start(
   const config = await loadConfig({ ...emptySources, fragments }, configHost({}, [host.address]));
   const storage = await runtime.openStorage(config.dataDir);
   const nodeId = await nodeIdentity(config, storage.files, runtime.crypto, runtime.logger);
-  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], sockets: true });
+  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], network });
   await agent.start();
   return agent;
 }

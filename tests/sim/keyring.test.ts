@@ -14,6 +14,7 @@ import type { SimHost } from "../../adapters/sim/host.ts";
 import { World } from "../../adapters/sim/world.ts";
 import { configHost } from "../core/config/host.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { network } from "../../core/agent/network.ts";
 
 const seeds = Number(process.env["AGENT_SEEDS"] ?? 8);
 /** The time limit for one step, with crashes during the step. */
@@ -39,7 +40,7 @@ async function start(host: SimHost, join: readonly string[]): Promise<Agent> {
   const config = await loadConfig({ ...emptySources, fragments: [JSON.stringify(settings)] }, configHost({}, [host.address]));
   const storage = await runtime.openStorage(config.dataDir);
   const nodeId = await nodeIdentity(config, storage.files, runtime.crypto, runtime.logger);
-  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], sockets: true });
+  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], network });
   await agent.start();
   return agent;
 }

@@ -103,12 +103,8 @@ async function addMember({ parts, options, network, running }: Shared, name: str
   const { address } = machine;
   const { config = {}, plugins = [], log } = options;
   const others = () => [...running].map(addressOf).filter((other) => other !== address && !network.isCutOff(other));
-  const createRuntime: EmbeddedParts["createRuntime"] = (logging) => {
-    const runtime = parts.createRuntime(logging);
-    return { ...runtime, ...network.portsOf(machine, runtime) };
-  };
   const agent = await createEmbeddedAgent(
-    { ...parts, createRuntime, settings },
+    { ...parts, overrides: network.overridesFor(machine), settings },
     {
       config: { ...config, ...role, node_name: name, bind_addr: address, start_join: others() },
       plugins,

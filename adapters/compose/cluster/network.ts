@@ -1,11 +1,12 @@
 /** The simulator's network, run by the real clock and without delay. */
 import { runSoon } from "../../../core/ports/clock.ts";
-import type { Address, Clock, Runtime, Streams, Timer } from "../../../core/ports/mod.ts";
-import { AgentError, assert } from "../../../core/types/errors.ts";
+import type { Address, Clock, Streams, Timer } from "../../../core/ports/mod.ts";
+import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { createRandom, seedOf } from "../../shared/random.ts";
 import { Network } from "../../sim/network.ts";
 import type { Machine } from "../../sim/ground.ts";
+import { type Override, override, tokens } from "../tokens.ts";
 
 /** These ports of a member's address exist only in memory. */
 export const memoryPorts = { server: 8300, serf_lan: 8301 } as const;
@@ -52,19 +53,29 @@ export class MemoryNetwork {
   }
 
   /** Gossip, Raft and RPC go through memory. DNS and health checks keep real sockets. */
-  portsOf(machine: Machine, { streams, datagrams }: Runtime): Required<Pick<Runtime, "streams" | "datagrams">> {
-    assert(streams !== undefined && datagrams !== undefined, "a runtime that embeds agents has sockets");
+  overridesFor(machine: Machine): readonly Override[] {
     const inside = { ...this.#network.streams(machine), ...this.#network.datagrams(machine) };
     const isInside = ({ host, port }: Address): boolean =>
       Object.values<number>(memoryPorts).includes(port) && this.#hosts.some(({ address }) => address === host);
-    return {
-      streams: {
-        ...streams,
-        connect: (to, options) => (isInside(to) ? this.#dial(machine, to, options) : streams.connect(to, options)),
-        listen: (at, accept) => (isInside(at) ? inside : streams).listen(at, accept),
-      },
-      datagrams: { ...datagrams, bind: (at, receive, options) => (isInside(at) ? inside : datagrams).bind(at, receive, options) },
-    };
+    return [
+      override(
+        tokens.port("streams"),
+        (streams) =>
+          streams && {
+            ...streams,
+            connect: (to, options) => (isInside(to) ? this.#dial(machine, to, options) : streams.connect(to, options)),
+            listen: (at, accept) => (isInside(at) ? inside : streams).listen(at, accept),
+          },
+      ),
+      override(
+        tokens.port("datagrams"),
+        (datagrams) =>
+          datagrams && {
+            ...datagrams,
+            bind: (at, receive, options) => (isInside(at) ? inside : datagrams).bind(at, receive, options),
+          },
+      ),
+    ];
   }
 
   /** Closes ports and resets connections, as a system does for a killed process. */

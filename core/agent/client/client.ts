@@ -56,10 +56,8 @@ export class Client implements Role {
   constructor(options: RoleOptions) {
     const { runtime, config, currentConfig } = options;
     const { clock, random, streams, metrics } = runtime;
-    if (!options.sockets || streams === undefined)
-      throw new AgentError("config-invalid", {
-        message: "A client agent reaches its servers through sockets: start it with them, or as a server (server = true)",
-      });
+    if (streams === undefined)
+      throw new AgentError("config-invalid", { message: `The runtime "${runtime.name}" has no sockets for a client agent` });
     const logger = options.logger.child("client");
     const members = new Members({ ...options, logger, agentLogger: options.logger });
     const plain = fromBindAddress(streams, config.bindAddr);

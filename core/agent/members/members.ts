@@ -28,10 +28,10 @@ import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { FloodJoin } from "./flood-join.ts";
 import { type Keyrings, openKeyrings } from "./keyring-files.ts";
-import { createGossipPool, nameInPool } from "./pool.ts";
+import type { GossipPoolOptions } from "./pool.ts";
 import { joinOnce } from "./retry-join.ts";
 import { type ServerMember, serverOf, serversAmong } from "./servers.ts";
-import { clientTags, lonelyMember, origin, serverTags } from "./tags.ts";
+import { clientTags, lonelyMember, nameInPool, origin, serverTags } from "./tags.ts";
 
 /** The prefix of user events' names in the pool. */
 const userEventPrefix = "consul:event:";
@@ -43,8 +43,8 @@ export interface MembersOptions {
   readonly storage: Pick<Storage, "files">;
   readonly config: AgentConfig;
   readonly nodeId: NodeId;
-  /** False: this agent is the only member. */
-  readonly sockets: boolean;
+  /** Undefined: this agent is the only member. */
+  readonly createPool: ((options: GossipPoolOptions) => Pool) | undefined;
   readonly logger: Logger;
   /** For lines that Consul logs under the agent's own name. */
   readonly agentLogger: Logger;
@@ -91,18 +91,18 @@ export class Members {
    * or `address-in-use`.
    */
   async start(events: MemberEvents, serverPort?: number): Promise<void> {
-    const { config, sockets, logger } = this.#options;
+    const { config, createPool, logger } = this.#options;
     this.#events = events;
     if (serverPort !== undefined) this.#ports.server = serverPort;
-    if (!sockets) return;
+    if (createPool === undefined) return;
     // The keys come first, because an agent must not gossip without them.
     this.#keyrings = await openKeyrings({ config, files: this.#files, logger });
     if (config.server && config.ports.serfWan >= 0) {
-      this.#wan = this.#pool("wan");
+      this.#wan = createPool(this.#poolOptions("wan"));
       this.#ports.wan = (await this.#wan.start()).port;
     }
     // The LAN pool comes last, because this agent's tags in it name the other two ports.
-    this.#lan = this.#pool("lan");
+    this.#lan = createPool(this.#poolOptions("lan"));
     this.#ports.lan = (await this.#lan.start()).port;
     const own = config.server ? serverOf(this.self(), config.datacenter) : undefined;
     if (own !== undefined) this.#tellServer("Adding LAN server", own);
@@ -120,7 +120,7 @@ export class Members {
   }
 
   members(pool: PoolKind): readonly Member[] {
-    if (!this.#options.sockets) return [this.#alone(pool)];
+    if (this.#options.createPool === undefined) return [this.#alone(pool)];
     return this.#poolOf(pool)?.members() ?? [];
   }
 
@@ -156,8 +156,8 @@ export class Members {
    * Undefined if it does not.
    */
   address(surface: string): ListenAddress | undefined {
-    const { config, sockets } = this.#options;
-    if (!sockets) return undefined;
+    const { config, createPool } = this.#options;
+    if (createPool === undefined) return undefined;
     switch (surface) {
       case "server":
         return config.server ? { host: config.bindAddr, port: this.#ports.server } : undefined;
@@ -283,15 +283,15 @@ export class Members {
     return lonelyMember(nameInPool(config, kind), config.advertiseAddr, this.#ports[kind], this.#tags(kind));
   }
 
-  #pool(kind: PoolKind): Pool {
-    return createGossipPool({
+  #poolOptions(kind: PoolKind): GossipPoolOptions {
+    return {
       ...this.#options,
       kind,
       files: this.#files,
       tags: this.#tags(kind),
       keys: this.#keyrings[kind],
       onEvent: (event) => (kind === "lan" ? this.#onLanEvent(event) : this.#onWanEvent(event)),
-    });
+    };
   }
 
   #onWanEvent(event: PoolEvent): void {

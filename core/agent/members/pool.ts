@@ -10,6 +10,7 @@ import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../s
 import { AgentError } from "../../types/errors.ts";
 import { type PoolKeys, poolEncryption } from "./keyring-files.ts";
 import { poolRules, refuseInLan, refuseInWan } from "./servers.ts";
+import { nameInPool } from "./tags.ts";
 
 export interface GossipPoolOptions {
   readonly kind: "lan" | "wan";
@@ -60,11 +61,6 @@ export function createGossipPool(options: GossipPoolOptions): Pool {
     onEvent,
     onCall: kind === "lan" ? options.onCall : undefined,
   });
-}
-
-/** In the WAN pool a server is named NODE.DATACENTER. */
-export function nameInPool({ nodeName, datacenter }: AgentConfig, kind: "lan" | "wan"): string {
-  return kind === "lan" ? nodeName : `${nodeName}.${datacenter}`;
 }
 
 function surroundingsOf(

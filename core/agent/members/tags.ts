@@ -74,3 +74,8 @@ export function lonelyMember(name: string, address: string, port: number, tags: 
     delegateCur: 4,
   };
 }
+
+/** In the WAN pool a server is named NODE.DATACENTER. */
+export function nameInPool({ nodeName, datacenter }: AgentConfig, kind: "lan" | "wan"): string {
+  return kind === "lan" ? nodeName : `${nodeName}.${datacenter}`;
+}

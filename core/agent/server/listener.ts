@@ -53,7 +53,7 @@ export function createListener(options: ListenerOptions): RpcServer {
   const { clock, metrics, streams, datagrams } = runtime;
   if (streams === undefined || datagrams === undefined)
     throw new AgentError("config-invalid", {
-      message: `The runtime "${runtime.name}" has no sockets: start the agent without them (sockets: false)`,
+      message: `The runtime "${runtime.name}" has no sockets: start the agent without them (listen: "none")`,
     });
   const { datacenter } = config;
   const snapshots = snapshotServer({

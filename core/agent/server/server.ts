@@ -59,7 +59,7 @@ import { Group } from "./group.ts";
 import { GroupCalls, raftStatsOf } from "./group-calls.ts";
 import { Invites } from "./invites.ts";
 import { leaveFault } from "./leave.ts";
-import { createListener } from "./listener.ts";
+import type { ListenerOptions } from "./listener.ts";
 import { MemoryBudget } from "./memory-budget.ts";
 import { answerPeer } from "./peer-answers.ts";
 import { PeerRequests } from "./peer-requests.ts";
@@ -72,6 +72,8 @@ import type { ServerContext } from "../../plugin/rpc.ts";
 import { type LeaderRoutine, leaderRoutines, queryPrerequisites, rpcMethods } from "../../plugin/server.ts";
 import type { RpcServer } from "../../rpc/server.ts";
 import { ServerRpc } from "./rpc.ts";
+
+type CreateListener = (options: ListenerOptions) => RpcServer;
 
 export class Server implements Role {
   readonly acl: AclApi;
@@ -91,13 +93,16 @@ export class Server implements Role {
   readonly #logger: Logger;
   readonly #parts: Parts;
   readonly #tellGauges: () => void;
+  readonly #createListener: CreateListener | undefined;
   #listener: RpcServer | undefined;
   #hadLeader = false;
   #isLeaving = false;
   /** Settles when this server has established its last leadership, or given it up. */
   #established: Promise<void> = Promise.resolve();
 
-  constructor(options: RoleOptions) {
+  /** Without `createListener`, the server is alone. */
+  constructor(options: RoleOptions, createListener: CreateListener | undefined) {
+    this.#createListener = createListener;
     const given = givenBy(options);
     const own = partsOf(given);
     const parts = { ...own, ...surfacesOf(given, own) };
@@ -167,16 +172,15 @@ export class Server implements Role {
   }
 
   #addExtensions(): void {
-    const { extensions, sockets } = this.#options;
+    const { extensions } = this.#options;
     const { store, acl, resolver, peers, datacenters, snapshots } = this.#parts;
     store.dependOn([this.#parts.authority, ...extensions(queryPrerequisites)]);
     const methods = extensions(rpcMethods);
     for (const method of methods) this.rpc.register(method);
-    if (!sockets) return;
     const unverifiedMethods = methods.filter((method) => method.allowsUnverifiedCallers).map(({ name }) => name);
     const { handlers } = this.rpc;
     const parts = { acl, resolver, peers, datacenters, snapshots };
-    this.#listener = createListener({ ...this.#options, ...parts, logger: this.#logger, handlers, unverifiedMethods });
+    this.#listener = this.#createListener?.({ ...this.#options, ...parts, logger: this.#logger, handlers, unverifiedMethods });
   }
 
   async fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
@@ -325,13 +329,14 @@ type Parts = ReturnType<typeof partsOf> & ReturnType<typeof surfacesOf>;
 
 /** The options that many parts need. Each part takes some of them. */
 function givenBy(options: RoleOptions) {
-  const { runtime, sockets, config } = options;
+  const { runtime, config } = options;
+  const sockets = options.createPool !== undefined;
   const { clock, crypto, metrics, agenda } = runtime;
   const logger = options.logger.child("server");
   const plain = sockets && runtime.streams !== undefined ? fromBindAddress(runtime.streams, config.bindAddr) : undefined;
   const streamsTo = (datacenter: string) => plain && options.tls.secured(plain, { datacenter });
   const streams = streamsTo(config.datacenter);
-  return { ...options, clock, crypto, metrics, agenda, streams, streamsTo, logger, agentLogger: options.logger };
+  return { ...options, sockets, clock, crypto, metrics, agenda, streams, streamsTo, logger, agentLogger: options.logger };
 }
 
 /** Builds the server's parts. Each one gets parts that stand above it. */

@@ -21,7 +21,6 @@ async function start(host: SimHost, lines: string[]): Promise<Agent> {
     config: await readConfig(),
     nodeId: "8c72b39d-d713-d485-3b37-b0db8ba53c06",
     plugins: [],
-    sockets: false,
     readConfig,
     configFiles: files,
   });
