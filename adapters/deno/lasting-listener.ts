@@ -14,9 +14,9 @@ import { closed, listen, type MakeServer, type OpenListener, type Place, placeOf
 
 const net = builtin<typeof import("node:net")>("node:net");
 
-/** Time between two looks at a listener that has just accepted connections. */
+/** Time between two polls of a listener that has just accepted connections. */
 const busyInterval: Millis = 500;
-/** Time between two looks at a quiet listener. */
+/** Time between two polls of a quiet listener. */
 const quietInterval: Millis = 10_000;
 /**
  * The wait for a listener to accept the connection that tries it. Deno needs several turns of the
@@ -120,7 +120,7 @@ class LastingListener {
   }
 
   /**
-   * The connections of the old listener stay. If the new one cannot be opened, the next look tries
+   * The connections of the old listener stay. If the new one cannot be opened, the next poll tries
    * again.
    */
   async #replace(): Promise<void> {

@@ -11,7 +11,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import type { AgentHandle } from "../compose/embed.ts";
 import type { SqlAgenda } from "./sql-agenda.ts";
 
-/** How long the agent may take for all that is overdue, and the pause between two looks. */
+/** How long the agent may take for all that is overdue, and the polling interval. */
 const catchUpMax: Millis = 10_000;
 const catchUpPause: Millis = 2;
 

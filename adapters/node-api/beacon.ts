@@ -1,5 +1,5 @@
 /**
- * A beacon shows all other processes of this machine that its owner is alive, even across
+ * A liveness socket shows all other processes of this machine that its owner is alive, even across
  * containers that share a volume, where process ids mean nothing. It is a Unix socket in the shared
  * directory, at which the owner listens. The system closes it when the process ends.
  *

@@ -243,7 +243,7 @@ function allowance(waitsFor: HttpConnection["waitsFor"]): Millis {
 const tooManyText = "Your IP is issuing too many concurrent connections, please rate limit your calls\n";
 /**
  * Later versions of Consul send this on a connection beyond the limit, whatever the client says.
- * Version 1.8 closes it without a word, which looks like a broken network.
+ * Version 1.8 closes it silently, which looks like a broken network.
  */
 const tooManyConnections =
   `HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nContent-Length: ${tooManyText.length}\r\n` +

@@ -29,7 +29,7 @@ const bundles: readonly string[] = [
 ];
 const directories: readonly string[] = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 
-/** How many files of one directory are read. Distributions have some 300. */
+/** How many files of one directory are read. Distributions have about 300. */
 const filesMax = 4096;
 /** How often the files are checked for changes, at most. */
 const checkInterval: Millis = 60_000;

@@ -21,7 +21,7 @@ const childProcess = builtin<typeof import("node:child_process")>("node:child_pr
 
 /**
  * After a command has ended, its output is looked at in this interval. If nothing has come between
- * two looks, only children that the command left behind can still write, and the output is cut off.
+ * two polls, only children that the command left behind can still write, and the output is cut off.
  */
 const strayQuietMillis = 1_000;
 
@@ -160,7 +160,7 @@ async function passOn(stream: Readable | null, output: (piece: Bytes) => Promise
 /**
  * Stops reading after an ended command when only its leftover children could still write. The
  * command's own output is read completely, even if this process was paused or the receiver is
- * slow, because the system is asked for more between two looks. `moved` returns a number that grows
+ * slow, because the system is asked for more between two polls. `moved` returns a number that grows
  * with the output. When `isOver` is true, nothing more is waited for, because a child that has left
  * the process group is not killed with it.
  */

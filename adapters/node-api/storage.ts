@@ -68,7 +68,7 @@ export async function openStorage(options: OpenStorageOptions): Promise<Storage>
     const snapshots = new SnapshotFiles({
       directory: new NodeDirectory(join(root, "raft", "snapshots"), root, fileSystem),
       clock,
-      onDamaged: (path, error) => logger.log("error", "skipping a damaged snapshot", { path, error: error.message }),
+      onDamaged: (path, error) => logger.log("error", "skipping a corrupt snapshot", { path, error: error.message }),
     });
     const files = new NodeFileStore(root, ["raft/wal", "raft/snapshots", lockName, dataFormatFile], fileSystem);
     await files.sweep();

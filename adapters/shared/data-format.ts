@@ -21,7 +21,7 @@ export const dataFormatFile = "proconsul.version";
 
 /**
  * Marks the directory at `path` with this release's format. Writes nothing if it has that already.
- * Rejects with `storage-failed` if it has a later one, or if the version file is damaged.
+ * Rejects with `storage-failed` if it has a later one, or if the version file is corrupt.
  */
 export async function claimDataFormat(files: Pick<FileStore, "get" | "put">, path: string): Promise<void> {
   const refusal = (reason: string) =>
@@ -30,7 +30,7 @@ export async function claimDataFormat(files: Pick<FileStore, "get" | "put">, pat
   if (content !== undefined) {
     const [, format, release] = /^format (\d{1,9}) by Proconsul ([\w.+-]{1,64})\n/.exec(text(content)) ?? [];
     if (format === undefined)
-      throw refusal(`its file ${dataFormatFile} is damaged. Remove that file, and start the release that ran here last`);
+      throw refusal(`its file ${dataFormatFile} is corrupt. Remove that file, and start the release that ran here last`);
     if (Number(format) === dataFormat) return;
     if (Number(format) > dataFormat)
       throw refusal(

@@ -2,7 +2,7 @@ import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { FileWatch } from "../../core/ports/file-watch.ts";
 import type { Millis } from "../../core/types/ids.ts";
 
-/** The time between two looks at the files. */
+/** The time between two polls of the files. */
 const lookInterval: Millis = 1_000;
 /** Looking takes at most this part of the time, also in a directory with thousands of files. */
 const lookShareMax = 1 / 50;

@@ -5,7 +5,7 @@
  *
  *   snapshots/2-16386-1600000000000.snap    term, index, time of writing
  *
- * The newest two are kept, as in Consul. If the newest is damaged, the one before may still serve,
+ * The newest two are kept, as in Consul. If the newest is corrupt, the one before may still serve,
  * together with the log entries that follow it. The directory is synced when it is opened, because
  * a process that was killed may have left a name that is not durable yet.
  */
@@ -48,7 +48,7 @@ const stampMax = 999_999_999_999_999;
 export interface SnapshotFilesOptions {
   readonly directory: Directory;
   readonly clock: Pick<Clock, "wall">;
-  /** Called for a snapshot that was skipped because it is damaged. */
+  /** Called for a snapshot that was skipped because it is corrupt. */
   readonly onDamaged: (path: string, error: AgentError) => void;
 }
 
@@ -98,7 +98,7 @@ export class SnapshotFiles implements SnapshotStore {
     }
     if (names.length === 0) return undefined;
     throw new AgentError("snapshot-corrupt", {
-      message: `Cannot read any snapshot in ${this.#options.directory.path}: all ${names.length} are damaged. Restore one from a backup, or remove the data directory and let this server rejoin its cluster`,
+      message: `Cannot read any snapshot in ${this.#options.directory.path}: all ${names.length} are corrupt. Restore one from a backup, or remove the data directory and let this server rejoin its cluster`,
     });
   }
 
@@ -331,5 +331,5 @@ function foreign(path: string, version: number): AgentError {
 }
 
 function damaged(path: string, offset: number, what: string): AgentError {
-  return new AgentError("snapshot-corrupt", { message: `Cannot read the snapshot ${path}: damaged at byte ${offset}: ${what}` });
+  return new AgentError("snapshot-corrupt", { message: `Cannot read the snapshot ${path}: corrupt at byte ${offset}: ${what}` });
 }

@@ -231,7 +231,7 @@ export class WalLog {
 
   corrupt(name: string, offset: number, what: string): AgentError {
     return new AgentError("wal-corrupt", {
-      message: `Cannot open the log: ${this.#options.path}/${name} is damaged at byte ${offset}: ${what}. ${restore}`,
+      message: `Cannot open the log: ${this.#options.path}/${name} is corrupt at byte ${offset}: ${what}. ${restore}`,
     });
   }
 

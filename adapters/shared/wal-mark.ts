@@ -6,7 +6,7 @@
  *
  * The mark is written when the log has been idle for a while, and when it is closed. It is not
  * synced, and so costs no write any time. A complete mark is always true. An old one only says less
- * than it could; a lost or damaged one says nothing. If the log ends before its mark, it has lost
+ * than it could; a lost or corrupt one says nothing. If the log ends before its mark, it has lost
  * records that were acknowledged: the disk now returns zeros for them, or never wrote what it had
  * confirmed.
  */

@@ -1,5 +1,5 @@
 /**
- * Tells a write that was cut short from damage.
+ * Tells a write that was cut short from corruption.
  *
  *   sectors:        │   s0    │   s1    │   s2    │   s3    │
  *   record:              ▐▀▀▀▀▀▀▀▀▀▀▀▀▀▀▀▀▀▀▀▀▀▌             three parts, one in each of s0, s1, s2
@@ -9,7 +9,7 @@
  * is written, there are zeros in its place. So after a power failure, each part of a record is
  * either as it was written, or zeros. If all parts were written, the record passes its check. If a
  * record fails its check but no part of it is zeros, then it was written to its end, may have been
- * acknowledged, and was damaged later. Such a record is never cut off.
+ * acknowledged, and was corrupted later. Such a record is never cut off.
  *
  * If a process ends or the disk fills up in the middle of a write, the write is cut at any byte,
  * and zeros follow. So a record always ends with ones. Zeros in their place show that its end was
@@ -36,7 +36,7 @@ export const defaultSectorBytes = 512;
 
 /**
  * Fewest bytes of each part that are not zero. If some bits of them are flipped, that still counts
- * as damage, and not as an unwritten sector.
+ * as corruption, and not as an unwritten sector.
  */
 const nonZeroMin = 8;
 /**

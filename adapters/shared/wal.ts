@@ -1,7 +1,7 @@
 /**
  * The format of the write-ahead log: how a batch becomes a record, how records are found again, and
- * how a torn end is told from damage. The functions are pure. wal-log.ts decides what is written
- * where, and wal-batch.ts encodes the payload.
+ * how a torn end is told from corruption. The functions are pure. wal-log.ts decides what is
+ * written where, and wal-batch.ts encodes the payload.
  *
  *   segment:  header, a sector of its own │ record │ record │ … │ zeros up to where the file was extended
  *   record:   magic 4 │ length 4 │ crc of the payload 4 │ mask 4 │ sequence 8 │ crc of the header 4 │ 0 4 │ payload │ ones
@@ -96,7 +96,7 @@ export function decodeSegmentHeader(bytes: Bytes): DecodedSegmentHeader {
 
 /**
  * Position of a segment's first record. It has a sector of its own, because writing to the header's
- * sector could damage the header.
+ * sector could corrupt the header.
  */
 export function firstRecordAt({ sectorBytes }: Pick<SegmentHeader, "sectorBytes">): number {
   return Math.ceil(segmentHeaderBytes / sectorBytes) * sectorBytes;
@@ -218,7 +218,7 @@ function payloadAt(bytes: Bytes, at: number, { length, payloadCheck, mask }: Rec
 }
 
 /**
- * Makes copies that share memory, some dozens at a time. Memory for a whole segment would be kept
+ * Makes copies that share memory, a few dozen at a time. Memory for a whole segment would be kept
  * as long as any entry of it. Separate memory for each copy costs more than reading the segment.
  */
 class Copies {

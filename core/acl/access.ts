@@ -1,4 +1,4 @@
-/** Permissions, and the decisions about them. */
+/** The ACL authorizer (Consul's `acl.Authorizer`): permissions, and the decisions about them. */
 
 /** The resources whose rules have no names. */
 export const plainResources = ["acl", "keyring", "mesh", "operator"] as const;

@@ -69,7 +69,7 @@ const idCharacters = 12;
 const nodeCharactersMax = 64;
 /** The maximum length of a sealed value, in hex. */
 const sealedCharactersMax = 4096;
-/** The maximum length of an answer, in hex. It has room for some dozen CAs. */
+/** The maximum length of an answer, in hex. It has room for a few dozen CAs. */
 const answerCharactersMax = 128 * 1024;
 /** The maximum number of servers in a grant. */
 export const grantedServersMax = 16;

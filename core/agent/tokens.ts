@@ -43,7 +43,7 @@ export class AgentTokens implements AgentTokensApi {
     this.#options = options;
   }
 
-  /** Reads the file. Rejects with `config-invalid` if it is damaged. */
+  /** Reads the file. Rejects with `config-invalid` if it is corrupt. */
   async load(): Promise<void> {
     const { config, files, logger } = this.#options;
     const content = config().persistsTokens ? await files.get(fileName) : undefined;

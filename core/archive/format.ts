@@ -80,7 +80,7 @@ export interface ReadArchiveOptions {
 }
 
 /**
- * Reads an archive to its end. Throws `rejected` with Consul's text if the archive is damaged, and
+ * Reads an archive to its end. Throws `rejected` with Consul's text if the archive is corrupt, and
  * whatever `onState` throws.
  */
 export async function readArchive(
@@ -299,7 +299,7 @@ function gzipHeaderFault(file: Bytes): string | undefined {
  */
 function gzipText(message: string, complete: boolean): string {
   if (/incorrect (data|length) check/.test(message) || (complete && message.includes("checksum"))) return invalidChecksum;
-  // Bytes after the end look like a second gzip file with a damaged header. Go reports them as
+  // Bytes after the end look like a second gzip file with a corrupt header. Go reports them as
   // "unexpected EOF".
   return /end of file|checksum|header check|whole buffer|junk/.test(message) ? "unexpected EOF" : "flate: corrupt input";
 }

@@ -25,7 +25,7 @@ export interface CaRoot {
 
 export interface CaRootRecord extends CaRoot, Indexed {}
 
-/** A root that signs no more. Its leaf certificates may still be in use. */
+/** A root that no longer signs. Its leaf certificates may still be in use. */
 interface RetiredRoot {
   readonly root: CaRootRecord;
   readonly trustedUntil: EpochMillis;

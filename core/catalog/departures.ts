@@ -1,7 +1,7 @@
 /**
- * The index at which rows of each name last left a list. The rows of a filtered answer tell when
- * something was added or changed, and these tell the rest. So its index needs no table's index,
- * which hidden writes move.
+ * The index at which rows of each name were last removed from a list. The rows of a filtered answer
+ * tell when something was added or changed, and these tell the rest. So its index needs no table's
+ * index, which hidden writes move.
  *
  * This is replicated state, so that all servers give the same index. A catalog without ACLs keeps
  * none.
@@ -10,9 +10,9 @@ import type { LogIndex } from "../types/ids.ts";
 import type { Effect } from "./changes.ts";
 import type { Rows } from "./rows.ts";
 
-/** For each kind. A forgotten departure counts for every reader of its kind. */
+/** For each kind. A forgotten removal counts for every reader of its kind. */
 export const departuresMax = 1024;
-/** A departure with longer names is forgotten at once. */
+/** A removal with longer names is forgotten at once. */
 const namesLengthMax = 512;
 
 const kinds = ["key", "tree", "node", "service", "check", "session"] as const;
@@ -24,7 +24,7 @@ type Departure = readonly [name: string, service: string, index: LogIndex];
 export type SavedDepartures = readonly (readonly [forgotten: LogIndex, kept: readonly Departure[]])[];
 
 interface Track {
-  /** Departures up to this index may be forgotten. */
+  /** Removals up to this index may be forgotten. */
   forgotten: LogIndex;
   /** The oldest first. */
   readonly kept: Map<string, Departure>;
@@ -33,7 +33,7 @@ interface Track {
 export class Departures {
   readonly #tracks: Readonly<Record<DepartureKind, Track>>;
 
-  /** Knows of no departure up to `index`. */
+  /** Knows of no removal up to `index`. */
   static after(index: LogIndex): Departures {
     return new Departures(kinds.map(() => [index, []]));
   }
@@ -50,7 +50,7 @@ export class Departures {
     return kinds.map((kind) => [this.#tracks[kind].forgotten, [...this.#tracks[kind].kept.values()]]);
   }
 
-  /** The index of the latest departure that `counts` or is forgotten, but at least `min`. */
+  /** The index of the latest removal that `counts` or is forgotten, but at least `min`. */
   latest(kind: DepartureKind, min: LogIndex, counts: (name: string, service: string) => boolean): LogIndex {
     const { forgotten, kept } = this.#tracks[kind];
     const floor = Math.max(min, forgotten);

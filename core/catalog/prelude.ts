@@ -6,7 +6,7 @@
  *   a check that turns critical               first the sessions that end with it
  *   the end of an auth method                 first its binding rules and tokens
  *
- * Every server applies an entry without a pause, so that each has to be short. The command itself
+ * A server applies an entry without yielding, so each has to be short. The command itself
  * finds little left to do. A session that has begun to end takes no new locks and cannot be
  * renewed, so nobody relies on those that it still has.
  */

@@ -33,7 +33,7 @@ export class Sight {
   readonly visibility: Visibility;
   /** True once a row was hidden. */
   isNarrowed = false;
-  /** Rows may have come or gone up to this index, without a ModifyIndex or departure that tells. */
+  /** Rows may have come or gone up to this index, without a ModifyIndex or removal that tells. */
   indexMin = 0;
   #rows = 0;
   #latest = 0;

@@ -1,5 +1,5 @@
 /**
- * Waiting for changes of the catalog. While commands are applied, the catalog touches topics;
+ * The watches behind blocking queries. While commands are applied, the catalog touches topics;
  * `flush` then wakes each watcher once per batch.
  *
  *   apply ──touch──► topic ──marks──► watchers ──flush──► fire, once each

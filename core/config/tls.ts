@@ -1,6 +1,6 @@
 /**
- * The section `tls`, the flat keys of Consul 1.8, and `auto_encrypt`. A key of one surface wins
- * over `tls.defaults`, which wins over the flat key.
+ * The section `tls`, the flat keys of Consul 1.8, and `auto_encrypt`. A key of one listener's
+ * section wins over `tls.defaults`, which wins over the flat key.
  */
 import { parseIp } from "../go/ip.ts";
 import { goQuote } from "../go/text.ts";
@@ -83,7 +83,7 @@ function surfaceOf(values: Values, surface: "internal_rpc" | "https", warnings: 
   const sectionOf = (...names: readonly string[]): string =>
     [`tls.${surface}.`, "tls.defaults."].find((section) => names.some((name) => values.text(section + name) !== "")) ?? "";
   const keyOf = (name: string): string => sectionOf(name) + name;
-  // Both come from one section, or a common `ca_file` would win over this surface's `ca_path`.
+  // Both come from one section, or a common `ca_file` would win over this section's `ca_path`.
   const trust = sectionOf("ca_file", "ca_path");
   const flat = values.flag(surface === "https" ? "verify_incoming_https" : "verify_incoming_rpc");
   return {
@@ -115,7 +115,7 @@ function cipherSuitesOf(values: Values, key: string): readonly string[] {
   return suites;
 }
 
-/** Both surfaces may read the same key. */
+/** Both sections may read the same key. */
 function addOnce(lines: string[], line: string): void {
   if (!lines.includes(line)) lines.push(line);
 }

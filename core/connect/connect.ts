@@ -27,7 +27,7 @@ export function lasting(now: number, ttl: Millis): Validity {
 }
 
 /**
- * Draws 60 to 90 % of a certificate's life. Count it from the moment of receipt, because this
+ * Draws 60 to 90 % of a certificate's lifetime. Count it from the moment of receipt, because this
  * machine's clock may differ from the signer's.
  */
 export function renewalDelay({ notBefore, notAfter }: Validity, random: Random): Millis {

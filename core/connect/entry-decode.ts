@@ -22,7 +22,7 @@ const minute = 60_000;
 const exactDurationMax = 10 * 24 * 60 * minute;
 const problemsShownMax = 32;
 
-/** Fields for Envoy that came after Consul 1.8. Clients of today send them empty, unasked. */
+/** Fields for Envoy that came after Consul 1.8. Current clients send them empty, unasked. */
 const laterKeys: ReadonlySet<string> = new Set(
   `accesslogs balanceinboundconnections defaults destination envoyextensions failoverpolicy hash loadbalancer mode
    mutualtlsmode namespace partition peer prioritizebylocality ratelimits requestheaders responseheaders sds tls

@@ -1,6 +1,6 @@
 /**
  * The fields that versions after Consul 1.8 added to registrations and that are left out here.
- * Clients of today send many of them without being asked, so each is taken while it is empty. A
+ * Current clients send many of them without being asked, so each is taken while it is empty. A
  * value that asks for something is refused with the name of the feature.
  *
  * Later fields that are built are fields like any other: in go-structs.ts, and in

@@ -39,7 +39,7 @@ export type GoType =
 export type GoFields = Readonly<Record<string, GoType>>;
 
 /**
- * Fields that versions after 1.8 added to a struct, and that have no meaning here. Clients of today
+ * Fields that versions after 1.8 added to a struct, and that have no meaning here. Current clients
  * send them, most often empty. A field that asks for nothing is passed over, and one that asks for
  * something is refused.
  */

@@ -36,7 +36,7 @@ export interface Hello {
   readonly report?: Report | undefined;
 }
 
-/** A server's own word about itself, which outweighs gossip. Greetings and pongs carry it. */
+/** A server's own report about itself, which overrides gossip. Handshakes and pongs carry it. */
 export interface Report {
   readonly name: string;
   /** The server port that it advertises, as "ip:port". */
@@ -51,7 +51,7 @@ export interface Report {
   readonly isReadReplica?: true;
 }
 
-/** Greets on a new connection, and returns the answer. Rejects unless the server `to` gives it. */
+/** Sends the handshake, and returns the answer. Rejects unless the server `to` gives it. */
 export async function greet(stream: ByteStream, reader: FrameReader, hello: Hello): Promise<Hello> {
   stream.write(Uint8Array.of(protocolByte));
   stream.write(encodeFrame(frameType.hello, encodeHello(hello)));
@@ -67,7 +67,7 @@ export function encodeHello(hello: Hello): Bytes {
   return encode(hello);
 }
 
-/** Returns undefined for bytes that are no greeting. */
+/** Returns undefined for bytes that are no handshake. */
 export function decodeHello(bytes: Bytes): Hello | undefined {
   const value = tryDecode(bytes)?.value;
   if (typeof value !== "object" || value === null) return undefined;

@@ -3,7 +3,7 @@
  *
  *            ┌────────── ended, and a new attempt was refused: its process is gone (told once)
  *            ▼                                                         │
- *   waiting ──backoff over, or it called us──► dialing ──greeted──► open
+ *   waiting ──backoff over, or it called us──► dialing ─handshake─► open
  *            ◄──────────── failed ─────────────┘                       │
  *                                                 ◄──── ended ─────────┘   (dialed again at once)
  *
@@ -24,7 +24,7 @@ import { encodeFrame, FrameReader, frameType, Outbox, takeNumber } from "./frame
 import { decodeFailure, decodePong, greet, type Hello, type Report, sendBytesMax } from "./greeting.ts";
 
 const dialTimeout: Millis = 10_000;
-/** How long {@link Link.ping} waits. It is shorter than the time that a greeting may take. */
+/** How long {@link Link.ping} waits. It is shorter than the time that a handshake may take. */
 const pongTimeout: Millis = 3000;
 const backoffMin: Millis = 50;
 const backoffMax: Millis = 2000;

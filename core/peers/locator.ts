@@ -24,7 +24,7 @@ import { greet, type Hello, type Report } from "./greeting.ts";
 import { Link, type LinkOptions } from "./link.ts";
 
 const probeTimeout: Millis = 5000;
-/** The pause between two rounds of probes while the link is down, and while it is open. */
+/** The delay between two rounds of probes while the link is down, and while it is open. */
 const searchInterval: Millis = 1000;
 const recheckInterval: Millis = 30_000;
 /** The claims that are probed at one time. Further ones take turns. */
@@ -54,7 +54,7 @@ export class Locator {
   readonly link: Link;
   readonly #options: LocatorOptions;
   #location: Location;
-  /** The process that last greeted this server on a connection of its own, and its address. */
+  /** The process that last dialed this server and sent a handshake, and its address. */
   #caller: { readonly life: string; readonly at: Address } | undefined;
   /** The highest `keptIndex` that the server has reported. */
   #keptIndex: LogIndex = 0;
@@ -114,7 +114,7 @@ export class Locator {
     if (before !== this.#addresses().map(formatAddress).join()) this.#search();
   }
 
-  /** Called when a process has greeted this server under the ID. It knows its address best. */
+  /** Called when a process has sent a handshake under the ID. It knows its address best. */
   onGreeting({ life, report }: Hello): void {
     const at = report && parseAddress(report.address);
     this.link.poke();
@@ -172,7 +172,7 @@ export class Locator {
     if (this.#isClosed) return;
     const isOther = (at: Address | undefined): at is Address => at !== undefined && !isSame(at, this.link.at);
     const claimed = (this.#location.claimed ?? []).filter(isOther);
-    // A flood of claims must not keep these two waiting. A greeting alone moves no link: a rolling
+    // A flood of claims must not keep these two waiting. A handshake alone moves no link: a rolling
     // restart would then outrun gossip, from which client agents learn the new addresses.
     const trusted = [this.#location.configured, claimed.find((at) => isSame(at, this.#caller?.at))].filter(isOther);
     if (trusted.length + claimed.length === 0) return;
@@ -225,7 +225,7 @@ export class Locator {
     }
   }
 
-  /** Returns the reason why a greeting does not prove that the server is at this address. */
+  /** Returns the reason why a handshake does not prove that the server is at this address. */
   #refusal(at: Address, { report, life }: Hello): string | undefined {
     // An earlier release cannot prove more than its ID, and must be able to move during an upgrade.
     if (report === undefined) return undefined;

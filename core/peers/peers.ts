@@ -14,7 +14,8 @@
  *
  * Invariant: a server that speaks another version, belongs to another datacenter, or expected
  * another server here is rejected before anything else is read. So the sender of a message is
- * the server that greeted. While the link to a server is open, no other process speaks for it.
+ * the server named in the handshake. While the link to a server is open, no other process speaks
+ * for it.
  */
 import type { Clock, Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
@@ -149,7 +150,7 @@ export class Peers {
     for (const outbox of this.#callers) outbox.push(encodePong(this.#events.report()), false);
   }
 
-  /** The data format with which that server last greeted. Undefined if it never has. */
+  /** The data format in that server's last handshake. Undefined if it never has. */
   formatOf(peer: NodeId): number | undefined {
     return this.#link(peer)?.format;
   }
@@ -254,7 +255,7 @@ export class Peers {
     return (this.#link(from)?.life ?? life) !== life;
   }
 
-  /** Returns the greeting of the server at the other end, or undefined if it was rejected. */
+  /** Returns the handshake of the server at the other end, or undefined if it was rejected. */
   async #greeted(stream: ByteStream, reader: FrameReader): Promise<Hello | undefined> {
     const late = new AgentError("timeout", { message: "i/o timeout" });
     const timer = this.#options.clock.after(greetingTimeout, () => stream.abort(late));

@@ -104,7 +104,7 @@ export interface NetworkAddress {
   readonly hasDefaultRoute: boolean;
 }
 
-/** "alive" changes no state: it is the sign of life that a watchdog waits for. */
+/** "alive" changes no state: it is the keep-alive ping that a watchdog waits for. */
 export type ServiceState = "ready" | "alive" | "reloading" | "stopping";
 
 /** Values under the names that Consul gives them. Sizes are in bytes. */

@@ -32,8 +32,8 @@ export interface RaftWrite {
 export interface RaftStore {
   /**
    * Returns everything that is needed to resume. Called once, at the start. An incomplete write at
-   * the end of the log is removed; damage before that rejects with `wal-corrupt`. `compacted` is
-   * the last entry that was dropped for a snapshot. It keeps an empty log from being taken for a
+   * the end of the log is removed; corruption before that rejects with `wal-corrupt`. `compacted`
+   * is the last entry that was dropped for a snapshot. It keeps an empty log from being taken for a
    * new one. A store that cannot lose a snapshot may leave it out.
    */
   load(): Promise<{ readonly hardState: HardState; readonly entries: readonly LogEntry[]; readonly compacted?: LogIndex }>;

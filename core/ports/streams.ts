@@ -19,7 +19,7 @@ export interface Streams {
   /** The port with this name on this machine: 80 for "http". Left out where there are no names. */
   readonly portOf?: (service: string, network: "tcp" | "udp") => Promise<number | undefined>;
   /**
-   * Changes when new connections are secured in another way than before. The owner of a lasting
+   * Changes when new connections are secured in another way than before. The owner of a persistent
    * connection then replaces it, as soon as that loses nothing.
    */
   readonly edition?: () => number;

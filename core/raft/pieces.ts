@@ -1,6 +1,6 @@
 /**
- * Commands that are too large for one log entry. They are cut into pieces that follow one another
- * in the log, and put together again when they are applied.
+ * Chunking (as in go-raftchunking) of commands that are too large for one log entry. They are cut
+ * into pieces that follow one another in the log, and put together again when they are applied.
  *
  *   command ──cut──► [0 ‖ bytes] [512 Ki ‖ bytes] … [n ‖ bytes]    entries of type entryPiece: consecutive, of one term
  *                                                        └─► applied as one command, at the last piece's index

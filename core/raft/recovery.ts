@@ -1,5 +1,5 @@
 /**
- * Recovery of a group that has lost its majority for good. An operator tells each surviving server
+ * Recovery of a group that has permanently lost its quorum. An operator tells each surviving server
  * which servers form the group from now on.
  *
  *   old terms …  7  8 │ first = 2²⁰ │ 2²⁰+1 …          no election of the lost group came near `first`
@@ -35,7 +35,7 @@ export interface Recovered {
 /**
  * The recovered group continues at the next multiple of this term. The survivors' terms may differ
  * a little, yet all must arrive at the same multiple. So it is far more than the elections in a
- * group's life.
+ * cluster's lifetime.
  */
 export const recoveryTerms: Term = 2 ** 20;
 

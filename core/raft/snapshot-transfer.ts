@@ -70,7 +70,7 @@ export interface SnapshotTransferOptions {
    * Replaces the state machine by this snapshot. False when the state machine is already further.
    */
   readonly install: (meta: SnapshotMeta, from: NodeId, term: Term) => Promise<boolean>;
-  /** Saves a new snapshot, because the newest one was found damaged. */
+  /** Saves a new snapshot, because the newest one was found corrupt. */
   readonly renew: () => Promise<unknown>;
 }
 

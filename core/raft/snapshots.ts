@@ -119,7 +119,7 @@ export function onSnapshotInstalled(raft: RaftState, input: Extract<RaftInput, {
   if (raft.role !== "follower" || raft.term !== input.term || raft.leader !== input.from) return;
   raft.matched = Math.max(raft.matched, point.index);
   // The acknowledgement leaves only after the store has recorded that the log begins at this
-  // snapshot. Without that record, a restart after damage to the snapshot could resume from an
+  // snapshot. Without that record, a restart after corruption of the snapshot could resume from an
   // older one and forget what was acknowledged.
   acknowledge(raft);
 }

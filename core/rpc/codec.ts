@@ -23,7 +23,7 @@ const passedBytesMax = 256 * 1024 * 1024;
 const requestBytesMax: number = 64 * 1024 * 1024;
 /**
  * How many msgpack values a request may contain. The largest requests are a single KV value of many
- * megabytes, and a transaction with some hundred operations.
+ * megabytes, and a transaction with a few hundred operations.
  */
 const requestValuesMax = 262_144;
 

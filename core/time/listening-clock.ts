@@ -1,6 +1,6 @@
 /**
- * A clock for judging the silence of others. It does not count the time for which this process
- * was paused, because nobody could be heard then.
+ * A clock for timeouts that detect the failure of others. It does not count the time for which this
+ * process was paused, because nobody could be heard then.
  *
  *   real time       0 ──── 5 ▓▓▓▓ stopped, starved, or busy with one thing ▓▓▓▓ 25 ──── 30
  *   this clock      0 ──── 5 ···················································· 5 ──── 10
@@ -16,7 +16,7 @@ import type { EpochMillis, Millis } from "../types/ids.ts";
 
 /** While anybody waits, the clock looks at the time so often. */
 const lookInterval: Millis = 250;
-/** A look that comes so late shows a pause, and not just a busy moment. */
+/** A timer that fires so late shows a pause, and not just a busy moment. */
 const stoodStillMin: Millis = 150;
 /** After a pause, what has arrived meanwhile has to be read and handled. */
 const readingTime: Millis = 500;
@@ -39,7 +39,7 @@ export class ListeningClock implements Clock {
     const now = this.#clock.monotonic();
     const silent = now - this.#seen - lookInterval;
     this.#seen = now;
-    // Without a look there is no telling why the clock was not asked.
+    // Without a timer there is no telling why the clock was not asked.
     if (this.#look !== undefined && silent > stoodStillMin) this.#deaf += silent + lookInterval + readingTime;
     return now - this.#deaf;
   }

@@ -9,7 +9,7 @@ import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Charge } from "./strangers.ts";
 
-/** This holds a greeting and eight certificates with RSA keys of 4,096 bits. */
+/** This holds a ClientHello and eight certificates with RSA keys of 4,096 bits. */
 const handshakeBytesMax = 16 * 1024;
 /** The most that was measured: a chain of RSA keys with huge exponents, on Node. */
 const costPerByte: Millis = 0.006;

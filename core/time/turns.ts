@@ -1,5 +1,5 @@
 /**
- * Splits long work into short turns, so that other work does not have to wait until it ends.
+ * Splits long work into short turns of the event loop, so that it does not block other work.
  *
  *   work ──steps──► a turn ──over──► everything else that is ready ──► the next turn …
  *

@@ -103,7 +103,7 @@ export class AgentTls {
     return this.#policy.dialing.caPem;
   }
 
-  /** The options for a surface's next handshake. */
+  /** The options for a listener's next handshake. */
   serving(surface: TlsSurface): TlsOptions {
     return this.#policy.serving[surface];
   }

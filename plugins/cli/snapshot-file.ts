@@ -27,7 +27,7 @@ export async function readSnapshotFile(context: CliContext, file: string): Promi
 
 /**
  * Verifies a whole snapshot file, and its rows as a restore would. Rejects with Consul's text if it
- * is damaged. Accepts files of the original Consul as well.
+ * is corrupt. Accepts files of the original Consul as well.
  */
 export function verifySnapshot(context: CliContext, file: Bytes): Promise<ArchiveMeta> {
   return checkArchive(

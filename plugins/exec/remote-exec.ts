@@ -61,7 +61,7 @@ interface Job {
   readonly command: string;
   readonly args: readonly string[];
   readonly script: Bytes;
-  /** How long the asker waits for a sign of life. */
+  /** How long the asker waits for a heartbeat. */
   readonly wait: Millis;
 }
 

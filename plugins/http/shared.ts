@@ -189,7 +189,7 @@ function withCurrentMeta({ meta, rendered }: Shared<RenderedBody>): readonly str
   return [...rendered.ownHeaders, ...metaHeaders(meta)];
 }
 
-/** Compares what can change during the life of a rendering. */
+/** Compares what can change during the lifetime of a rendering. */
 function isSameMeta(left: ReadMeta, right: ReadMeta): boolean {
   if (left === right) return true;
   return left.index === right.index && left.knownLeader === right.knownLeader && left.lastContact === right.lastContact;

@@ -25,7 +25,7 @@ import type { WatchQuery } from "./query.ts";
 const retryFirst: Millis = 5_000;
 const retryMaxDefault: Millis = 180_000;
 /**
- * The pause after an answer with an unchanged index. Such an answer comes when the query's wait
+ * The delay after an answer with an unchanged index. Such an answer comes when the query's wait
  * time is over. It may also come at once if the query did not block, and then the pause prevents a
  * busy loop.
  */
@@ -45,7 +45,7 @@ export interface FollowOptions {
   readonly clock: Pick<Clock, "after">;
   readonly cancel: Cancel;
   readonly onFailure: (error: unknown, retry: Millis) => void;
-  /** The longest pause after a failure. Default: 3 min. */
+  /** The longest delay after a failure. Default: 3 min. */
   readonly retryMax?: Millis;
 }
 
@@ -60,7 +60,7 @@ export interface News {
 
 /**
  * Yields the current content, then every new one, until it is cancelled. Reports each failure to
- * `onFailure` and tries again after an ever longer pause.
+ * `onFailure` and tries again after an increasing backoff.
  */
 export async function* followState(options: FollowOptions): AsyncGenerator<News> {
   const { watch, ask, clock, cancel, onFailure, retryMax = retryMaxDefault } = options;

@@ -1,5 +1,5 @@
 /**
- * Two of three servers are lost for good. An operator tells the third one that it is alone, and
+ * Two of three servers are permanently lost. An operator tells the third one that it is alone, and
  * nothing acknowledged is lost.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";

@@ -41,7 +41,7 @@ describe("a data directory", () => {
       `format ${dataFormat + 1} by Proconsul 99.0.0\nmore\n`,
       /Proconsul 99.0.0 wrote it in format .* Install 99.0.0 or later/,
     ],
-    ["with a damaged version", "form", /its file proconsul.version is damaged/],
+    ["with a damaged version", "form", /its file proconsul.version is corrupt/],
   ] as const) {
     it(`${kind} is refused with a sentence, and left as it is`, async () => {
       const folder = temporaryFolder();

@@ -1,5 +1,5 @@
 /**
- * The keyring files of a server that may be killed at any moment, and damaged files that prevent
+ * The keyring files of a server that may be killed at any moment, and corrupt files that prevent
  * the start.
  */
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";

@@ -26,7 +26,7 @@ async function waiting(agent: RunningAgent): Promise<number> {
 
 /**
  * Waits until the number of waiting queries is as wanted. The agent updates this number every ten
- * seconds. Between two looks, a blocking query for events passes the time.
+ * seconds. Between two polls, a blocking query for events passes the time.
  */
 async function untilWaiting(agent: RunningAgent, holds: (count: number) => boolean): Promise<void> {
   const events = await agent.request("GET", "/v1/event/list");

@@ -66,7 +66,7 @@ describe("the process of an agent", () => {
 describe("an agent under a service manager", () => {
   const watchdogOfParent = { WATCHDOG_USEC: "30000", WATCHDOG_PID: String(process.pid) };
 
-  it("sends signs of life to a watchdog, again and again", async () => {
+  it("sends keep-alive pings to a watchdog, again and again", async () => {
     const manager = new NotifySocket(`@${temporaryFolder()}`);
     const agent = await RunningAgent.start({ env: { NOTIFY_SOCKET: manager.path, WATCHDOG_USEC: "300000" } });
     for (let signs = 0; signs < 3; ) if ((await manager.next()) === "WATCHDOG=1") signs++;

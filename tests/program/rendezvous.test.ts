@@ -72,7 +72,7 @@ describe("consul rendezvous", () => {
     assert.match(untrusting.stderr, /certificate/);
   });
 
-  it("manages tokens with a host and after its death, and names a damaged file", async () => {
+  it("manages tokens with a host and after its death, and names a corrupt file", async () => {
     const directory = temporaryFolder();
     const host = await startRendezvous(directory);
     assert.equal(statSync(join(directory, "admin.json")).mode & 0o077, 0);
@@ -85,7 +85,7 @@ describe("consul rendezvous", () => {
     const file = join(directory, "tokens", String(tokens[0]).slice(0, 16));
     writeFileSync(file, readFileSync(file, "utf8").replace("me/a", "me/b"));
     const { code, stderr } = await run(consulPath, ["rendezvous", `-data-dir=${directory}`, "-port=0"]);
-    assert.deepEqual([code, stderr.split(". ")[0]], [1, `The file ${file} is damaged`]);
+    assert.deepEqual([code, stderr.split(". ")[0]], [1, `The file ${file} is corrupt`]);
   });
 
   it("refuses a large body before it arrives", async (test) => {

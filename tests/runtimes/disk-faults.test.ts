@@ -280,7 +280,7 @@ describe("small files and snapshots on a disk with faults", () => {
         snapshots: new SnapshotFiles({
           directory: new NodeDirectory(join(directory, "snapshots"), directory, fileSystem),
           clock,
-          onDamaged: (path) => assert.fail(`${where}: ${path} is damaged`),
+          onDamaged: (path) => assert.fail(`${where}: ${path} is corrupt`),
         }),
       });
       const may = await exercise(stores(disk), disk);

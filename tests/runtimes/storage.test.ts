@@ -133,7 +133,7 @@ describe("a log on disk", () => {
       }
     }));
 
-  it("with any byte damaged, also of the last batch, refuses and names the file; or nothing is lost", () =>
+  it("with any byte corrupted, also of the last batch, refuses and names the file; or nothing is lost", () =>
     inTemporary(async (directory) => {
       const written = await smallLog(directory);
       const [name] = await segments(directory);
@@ -152,7 +152,7 @@ describe("a log on disk", () => {
           assert.deepEqual(entries, written, `byte ${at}`);
         } catch (error) {
           assert.ok(error instanceof AgentError && error.code === "wal-corrupt", `byte ${at}: ${String(error)}`);
-          assert.match(error.message, new RegExp(`${name} is damaged at byte \\d+: .*Restore the data directory`));
+          assert.match(error.message, new RegExp(`${name} is corrupt at byte \\d+: .*Restore the data directory`));
         }
       }
     }));
@@ -225,7 +225,7 @@ describe("a log on disk", () => {
       await writeFile(path, bytes.fill(0, 512));
       await assert.rejects(openLog(directory), {
         code: "wal-corrupt",
-        message: /0000000000000001\.wal is damaged at byte 512: it ends before record 1, and all up to 1 were durable\. Restore/,
+        message: /0000000000000001\.wal is corrupt at byte 512: it ends before record 1, and all up to 1 were durable\. Restore/,
       });
     }));
 
@@ -272,7 +272,7 @@ describe("a log on disk", () => {
 });
 
 describe("a snapshot on disk", () => {
-  it("damaged or cut anywhere, is passed over for the one before", () =>
+  it("corrupt or cut anywhere, is passed over for the one before", () =>
     inTemporary(async (directory) => {
       const storage = await openAt(directory);
       const head = (index: number) => ({ index, term: 1, configuration: utf8("m"), configurationIndex: 1 });

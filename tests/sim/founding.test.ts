@@ -4,7 +4,7 @@
 import { assert, describe, it } from "../support/harness.ts";
 import { runFounding } from "./founding-swarm.ts";
 
-/** The number of seeds. Each takes some 20 ms. */
+/** The number of seeds. Each takes about 20 ms. */
 const seeds = Number(process.env["FOUNDING_SEEDS"] ?? 200);
 
 describe("servers that bootstrap a cluster while they are cut off, crash, are paused and are more than expected", () => {

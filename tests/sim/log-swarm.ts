@@ -1,6 +1,6 @@
 /**
  * The log alone on a simulated disk, through many lives with crashes, torn writes and flipped bits.
- * It runs some thousand times as fast as a group of servers, and damages the very end of the log
+ * It runs a few thousand times as fast as a group of servers, and damages the very end of the log
  * far more often.
  *
  *   a life:  read, open ─► append, append, compact, … ─► killed, or without power, between any two steps of the disk

@@ -1,5 +1,6 @@
 /**
- * Planted errors measure the simulator: it must find each of them within a fixed number of seeds.
+ * Planted errors (mutation testing) measure the simulator: it must find each of them within a fixed
+ * number of seeds.
  *
  *   source ──edit──► a bundle of its own ──► seeds 1, 2, 3, … until one fails
  *

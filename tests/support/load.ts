@@ -6,7 +6,7 @@
  *    │                                                      refused because there is no leader: not carried out
  *    └──► History: one register per key                     no answer, or another error: perhaps carried out
  *
- * Each value is written only once. After some dozens of operations, a key is replaced by a new one,
+ * Each value is written only once. After a few dozen operations, a key is replaced by a new one,
  * so that the search for an order that explains its history stays short. Further keys are written
  * once and never touched again. Each of them must be there at the end.
  */

@@ -37,7 +37,7 @@ import { type Happened, happened } from "./trace.ts";
 
 const silent: Logger = { log() {}, enabled: () => false, child: () => silent };
 
-/** The longest pause between two pieces of a state that is saved. */
+/** The longest delay between two pieces of a state that is saved. */
 const savePauseMax: Millis = 30;
 /** Replacing a large state takes longer than an election. */
 const replaceMax: Millis = 500;

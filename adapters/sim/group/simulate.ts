@@ -96,7 +96,7 @@ export interface SimulateOptions {
    * timeout, and each message up to a tenth, until the end. Default "quick".
    */
   readonly recovery?: Recovery;
-  /** Keep the story: one line for each event. */
+  /** Keep the trace: one line for each event. */
   readonly story?: boolean;
   /**
    * Runs once for each client, all at the same virtual time. An error that it throws is a failure

@@ -1,5 +1,5 @@
 /**
- * The story of a run: a hash over all that happened, and, when asked for, one line for each.
+ * The trace of a run: a hash over all that happened, and, when asked for, one line for each.
  *
  *     time ms  host  role       term  purged..commit..last  event
  *     412.310  s2    leader        3       0..   12..   14  sends append to s1, 2 entries after 12
@@ -42,7 +42,7 @@ export const happened = {
 } as const;
 export type Happened = (typeof happened)[keyof typeof happened];
 
-/** The maximum number of lines. Of a longer story, the end is kept. */
+/** The maximum number of lines. Of a longer trace, the end is kept. */
 const linesMax = 200_000;
 
 export class Trace {

@@ -13,7 +13,7 @@
  *
  * Intervals are closed: an operation that returns at 2 is concurrent with one called at 2. One that
  * never returned has its return at Infinity: it may take effect at any later time, or, its output
- * unknown, never be seen. Time is exponential in how many overlap; keep to some hundreds of
+ * unknown, never be seen. Time is exponential in how many overlap; keep to a few hundred
  * operations per object.
  */
 import type { Millis } from "../../../core/types/ids.ts";

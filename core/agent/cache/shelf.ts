@@ -1,6 +1,6 @@
 /**
  * Holds the entries of a cache by secret and key, within a number, a size and an idle time. If it
- * is full, the oldest entry goes that was not used since the last look.
+ * is full, the oldest entry goes that was not used since the last sweep.
  */
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Millis } from "../../types/ids.ts";

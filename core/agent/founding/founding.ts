@@ -34,9 +34,9 @@
  * two clusters. With a smaller `bootstrap_expect` two groups are possible here as well, but only if
  * no server of either set knows one of the other.
  *
- * The cost: some 900 lines, and once, before the first election, two rounds of questions and
+ * The cost: about 900 lines, and once, before the first election, two rounds of questions and
  * two writes to each server's disk. All servers of the set must answer the first question. If a
- * majority of the set is lost for good before the group exists, nobody can tell whether it was
+ * majority of the set is permanently lost before the group exists, nobody can tell whether it was
  * bootstrapped. The others wait, until an operator empties their data directories; Consul needs the
  * same. A version of half the length broke the guarantee in 2 of 4,000 simulated runs.
  *
@@ -83,14 +83,14 @@ const patienceWrites = 4;
 /** A proposer that has not come to an end after this time is not waited for any longer. */
 const proposerTimeMax: Millis = 120_000;
 /**
- * The shortest and longest pause after another proposer was ahead, or a server refused. It is
+ * The shortest and longest delay after another proposer was ahead, or a server refused. It is
  * random, so that two proposers do not meet again and again. A proposal takes three writes, one
- * after the other, so with a slow disk the longest pause is this many writes more.
+ * after the other, so with a slow disk the longest delay is this many writes more.
  */
 const giveWayMin: Millis = 200;
 const giveWayMax: Millis = 1500;
 const giveWayWrites = 8;
-/** The pause grows up to this while servers refuse, because each try costs every disk a write. */
+/** The delay grows up to this while servers refuse, because each try costs every disk a write. */
 const refusedPauseMax: Millis = 15_000;
 /** How many changes of the record may wait for the disk. Further ones are refused. */
 const changesMax = 64;
@@ -165,7 +165,7 @@ export class Founding {
   /**
    * Comes after the group has read its log. `onEnrolled` is called whenever this server enrols in
    * another bootstrap attempt, and when it leaves one. Throws `storage-failed` if the record of
-   * promises is damaged and there is no log. With a log, the promises no longer matter.
+   * promises is corrupt and there is no log. With a log, the promises no longer matter.
    */
   start(onEnrolled: () => void): void {
     const { config, group, logger } = this.#options;

@@ -51,7 +51,7 @@ export const emptyRecord: FoundingRecord = { highest: 0, claimed: [], enrolment:
 
 export const foundingName = "raft/founding";
 const checksumBytes = 4;
-/** The longest record. 255 servers take some 80 kB. */
+/** The longest record. 255 servers take about 80 kB. */
 const recordBytesMax = 1024 * 1024;
 
 export function encodeRecord(record: FoundingRecord): Bytes {
@@ -93,7 +93,7 @@ export function foundingRecords(files: Pick<FileStore, "get" | "put">): RecordSt
       const record = decodeRecord(file);
       if (record !== undefined) return record;
       throw new AgentError("storage-failed", {
-        message: `The file ${foundingName} in the data directory is damaged. It says which group this server promised to be of: remove it only when no server of that group is left, or start with an empty data directory`,
+        message: `The file ${foundingName} in the data directory is corrupt. It says which group this server promised to be of: remove it only when no server of that group is left, or start with an empty data directory`,
       });
     },
     save: (record) => files.put(foundingName, encodeRecord(record)),

@@ -1,4 +1,4 @@
-/** Finds the latest departure (catalog/departures.ts) that a reader may have seen in an answer. */
+/** Finds the latest removal (catalog/departures.ts) that a reader may have seen in an answer. */
 import type { DepartureKind, Departures } from "../../catalog/departures.ts";
 import type { Query } from "../../catalog/queries.ts";
 import type { Visibility } from "../../catalog/sight.ts";

@@ -1,7 +1,7 @@
 /**
  * The catalog as all readers with the same permissions see it.
  *
- * The index of an answer comes from its visible rows and from visible departures, and stays while
+ * The index of an answer comes from its visible rows and from visible removals, and stays while
  * those rows stay the same. So a change of hidden rows wakes nobody, and shows in no answer.
  */
 import type { Access } from "../../acl/access.ts";
@@ -125,7 +125,7 @@ export class View implements CatalogView, Visibility {
     const sight = this.#sightFor(query);
     const long = this.#options.catalog.evaluateLong(this.#withoutHiddenGets(query), sight);
     if (long === undefined) return undefined;
-    // A later departure is not in this answer, so its index must not be either.
+    // A later removal is not in this answer, so its index must not be either.
     const departed = this.#departed(query, sight);
     const moment = { lastIndex: this.#options.catalog.lastIndex, departed: () => departed };
     return { ...long, items: () => this.#items(query, long, sight, moment), isNarrowed: () => this.#isNarrowed(query, sight) };

@@ -1,5 +1,6 @@
 /**
- * Makes the catalog agree with what this agent registered. The agent is authoritative for its node.
+ * Anti-entropy: syncs the catalog with the services and checks that this agent registered. The
+ * agent is authoritative for its node.
  *
  *   idle ──change──► push what is out of sync          (at once, several changes in one turn together)
  *   idle ──every 60 s + up to as much again × f──► compare everything, then push
@@ -12,8 +13,9 @@
  * alone: the service `consul` on servers, and the check `serfHealth`.
  *
  * Each service and check is sent and removed with its own token. The agent token reads the catalog,
- * sends the node and removes strays. A denied write is tried again after the next comparison. The
- * agent token also reports a failing check whose own token is denied, because tokens expire.
+ * sends the node and removes entries that it does not have locally. A denied write is tried again
+ * after the next comparison. The agent token also reports a failing check whose own token is
+ * denied, because tokens expire.
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ClusterApi } from "../../api/cluster.ts";

@@ -30,7 +30,7 @@ export class LocalState {
    */
   readonly #owedServices = new Set<string>();
   readonly #owedChecks = new Set<string>();
-  /** Services that were deleted here, and may still be in the catalog. Strays have no entry. */
+  /** Services that were deleted here, and may still be in the catalog. Others have no entry. */
   readonly removedServices = new Map<string, LocalService | undefined>();
   readonly removedChecks = new Map<string, LocalCheck | undefined>();
   /** Checks of which only the output has changed. Sending it may wait (check_update_interval). */

@@ -3,7 +3,7 @@
  *
  *   announced attempt ──► ask the provider ──► join some of its addresses
  *   quiet attempt ──────► its last answer, unless that is older than 1, 2, 4 … s
- *   the provider reports a change ──► ask ──► join those that are no members; for the agent's whole life
+ *   the provider reports a change ──► ask ──► join those that are no members; for the agent's whole lifetime
  *
  * Quiet attempts come four times a second, and no cloud likes to be asked that often.
  */

@@ -9,13 +9,13 @@
  *
  * Consul stops at the first answer. Often that is the agent's own, because all servers have the
  * same list. If the network came up late, nobody would ever try again. So this agent goes on
- * without a word, until the addresses that were silent have answered, too.
+ * silently, until the addresses that were silent have answered, too.
  *
  * Consul tries every `retry_interval`. Between those attempts this agent makes quiet ones, which
  * are neither counted nor logged: a server that listens a little later than the others is found at
  * once, and not half a minute later.
  *
- * Consul joins once in its life. This agent tries its addresses again whenever it knows no live
+ * Consul joins only at its start. This agent tries its addresses again whenever it knows no live
  * server, because the servers may have been replaced. `retry_max` limits only the first join.
  */
 import type { RoleCluster } from "../../api/cluster.ts";
@@ -31,7 +31,7 @@ import { potentialVoters } from "./servers.ts";
 type PoolKind = "lan" | "wan";
 
 /**
- * The pause between two tries is this part of the time since the first, within these bounds. So
+ * The delay between two tries is this part of the time since the first, within these bounds. So
  * waiting for a late member costs at most a fortieth more than the member is late.
  */
 const pauseShare = 1 / 40;
@@ -175,7 +175,7 @@ export class RetryJoin {
     });
   }
 
-  /** The pause doubles up to `interval`, because all agents lose the servers at the same time. */
+  /** The delay doubles up to `interval`, because all agents lose the servers at the same time. */
   async #rejoin(pause: Millis): Promise<void> {
     const { addresses, hasCompany, interval, joinQuietly, logger, pool } = this.#options;
     if (!hasCompany()) await joinQuietly(addresses).catch(() => 0);

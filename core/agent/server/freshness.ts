@@ -1,7 +1,7 @@
 /**
- * Decides when this server's catalog may answer a read.
+ * The consistency modes: decides when this server's catalog may answer a read.
  *
- *   stale        at once, when the catalog has caught up with a leader since the start; till then as default
+ *   stale        at once, when the catalog has caught up with a leader since the start; until then as default
  *   default      at the leader, while its lease holds
  *   consistent   at the leader, after a read index: a majority has said that it still leads
  *   a follower   asks the leader for the index from which on its own catalog is fresh enough, and waits for that

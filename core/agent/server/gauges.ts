@@ -1,6 +1,6 @@
 /**
  * The gauges of a server, under the names of Consul 1.8, and those of later versions that
- * dashboards of today show.
+ * current dashboards show.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { AgentConfig } from "../../config/config.ts";

@@ -1,5 +1,5 @@
 /**
- * This server's part in the group of servers that agree on one log. It loads the stores, restores
+ * This server's Raft node. It loads the stores, restores
  * the state machine from the newest snapshot, and then drives Raft.
  *
  *   new ──start(): load, restore──► running ──stop()──► at rest
@@ -8,7 +8,7 @@
  *
  *   other servers ◄──bytes──► core/peers ◄──► receive(), send: Raft's messages
  *
- * A single server (dev mode, -bootstrap) bootstraps a cluster of itself at its first start. Any
+ * A single server (dev mode, -bootstrap) bootstraps itself at its first start. Any
  * other server waits until its group is bootstrapped (core/agent/founding), or until a leader adds
  * it. Without a configuration, a Raft machine votes but never campaigns.
  */

@@ -1,5 +1,6 @@
 /**
- * Runs an act that only the leader can do, wherever the leader is.
+ * Forwards to the leader (Consul's `ForwardRPC`): runs a request that only the leader can serve,
+ * here or at the leader.
  *
  *   act ──► this server leads?  ──yes──► here()
  *                               ──no───► there(leader)
@@ -20,7 +21,7 @@ import { LeaderQuestions } from "./leader-questions.ts";
 
 /** How many requests may wait for a leader. Further ones are refused at once. */
 const heldMax = 10_000;
-/** The pause between attempts to reach a leader that is known. */
+/** The delay between attempts to reach a leader that is known. */
 const againAfter: Millis = 50;
 /** The prefix for errors from another server (Consul 1.8). */
 export const forwardedPrefix = "rpc error making call: ";
@@ -34,7 +35,7 @@ export interface Ends {
 export interface LeaderAct<Value> {
   readonly here: () => Promise<Value>;
   readonly there: (leader: NodeId) => Promise<Value>;
-  /** True if the act may happen twice. */
+  /** True if the request is idempotent. */
   readonly repeatable: boolean;
   readonly ends: Ends | undefined;
 }
@@ -61,7 +62,7 @@ export class LeaderLine {
     this.#questions = new LeaderQuestions(options);
   }
 
-  /** Runs the act. In the result, `here` is true if this server was the leader. */
+  /** Runs the request. In the result, `here` is true if this server was the leader. */
   async act<Value>(act: LeaderAct<Value>): Promise<{ readonly here: boolean; readonly value: Value }> {
     const { group, clock, currentConfig } = this.#options;
     let deadline: Millis | undefined;
@@ -82,7 +83,7 @@ export class LeaderLine {
         cancel = act.ends?.at === "soon" ? late(clock, act.ends.cancel) : act.ends?.cancel;
       }
       if (clock.monotonic() >= deadline) throw noLeader();
-      // A successor may have been announced during the act, and is not announced again.
+      // A successor may have been announced during the request, and is not announced again.
       await this.#hold(deadline, group.leader() === undefined ? undefined : againAfter, cancel);
     }
   }
@@ -136,7 +137,7 @@ export class LeaderLine {
   }
 }
 
-/** Returns true if the act was certainly not carried out, or may happen twice. */
+/** Returns true if the request was certainly not carried out, or may happen twice. */
 export function mayTryAgain(
   error: unknown,
   { here, repeatable }: { readonly here: boolean; readonly repeatable: boolean },

@@ -1,9 +1,9 @@
 /**
- * The open questions of this server to its leader.
+ * The requests that this server has forwarded to the leader, and that are still pending.
  *
  * If a leader hangs or is cut off, its answers never come, and all readers here would wait for
- * them. When it no longer leads, questions that may be asked twice fail with `no-leader` at once,
- * and go to its successor. The fate of a write stays unknown, because the old leader may still
+ * them. When it no longer leads, idempotent requests fail with `no-leader` at once,
+ * and go to its successor. The outcome of a write stays unknown, because the old leader may still
  * answer. When another server has led for `rpc_hold_timeout`, the write fails, too.
  */
 import type { AgentConfig } from "../../config/config.ts";

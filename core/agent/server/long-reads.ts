@@ -26,7 +26,7 @@ import type { Steps } from "../../types/steps.ts";
 
 /** The maximum number of waiting jobs. Each one has somebody who waits for its answer. */
 const jobsMax = 1024;
-/** The pause after an answer for watchers is this many times the duration of its job. */
+/** The delay after an answer for watchers is this many times the duration of its job. */
 const pauseShare = 1;
 /** How many requests are answered in one go. */
 const answeredAtOnceMax = 128;

@@ -1,6 +1,6 @@
 /**
- * Shares reads among clients. Each change causes one evaluation and one rendering, however many
- * clients ask or wait.
+ * Serves blocking queries, and caches query results for all clients. Each change causes one
+ * evaluation and one rendering, however many clients ask or wait.
  *
  *   read(key) ──► entry: evaluation, rendering ◄── now(key): a Map lookup and a freshness check
  *                  │  ▲
@@ -9,7 +9,7 @@
  *                           └─ nobody waits:   forget the entry
  *
  * An entry lives while somebody waits on it, or while it has a rendering. The number of renderings
- * is limited. The first to go are old ones that were not used since the last look. A waiter's
+ * is limited. The first to go are old ones that were not used since the last sweep. A waiter's
  * memory is freed as soon as it is answered, timed out or cancelled.
  *
  * long-reads.ts makes the answers that take long. They are kept here like the others.

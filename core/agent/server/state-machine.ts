@@ -1,6 +1,6 @@
 /**
- * The state machine of the group. It applies committed commands to the catalog in the order of the
- * log, and reports them to listeners.
+ * The Raft state machine (Consul's FSM). It applies committed commands to the catalog in the order
+ * of the log, and reports them to listeners.
  *
  *   group.ts ──entries──► pieces of large commands joined ──► catalog ──► results, for the proposers
  *                                                                ├──► listeners: the leader routines

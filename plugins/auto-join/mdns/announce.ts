@@ -9,7 +9,7 @@ import type { Cancel } from "../../../core/types/cancel.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import { mdnsPort, openLinks } from "./mdns.ts";
 
-/** The limit for plain resolvers (RFC 6762, section 6.7). So short a life needs no goodbye. */
+/** The limit for plain resolvers (RFC 6762, section 6.7). So short a lifetime needs no goodbye. */
 const ttlSeconds = 10;
 const answersPerSecondMax = 4;
 const answersAtOnceMax = 32;

@@ -5,13 +5,13 @@ import { emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { RendezvousStorage } from "./storage.ts";
 
-/** `list` rejects with `storage-failed` at a damaged file, and names it below `directory`. */
+/** `list` rejects with `storage-failed` at a corrupt file, and names it below `directory`. */
 export function fileStorage(files: FileStore, directory: string): RendezvousStorage {
   const read = async (key: string): Promise<string> => {
     const content = text((await files.get(key)) ?? emptyBytes);
     const value = content.slice(content.indexOf(" ") + 1, -1);
     if (content === contentOf(key, value)) return value;
-    const message = `The file ${directory}/${key} is damaged. Restore it from a backup, or delete it to do without this record.`;
+    const message = `The file ${directory}/${key} is corrupt. Restore it from a backup, or delete it to do without this record.`;
     throw new AgentError("storage-failed", { message });
   };
   return {

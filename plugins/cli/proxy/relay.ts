@@ -21,7 +21,7 @@ export async function relay(parts: RelayParts, entrance: Entrance, accepted: Byt
   try {
     if (entrance.kind === "upstream")
       return await splice([accepted, await mesh.dial(await mesh.find(entrance.to), entrance.timeout, cancel)], cancel);
-    // The sidecar's health check connects and leaves without a word.
+    // The sidecar's health check connects and leaves silently.
     const secure = await tls.wrap(accepted, "server", mesh.tlsOptions(entrance.handshakeTimeout)).catch(unlessSilent);
     if (secure === undefined) return;
     const { isAllowed, reason } = await mesh.authorize(secure.peer);

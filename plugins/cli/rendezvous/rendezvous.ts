@@ -37,7 +37,7 @@ interface Held extends Rendezvous {
   readonly adminToken: string;
 }
 
-/** Holds the directory while `work` runs. Rejects if it is in use or damaged. */
+/** Holds the directory while `work` runs. Rejects if it is in use or corrupt. */
 export async function withRendezvous<Result>(
   context: CliContext,
   { directory, ...options }: Omit<RendezvousOptions, "storage"> & { readonly directory: string },

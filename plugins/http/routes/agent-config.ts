@@ -16,7 +16,7 @@ import type { Millis } from "../../../core/types/ids.ts";
 export function debugConfig(agent: AgentApi): JsonObject {
   const config = withPortsInUse(agent);
   const parts = [identity(agent), network(config), surfaces(config), behaviour(config), gossip(config), encryption(config)];
-  // In a literal, V8 copies the object's whole shape for each of some 200 keys.
+  // In a literal, V8 copies the object's whole shape for each of about 200 keys.
   return Object.assign(Object.create(null), ...parts, switchedOff);
 }
 

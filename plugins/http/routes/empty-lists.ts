@@ -1,5 +1,5 @@
 /**
- * Lists of things that cannot exist here, because they belong to cluster peering. Clients of today
+ * Lists of things that cannot exist here, because they belong to cluster peering. Current clients
  * read them without being asked. An empty list is the truth, and Consul answers with it, too.
  *
  * Programs such as consul-template follow these lists with `index` and `wait`, so the reads wait

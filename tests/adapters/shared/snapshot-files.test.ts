@@ -65,7 +65,7 @@ describe("the latest snapshot", () => {
     const [seven] = place.files.list();
     place.files.perform({ kind: "create", name: "1-99-1.snap", bytes: place.files.read(seven as string) });
     assert.equal(await place.latest(), "8 eight");
-    assert.match(place.passedOver[0] ?? "", /1-99-1\.snap: damaged at byte 0: it is the snapshot of term 1 up to index 7/);
+    assert.match(place.passedOver[0] ?? "", /1-99-1\.snap: corrupt at byte 0: it is the snapshot of term 1 up to index 7/);
   });
 
   it("of a later version is neither read nor passed over for an older one", async () => {
@@ -91,6 +91,6 @@ describe("the latest snapshot", () => {
       "-1-1-1.snap",
     ])
       place.files.perform({ kind: "create", name, bytes: utf8("rubbish") });
-    await assert.rejects(place.latest(), { code: "snapshot-corrupt", message: /all 2 are damaged/ });
+    await assert.rejects(place.latest(), { code: "snapshot-corrupt", message: /all 2 are corrupt/ });
   });
 });

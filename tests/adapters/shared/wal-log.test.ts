@@ -111,7 +111,7 @@ describe("the mark of how far a log was durable", () => {
     }
   });
 
-  it("says nothing when it is damaged, old, or of another log", () => {
+  it("says nothing when it is corrupt, old, or of another log", () => {
     const disk = marked();
     const bytes = disk.files.read(markName);
     for (let at = 0; at < bytes.length; at++) {
@@ -133,7 +133,7 @@ describe("the mark of how far a log was durable", () => {
   });
 });
 
-it("a segment of another version is refused by its name, and not taken for damage", () => {
+it("a segment of another version is refused by its name, and not taken for corruption", () => {
   for (const [version, words] of [
     [1, "an earlier version of this program, in format 1"],
     [3, "a later version of this program, in format 3"],

@@ -71,7 +71,7 @@ describe("wal", () => {
     assert.equal(scanSegment(bytes, header).kind, "torn");
   });
 
-  it("random bytes are scanned without a word", () => {
+  it("random bytes are scanned silently", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), (random) => {
         decodeSegmentHeader(random);

@@ -1,4 +1,4 @@
-/** A client with one lasting connection. node:http takes longer for an answer than the servers. */
+/** A client with one persistent connection. node:http would be slower than the servers. */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 

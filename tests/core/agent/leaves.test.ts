@@ -32,7 +32,7 @@ function holding(chance = 0.5) {
 }
 
 describe("a held certificate", () => {
-  it("is renewed after 60 to 90 % of its life", async () => {
+  it("is renewed after 60 to 90 % of its lifetime", async () => {
     for (const [chance, hours] of [
       [0, 60],
       [0.999, 90],

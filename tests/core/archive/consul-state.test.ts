@@ -1,4 +1,4 @@
-/** Reading states of the original Consul, intact and damaged. */
+/** Reading states of the original Consul, intact and corrupt. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";

@@ -1,4 +1,4 @@
-/** The life of a client's certificate, in virtual time. */
+/** The lifetime of a client's certificate, in virtual time. */
 import { AutoEncrypt } from "../../../core/agent/client/auto-encrypt.ts";
 import type { StoreApi } from "../../../core/api/store.ts";
 import type { Certificates } from "../../../core/ports/certificates.ts";

@@ -1,5 +1,5 @@
 /**
- * Connections between servers: frames out of any chunks, greetings, requests, and what a broken
+ * Connections between servers: frames out of any chunks, handshakes, requests, and what a broken
  * connection means.
  */
 import { fc } from "../../support/property.ts";
@@ -236,7 +236,7 @@ const at = (host: string): Address => ({ host, port: 1 });
 const located = (host: string, ...claimed: string[]) => ({ configured: at(host), needsLog: true, claimed: claimed.map(at) });
 
 describe("two servers", () => {
-  it("learn each other's data format, which is 1 if the greeting has none", async () => {
+  it("learn each other's data format, which is 1 if the handshake has none", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     await side(world, "b", "10.0.0.2");
@@ -443,7 +443,7 @@ describe("another address for a voter", () => {
 });
 
 describe("a connection from anybody", () => {
-  it("never throws, and takes messages only from who greeted, whatever bytes come", async () => {
+  it("never throws, and takes messages only after a handshake, whatever bytes come", async () => {
     const hello = encodeFrame(
       frameType.hello,
       encodeHello({ version: protocolVersion, datacenter: "dc1", from: "x", to: "a", life: "1" }),

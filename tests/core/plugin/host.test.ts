@@ -106,7 +106,7 @@ describe("the plugin host", () => {
     await assert.rejects(host([{ name: "two", setup: ({ extend }) => extend(point, "") }]).start(), /empty greeting/);
   });
 
-  it("remembers where each surface listens", async () => {
+  it("remembers where each interface listens", async () => {
     const running = host([{ name: "http", setup: ({ announce }) => announce("http", { host: "127.0.0.1", port: 8500 }) }]);
     await running.start();
     assert.deepEqual(running.addresses("http"), [{ host: "127.0.0.1", port: 8500 }]);

@@ -263,13 +263,13 @@ describe("a group of Raft drivers", () => {
     return { group, behind };
   }
 
-  it("takes another snapshot when the newest turns out to be damaged as a follower is sent it", async () => {
+  it("takes another snapshot when the newest turns out to be corrupt as a follower is sent it", async () => {
     const { group, behind } = await oneBehind();
     const { snapshots } = group.members.get(group.leader.state().id) as Member;
     const rotten = await snapshots.latest();
     const read = snapshots.read.bind(snapshots);
     snapshots.read = async function* (meta) {
-      if (meta.id === rotten?.id) throw new AgentError("snapshot-corrupt", { message: "damaged at byte 7" });
+      if (meta.id === rotten?.id) throw new AgentError("snapshot-corrupt", { message: "corrupt at byte 7" });
       yield* read(meta);
     };
     await group.start(behind);

@@ -1,6 +1,6 @@
 /**
  * A server acknowledges a snapshot only after its store has recorded that the log begins there.
- * Otherwise, a restart that finds the snapshot damaged could resume from an older one, and forget
+ * Otherwise, a restart that finds the snapshot corrupt could resume from an older one, and forget
  * what was acknowledged.
  */
 import type { LogEntry } from "../../../core/ports/storage.ts";

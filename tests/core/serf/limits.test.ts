@@ -276,7 +276,7 @@ describe("incarnations near the end of their 32 bits", () => {
     assert.equal(observer.swim.member("c"), undefined);
   });
 
-  it("told to the accused alone it costs him nothing: all believe his answer, new members and his next life, too", () => {
+  it("told to the accused alone it costs him nothing: all believe his answer, new members and his next run, too", () => {
     for (const forged of [
       { kind: "suspect" as const, node: "b", incarnation: last, from: "evil" },
       { kind: "dead" as const, node: "b", incarnation: last + 256, from: "evil" },

@@ -103,7 +103,7 @@ describe("queries", () => {
     assert.equal(ring.admit({ ...question, time: 517 }, 517), false);
   });
 
-  it("of an earlier life are not answered again: a change of keys that still goes round must not be made twice", () => {
+  it("of an earlier run are not answered again: a change of keys that still goes round must not be made twice", () => {
     const resume = { clock: 9, eventClock: 9, queryClock: 9 };
     const machine = new SerfMachine({
       random: createRandom(seedOf("resumed")),

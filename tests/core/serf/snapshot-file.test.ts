@@ -89,7 +89,7 @@ describe("the file of a snapshot", () => {
     assert.ok(place.text.split("\n").length <= 4 + 3, place.text);
   });
 
-  it("is gone on with by the next life, which adds what differs", async () => {
+  it("is gone on with by the next run, which adds what differs", async () => {
     const place = new Place();
     place.held = utf8("alive: a 10.0.0.1:8301\nalive: gone 10.0.0.9:8301\nclock: 3\nevent-clock: 2\nquery-clock: 0\n");
     await place.open();
@@ -143,7 +143,7 @@ describe("the file of a snapshot", () => {
     assert.deepEqual(other.calls, ['append "" sync']);
   });
 
-  it("after a leave a later life counts", async () => {
+  it("after a leave a later run counts", async () => {
     const place = new Place();
     place.held = utf8("alive: a 10.0.0.1:8301\nclock: 3\nleave\n");
     await place.open();

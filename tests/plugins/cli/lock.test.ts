@@ -224,7 +224,7 @@ describe("consul lock", () => {
     assert.deepEqual(await keysOf(agent), []);
   });
 
-  it("the session is renewed at half its life", async () => {
+  it("the session is renewed at half its lifetime", async () => {
     const agent = await createAgentUnderTest();
     const { asked } = lock(agent, "a", "x");
     await quiet();

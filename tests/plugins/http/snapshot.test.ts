@@ -1,6 +1,6 @@
 /**
  * Tests /v1/snapshot through `fetch` and as a socket does: saving archives,
- * restoring them, and refusing damaged ones.
+ * restoring them, and refusing corrupt ones.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -24,7 +24,7 @@ function tolerate(access: () => void): void {
   try {
     access();
   } catch {
-    // The storage is empty, damaged, full or forbidden. The choice then lasts as long as the page.
+    // The storage is empty, corrupt, full or forbidden. The choice then lasts as long as the page.
   }
 }
 

@@ -14,7 +14,7 @@ const portMax = 65_535;
 async function register({ name, address, port, tags, url }: typeof blank): Promise<void> {
   if (!/^\d*$/.test(port) || Number(port) > portMax) throw new Error(t.badPort);
   if (url !== "" && !isWebAddress(url)) throw new Error(t.badUrl);
-  // The agent would replace a service of the same ID without a word.
+  // The agent would replace a service of the same ID silently.
   if (Object.hasOwn(await call<object>("GET", "agent/services"), name)) throw new Error(t.taken(name));
   const Checks = url === "" ? [] : [{ HTTP: url, Interval: "10s" }];
   await call("PUT", "agent/service/register", {

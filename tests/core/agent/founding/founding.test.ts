@@ -356,9 +356,9 @@ describe("the file of promises", () => {
     }
   });
 
-  it("stops the start of a server without data when it is damaged, and says what to do", async () => {
+  it("stops the start of a server without data when it is corrupt, and says what to do", async () => {
     const store = files(new Map([[foundingName, new Uint8Array(20)]]));
-    await assert.rejects(server("a", "abc", { files: store }), /raft\/founding in the data directory is damaged/);
+    await assert.rejects(server("a", "abc", { files: store }), /raft\/founding in the data directory is corrupt/);
     const { founder } = await server("a", "abc", { files: store, hasData: true });
     await assert.rejects(founder.answer("b", { kind: "enrol", founding: founding("b", "abc") }), {
       code: "storage-failed",

@@ -1,4 +1,4 @@
-/** The life of roots and intermediates, in virtual time and with real certificates. */
+/** The lifetime of roots and intermediates, in virtual time and with real certificates. */
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { certificates } from "../../../../adapters/shared/certificates.ts";
 import { Authority } from "../../../../core/agent/ca/authority.ts";

@@ -146,7 +146,7 @@ function watchOver(raftStats: (id: string) => Promise<RaftStats>): { readonly cl
 }
 
 describe("a leader's watch over the health of its group", () => {
-  it("looks at once and then every two seconds, and forgets all when it leads no more", async () => {
+  it("looks at once and then every two seconds, and forgets all when it is no longer the leader", async () => {
     let asked = 0;
     const { clock, watch } = watchOver(async (id) => {
       asked++;

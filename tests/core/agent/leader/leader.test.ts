@@ -86,7 +86,7 @@ describe("a server that begins to lead", () => {
   it("again, while it still looks at the members for its last term, has one timer for that", async () => {
     const { clock, leader, seen, establish } = world();
     await establish();
-    // Leadership goes and comes back while a look is under way.
+    // Leadership goes and comes back while a poll is under way.
     clock.advance(60_000).catch(() => undefined);
     leader.resign();
     await establish();

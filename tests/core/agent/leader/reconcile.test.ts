@@ -68,7 +68,7 @@ describe("what a leader says of the members", () => {
     assert.deepEqual(health(), ["a passing 1"]);
   });
 
-  it("a node that comes back between two looks stays", async () => {
+  it("a node that comes back between two polls stays", async () => {
     const { clock, members, health, reconciliation, establish } = world();
     members.push(client("a", 1));
     await establish();

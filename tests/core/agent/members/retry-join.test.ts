@@ -89,7 +89,7 @@ describe("retry_join", () => {
     assert.equal(clock.pending, 0);
   });
 
-  it("goes on without a word until the others have answered, too, and never gives up for their silence", async () => {
+  it("goes on silently until the others have answered, too, and never gives up for their silence", async () => {
     let isUp = false;
     const { clock, asked, lines, exhausted } = await attempt({
       failures: 0,

@@ -200,7 +200,7 @@ describe("recovery", () => {
     assert.deepEqual(await files.list("raft/"), [peersInfoName]);
   });
 
-  it("whose record is damaged stops the start instead of resuming the lost group", async () => {
+  it("whose record is corrupt stops the start instead of resuming the lost group", async () => {
     const { files } = memoryStorage();
     await files.put(recoveredName, utf8("rubbish"));
     await assert.rejects(recover({ files, logger }, held), { code: "storage-failed", message: /raft\/recovered/ });

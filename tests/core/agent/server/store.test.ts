@@ -182,7 +182,7 @@ describe("a leader's renewal of a session", () => {
     assert.deepEqual(renewed, ["s"]);
   });
 
-  it("is refused when it leads no more", async () => {
+  it("is refused when it is no longer the leader", async () => {
     const { clock, renewed, store } = leader(false, () =>
       Promise.reject(new AgentError("no-leader", { message: "leadership was lost" })),
     );

@@ -64,7 +64,7 @@ for (const [name, { entry, api, throttled, answering }] of Object.entries(clouds
       answering((asked) => (requests++ % 2 === 0 ? throttled() : api(asked))),
     );
 
-    it("gives up after four attempts, with growing pauses", async () => {
+    it("gives up after four attempts, with exponential backoff", async () => {
       const pauses: number[] = [];
       await assert.rejects(discover(entry, { ...answering(throttled), pauses }), new RegExp(`status ${throttled().status}`));
       assert.deepEqual(
