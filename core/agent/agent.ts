@@ -17,7 +17,6 @@
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.
  */
-import type { QueriesApi } from "../api/prepared-queries.ts";
 import { listeningClock } from "../ports/clock.ts";
 import { inTime } from "../time/in-time.ts";
 import type { StringMap } from "../types/json.ts";
@@ -36,7 +35,6 @@ import type { LocalApi } from "../api/local.ts";
 import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { SnapshotApi } from "../api/archive.ts";
-import type { StoreApi } from "../api/store.ts";
 import type { Member } from "../api/cluster.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
@@ -114,7 +112,7 @@ export class Agent implements AgentApi {
   readonly acl: AclApi;
   readonly aclAdmin: AclAdminApi;
   readonly tokens: AgentTokens;
-  readonly store: StoreApi;
+  readonly store: AgentStore;
   readonly cache: AgentCache;
   readonly local: LocalApi;
   readonly tls: AgentTls;
@@ -124,7 +122,6 @@ export class Agent implements AgentApi {
   readonly keyring?: KeyringApi;
   readonly invites: InvitesApi;
   readonly ca: CaApi;
-  readonly queries: QueriesApi;
   readonly leaves: Leaves;
   readonly autopilot: AutopilotApi;
   readonly hooks: Hooks;
@@ -166,7 +163,7 @@ export class Agent implements AgentApi {
     const events = this.#createEvents();
     this.#role = this.#createRole(events);
     const { cluster } = this.#role;
-    const { autopilot, snapshots, keyring, invites, ca, queries } = guardedOperations(this, this.#role);
+    const { autopilot, snapshots, keyring, invites, ca } = guardedOperations(this, this.#role);
     // The servers of a client may have ACLs although the client has not.
     const tokens = config.acl.isEnabled || !config.server ? this.tokens : undefined;
     const store = new AgentStore({ store: this.#role.store, clock, limits: () => this.#config.limits, metrics, tokens });
@@ -181,7 +178,6 @@ export class Agent implements AgentApi {
     if (keyring !== undefined) this.keyring = keyring;
     this.invites = invites;
     this.ca = ca;
-    this.queries = { execute: (...given) => store.counted(() => queries.execute(...given)) };
     this.leaves = new Leaves(this, runtime);
 
     const persisted = config.dataDir === undefined ? undefined : createPersisted({ ...runtime, ...dependencies.storage, logger });

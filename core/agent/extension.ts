@@ -24,3 +24,21 @@ export { tokenOf } from "../api/local.ts";
 // The rules of the catalog and of checks.
 export { foldedKey } from "../catalog/table.ts";
 export { keepFront } from "./checks/output.ts";
+
+// The token of a request that is no matter of the store.
+export { admit } from "../api/admit.ts";
+export { tokenForElsewhere } from "../api/elsewhere.ts";
+
+// The structs that RPC methods share.
+export { encodeList } from "../codec/msgpack.ts";
+export type { ListCall } from "../endpoints/method.ts";
+export { decodeQueryMeta, decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../endpoints/query-options.ts";
+export { decodeCheckedInstance, encodeCheckedInstance } from "../endpoints/wire-records.ts";
+
+// The rules of prepared queries.
+export * from "../api/prepared-queries.ts";
+export { listedDatacenters, queryFields, queryFrom } from "../catalog/prepared-query-fields.ts";
+export type { PreparedQuery, ServiceQuery } from "../catalog/routing-records.ts";
+export { laterQueryTarget } from "../definitions/later-fields.ts";
+export { decodeQuery, encodeQuery } from "../endpoints/prepared-query.ts";
+export { queryExecutors } from "../plugin/plugin.ts";

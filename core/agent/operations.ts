@@ -3,12 +3,9 @@ import { permissionsTo } from "../acl/operations.ts";
 import { type Admitter, admit } from "../api/admit.ts";
 import type { Role } from "./role.ts";
 
-type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring" | "invites" | "ca" | "queries">;
+type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring" | "invites" | "ca">;
 
-export function guardedOperations(
-  agent: Admitter,
-  { autopilot, snapshots, keyring, invites, ca, queries }: Operations,
-): Operations {
+export function guardedOperations(agent: Admitter, { autopilot, snapshots, keyring, invites, ca }: Operations): Operations {
   const { inspect, operate, invite, archive, useKeyring } = permissionsTo;
   return {
     autopilot: {
@@ -22,7 +19,6 @@ export function guardedOperations(
       configuration: async (where) => ca.configuration(await admit(agent, where, operate)),
       configure: async (configuration, where = {}) => ca.configure(configuration, await admit(agent, where, operate)),
     },
-    queries: { execute: async (execution, where) => queries.execute(execution, await admit(agent, where, [])) },
     snapshots: snapshots && {
       save: async (where) => snapshots.save(await admit(agent, where, archive)),
       restore: async (file, where = {}) => snapshots.restore(file, await admit(agent, where, archive)),

@@ -13,7 +13,6 @@ import type { Member, RoleCluster } from "../api/cluster.ts";
 import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { SnapshotApi } from "../api/archive.ts";
-import type { QueriesApi } from "../api/prepared-queries.ts";
 import type { StoreApi } from "../api/store.ts";
 import type { Logger, Runtime, Storage } from "../ports/mod.ts";
 import type { AgentTls } from "../tls/tls.ts";
@@ -37,7 +36,6 @@ export interface Role {
   readonly keyring: KeyringApi | undefined;
   readonly invites: InvitesApi;
   readonly ca: CaApi;
-  readonly queries: QueriesApi;
   /**
    * Asks a server to gossip an encoded user event in the LAN pool of a datacenter. `name` is
    * without prefix. Rejects with `no-datacenter`, or with `rejected` and Consul's text if the event

@@ -10,7 +10,7 @@
  *   acl-admin.ts changes of tokens, policies, roles and auth methods
  *   admit.ts · local-access.ts · elsewhere.ts   the checks of tokens outside the store
  *   leaves.ts    the certificates of services
- *   prepared-queries.ts   executes prepared queries
+ *   prepared-queries.ts   the rules of prepared queries
  *   changes.ts   the stream of changes
  *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts · ca.ts
  */
@@ -32,7 +32,6 @@ import type { InvitesApi } from "./invites.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LeavesApi } from "./leaves.ts";
 import type { LocalApi } from "./local.ts";
-import type { QueriesApi } from "./prepared-queries.ts";
 import type { StoreApi } from "./store.ts";
 
 export interface AgentApi {
@@ -49,7 +48,10 @@ export interface AgentApi {
   readonly aclAdmin: AclAdminApi;
   readonly tokens: AgentTokensApi;
   readonly tls: Pick<AgentTls, "serving">;
-  readonly store: StoreApi;
+  readonly store: StoreApi & {
+    /** Counts any other call to the servers against `limits.rpc_rate`. */
+    counted<Result>(call: () => Promise<Result>): Promise<Result>;
+  };
   readonly cache: CacheApi;
   readonly local: LocalApi;
   readonly cluster: ClusterApi;
@@ -60,7 +62,6 @@ export interface AgentApi {
   readonly keyring?: KeyringApi;
   readonly invites: InvitesApi;
   readonly ca: CaApi;
-  readonly queries: QueriesApi;
   readonly leaves: LeavesApi;
   /** Absent if this agent cannot reach the settings of autopilot. */
   readonly autopilot?: AutopilotApi;

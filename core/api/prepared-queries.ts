@@ -1,6 +1,6 @@
 /**
  * Prepared queries. The store keeps and explains them. Executing one is more than a read of the
- * store, because it takes chance and other datacenters.
+ * store, because it takes chance and other datacenters: a plugin does that (`queryExecutors`).
  */
 import { filledIn } from "../catalog/prepared-query-template.ts";
 import type { Answers, QueryOf } from "../catalog/queries.ts";
@@ -21,7 +21,7 @@ import { AgentError } from "../types/errors.ts";
 import { queryCharactersMax, queryNameLengthMax, queryRegexpLengthMax } from "../types/work-limits.ts";
 import type { ReadMeta, ReadOptions, StoreApi, WriteOptions } from "./store.ts";
 
-export interface QueriesApi {
+export interface QueryExecutor {
   /** Never blocks. Rejects with `not-found` for an unknown query, and as `store.read` does. */
   execute(execution: Execution, options: ReadOptions): Promise<Executed>;
 }

@@ -48,7 +48,6 @@ import { kvHandlers } from "./kvs.ts";
 import type { NamedHandler } from "./method.ts";
 import { checked, needsOf } from "./needs.ts";
 import { operatorHandlers } from "./operator.ts";
-import { executionHandlers, type QueryExecutor } from "./prepared-execution.ts";
 import { preparedQueryHandlers } from "./prepared-query.ts";
 import { readHandlers } from "./read-method.ts";
 import { type SessionServer, sessionHandlers } from "./session.ts";
@@ -67,8 +66,6 @@ export interface RpcEndpointsOptions extends SessionServer, StatusServer, Intern
   readonly invites?: InvitesApi & Redeemer;
   /** Absent if certificates are not served. */
   readonly ca?: ServedCa & Enroller;
-  /** Absent if prepared queries are not executed. */
-  readonly queries?: QueryExecutor;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -96,7 +93,6 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...internalHandlers(options),
     ...operatorHandlers(cluster),
     ...preparedQueryHandlers(options),
-    ...(options.queries === undefined ? [] : executionHandlers(options.queries, clock)),
     ...readHandlers(options, usage, changes, kvHistory, kvHistoryRules, discoveryChain, gatewayServices, gatewayDump),
     setHistoryHandler(options),
     ...statusHandlers(options),

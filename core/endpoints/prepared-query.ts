@@ -1,4 +1,4 @@
-/** PreparedQuery.…: keeping and explaining queries. prepared-execution.ts executes them. */
+/** PreparedQuery.…: keeping and explaining queries. A plugin executes them. */
 import { changeQuery, foundQuery, queryById } from "../api/prepared-queries.ts";
 import type { CommandResult } from "../catalog/commands.ts";
 import { listedDatacenters, queryFields, queryFrom } from "../catalog/prepared-query-fields.ts";

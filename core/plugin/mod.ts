@@ -15,6 +15,7 @@ export type { AclApi, AgentTokensApi } from "../api/acl.ts";
 export type * from "../api/agent.ts";
 export type * from "../api/archive.ts";
 export type * from "../api/autopilot.ts";
+export type { Freshness } from "../api/cache.ts";
 export type { ChangesOptions } from "../api/changes.ts";
 export type * from "../api/cluster.ts";
 export * from "../api/events.ts";
@@ -43,11 +44,18 @@ export type * from "../ports/mod.ts";
 // Waiting and cancelling by the runtime's clock, and IDs from its random numbers.
 export { pause } from "../ports/clock.ts";
 export { uuid } from "../ports/mod.ts";
+export { shuffle } from "../ports/random.ts";
 export { CancelSource } from "../time/cancel-source.ts";
 export { inTime as withTimeout } from "../time/in-time.ts";
 
+// Long work in short turns, so that other requests do not wait for it.
+export { inTurns } from "../time/turns.ts";
+export { sorted } from "../types/steps.ts";
+
 // Addresses, JSON and paths of keys, as Consul reads them.
 export { inNetworks, parseIp, parseUnmappedIp } from "../go/ip.ts";
+export { formatIp, parseSocketIp } from "../go/ip.ts";
+export { atoi, parseBool } from "../go/numbers.ts";
 export { goQuote } from "../go/text.ts";
 export { sameData } from "../types/same.ts";
 export { parseExactJson } from "../go/json.ts";

@@ -9,6 +9,7 @@ import type { Logger, MetricTap } from "../ports/telemetry.ts";
 import type { Millis } from "../types/ids.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { OpenSource } from "../api/discovery.ts";
+import type { QueryExecutor } from "../api/prepared-queries.ts";
 import type { Hooks } from "./hooks.ts";
 import type { RepairApi } from "../api/repair.ts";
 import type { Rpc, ServerContext } from "./rpc.ts";
@@ -94,3 +95,6 @@ export const metricSinks: ExtensionPoint<MetricTap> = { name: "metric-sinks" };
 
 /** `agent.on(node)` of an embedded agent uses the first extension. */
 export const repairApi: ExtensionPoint<RepairApi> = { name: "repair-api" };
+
+/** DNS asks the first extension about the names of prepared queries. */
+export const queryExecutors: ExtensionPoint<QueryExecutor> = { name: "query-executors" };

@@ -6,7 +6,7 @@
  * The keys of the shared views are made here. Those of `readKey` are longer, and each question has
  * to build and hash one.
  */
-import { type Executed, type Execution, executionKey } from "../../core/api/prepared-queries.ts";
+import { type Executed, type Execution, executionKey, type QueryExecutor } from "../../core/api/prepared-queries.ts";
 import type { Answers, QueryKind, QueryOf } from "../../core/catalog/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { NodeRecord } from "../../core/catalog/records.ts";
@@ -112,15 +112,20 @@ export class CatalogReads {
   }
 
   /** Executes a prepared query. Undefined if there is no such query. */
-  async execute(execution: Execution, datacenter: string, settings: Settings): Promise<Executed["answer"] | undefined> {
-    const { queries, cache } = this.#parts.agent;
+  async execute(
+    executor: QueryExecutor,
+    execution: Execution,
+    datacenter: string,
+    settings: Settings,
+  ): Promise<Executed["answer"] | undefined> {
+    const { cache } = this.#parts.agent;
     const { useCache, cacheMaxAge, allowStale, maxStale } = settings.config.dns;
     const options = { consistency: consistencyOf(settings), datacenter, token: this.#token };
     const load = async (): Promise<Executed["answer"] | undefined> => {
       try {
-        const first = await queries.execute(execution, options);
+        const first = await executor.execute(execution, options);
         if (!this.#tooStale(first.meta.lastContact, settings)) return first.answer;
-        return (await queries.execute(execution, { ...options, consistency: "default" })).answer;
+        return (await executor.execute(execution, { ...options, consistency: "default" })).answer;
       } catch (error) {
         if (failedWith(error, "not-found")) return undefined;
         throw error;

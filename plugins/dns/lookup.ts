@@ -5,6 +5,7 @@
  *                                       │                  └── host names: look them up in the same way, or ask the recursors
  *                                       └── the instances of a service are kept as a ServiceView until the catalog changes
  */
+import type { QueryExecutor } from "../../core/api/prepared-queries.ts";
 import type { NodeRecord } from "../../core/catalog/records.ts";
 import type { Clock, Random } from "../../core/ports/mod.ts";
 import { below } from "../../core/ports/random.ts";
@@ -64,6 +65,8 @@ export interface Outcome {
 }
 
 export interface LookupParts extends CatalogParts {
+  /** Undefined if no plugin executes prepared queries. */
+  readonly executor: QueryExecutor | undefined;
   readonly clock: Clock;
   readonly random: Random;
   /** Asks the recursors for a name outside our zones, once for each type. */
@@ -161,8 +164,11 @@ export class Lookup {
     question: Question,
     settings: Settings,
   ): Promise<Outcome> {
+    const { executor } = this.#parts;
+    // The query may exist. After NXDOMAIN, a resolver would cache that and ask no other agent.
+    if (executor === undefined) return { ...nothing, rcode: rcodes.notImplemented };
     const execution = { idOrName, sourceIp: sourceIpOf(question.host, question.subnet) };
-    const answer = await this.#catalog.execute(execution, datacenter, settings);
+    const answer = await this.#catalog.execute(executor, execution, datacenter, settings);
     if (answer === undefined || answer.instances.length === 0) return this.missing(settings);
     const entries = await inTurns(this.#parts.clock, preparedEntries(answer, question.type, settings));
     return this.#instances(withoutLoops(entries, question.labels), question, settings);

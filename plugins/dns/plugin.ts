@@ -17,7 +17,7 @@
  *   - Names that do not exist leave nothing in the store.
  */
 import type { ListenAddress } from "../../core/config/config.ts";
-import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
+import { type Lifecycle, type Plugin, type PluginContext, queryExecutors } from "../../core/plugin/plugin.ts";
 import type { Address, ByteStream, Datagrams, DatagramSocket, Packet, StreamListener } from "../../core/ports/mod.ts";
 import { AgentError, assert, failedWith } from "../../core/types/errors.ts";
 import { Lookup } from "./lookup.ts";
@@ -43,7 +43,12 @@ export const dnsPlugin: Plugin = {
       async start() {
         const parts = { agent, clock, logger, metrics, random: runtime.random.fork("dns") };
         const recursors = new Recursors({ ...parts, datagrams, streams, crypto, random: runtime.random.fork("recursors") });
-        const lookup = new Lookup({ ...parts, resolve: (name, types, settings) => recursors.resolve(name, types, settings) });
+        const [executor] = context.extensions(queryExecutors);
+        const lookup = new Lookup({
+          ...parts,
+          executor,
+          resolve: (name, types, settings) => recursors.resolve(name, types, settings),
+        });
         const server = new DnsServer({ ...parts, lookup, recursors });
         const connections = new TcpConnections({
           clock,

@@ -47,7 +47,9 @@ export interface ApiContext {
 }
 
 /** Returns the parts of a plugin's context that `serveShared` and routes take. */
-export function apiContext({ agent, runtime, logger }: Pick<PluginContext<unknown>, "agent" | "runtime" | "logger">): ApiContext {
+export function apiContext({ agent, runtime }: Pick<PluginContext<unknown>, "agent" | "runtime">): ApiContext {
+  // Operators look for failed requests under Consul's name, whichever plugin serves the route.
+  const logger = runtime.logger.child("agent").child("http");
   const { clock, compression, crypto, metrics, host, logFollow } = runtime;
   return { agent, clock, compression, crypto, logger, metrics, ...(host && { host }), ...(logFollow && { logFollow }) };
 }

@@ -23,3 +23,17 @@ export { type ApiContext, apiContext, serveShared } from "./context.ts";
 export { blockedReply, jsonBody, jsonReply, Refusal } from "./reply.ts";
 export { runsJson } from "./routes/since.ts";
 export { rendered } from "./shared.ts";
+
+// Bodies and replies in the JSON of Go.
+export { bool, type DecodedFields, map, safeInt, slice, string, struct, uint64 } from "../../core/go/json-decode.ts";
+export { jsonArray, jsonInOrder, jsonObjectPieces, type JsonParts, jsonString, listParts } from "../../core/go/json-write.ts";
+export { readBody, rejected } from "./bodies.ts";
+export { emptyReply, errorReply, jsonHeaders, otherMethodReply } from "./reply.ts";
+
+// The parts of a read that a route answers without `serveShared`.
+export { cacheControlOf, cacheHeaders } from "./cache.ts";
+export { logError } from "./log.ts";
+export type { ReadParameters } from "./query.ts";
+export { translation } from "./routes/translate.ts";
+export { checkJson, nodeJson, nodeServiceJson } from "./shapes.ts";
+export { effectiveConsistency, joined, metaHeaders, unknownMeta } from "./shared.ts";

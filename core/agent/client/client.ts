@@ -11,12 +11,10 @@ import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
 import type { CaApi } from "../../api/ca.ts";
 import type { InvitesApi } from "../../api/invites.ts";
-import type { QueriesApi } from "../../api/prepared-queries.ts";
 import type { Role, RoleOptions } from "../role.ts";
 import type { StoreApi } from "../../api/store.ts";
 import { RemoteArchives } from "../../archive/remote.ts";
 import { remoteCa } from "../../endpoints/connect-ca.ts";
-import { executeCall } from "../../endpoints/prepared-execution.ts";
 import type { Logger } from "../../ports/mod.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
@@ -45,7 +43,6 @@ export class Client implements Role {
   readonly autopilot: AutopilotApi;
   readonly invites: InvitesApi;
   readonly ca: CaApi;
-  readonly queries: QueriesApi;
 
   readonly #options: RoleOptions;
   readonly #logger: Logger;
@@ -94,9 +91,6 @@ export class Client implements Role {
     };
     this.invites = store.invites();
     this.ca = remoteCa(store);
-    this.queries = {
-      execute: (execution, how) => store.callForList(executeCall(execution, options.config, how.datacenter), how),
-    };
     this.snapshots = new RemoteArchives({ connect: () => servers.connect(), datacenter: config.datacenter });
     this.cluster = new ClientCluster({ clock, config, logger, members, servers });
   }

@@ -63,7 +63,6 @@ import type { ListenerOptions } from "./listener.ts";
 import { MemoryBudget } from "./memory-budget.ts";
 import { answerPeer } from "./peer-answers.ts";
 import { PeerRequests } from "./peer-requests.ts";
-import { PreparedQueries } from "./prepared-queries.ts";
 import { StateMachine } from "./state-machine.ts";
 import { serverStats } from "./stats.ts";
 import { ServerStore, sharedReadsOf } from "./store.ts";
@@ -86,7 +85,6 @@ export class Server implements Role {
   readonly keyring: KeyringOperations;
   readonly invites: Invites;
   readonly ca: Ca;
-  readonly queries: PreparedQueries;
   readonly snapshots: SnapshotApi | undefined;
 
   readonly #options: RoleOptions;
@@ -130,7 +128,6 @@ export class Server implements Role {
     this.keyring = parts.keyring;
     this.invites = parts.invites;
     this.ca = parts.ca;
-    this.queries = parts.queries;
     this.snapshots = parts.snapshots;
   }
 
@@ -422,7 +419,6 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
   const invites = new Invites({ ...given, ...parts });
   const aclAdmin = new AclAdmin({ ...given, ...parts });
   const ca = new Ca({ ...given, ...parts });
-  const queries = new PreparedQueries({ ...given, ...parts, random: runtime.random.fork("prepared-queries") });
   const archives = new Archives({ ...given, ...parts, raft: group, onRestored: onCatalogDoubtful });
   const { compression } = runtime;
   const snapshots = compression && new RoutedArchives({ config, here: new ArchiveFiles(archives, compression), datacenters });
@@ -438,9 +434,8 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
     invites,
     aclAdmin,
     ca,
-    queries,
     raftStats: () => raftStatsOf(group),
     fireEvent: (name, payload) => members.fireEvent(name, payloadNamed(name, payload)),
   });
-  return { cluster, autopilotOperations, keyring, invites, ca, queries, archives, snapshots, endpoints, aclAdmin };
+  return { cluster, autopilotOperations, keyring, invites, ca, archives, snapshots, endpoints, aclAdmin };
 }

@@ -30,7 +30,6 @@ import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
 import { leftOutRoutes } from "./left-out.ts";
 import { operatorRoutes } from "./operator.ts";
-import { queryRoutes } from "./query.ts";
 import { serviceIntentionsView } from "./service-intentions.ts";
 import { sessionRoutes } from "./session.ts";
 import { sinceRoutes } from "./since.ts";
@@ -67,7 +66,6 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...needing("inside", keyringRoutes(context)),
     ...needing("store", kvRoutes(context)),
     ...needing("inside", operatorRoutes(context)),
-    ...needing("store", queryRoutes(context)),
     ...needing("store", sessionRoutes(context)),
     ...needing("inside", sinceRoutes(context)),
     ...needing("inside", snapshotRoutes(context)),

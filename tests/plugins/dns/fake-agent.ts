@@ -2,7 +2,6 @@
  * An agent whose catalog consists of three lists. It implements as much of the store's interface as
  * DNS needs, in the simplest way.
  */
-import { foundQuery } from "../../../core/api/prepared-queries.ts";
 import type { Answers, QueryKind, QueryOf } from "../../../core/catalog/queries.ts";
 import type { CheckedInstance, CheckRecord, NodeRecord, ServiceRecord } from "../../../core/catalog/records.ts";
 import type { AgentConfig, DnsConfig } from "../../../core/config/config.ts";
@@ -161,7 +160,6 @@ export function fakeAgent(): FakeAgent {
     config: baseConfig as unknown as AgentConfig,
     store: store as unknown as StoreApi,
     tokens: { get: () => "" },
-    queries: { execute: async () => foundQuery(undefined) },
   };
   return {
     agent: held as unknown as AgentApi,

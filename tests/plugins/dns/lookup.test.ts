@@ -155,7 +155,7 @@ describe("a prepared query", () => {
     const { nodes, services } = on.agent.store;
     const instances = services.flatMap((service) => nodes.map((node) => ({ node, service, checks: [] })));
     const asked: Execution[] = [];
-    on.agent.agent.queries.execute = async (execution) => {
+    on.executor.execute = async (execution) => {
       asked.push(execution);
       const answer = { service: "web", instances, isShuffled, dnsTtl: "7s", datacenter: "dc2", failovers: 1 };
       return { meta: { index: 0, knownLeader: true, lastContact: 0 }, answer };
@@ -171,6 +171,12 @@ describe("a prepared query", () => {
   it("is executed for each question, and keeps an order by distance", async () => {
     const { asked, orders } = executing(false);
     assert.deepEqual([await orders(), asked.length], [["10.0.0.1 10.0.0.2 10.0.0.3"], 5]);
+  });
+
+  it("is not said to be missing by an agent that cannot execute it", async () => {
+    const on = bench(undefined, { executesQueries: false });
+    const reply = (await on.answer(encodeQuery("q.query.consul", "A"), "udp")) as Uint8Array;
+    assert.match(printReply(reply)[0] as string, /^NOTIMP/);
   });
 
   it("gets the client's subnet, and answers for that subnet alone", async () => {
@@ -190,10 +196,10 @@ describe("a prepared query", () => {
     assert.deepEqual([(await orders()).length, asked.length], [5, 1]);
     await clock.advance(1000);
     assert.deepEqual([(await orders()).length, asked.length], [5, 2]);
-    agent.queries.execute = () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" }));
+    on.executor.execute = () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" }));
     await clock.advance(1000);
     assert.equal((await orders()).length, 5);
-    agent.queries.execute = () => new Promise(() => {});
+    on.executor.execute = () => new Promise(() => {});
     const answer = ask(on, "q.query.consul").then(addresses);
     await settle();
     await clock.advance(500);

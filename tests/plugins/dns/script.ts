@@ -12,6 +12,8 @@
  * A word with spaces is written in double quotes. There is no randomness: instances come in the
  * order in which they were registered.
  */
+import type { QueryExecutor } from "../../../core/api/prepared-queries.ts";
+import { AgentError } from "../../../core/types/errors.ts";
 import dnsPacket from "dns-packet";
 import type { AgentConfig } from "../../../core/config/config.ts";
 import type { Eventually } from "../../../plugins/dns/eventually.ts";
@@ -36,12 +38,14 @@ export interface Bench {
   readonly clock: VirtualClock;
   readonly agent: ReturnType<typeof fakeAgent>;
   readonly server: DnsServer;
+  readonly executor: QueryExecutor;
   /** The addresses that the recursor returns, by name. */
   readonly recursor: Map<string, readonly string[]>;
   answer(packet: Bytes, transport: "udp" | "tcp"): Eventually<Bytes | undefined>;
 }
 
-export function bench(random = constantRandom(0)): Bench {
+export function bench(random = constantRandom(0), { executesQueries = true } = {}): Bench {
+  const executor: QueryExecutor = { execute: () => Promise.reject(new AgentError("not-found", { message: "Query not found" })) };
   const agent = fakeAgent();
   const clock = new VirtualClock();
   const recursor = new Map<string, readonly string[]>();
@@ -49,6 +53,7 @@ export function bench(random = constantRandom(0)): Bench {
   const lookup = new Lookup({
     ...common,
     random,
+    executor: executesQueries ? executor : undefined,
     resolve: async (name, types) =>
       (recursor.get(name) ?? [])
         .map((address) => addressRecord(name, 60, parseUnmappedIp(address) ?? new Uint8Array(4)))
@@ -56,7 +61,14 @@ export function bench(random = constantRandom(0)): Bench {
   });
   const recursors = { forward: async () => undefined } as unknown as Recursors;
   const server = new DnsServer({ ...common, lookup, recursors });
-  return { agent, clock, server, recursor, answer: (packet, transport) => server.answer(packet, transport, "127.0.0.1") };
+  return {
+    agent,
+    clock,
+    server,
+    recursor,
+    executor,
+    answer: (packet, transport) => server.answer(packet, transport, "127.0.0.1"),
+  };
 }
 
 /** Runs the commands of one block and returns the output of its queries. */

@@ -33,7 +33,10 @@ function ask(token: string, line: string, body?: object, at = agent): Promise<Re
 }
 
 const statusOf = async (...request: Parameters<typeof ask>) => (await ask(...request)).status;
-const routes = () => apiRoutes({ agent: agent.api } as ApiContext);
+const routes = () => [
+  ...apiRoutes({ agent: agent.api } as ApiContext),
+  ...agent.extensions(httpRoutes).filter(({ path, kind }) => kind !== "page" && !["/v1/silent", "/v1/open"].includes(path)),
+];
 
 async function revoke(secret: string): Promise<void> {
   const { accessor } = await agent.api.acl.resolve(secret);

@@ -31,6 +31,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import type { HttpApp } from "../../../plugins/http/app.ts";
 import { createApp } from "../../../plugins/http/plugin.ts";
 import type { Route } from "../../../plugins/http/extension.ts";
+import { queryRoutes } from "../../../plugins/prepared-queries/routes.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
@@ -102,7 +103,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     config,
     nodeId,
     version: "1.8.7",
-    store,
+    store: Object.assign(store, { counted: <Result>(call: () => Promise<Result>) => call() }),
     cache: new AgentCache({ store, clock, random, tokens, acl: withoutAcls, metrics: silentMetrics, config: () => config }),
     local,
     cluster: createCluster(),
@@ -135,7 +136,6 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
       },
     }),
     changes: (options = {}) => iterateChanges(store, clock, options),
-    queries: { execute: () => Promise.reject(new Error("Only whole agents execute prepared queries")) },
     discovered: () => [],
     reload: async () => {},
     leave: async () => {},
@@ -153,7 +153,9 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
   const writeLog = (level: LogLevel, line: string): void => {
     for (const follower of followers) if (rank(level) >= rank(follower.level)) follower.take(line);
   };
-  const app = createApp({ agent, clock, compression, crypto, logger, metrics: silentMetrics, logFollow }, extensions);
+  const context = { agent, clock, compression, crypto, logger, metrics: silentMetrics, logFollow };
+  const executor = { execute: () => Promise.reject(new Error("Only whole agents execute prepared queries")) };
+  const app = createApp(context, [...extensions, ...queryRoutes({ ...context, executor })]);
   for (const command of founding(config)) apply(command);
   const setLeader = (known: boolean): void => {
     leading = known;

@@ -5,6 +5,7 @@ import { encodeUserEvent } from "../../../../core/agent/events/payload.ts";
 import { fetchSnapshot, pushSnapshot } from "../../../../core/archive/stream.ts";
 import { needsOf } from "../../../../core/endpoints/needs.ts";
 import { leftOutHandlers } from "../../../../core/endpoints/left-out.ts";
+import { rpcMethods } from "../../../../core/plugin/server.ts";
 import { type Address, formatAddress } from "../../../../core/ports/net.ts";
 import { RpcClient } from "../../../../core/rpc/client.ts";
 import { realPorts } from "../../../interop/ports.ts";
@@ -48,8 +49,10 @@ describe("a server whose default token may do everything", () => {
 
   it("states the needs of each method, and serves an unknown token on the open ones alone", async () => {
     const served: string[] = [];
-    for (const method of await builtMethods()) {
-      assert.notEqual(needsOf(method), undefined, method);
+    const ofPlugins = new Map(server.extensions(rpcMethods).map(({ name, needs }) => [name, needs]));
+    const stated = (method: string) => ofPlugins.get(method) ?? needsOf(method);
+    for (const method of new Set([...(await builtMethods()), ...ofPlugins.keys()])) {
+      assert.notEqual(stated(method), undefined, method);
       const args = {
         Datacenter: "dc1",
         Token: "unknown",
@@ -63,14 +66,15 @@ describe("a server whose default token may do everything", () => {
       };
       if (
         await rpc.call(port(), method, args).then(
-          () => true,
+          // A repair carries its error inside the reply.
+          (reply) => !(reply instanceof Map && reply.has("Code")),
           () => false,
         )
       )
         served.push(method);
     }
     assert.deepEqual(
-      served.filter((method) => needsOf(method) !== "open"),
+      served.filter((method) => stated(method) !== "open"),
       [],
     );
     assert.ok(served.includes("Status.Leader"));

@@ -1,10 +1,10 @@
 /** The calls that a prepared query makes to other datacenters. */
-import { PreparedQueries, type PreparedQueriesOptions } from "../../../../core/agent/server/prepared-queries.ts";
-import type { ReadOptions } from "../../../../core/api/store.ts";
-import { queryFrom } from "../../../../core/catalog/prepared-query-fields.ts";
-import { noMetrics } from "../../../../core/ports/telemetry.ts";
-import { assert, describe, it } from "../../../support/harness.ts";
-import { constantRandom } from "../../../support/virtual-clock.ts";
+import { ServerExecutor, type ServerExecutorOptions } from "../../../plugins/prepared-queries/executor.ts";
+import type { ReadOptions } from "../../../core/api/store.ts";
+import { queryFrom } from "../../../core/catalog/prepared-query-fields.ts";
+import { noMetrics } from "../../../core/ports/telemetry.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { constantRandom } from "../../support/virtual-clock.ts";
 
 /** Only "full" has an instance, and "down" fails. Records each call's datacenter and token. */
 async function failOver(Failover: object, { captured = "", token = "" } = {}) {
@@ -16,16 +16,16 @@ async function failOver(Failover: object, { captured = "", token = "" } = {}) {
     if (datacenter === "down") throw new Error("unreachable");
     return { answer: { datacenter, instances: datacenter === "full" ? [{}] : [] } };
   }
-  const queries = new PreparedQueries({
+  const store = { read: async ({ kind }: { kind: string }) => ({ answer: kind === "preparedLookup" ? query : [] }) };
+  const queries = new ServerExecutor({
     config: { datacenter: "own" },
-    store: { read: async ({ kind }: { kind: string }) => ({ answer: kind === "preparedLookup" ? query : [] }) },
-    acl: { resolveNow: (secret: string) => ({ grants: { token: { isLocal: secret.startsWith("local") } } }) },
-    datacenters: { byDistance: () => ["own", "near", "down", "full", "far"], store: () => ({ callForList }) },
+    rpc: { store, acl: { resolveNow: (secret: string) => ({ grants: { token: { isLocal: secret.startsWith("local") } } }) } },
+    server: { store, datacenters: { byDistance: () => ["own", "near", "down", "full", "far"], store: () => ({ callForList }) } },
     clock: { monotonic: () => 0 },
     random: constantRandom(0),
     logger: { log: () => {} },
     metrics: noMetrics,
-  } as unknown as PreparedQueriesOptions);
+  } as unknown as ServerExecutorOptions);
   const { answer } = await queries.execute({ idOrName: "q" }, { consistency: "default", token });
   assert.equal(answer.failovers, calls.length);
   return `${calls.join(", ")} => ${answer.datacenter}`;

@@ -4,49 +4,51 @@
  *   look up, fill in ──► select instances ──► shuffle, sort, limit ──none──► other datacenters, in turn
  *   (needs no right)     (with the query's token, or else the caller's)
  */
-import type { AclApi } from "../../api/acl.ts";
-import { tokenForElsewhere } from "../../api/elsewhere.ts";
-import { type Executed, type Execution, foundQuery, type QueriesApi } from "../../api/prepared-queries.ts";
-import type { ReadOptions, StoreApi } from "../../api/store.ts";
-import { listedDatacenters } from "../../catalog/prepared-query-fields.ts";
-import type { PreparedQuery, ServiceQuery } from "../../catalog/routing-records.ts";
 import {
-  type Asker,
-  type Extent,
-  executeCall,
-  executeRemoteCall,
-  type QueryExecutor,
-} from "../../endpoints/prepared-execution.ts";
-import type { Clock, Logger, Metrics, Random } from "../../ports/mod.ts";
-import { shuffle } from "../../ports/random.ts";
-import { inTurns } from "../../time/turns.ts";
-import { messageOf } from "../../types/errors.ts";
-import { sorted } from "../../types/steps.ts";
-import type { Datacenters } from "./datacenters.ts";
+  type Executed,
+  type Execution,
+  foundQuery,
+  listedDatacenters,
+  type PreparedQuery,
+  type Rpc,
+  type ServerContext,
+  type ServiceQuery,
+  tokenForElsewhere,
+} from "../../core/agent/extension.ts";
+import {
+  type Clock,
+  inTurns,
+  type Logger,
+  messageOf,
+  type Metrics,
+  type Random,
+  type ReadOptions,
+  shuffle,
+  sorted,
+} from "../../core/plugin/mod.ts";
+import { type Asker, type Extent, executeCall, executeRemoteCall, type ExecutionHandler } from "./wire.ts";
 
-export interface PreparedQueriesOptions {
+export interface ServerExecutorOptions {
   readonly config: Asker;
-  /** Asks for no token. */
-  readonly store: StoreApi;
-  /** Undefined without ACLs. */
-  readonly guard: StoreApi | undefined;
-  readonly acl: AclApi;
-  readonly datacenters: Datacenters;
+  /** Its store checks tokens, and that of `server` does not. */
+  readonly rpc: Pick<Rpc, "acl" | "store">;
+  readonly server: Pick<ServerContext, "store" | "datacenters">;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: Metrics;
 }
 
-export class PreparedQueries implements QueriesApi, QueryExecutor {
-  readonly #options: PreparedQueriesOptions;
+export class ServerExecutor implements ExecutionHandler {
+  readonly #options: ServerExecutorOptions;
 
-  constructor(options: PreparedQueriesOptions) {
+  constructor(options: ServerExecutorOptions) {
     this.#options = options;
   }
 
   async execute(execution: Execution, options: ReadOptions, asker: Asker = this.#options.config): Promise<Executed> {
-    const { config, store, datacenters } = this.#options;
+    const { config } = this.#options;
+    const { store, datacenters } = this.#options.server;
     const { datacenter } = options;
     if (datacenter && datacenter !== config.datacenter)
       return datacenters.store(datacenter).callForList(executeCall(execution, asker, datacenter), options);
@@ -70,10 +72,10 @@ export class PreparedQueries implements QueriesApi, QueryExecutor {
     { limit = 0, connect = false, near = "", sourceIp = "" }: Omit<Execution, "idOrName">,
     options: ReadOptions,
   ): Promise<Executed> {
-    const { config, store, guard = store, clock, random } = this.#options;
+    const { config, rpc, clock, random } = this.#options;
     const service = criteria.Service;
     const through = connect || criteria.Connect ? ({ through: "connect" } as const) : {};
-    const { meta, answer } = await guard.read<"preparedInstances">(
+    const { meta, answer } = await rpc.store.read<"preparedInstances">(
       { kind: "preparedInstances", service, ...through, criteria, near, sourceIp: near === "_ip" ? sourceIp : "" },
       token === "" ? options : { ...options, token },
     );
@@ -93,15 +95,15 @@ export class PreparedQueries implements QueriesApi, QueryExecutor {
   }
 
   async #failOver(query: PreparedQuery, extent: Extent, options: ReadOptions, here: Executed): Promise<Executed> {
-    const { acl, datacenters, logger } = this.#options;
-    const token = await tokenForElsewhere(acl, query.token || options.token);
+    const { rpc, server, logger } = this.#options;
+    const token = await tokenForElsewhere(rpc.acl, query.token || options.token);
     const call = executeRemoteCall(query, extent);
     let last = here;
     let failovers = 0;
     for (const datacenter of this.#candidates(query.service.Failover)) {
       failovers++;
       try {
-        last = await datacenters.store(datacenter).callForList(call, { ...options, datacenter, token });
+        last = await server.datacenters.store(datacenter).callForList(call, { ...options, datacenter, token });
         if (last.answer.instances.length > 0) break;
       } catch (error) {
         if (options.cancel?.aborted) throw error;
@@ -114,8 +116,8 @@ export class PreparedQueries implements QueriesApi, QueryExecutor {
 
   /** The nearest datacenters, and then the listed ones that are known. */
   #candidates(failover: ServiceQuery["Failover"]): ReadonlySet<string> {
-    const { config, datacenters } = this.#options;
-    const others = datacenters.byDistance().filter((name) => name !== config.datacenter);
+    const { config, server } = this.#options;
+    const others = server.datacenters.byDistance().filter((name) => name !== config.datacenter);
     const listed = (listedDatacenters(failover) ?? []).filter((name) => others.includes(name));
     return new Set([...others.slice(0, failover.NearestN), ...listed]);
   }

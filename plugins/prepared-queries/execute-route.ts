@@ -1,26 +1,58 @@
 /** /v1/query/NAME/execute and /explain. Neither blocks, and both repeat their meta in the body. */
-import type { AgentApi } from "../../../core/api/agent.ts";
-import type { Freshness } from "../../../core/api/cache.ts";
-import { type Executed, type Execution, executionKey, foundQuery } from "../../../core/api/prepared-queries.ts";
-import type { Consistency, ReadMeta, ReadOptions } from "../../../core/api/store.ts";
-import { queryFields } from "../../../core/catalog/prepared-query-fields.ts";
-import type { CheckedInstance } from "../../../core/catalog/records.ts";
-import { formatIp, parseSocketIp, parseUnmappedIp } from "../../../core/go/ip.ts";
-import { type JsonParts, jsonArray, jsonInOrder, jsonObjectPieces, jsonString, listParts } from "../../../core/go/json-write.ts";
-import { atoi, parseBool } from "../../../core/go/numbers.ts";
-import { inTurns } from "../../../core/time/turns.ts";
-import { rejected } from "../bodies.ts";
-import { cacheControlOf, cacheHeaders } from "../cache.ts";
-import type { ApiContext } from "../context.ts";
-import type { HttpReply, HttpRequest } from "../extension.ts";
-import { isPretty, type ReadParameters, readParameters } from "../query.ts";
-import { jsonHeaders, jsonReply } from "../reply.ts";
-import { checkJson, nodeJson, nodeServiceJson } from "../shapes.ts";
-import { effectiveConsistency, joined, metaHeaders } from "../shared.ts";
-import { translation } from "./translate.ts";
+import {
+  type Executed,
+  type Execution,
+  executionKey,
+  foundQuery,
+  type QueryExecutor,
+  queryFields,
+} from "../../core/agent/extension.ts";
+import {
+  atoi,
+  type CheckedInstance,
+  type Consistency,
+  formatIp,
+  type Freshness,
+  inTurns,
+  parseBool,
+  parseSocketIp,
+  parseUnmappedIp,
+  type ReadMeta,
+  type ReadOptions,
+} from "../../core/plugin/mod.ts";
+import {
+  type ApiContext,
+  cacheControlOf,
+  cacheHeaders,
+  checkJson,
+  effectiveConsistency,
+  type HttpReply,
+  type HttpRequest,
+  isPretty,
+  joined,
+  jsonArray,
+  jsonHeaders,
+  jsonInOrder,
+  jsonObjectPieces,
+  type JsonParts,
+  jsonReply,
+  jsonString,
+  listParts,
+  metaHeaders,
+  nodeJson,
+  nodeServiceJson,
+  readParameters,
+  type ReadParameters,
+  rejected,
+  translation,
+} from "../http/extension.ts";
 
 /** Every agent can decode a limit up to this one. */
 const limitMax = 2 ** 31 - 1;
+
+export interface QueryContext extends ApiContext {
+  readonly executor: QueryExecutor;
+}
 
 interface Provenance {
   readonly meta: ReadMeta;
@@ -28,8 +60,9 @@ interface Provenance {
   readonly cached?: Freshness;
 }
 
-export async function execute({ agent, clock }: ApiContext, request: HttpRequest, execution: Execution): Promise<HttpReply> {
-  const found = await executed(agent, request, execution);
+export async function execute(context: QueryContext, request: HttpRequest, execution: Execution): Promise<HttpReply> {
+  const { agent, clock } = context;
+  const found = await executed(context, request, execution);
   const { service, instances, dnsTtl, datacenter, failovers } = found.answer;
   const seen = translation(agent, { options: { datacenter } });
   function* parts(): JsonParts {
@@ -41,12 +74,16 @@ export async function execute({ agent, clock }: ApiContext, request: HttpRequest
   return { status: 200, headers: [...jsonHeaders, ...headersOf(found)], body: await inTurns(clock, joined(pieces)) };
 }
 
-async function executed(agent: AgentApi, request: HttpRequest, execution: Execution): Promise<Executed & Provenance> {
+async function executed(
+  { agent, executor }: QueryContext,
+  request: HttpRequest,
+  execution: Execution,
+): Promise<Executed & Provenance> {
   const parameters = readParameters(request, agent);
-  if (!parameters.cached) return freshEnough(parameters, (options) => agent.queries.execute(execution, options));
+  if (!parameters.cached) return freshEnough(parameters, (options) => executor.execute(execution, options));
   const { cancel: _, ...options } = parameters.options;
   const terms = { ...cacheControlOf(request), token: options.token };
-  const load = () => agent.queries.execute(execution, { ...options, consistency: "stale" });
+  const load = () => executor.execute(execution, { ...options, consistency: "stale" });
   const { value, ...cached } = await agent.cache.fetch(executionKey(execution, options), terms, load);
   return { ...value, consistency: options.consistency, cached };
 }

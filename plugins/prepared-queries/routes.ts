@@ -1,19 +1,44 @@
-/** /v1/query: prepared queries. query-execute.ts executes and explains them. */
-import { changeQuery, foundQuery, queryById } from "../../../core/api/prepared-queries.ts";
-import { queryFields, queryFrom } from "../../../core/catalog/prepared-query-fields.ts";
-import type { PreparedQuery } from "../../../core/catalog/routing-records.ts";
-import { laterQueryTarget } from "../../../core/definitions/later-fields.ts";
-import { bool, type DecodedFields, map, safeInt, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
-import { jsonArray, jsonInOrder } from "../../../core/go/json-write.ts";
-import { AgentError } from "../../../core/types/errors.ts";
-import { readBody } from "../bodies.ts";
-import { type ApiContext, serveShared } from "../context.ts";
-import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { logError } from "../log.ts";
-import { isPretty, readParameters, writeOptions } from "../query.ts";
-import { emptyReply, errorReply, jsonBody, jsonReply, otherMethodReply } from "../reply.ts";
-import { rendered, unknownMeta } from "../shared.ts";
-import { execute, explain, readExecution } from "./query-execute.ts";
+/** /v1/query: prepared queries. execute-route.ts executes and explains them. */
+import {
+  changeQuery,
+  foundQuery,
+  laterQueryTarget,
+  type PreparedQuery,
+  queryById,
+  queryFields,
+  queryFrom,
+} from "../../core/agent/extension.ts";
+import { AgentError } from "../../core/plugin/mod.ts";
+import {
+  type ApiContext,
+  bool,
+  type DecodedFields,
+  emptyReply,
+  errorReply,
+  type HttpReply,
+  type HttpRequest,
+  isPretty,
+  jsonArray,
+  jsonBody,
+  jsonInOrder,
+  jsonReply,
+  logError,
+  map,
+  otherMethodReply,
+  readBody,
+  readParameters,
+  rendered,
+  type Route,
+  safeInt,
+  serveShared,
+  slice,
+  string,
+  struct,
+  uint64,
+  unknownMeta,
+  writeOptions,
+} from "../http/extension.ts";
+import { execute, explain, type QueryContext, readExecution } from "./execute-route.ts";
 
 const failover = struct("structs.QueryDatacenterOptions", {
   NearestN: safeInt,
@@ -49,19 +74,20 @@ const queryBody = struct("structs.PreparedQuery", {
   ModifyIndex: uint64,
 });
 
-export function queryRoutes(context: ApiContext): readonly Route[] {
+export function queryRoutes(context: QueryContext): readonly Route[] {
   return [
     {
       path: "/v1/query",
       methods: ["GET", "POST"],
+      needs: "store",
       handle: (request) => (request.method === "GET" ? list : create)(context, request),
     },
-    { path: "/v1/query/", methods: [], handle: (request) => aboutOne(context, request) },
+    { path: "/v1/query/", methods: [], needs: "store", handle: (request) => aboutOne(context, request) },
   ];
 }
 
 /** The methods depend on the end of the path. */
-async function aboutOne(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+async function aboutOne(context: QueryContext, request: HttpRequest): Promise<HttpReply> {
   const { method, rest } = request;
   const act = rest.endsWith("/execute") ? execute : rest.endsWith("/explain") ? explain : undefined;
   const refusal = otherMethodReply(method, act === undefined ? ["GET", "PUT", "DELETE"] : ["GET"]);

@@ -1,19 +1,24 @@
 /** PreparedQuery.Execute, and ExecuteRemote, with which a server fails over. */
-import type { Executed, Execution } from "../api/prepared-queries.ts";
-import type { ReadOptions } from "../api/store.ts";
-import type { CheckedInstance } from "../catalog/records.ts";
-import type { PreparedQuery } from "../catalog/routing-records.ts";
-import { Fields } from "../codec/fields.ts";
-import { encodeList } from "../codec/msgpack.ts";
-import type { AgentConfig } from "../config/config.ts";
-import type { Clock } from "../ports/mod.ts";
-import type { RpcHandler } from "../rpc/server.ts";
-import { inTurns } from "../time/turns.ts";
-import type { ListCall, NamedHandler } from "./method.ts";
-import { decodeQuery, encodeQuery } from "./prepared-query.ts";
-import { decodeQueryMeta, decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "./query-options.ts";
-import { decodeCheckedInstance, encodeCheckedInstance } from "./wire-records.ts";
-import type { Struct } from "./wire-values.ts";
+import {
+  decodeCheckedInstance,
+  decodeQuery,
+  decodeQueryMeta,
+  decodeQueryOptions,
+  encodeCheckedInstance,
+  encodeList,
+  encodeQuery,
+  encodeQueryMeta,
+  type Executed,
+  type Execution,
+  Fields,
+  type ListCall,
+  type PreparedQuery,
+  requestDatacenter,
+  type RpcHandler,
+  type RpcMethod,
+  type Struct,
+} from "../../core/agent/extension.ts";
+import { type AgentConfig, type CheckedInstance, type Clock, inTurns, type ReadOptions } from "../../core/plugin/mod.ts";
 
 /** The agent that was asked first. "_agent" stands for its node. */
 export type Asker = Pick<AgentConfig, "nodeName" | "datacenter">;
@@ -21,7 +26,7 @@ export type Asker = Pick<AgentConfig, "nodeName" | "datacenter">;
 /** The part of an execution that applies in every datacenter. */
 export type Extent = Pick<Execution, "limit" | "connect">;
 
-export interface QueryExecutor {
+export interface ExecutionHandler {
   execute(execution: Execution, options: ReadOptions, asker: Asker): Promise<Executed>;
   /** Neither sorts nor fails over. A template must be filled in. */
   executeRemote(query: PreparedQuery, extent: Extent, options: ReadOptions): Promise<Executed>;
@@ -29,7 +34,7 @@ export interface QueryExecutor {
 
 type ExecutionCall = ListCall<CheckedInstance, Executed>;
 
-export function executionHandlers(queries: QueryExecutor, clock: Clock): readonly NamedHandler[] {
+export function executionMethods(queries: ExecutionHandler, clock: Clock): readonly RpcMethod[] {
   const handler =
     (act: (args: Fields, extent: Extent, options: ReadOptions) => Promise<Executed>): RpcHandler =>
     async (args, { cancel }) => {
@@ -54,8 +59,8 @@ export function executionHandlers(queries: QueryExecutor, clock: Clock): readonl
   });
   const executeRemote = handler((args, ...rest) => queries.executeRemote(decodeQuery(args.fields("Query")), ...rest));
   return [
-    ["PreparedQuery.Execute", execute],
-    ["PreparedQuery.ExecuteRemote", executeRemote],
+    { name: "PreparedQuery.Execute", needs: "store", handle: execute },
+    { name: "PreparedQuery.ExecuteRemote", needs: "store", handle: executeRemote },
   ];
 }
 

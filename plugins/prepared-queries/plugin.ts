@@ -1,0 +1,33 @@
+/**
+ * Prepared queries (docs/prepared-queries.md). The catalog keeps them and selects their instances.
+ * This plugin adds /v1/query, and the execution, which needs chance and other datacenters.
+ *
+ *   routes.ts, DNS ──► on a server: executor.ts ◄── wire.ts ◄── client agents, other datacenters
+ */
+import { admit, type QueryExecutor, queryExecutors, rpcMethods } from "../../core/agent/extension.ts";
+import type { Plugin } from "../../core/plugin/mod.ts";
+import { apiContext, httpRoutes } from "../http/extension.ts";
+import { ServerExecutor } from "./executor.ts";
+import { queryRoutes } from "./routes.ts";
+import { executeCall, executionMethods } from "./wire.ts";
+
+export const preparedQueriesPlugin: Plugin = {
+  name: "prepared-queries",
+  setup(context) {
+    const { agent, rpc, server, runtime, logger, extend } = context;
+    const { clock, metrics } = runtime;
+    const random = runtime.random.fork("prepared-queries");
+    const local = server && new ServerExecutor({ config: agent.config, rpc, server, clock, random, logger, metrics });
+    if (local !== undefined) for (const method of executionMethods(local, clock)) extend(rpcMethods, method);
+    const executor: QueryExecutor = {
+      execute: (execution, options) =>
+        agent.store.counted(async () => {
+          const admitted = await admit(agent, options, []);
+          if (local !== undefined) return local.execute(execution, admitted);
+          return rpc.callForList(executeCall(execution, agent.config, admitted.datacenter), admitted);
+        }),
+    };
+    extend(queryExecutors, executor);
+    for (const route of queryRoutes({ ...apiContext(context), executor })) extend(httpRoutes, route);
+  },
+};
