@@ -49,7 +49,7 @@ export interface Role {
    * in line with the members of the pool by then.
    */
   ready(): Promise<void>;
-  /** Throws `insufficient-memory` if this agent has no room for so many more bytes of services and checks. */
+  /** Throws `insufficient-memory` if that many more bytes of services and checks do not fit. */
   admitRegistration?(bytes: number): void;
   /** Called after a reload. Never rejects. */
   reconfigure?(): Promise<void>;

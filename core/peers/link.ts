@@ -83,7 +83,7 @@ export class Link {
   #heardAt: Millis = 0;
   #openedAt: Millis = Number.NEGATIVE_INFINITY;
   #complained = false;
-  /** The edition of the streams when the link last dialed. */
+  /** The version of the streams' settings when the link last dialed. */
   #edition: number | undefined;
 
   constructor(options: LinkOptions) {

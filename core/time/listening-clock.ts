@@ -14,7 +14,7 @@
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 
-/** While anybody waits, the clock looks at the time so often. */
+/** While anybody waits, the clock samples the time this often. */
 const lookInterval: Millis = 250;
 /** A timer that fires so late shows a pause, and not just a busy moment. */
 const stoodStillMin: Millis = 150;

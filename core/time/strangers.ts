@@ -49,7 +49,7 @@ export class StrangerPlaces {
   }
 
   /**
-   * Takes a place. `onEvicted` is called if a later one needs it. The result gives the place back,
+   * Takes a slot. `onEvicted` is called if a later one needs it. The result gives the slot back,
    * and may be called more than once.
    */
   take(source: string, onEvicted: () => void): () => void {
@@ -90,13 +90,13 @@ export class StrangerPlaces {
 
 /** The time that one piece of work is charged. */
 export interface Charge {
-  /** True if the work began without waiting, because its source proved its right the last time. */
+  /** True if the work began without waiting, because its source authenticated the last time. */
   readonly isWaived: boolean;
   /** Waits until the budget has `time` more for this work. Rejects with `rate-limited`. */
   add(time: Millis): Promise<void>;
   /** Charges the time that `part` takes instead of the estimate. It must not wait for others. */
   measure<Result>(part: () => Promise<Result>): Promise<Result>;
-  /** Gives the time back, because the caller has proved its permission. */
+  /** Gives the time back, because the caller has authenticated. */
   refund(): void;
 }
 

@@ -119,7 +119,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["connect envoy pipe-bootstrap", "Internal to connect envoy", "needs-envoy"],
   ["connect expose", "Open a service to the outside through a gateway", () => load(import("./commands/connect-expose.ts"))],
   ["connect proxy", "Run the built-in sidecar", () => load(import("./commands/connect-proxy.ts"))],
-  ["console", "Serve the web console for any cluster", () => load(import("./commands/console.ts"))],
+  ["console", "Serve the web UI for any cluster", () => load(import("./commands/console.ts"))],
   ["debug", "Record what the agent does into an archive", () => load(import("./commands/debug.ts"))],
   ["discover", "Print the addresses that a provider finds", () => load(import("./commands/discover.ts"))],
   ["event", "Fire an event", () => load(import("./commands/event.ts"))],

@@ -45,7 +45,7 @@ export function consoleHandlers(proxy: ConsoleProxy): Required<Pick<HttpServeOpt
 
 function answerHere({ prefix }: ConsoleProxy, request: DirectRequest): DirectResponse | Promise<DirectResponse> | undefined {
   if (!loopbackHost.test(request.header("host") ?? ""))
-    return refusal(403, "The console answers only at 127.0.0.1 and localhost.");
+    return refusal(403, "The web UI answers only at 127.0.0.1 and localhost.");
   if (!request.target.startsWith(`${prefix}/`)) return refusal(404, "Open the address that `consul console` has printed.");
   const target = request.target.slice(prefix.length);
   const [path = ""] = target.split(/[?#]/);
@@ -57,8 +57,8 @@ function answerHere({ prefix }: ConsoleProxy, request: DirectRequest): DirectRes
       rest: path.slice("/ui/".length),
       header: (name) => request.header(name),
     });
-  if (!path.startsWith("/v1/") || isChangedByUrlParser(target)) return refusal(404, "The console serves only /ui/ and /v1/.");
-  if (isForeign(request)) return refusal(403, "Only the console's own page may call the agent through this address.");
+  if (!path.startsWith("/v1/") || isChangedByUrlParser(target)) return refusal(404, "The web UI serves only /ui/ and /v1/.");
+  if (isForeign(request)) return refusal(403, "Only the web UI's own page may call the agent through this address.");
   return undefined;
 }
 

@@ -48,8 +48,9 @@ export interface HttpReply {
 }
 
 /**
- * The rights that a route needs while ACLs are on. A permission is demanded before the route runs,
- * and for as long as it streams. For "agent" and "node", its name defaults to that of this agent.
+ * The permissions that a route needs while ACLs are on. A permission is demanded before the route
+ * runs, and for as long as it streams. For "agent" and "node", its name defaults to that of this
+ * agent.
  */
 export type Needs =
   | "open" //     nothing: the token is not looked at

@@ -69,7 +69,8 @@ export class Proofs {
   async authorize<Result>(repair: Repair, token: string, send: (proof: Proof) => Promise<Result>): Promise<Result> {
     const { nodeId, crypto, acl } = this.#options;
     const caller = await acl.resolve(token);
-    // Strangers must not use up the calls, or tell by the time of the answer that a node exists.
+    // Unauthorized callers must not use up the calls, or tell by the time of the answer that a node
+    // exists.
     if (!mayConcern(caller.access, repair)) throw deniedOrMissing(caller, repair);
     const secret = uuid(crypto);
     const pending: Pending = { repair, caller };
@@ -110,7 +111,7 @@ export class Proofs {
   }
 }
 
-/** False if the token can have no right to anything on the node. */
+/** False if the token can have no permission to anything on the node. */
 function mayConcern(access: Access, { node }: Repair): boolean {
   return (
     access.allows("node", "read", node) || access.allows("service", "read", "") || access.hasRuleBelow("service", "read", "")

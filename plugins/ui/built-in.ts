@@ -16,7 +16,7 @@ const guards = ["Content-Security-Policy", policy, "X-Frame-Options", "DENY", "R
 const forEver = [...guards, "Cache-Control", "public, max-age=31536000, immutable", "Vary", "Accept-Encoding"];
 
 const unbuilt =
-  "This agent runs from its TypeScript sources, which hold no built console. Import createAgent from the npm package " +
+  "This agent runs from its TypeScript sources, which hold no built web UI. Import createAgent from the npm package " +
   "(on Deno too), or run `consul console -http-addr=ADDRESS` with the address of this agent.";
 
 const files = new Map(
@@ -37,7 +37,7 @@ export async function serveBuiltIn(request: PageRequest, path: string, facts: Pa
     return fileReply("index.html", utf8(html), [...guards, "Cache-Control", "no-cache"]);
   }
   const zipped = files.get(rest);
-  if (zipped === undefined) return refusal(404, "This version of the console has no such file. Load the page again.");
+  if (zipped === undefined) return refusal(404, "This version of the web UI has no such file. Load the page again.");
   if (acceptsGzip(request.header("accept-encoding"))) return fileReply(rest, zipped, [...forEver, "Content-Encoding", "gzip"]);
   const plain = new Blob([zipped as Uint8Array<ArrayBuffer>]).stream().pipeThrough(new DecompressionStream("gzip"));
   return fileReply(rest, new Uint8Array(await new Response(plain).arrayBuffer()), forEver);
@@ -70,7 +70,7 @@ ${[...scripts].map((file) => `<link rel="modulepreload" href="${assets}${file}">
 ${style in files ? `<link rel="preload" as="style" href="${assets}${style}">` : ""}
 <body>
 ${sprite}
-<noscript>The console of this Consul agent needs JavaScript.</noscript>
+<noscript>The web UI of this Consul agent needs JavaScript.</noscript>
 <div id="console"><header class="side"><div class="brand">
 <svg class="logo" aria-hidden="true"><use href="#logo"/></svg><span>Proconsul</span>
 </div></header></div>

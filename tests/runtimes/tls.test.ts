@@ -144,7 +144,7 @@ describe("the server port", () => {
     }
   });
 
-  scene("shows a stranger no ordinary method, and refuses TLS inside TLS", async ({ start, logged }) => {
+  scene("shows an unverified caller no ordinary method, and refuses TLS inside TLS", async ({ start, logged }) => {
     const agent = await start(verifyAll);
     const stranger = await enter(agent, showing(), firstByte.tlsInsecure);
     await assert.rejects(callOnce(stranger, limits, "KVS.Get", { Key: "a" }), /can't find service KVS.Get/);
@@ -255,7 +255,7 @@ describe("HTTPS", () => {
     for (let round = 0; round < 2; round++) await insist(() => succeeds(https(agent, "/v1/status/leader")), Boolean);
   });
 
-  scene("ends a handshake that stands still", async ({ start }) => {
+  scene("ends a handshake that stalls", async ({ start }) => {
     const agent = await start({ ports, limits: { https_handshake_timeout: "50ms" } });
     for (const sent of [[], [22, 3]]) {
       const stream = await connect(agent, "https");

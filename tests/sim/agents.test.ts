@@ -195,7 +195,7 @@ async function founding(seed: number): Promise<void> {
     };
     await Promise.race([limit, Promise.all(agents.map((agent) => eventually(world, () => member(agent))))]);
     const founded = new Set(log.flatMap((line) => /attempting bootstrap: peers=(\S+)/.exec(line)?.[1] ?? []));
-    assert.equal(founded.size, 1, "one set of servers is founded");
+    assert.equal(founded.size, 1, "one set of servers bootstraps");
   };
   await world.run(form(), 600_000).catch((error: unknown) => {
     throw new Error(`seed ${seed}: ${String(error)}\n${log.join("\n")}`, { cause: error });

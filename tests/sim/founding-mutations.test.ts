@@ -8,6 +8,6 @@ import { directory, found, seeds } from "./mutation-table.ts";
 /** A seed takes less time than one of a whole group, and the errors show more rarely. */
 const foundingSeeds = seeds * 3;
 
-found("an error planted in how a group is founded is found", foundingMutations, foundingSeeds, async (mutation) =>
+found("an error planted in the bootstrap is found", foundingMutations, foundingSeeds, async (mutation) =>
   (await loadFoundingMutant(mutation, directory))(foundingSeeds),
 );

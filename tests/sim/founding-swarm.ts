@@ -295,9 +295,9 @@ class Swarm {
     if (group === undefined) {
       const other = this.groups.find((known) => known.founders.some(({ id }) => founders.some((founder) => founder.id === id)));
       if (other !== undefined)
-        this.#violated("one bootstrap for a server", `${names(other.founders)} and ${names(founders)} are founded both`);
+        this.#violated("one bootstrap for a server", `${names(other.founders)} and ${names(founders)} have both bootstrapped`);
       if (this.groups.length > 0 && this.expect * 2 > this.servers.length)
-        this.#violated("one group", `${names(this.groups[0]?.founders ?? [])} and ${names(founders)} are founded both`);
+        this.#violated("one group", `${names(this.groups[0]?.founders ?? [])} and ${names(founders)} have both bootstrapped`);
       group = { founders, members: new Set(founders.map(({ id }) => id)), committed: false };
       this.groups.push(group);
     }

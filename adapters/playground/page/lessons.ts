@@ -25,7 +25,7 @@ export const lessonFiles = {
 export const lessons: readonly Lesson[] = [
   {
     title: "Register a service",
-    text: "Consul knows which services run where. Tell it of two web servers, and see them appear in the console.",
+    text: "Consul knows which services run where. Tell it of two web servers, and see them appear in the web UI.",
     commands: ["cat web.hcl", "consul services register web.hcl"],
     page: "services",
   },
@@ -47,7 +47,7 @@ export const lessons: readonly Lesson[] = [
   },
   {
     title: "Share configuration",
-    text: "Store a key and watch it. Then edit its value in the console: the watch prints each change until you stop it.",
+    text: "Store a key and watch it. Then edit its value in the web UI: the watch prints each change until you stop it.",
     commands: ["consul kv put greeting hello", "consul watch -type=key -key=greeting \\\n  'consul kv get greeting'"],
     page: "kv",
   },

@@ -11,7 +11,7 @@
  *   alias:   due at once when a local check or a followed node changed, and every minute
  *   reaping: every 30 s, services whose check has been critical for too long ──► takeReaps
  *
- *   plan.ts     what a definition comes to        driver.ts    doing the machine's I/O
+ *   plan.ts     the schedule of a definition      driver.ts    doing the machine's I/O
  *   one run:    runs.ts  HTTP, TCP, script        connections.ts  TLS, UDP, gRPC, HTTP/2 (http2.ts)
  *               os-service.ts  docker.ts          alias.ts  remote-alias.ts
  *   standing.ts what outlasts the agent, where the runtime has alarms

@@ -11,7 +11,7 @@ export type FollowNode = (
   onError: (error: unknown) => void,
 ) => () => void;
 
-/** As in Consul, one failed call is forgiven, because each restart of a server causes one. */
+/** As in Consul, one failed call is tolerated, because each restart of a server causes one. */
 const forgivenFailuresMax = 1;
 
 export class RemoteAlias {

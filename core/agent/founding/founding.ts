@@ -24,8 +24,8 @@
  * same bytes. If none has, the bootstrap attempt becomes void. Every promise is durable before it
  * is given.
  *
- * No disk is too slow for this. An answer may come long after the question, and a question that is
- * asked again is not written again. A server's timeouts grow with the latency of its disk.
+ * No disk is too slow for this. An answer may come long after the request, and a repeated request
+ * is not written again. A server's timeouts grow with the latency of its disk.
  *
  * The guarantee: of two bootstrap attempts that share a server, at most one succeeds, whatever
  * crashes, stalls or is cut off. So there is only one group if `bootstrap_expect` is more than half
@@ -34,15 +34,15 @@
  * two clusters. With a smaller `bootstrap_expect` two groups are possible here as well, but only if
  * no server of either set knows one of the other.
  *
- * The cost: about 900 lines, and once, before the first election, two rounds of questions and
- * two writes to each server's disk. All servers of the set must answer the first question. If a
+ * The cost: about 900 lines, and once, before the first election, two rounds of requests and
+ * two writes to each server's disk. All servers of the set must answer the first request. If a
  * majority of the set is permanently lost before the group exists, nobody can tell whether it was
  * bootstrapped. The others wait, until an operator empties their data directories; Consul needs the
  * same. A version of half the length broke the guarantee in 2 of 4,000 simulated runs.
  *
  *   set.ts         who initiates, and with whom           proposal.ts   asking the set
  *   member.ts      what a server of the set answers       record.ts   what it must remember
- *   messages.ts    questions and answers
+ *   messages.ts    requests and responses
  */
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
@@ -70,9 +70,9 @@ import { potentialVoters } from "../members/servers.ts";
 
 const lookInterval: Millis = 1000;
 const againAfter: Millis = 100;
-/** The first question comes before the connections stand, so its pauses begin short, and double. */
+/** The first request precedes the connections, so its retry delay begins short, and doubles. */
 const againAfterMin: Millis = 5;
-/** How long an answer counts. Meanwhile the question is asked again (proposal.ts). */
+/** How long an answer counts. Meanwhile the request is repeated (proposal.ts). */
 const answerTimeout: Millis = 30_000;
 /**
  * If a bootstrap attempt is silent for this long, up to twice as long, another server of its set
@@ -123,13 +123,13 @@ export class Founding {
   #state: "new" | "running" | "stopped" = "new";
   /** True while this server may bootstrap a cluster. */
   #founds = false;
-  /** True while this server asks others. It has one conversation at a time. */
+  /** True while this server asks others. It runs one exchange at a time. */
   #asking = false;
   #timer: Timer | undefined;
   /** The last change of the record. The next one waits for it. */
   #changes: Promise<unknown> = Promise.resolve();
   #changesWaiting = 0;
-  /** Our own question to the others. It stays until there is an answer. */
+  /** Our own request to the others. It stays until there is an answer. */
   #proposal: Proposal | undefined;
   /** When this server stops waiting for the initiator, and settles the bootstrap attempt itself. */
   #settleAt: Millis = 0;

@@ -6,7 +6,7 @@
  *    │ └─► claimed     └─ stays enrolled forever if the group is bootstrapped
  *    └────voided───────┘
  *
- * A server refuses every question about a bootstrap attempt in which it is not enrolled. It then
+ * A server refuses every request about a bootstrap attempt in which it is not enrolled. It then
  * remembers the bootstrap attempt's number, and so can never enrol in it.
  */
 import type { NodeId } from "../../types/ids.ts";
@@ -29,7 +29,7 @@ export interface Answered {
 }
 
 /**
- * A question that is asked again gets the same answer without another write. Otherwise a slow disk
+ * A repeated request gets the same answer without another write. Otherwise a slow disk
  * would be late for each repetition.
  */
 export function answerFounding(record: FoundingRecord, message: FoundingMessage, view: MemberView): Answered {

@@ -5,7 +5,7 @@
  * never will be, and a bootstrap attempt needs all servers of its set.
  *
  * A disk or a network may be slower than any timeout. So a proposal goes on where it was, with the
- * same question and the same ballot, and an answer counts whenever it comes. The repetitions tell
+ * same request and the same ballot, and an answer counts whenever it comes. The repetitions tell
  * the others that the proposer lives.
  */
 import type { Clock } from "../../ports/clock.ts";
@@ -21,7 +21,7 @@ import {
   type Outcome,
 } from "./messages.ts";
 
-/** A question that is still open after this time is asked again. */
+/** A request that is still pending after this time is repeated. */
 const roundTime: Millis = 2000;
 
 /** `to` may be this server itself. Resolves with undefined if there is no answer. Never rejects. */
@@ -126,7 +126,7 @@ function tooFew({ behind, silent }: Round): Conclusion {
 
 const answerTo = { enrol: "enrolled", prepare: "promised", accept: "accepted", voided: "noted" } as const;
 
-/** One question to all servers of a set. */
+/** One request to all servers of a set. */
 class Inquiry {
   readonly #options: ProposalOptions;
   readonly #message: FoundingMessage;

@@ -183,7 +183,7 @@ export function sparingNode(command: RegisterCommand, rows: Rows, access: Access
   return known && sameNode(known, nodeOf(command)) ? { ...command, skipNodeUpdate: true } : command;
 }
 
-/** Takes the result of {@link sparingNode}. A command that needs no right stays out of the log. */
+/** Takes the result of {@link sparingNode}. A command without needs stays out of the log. */
 function needsOfRegister(command: RegisterCommand, rows: Rows, access: Access): readonly Permission[] | CommandResult {
   const { node, service } = command;
   const keepsNode = command.skipNodeUpdate && rows.node(node) !== undefined;

@@ -13,7 +13,7 @@ export interface Terms {
   readonly demands?: Permission | "server";
   /** Replaces `demands` in a query about several names. */
   readonly demandsEach?: readonly Permission[];
-  /** The answer is filtered unless the reader may read all of these. "secret" always narrows. */
+  /** The answer is filtered unless the reader may read all of these. "secret" always filters. */
   readonly rows: readonly (Subject | "secret")[];
   /** All keys of the answer begin with this. */
   readonly prefix?: string;

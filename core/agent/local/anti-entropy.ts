@@ -36,7 +36,7 @@ import type { LocalState } from "./local.ts";
 const fullSyncInterval: Millis = 60_000;
 const retryInterval: Millis = 15_000;
 /**
- * All agents hear of a new leader at once. A random pause keeps them from asking it at the same
+ * All agents hear of a new leader at once. A random delay keeps them from asking it at the same
  * time.
  */
 const newsStagger: Millis = 3000;
@@ -209,7 +209,8 @@ export class AntiEntropy {
     const { id, address } = this.#options.node();
     this.#isNodeOfOther =
       remote.node !== undefined && remote.node.id !== "" && (remote.node.id !== id || remote.node.address !== address);
-    // Removals stay owed even if the answer lacks their subject, because ACLs may have hidden it.
+    // Removals stay pending even if the answer lacks their subject, because ACLs may have hidden
+    // it.
     const { removedServices, removedChecks } = this.#state;
     const remoteServices = new Map(remote.services.map((service) => [service.id, service]));
     for (const [id, { service }] of this.#state.services) {

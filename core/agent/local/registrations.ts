@@ -32,7 +32,7 @@ import { shownDefinition, withBareUrls } from "./shown-definition.ts";
 import { type PortHolders, sidecarPort } from "./sidecar.ts";
 import { keepFront } from "../checks/output.ts";
 
-/** Consoles poll the runs of a check through gossip datagrams, so the answer has to be small. */
+/** The web UI polls the runs of a check through gossip datagrams, so the answer has to be small. */
 const polledOutputBytesMax = 512;
 
 const nodeMaintenanceReason = "Maintenance mode is enabled for this node, but no reason was provided. This is a default message.";

@@ -57,7 +57,7 @@ export interface RetryJoinOptions {
   readonly joinQuietly: (addresses: readonly string[]) => Promise<number>;
   /** Whether the pool shows those others whom this agent needs. */
   readonly hasCompany: () => boolean;
-  /** Whether to look for every address, even in company. */
+  /** Whether to look for every address, even if other members are known. */
   readonly wantsAll: boolean;
   /** Called when all tries have failed. */
   readonly onExhausted: () => void;

@@ -103,7 +103,7 @@ function hasApplied(group: Pick<Group, "appliedIndex" | "commitIndex">): boolean
 }
 
 /**
- * Sends one question at a time. All callers that come meanwhile share the next one, because it is
+ * Sends one request at a time. All callers that come meanwhile share the next one, because it is
  * asked after they came.
  */
 class SharedRound {

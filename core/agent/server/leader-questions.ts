@@ -36,8 +36,8 @@ export class LeaderQuestions {
   }
 
   /**
-   * Asks with `send`, which must settle some day. `repeatable` means that the question may be asked
-   * twice.
+   * Asks with `send`, which must settle some day. `repeatable` means that the request is
+   * idempotent.
    */
   ask<Answer>(leader: NodeId, repeatable: boolean, send: () => Promise<Answer>): Promise<Answer> {
     if (this.#options.group.leader() !== leader)

@@ -24,7 +24,7 @@ import { Fields } from "../../codec/fields.ts";
 import { tokenForElsewhere } from "../../api/elsewhere.ts";
 import type { Resolver } from "../guard/resolver.ts";
 
-/** A caller of these methods has no certificate yet, and proves its right in another way. */
+/** A caller of these methods has no certificate yet, and authenticates in another way. */
 const strangerMethods = ["AutoEncrypt.Sign", "Invite.Redeem"];
 
 export interface ListenerOptions {

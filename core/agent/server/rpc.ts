@@ -27,7 +27,7 @@ interface ServerRpcOptions {
 export class ServerRpc implements Rpc {
   readonly acl: AclApi;
   readonly store: StoreApi;
-  /** By "Service.Method". Each checks the rights of its caller. */
+  /** By "Service.Method". Each checks the permissions of its caller. */
   readonly handlers: Map<string, RpcHandler>;
   readonly #options: ServerRpcOptions;
 
@@ -54,7 +54,8 @@ export class ServerRpc implements Rpc {
     const { method } = call;
     const handler = this.handlers.get(method);
     if (handler === undefined) throw new AgentError("unknown-method", { message: `rpc: can't find method ${method}` });
-    // Encoding both ways gives the handler and the caller exactly what they would get over a socket.
+    // Encoding both ways gives the handler and the caller exactly what they would get over a
+    // socket.
     const args = new Fields(decode(encode(argsOf(call, { ...options, datacenter }))));
     const reply = await handler(args, { method, from: members.serverAddress(), cancel: options.cancel ?? new CancelSource() });
     return call.result(decode(encode(reply)));

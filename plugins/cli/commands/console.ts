@@ -10,14 +10,14 @@ import { type Call, CommandError, defineCommand, orFail, say } from "../command.
 import { consoleHandlers } from "../console-proxy.ts";
 
 const flags = {
-  port: { kind: "int", initial: 8585, help: "Port of 127.0.0.1 on which the console is served. 0 picks a free one." },
+  port: { kind: "int", initial: 8585, help: "Port of 127.0.0.1 on which the web UI is served. 0 picks a free one." },
   ...clientFlags,
 } as const;
 
 export const command = defineCommand({
   usage: "consul console [options]",
   description: `
-Serves the web console on this machine until interrupted, and passes its calls to the agent at -http-addr. That agent may be a
+Serves the web UI on this machine until interrupted, and passes its calls to the agent at -http-addr. That agent may be a
 real Consul, and needs no change.
 
 With a token or other credentials, the page acts with them. Its address then holds a secret, which keeps other users of this
@@ -50,19 +50,19 @@ async function run(call: Call<typeof flags>): Promise<number> {
       limits,
     })
     .catch((error) => {
-      throw new CommandError(`Error serving the console: ${messageOf(error)}. Choose another port with -port.`);
+      throw new CommandError(`Error serving the web UI: ${messageOf(error)}. Choose another port with -port.`);
     });
   const stop = new CancelSource();
   await new Promise<void>((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM"] as const) context.host.onSignal(signal, resolve, stop);
-    say(context, `The console of ${settings.address} is at http://127.0.0.1:${(listener.local as Address).port}${prefix}/ui/`);
+    say(context, `The web UI of ${settings.address} is at http://127.0.0.1:${(listener.local as Address).port}${prefix}/ui/`);
   });
   stop.abort();
   await listener.close(0);
   return 0;
 }
 
-/** The right to open a Unix socket is a credential, too. */
+/** The permission to open a Unix socket is a credential, too. */
 function holdsCredentials({ token, authorization, tls, socketPath }: ClientSettings): boolean {
   return Boolean(token || authorization || tls?.keyPem || socketPath);
 }

@@ -83,7 +83,7 @@ describe("auto_encrypt", () => {
     ];
     const rows: readonly (readonly [request: string | Promise<string>, refusal: RegExp, token?: string])[] = [
       [requestOf({}), /Permission denied/, ""],
-      // A caller without any right is refused before its request is read.
+      // A caller without any permission is refused before its request is read.
       ["no request", /Permission denied/, ""],
       [requestOf({}), /ACL not found/, "guessed"],
       [requestOf({ uris: [uriOf("c2")] }), /Permission denied/],

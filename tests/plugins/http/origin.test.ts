@@ -64,7 +64,7 @@ const byDefault: readonly Row[] = [
   ["a write without Origin", write, at("localhost", site("cross-site")), "allowed_origins"],
   ["an HTTPS proxy that keeps Host", write, at("ops.test", { Origin: "https://ops.test", ...site("same-origin") }), "served"],
   ["an HTTPS proxy that replaces Host", write, from("https://ops.test", site("same-origin")), "served"],
-  ["the console behind any HTTP proxy", write, from("http://ops.test", { "X-Requested-With": "console" }), "served"],
+  ["the web UI behind any HTTP proxy", write, from("http://ops.test", { "X-Requested-With": "console" }), "served"],
   ["an HTTP proxy that replaces Host", write, from("http://ops.test", { "X-Forwarded-Host": "ops.test, inner" }), "served"],
 ];
 

@@ -42,7 +42,7 @@ export const t = words(
     remove: "Remove",
     cancel: "Cancel",
     about: "About",
-    privacy: "Proconsul's console keeps its settings in this browser, and talks only to its agent.",
+    privacy: "Proconsul's web UI keeps its settings in this browser, and talks only to its agent.",
     agent: ({ name, version }: { name: string; version: string }) => `The agent is ${name}, version ${version}.`,
   },
   {

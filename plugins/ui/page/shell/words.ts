@@ -55,7 +55,7 @@ export const t = words(
     follower: "The answer comes from a follower.",
     unheard: (age: string) => `It has not heard from the leader for ${age}.`,
     noServer: (name: string) => `The agent reaches no server of ${name}.`,
-    unbuilt: "This console has no pages for intentions",
+    unbuilt: "This web UI has no pages for intentions",
     noPage: "This address leads to no page",
     reload: "Load the page again",
   },
