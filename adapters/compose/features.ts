@@ -3,15 +3,18 @@
  * `consul agent` have all of them. At the edge, import those that you need (docs/edge.md).
  */
 import type { AnyPlugin } from "../../core/plugin/host.ts";
+import { aclPlugin } from "../../plugins/acl/plugin.ts";
 import { preparedQueriesPlugin } from "../../plugins/prepared-queries/plugin.ts";
 import { repairPlugin } from "../../plugins/repair/plugin.ts";
 
+export { aclPlugin };
 export { preparedQueriesPlugin };
 export { repairPlugin };
 
 /** All of them, in the order in which their leader routines run. */
 // biome-ignore format: one line for each plugin
 export const features: readonly AnyPlugin[] = [
+  aclPlugin,
   preparedQueriesPlugin,
   repairPlugin,
 ];

@@ -11,6 +11,7 @@ interface Requirement {
 }
 
 const requirements: readonly Requirement[] = [
+  { plugin: "acl", key: "acl.enabled", isSet: (config) => config.acl.isEnabled },
   { plugin: "watches", key: "watches", isSet: (config) => config.watches.length > 0 },
 ];
 

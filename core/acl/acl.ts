@@ -17,7 +17,7 @@
  *   grants.ts   the rules of a token           templates.ts   identities and templated policies
  *   compile.ts  rules to an Access             rule-index.ts  the rule for a name      tokens.ts   new tokens
  *   join-code.ts  the text of a join code      join-code-exchange.ts   how it is redeemed
- *   advice.ts   explain and suggest            questions.ts   their shapes      denials.ts   their memory
+ *   denials.ts  the latest denials, for `consul acl suggest`
  */
 import type { Grants } from "../catalog/acl-records.ts";
 import { type Access, unrestricted } from "./access.ts";

@@ -52,8 +52,8 @@ export function newAgentToken(ports: Ports, agent: AgentIdentity, description: s
 }
 
 /**
- * A hash of the node's name, whose case the catalog ignores. So the log, which creates a record only
- * once, decides between two claims to a name.
+ * A hash of the node's name, whose case the catalog ignores. So the log, which creates a record
+ * only once, decides between two claims to a name.
  */
 export function agentTokenAccessor(crypto: Crypto, { role, datacenter, node }: AgentIdentity): string {
   const hash = crypto.sha256().update(utf8(`agent token/${role}/${datacenter}/${node.toLowerCase()}`));

@@ -25,8 +25,6 @@ import { keyOfField, planReload } from "../config/reload.ts";
 import { type AclApi, withoutAcls } from "../api/acl.ts";
 import { permissionsTo } from "../acl/operations.ts";
 import { admit } from "../api/admit.ts";
-import type { AclAdminApi } from "../api/acl-admin.ts";
-import { agentAdmin } from "./acl/agent-admin.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { EventsApi } from "../api/events.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
@@ -110,7 +108,6 @@ export class Agent implements AgentApi {
   readonly nodeId: string;
   readonly version: string;
   readonly acl: AclApi;
-  readonly aclAdmin: AclAdminApi;
   readonly tokens: AgentTokens;
   readonly store: AgentStore;
   readonly cache: AgentCache;
@@ -170,7 +167,6 @@ export class Agent implements AgentApi {
     this.store = store;
     this.acl = config.acl.isEnabled ? agentAcl(this.#role.acl, { ...runtime, config, tokens: this.tokens }) : withoutAcls;
     this.cache = new AgentCache({ ...given, random: random.fork("cache"), store, acl: this.acl, config: () => this.#config });
-    this.aclAdmin = agentAdmin(this.#role.aclAdmin, this.tokens);
     this.cluster = cluster;
     this.events = events;
     this.autopilot = autopilot;
@@ -445,7 +441,6 @@ export class Agent implements AgentApi {
       onUserEvent: (payload, time) => events.receive(payload, time),
       onCall: (request, callerAddress) => this.#onCall(request, callerAddress),
       extensions: (point) => this.extensions(point),
-      onOwnToken: (secret) => this.tokens.adopt(secret),
       onLeaderChanged: (leader) => this.hooks.notify("leaderChanged", { leader }),
       onCatalogDoubtful: () => this.#antiEntropy.syncFull(),
       onEnd: (code) => onEnd?.(code),

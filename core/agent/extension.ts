@@ -42,3 +42,60 @@ export type { PreparedQuery, ServiceQuery } from "../catalog/routing-records.ts"
 export { laterQueryTarget } from "../definitions/later-fields.ts";
 export { decodeQuery, encodeQuery } from "../endpoints/prepared-query.ts";
 export { queryExecutors } from "../plugin/plugin.ts";
+// ACL records in RPC.
+export { aclReadMethods, batchCall, type BatchTable } from "../endpoints/acl-reads.ts";
+export { ownTokenCall } from "../endpoints/acl-resolve.ts";
+export { decodeAclRecord, decodeDraft, decodeIndexes, encodeAclRecord, encodeDraft, wireNames } from "../endpoints/acl-wire.ts";
+
+// ACL records, and how their rules are compiled.
+export { type Action, hasNames, resources, type Rule } from "../acl/access.ts";
+export { anonymous, readOnlyPolicyId } from "../acl/acl.ts";
+export { mergeRules, subjectOf, withImpliedIntentions } from "../acl/compile.ts";
+export { unknownToken } from "../acl/denial.ts";
+export { denialsPerTokenMax } from "../acl/denials.ts";
+export { countsIn, rulesOf, type Source, sourcesOf } from "../acl/grants.ts";
+export { permits } from "../acl/rule-index.ts";
+export { rulesText } from "../acl/rule-text.ts";
+export { checkNewRules } from "../acl/rules.ts";
+export { hashSecret, hiddenSecret } from "../acl/secrets.ts";
+export { type AclDraft, readDraft, type StructReader, type StructWriter, writeStruct } from "../acl/structs.ts";
+export { isIdentityName, type Template, templateFault, templates } from "../acl/templates.ts";
+export { type AgentIdentity, agentTokenAccessor, hashed, newAgentToken, newToken } from "../acl/tokens.ts";
+export { translateRules } from "../acl/translate.ts";
+export { Callers, hasExpired } from "./guard/callers.ts";
+export {
+  type AclCommand,
+  type AclFields,
+  type AclListKind,
+  type AclRecordKind,
+  aclRecordQuery,
+  type AclRecords,
+  type AclRow,
+  type AclTable,
+  type Grants,
+  type Link,
+  type RuleSources,
+  type TokenRecord,
+} from "../catalog/acl-records.ts";
+export { aclTableNames } from "../catalog/acl-tables.ts";
+export { bootstrapFault } from "../catalog/acl.ts";
+export { isPrimary, keepsTokens } from "../config/acl.ts";
+
+// Copying records from the primary datacenter.
+export { type Asking, changeOf, type Copy, Replication, type ReplicationOptions, writeAll } from "./leader/replication.ts";
+
+// Handlers that read, and fields that many methods share.
+export type { Encodable } from "../codec/msgpack.ts";
+export { findBlock } from "../codec/pem.ts";
+export { type NamedHandler, refused, refusing, type Served } from "../endpoints/method.ts";
+export { readHandler, readHandlers } from "../endpoints/read-method.ts";
+export { encodeMap, encodeTime, indexField, structs, timeField } from "../endpoints/wire-values.ts";
+
+// Reading and watching the catalog; filter expressions.
+export { readKey } from "../api/read-key.ts";
+export { waitOf } from "../api/store.ts";
+export type { Catalog } from "../catalog/catalog.ts";
+export type { Field, FieldTable } from "../catalog/filter-fields.ts";
+export { compileFilter, type Predicate, serverPrefix } from "../catalog/filter.ts";
+export { idFault, idLookupFault } from "../catalog/uuid.ts";
+export { topics, type Unwatch } from "../catalog/watch.ts";

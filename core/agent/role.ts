@@ -6,7 +6,6 @@ import type { StringMap } from "../types/json.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { Denials } from "../acl/denials.ts";
 import type { AclApi, AgentTokensApi } from "../api/acl.ts";
-import type { AclAdminApi } from "../api/acl-admin.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
 import type { CaApi } from "../api/ca.ts";
 import type { Member, RoleCluster } from "../api/cluster.ts";
@@ -24,7 +23,6 @@ import type { MembersOptions } from "./members/members.ts";
 export interface Role {
   /** Here and in `store`, a caller without a secret is anonymous. The agent adds its own tokens. */
   readonly acl: AclApi;
-  readonly aclAdmin: AclAdminApi;
   readonly store: StoreApi;
   readonly cluster: RoleCluster;
   readonly rpc: Rpc;
@@ -87,8 +85,6 @@ export interface RoleOptions {
   /** Called for a user event from the LAN pool. `time` is its Lamport time. */
   readonly onUserEvent: (payload: Bytes, time: number) => void;
   readonly onCall: (request: Bytes, callerAddress: string) => Promise<Bytes>;
-  /** Called with the secret of the token that a server has issued to itself. */
-  readonly onOwnToken: (secret: string) => void;
   /** Called when the leader changes. The leader is "ip:port", or undefined if there is none. */
   readonly onLeaderChanged: (leader: string | undefined) => void;
   /**

@@ -70,7 +70,6 @@ export class AgentTokens implements AgentTokensApi {
     return (kind !== "registration" && this.#issued) || this.get("default");
   }
 
-  /** Takes the token that this server has issued to itself. It stands in for `agent` and `dns`. */
   adopt(secret: string): void {
     if (secret === this.#issued) return;
     this.#issued = secret;

@@ -15,6 +15,8 @@ export interface AclApi {
   resolveNow(secret: string | undefined): Caller | undefined;
   /** Throws `permission-denied` unless the caller has the permission, and remembers the denial. */
   demand(caller: Caller, permission: Permission): void;
+  /** The permissions that this agent has denied to a token in the last hour, the oldest first. */
+  denied(accessor: string): readonly Permission[];
   /**
    * Calls `onChange` once, in a later turn, when the token ends or has another `access.id`.
    * Requests that wait or stream must then resolve it again. The result ends the watch.
@@ -27,6 +29,7 @@ export const withoutAcls: AclApi = {
   resolve: () => Promise.resolve(anybody),
   resolveNow: () => anybody,
   demand: () => {},
+  denied: () => [],
   watch: () => () => {},
 };
 
@@ -61,4 +64,6 @@ export interface AgentTokensApi {
   toSend(given: string | undefined): string;
   /** Overrides the configuration. "" clears the token. */
   set(kind: AgentTokenKind, secret: string): Promise<void>;
+  /** Takes a token that was issued to this agent. It stands in for "agent" and "dns" unless they are set. */
+  adopt(secret: string): void;
 }

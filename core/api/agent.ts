@@ -7,7 +7,6 @@
  *   local.ts     this agent's own services and checks
  *   cluster.ts   members, joining, leaving, the leader
  *   acl.ts       the rights of callers, and the agent's own tokens
- *   acl-admin.ts changes of tokens, policies, roles and auth methods
  *   admit.ts · local-access.ts · elsewhere.ts   the checks of tokens outside the store
  *   leaves.ts    the certificates of services
  *   prepared-queries.ts   the rules of prepared queries
@@ -19,7 +18,6 @@ import type { Change } from "../catalog/changes.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { AclApi, AgentTokensApi } from "./acl.ts";
-import type { AclAdminApi } from "./acl-admin.ts";
 import type { SnapshotApi } from "./archive.ts";
 import type { AutopilotApi } from "./autopilot.ts";
 import type { CaApi } from "./ca.ts";
@@ -45,7 +43,6 @@ export interface AgentApi {
    */
   addresses(surface: string): readonly ListenAddress[];
   readonly acl: AclApi;
-  readonly aclAdmin: AclAdminApi;
   readonly tokens: AgentTokensApi;
   readonly tls: Pick<AgentTls, "serving">;
   readonly store: StoreApi & {

@@ -1,23 +1,15 @@
 /** The methods of ACL with which an agent learns the rights behind a secret. They need only that. */
-import { denial, unknownToken } from "../acl/denial.ts";
-import type { AclAdminApi, AclResults } from "../api/acl-admin.ts";
-import type { Consistency, ReadOptions } from "../api/store.ts";
-import type { AclRecords, Grants, Link } from "../catalog/acl-records.ts";
+import { unknownToken } from "../acl/denial.ts";
+import type { ReadOptions } from "../api/store.ts";
+import type { AclRecords, Grants, Link, TokenRecord } from "../catalog/acl-records.ts";
 import { Fields } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
-import type { RpcHandler } from "../rpc/server.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { batchCall } from "./acl-reads.ts";
-import { decodeAclRecord, encodeAclRecord, wireNames } from "./acl-wire.ts";
+import { decodeAclRecord, wireNames } from "./acl-wire.ts";
 import { type Call, readCall } from "./method.ts";
-import { decodeQueryOptions, encodeQueryMeta } from "./query-options.ts";
-import { indexField, pointer, type Struct } from "./wire-values.ts";
-
-export interface GrantsSource {
-  /** Undefined unless a token that is valid here has this secret. */
-  grants(secret: string, consistency: Consistency): Promise<Grants | undefined>;
-}
+import { indexField, pointer } from "./wire-values.ts";
 
 type LinkedTable = "policies" | "roles";
 type CallServer = <Reply>(call: Call<Reply>, options: Pick<ReadOptions, "token" | "consistency">) => Promise<Reply>;
@@ -62,7 +54,7 @@ async function fetchOnce(call: CallServer, secret: string, datacenter: string): 
   };
 }
 
-export function ownTokenCall(secret: string): Call<AclResults["self"]> {
+export function ownTokenCall(secret: string): Call<{ readonly token: TokenRecord | undefined; readonly index: LogIndex }> {
   return readCall("ACL.TokenRead", { TokenID: secret, TokenIDType: "secret" }, (reply) => {
     const fields = new Fields(reply);
     const found = pointer(fields, "Token");
@@ -74,36 +66,4 @@ export function ownTokenCall(secret: string): Call<AclResults["self"]> {
 /** Reads records that the token of the call links to. */
 function resolveCall<Table extends LinkedTable>(table: Table, ids: readonly string[]): Call<readonly AclRecords[Table][]> {
   return { ...batchCall(table, ids), method: `ACL.${wireNames[table].one}Resolve` };
-}
-
-export function ownTokenHandler(admin: AclAdminApi, datacenter: string): RpcHandler {
-  return async (args, { cancel }) => {
-    const { consistency, minIndex, wait } = decodeQueryOptions(args);
-    const options = { token: args.text("TokenID"), consistency, cancel };
-    const { token, index } = await admin.perform({ kind: "self", blocking: { minIndex, wait } }, options);
-    return {
-      ...metaAt(index),
-      Token: token === undefined ? null : encodeAclRecord("tokens", token),
-      SourceDatacenter: datacenter,
-    };
-  };
-}
-
-export function resolveHandler(source: GrantsSource, table: LinkedTable): RpcHandler {
-  const names = wireNames[table];
-  return async (args) => {
-    const { token, consistency } = decodeQueryOptions(args);
-    const grants = await source.grants(token, consistency);
-    if (grants === undefined) throw unknownToken();
-    const wanted = new Set(args.texts(names.ids));
-    const found = grants[table].filter(({ id }) => wanted.has(id));
-    // A denial tells the agent that its copy of the token is out of date.
-    if (found.length < wanted.size) throw denial(grants.token.id, { resource: "acl", action: "read" });
-    return { ...metaAt(grants.token.modifyIndex), [names.many]: found.map((record) => encodeAclRecord(table, record)) };
-  };
-}
-
-/** An answer about one token has that token's own index, which tells nothing about others. */
-export function metaAt(index: LogIndex): Struct {
-  return encodeQueryMeta({ index, knownLeader: true, lastContact: 0 });
 }

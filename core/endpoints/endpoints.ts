@@ -3,7 +3,7 @@
  *
  *   call ──► RpcServer ──fields──► handler ──Query, Command──► StoreApi ──answer──► reply
  *
- * Each file is one of Consul's services: acl.ts, kvs.ts, catalog.ts, health.ts, session.ts, coordinate.ts,
+ * Each file is one of Consul's services: kvs.ts, catalog.ts, health.ts, session.ts, coordinate.ts,
  * txn.ts, internal.ts, operator.ts and status.ts. It holds both directions of the wire. A server
  * decodes requests and encodes replies, and a client does the reverse. The two stand side by side,
  * so that nobody adds a field to only one of them. Two large features have their own files:
@@ -21,14 +21,11 @@
  *
  * Handlers throw errors with Consul's text, and the RPC server writes that text into the reply.
  */
-import type { AclAdminApi } from "../api/acl-admin.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
 import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { Clock, Logger } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
-import { aclHandlers } from "./acl.ts";
-import type { GrantsSource } from "./acl-resolve.ts";
 import { type Enroller, enrolHandler } from "./auto-encrypt.ts";
 import { autopilotHandlers } from "./autopilot.ts";
 import { catalogHandlers } from "./catalog.ts";
@@ -57,7 +54,6 @@ import { leftOutHandlers } from "./left-out.ts";
 import { usage } from "./usage.ts";
 
 export interface RpcEndpointsOptions extends SessionServer, StatusServer, InternalServer, Omit<CoordinateServer, "coordinates"> {
-  readonly aclAdmin: AclAdminApi & GrantsSource;
   /** Absent if the methods of autopilot are not served. */
   readonly autopilot?: AutopilotApi;
   /** If absent, Internal.KeyringOperation is refused. */
@@ -81,7 +77,6 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
   const { store, cluster, autopilot, keyring, clock, logger } = options;
   const coordinates = new CoordinateBatch({ clock, logger, write: (command) => (options.guard?.store ?? store).write(command) });
   const built: readonly NamedHandler[] = [
-    ...aclHandlers(options, options.aclAdmin),
     ...catalogHandlers(options, cluster),
     ...configEntryHandlers(options),
     ...healthHandlers(options),

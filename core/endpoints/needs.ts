@@ -17,9 +17,6 @@ const operate = () => permissionsTo.operate;
 
 /** By method, or else by service. */
 const table: Readonly<Record<string, RpcNeeds>> = {
-  ACL: "inside",
-  "ACL.Get": "open", // its argument is the secret
-  "ACL.ReplicationStatus": "open",
   AutoEncrypt: "inside",
   Catalog: "store",
   "Catalog.ListDatacenters": "open",

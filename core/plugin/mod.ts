@@ -79,3 +79,15 @@ export {
 export type { Cancel } from "../types/cancel.ts";
 export type { EpochMillis, LogIndex, Millis, NodeId } from "../types/ids.ts";
 export type { Json, JsonObject, StringMap } from "../types/json.ts";
+
+// Long work in turns, and limits on the work that a caller may cause.
+export { type Charge, strangerShare, TimeBudget } from "../time/strangers.ts";
+export { Turns } from "../time/turns.ts";
+export { filterBudget } from "../types/budget.ts";
+export { filtered, type Steps, visitAll } from "../types/steps.ts";
+export { jsonBodyMax } from "../types/work-limits.ts";
+
+// Durations and JSON in Go's formats.
+export { formatDuration, parseDuration } from "../go/duration.ts";
+export { JsonError, parseJson, readJson } from "../go/json.ts";
+export { isObject } from "../types/json.ts";

@@ -5,6 +5,7 @@ import type { Consistency, ReadOptions, StoreApi } from "../api/store.ts";
 import type { Catalog } from "../catalog/catalog.ts";
 import type { Command, CommandResult } from "../catalog/commands.ts";
 import type { Call, ListCall } from "../endpoints/method.ts";
+import type { FileStore } from "../ports/mod.ts";
 import type { CallOutcome } from "../serf/calls.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
@@ -44,9 +45,13 @@ export interface ServerContext {
   };
   readonly raft: {
     isLeader(): boolean;
+    /** The servers of the current configuration, this one included. */
+    servers(): readonly { readonly id: NodeId; readonly address: string }[];
     /** Appends to the log. Unlike `store.write`, it rejects unless this server is the leader. */
     write(command: Command): Promise<CommandResult>;
   };
+  /** The small files in this server's data directory. The agent keeps its own there, too. */
+  readonly files: FileStore;
   readonly members: { members(pool: "lan" | "wan"): readonly Member[] };
   readonly datacenters: {
     /** Another datacenter. Throws `no-datacenter` if it is unknown. Tokens are sent as given. */

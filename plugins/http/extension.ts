@@ -37,3 +37,14 @@ export type { ReadParameters } from "./query.ts";
 export { translation } from "./routes/translate.ts";
 export { checkJson, nodeJson, nodeServiceJson } from "./shapes.ts";
 export { effectiveConsistency, joined, metaHeaders, unknownMeta } from "./shared.ts";
+// Request bodies, decoded as Go decodes them.
+export { any, custom, decode, type Decoded, type GoFields, type GoType } from "../../core/go/json-decode.ts";
+export { decodeOrRefuse, fields, flag, jsonBodyBytesMax, list, number, text, texts } from "./bodies.ts";
+
+// The caller and the parameters of a request; Go's JSON and the headers of replies.
+export { jsonStringMap, jsonValue } from "../../core/go/json-write.ts";
+export { callerOf } from "./access.ts";
+export { notBlocking } from "./context.ts";
+export { readDatacenter } from "./query.ts";
+export { textReply } from "./reply.ts";
+export { timeJson, zeroTime } from "./times.ts";

@@ -1,6 +1,6 @@
 /** The same rules, whole and damaged, go to our parser and to the real Consul. */
 import { after, before } from "node:test";
-import { questionOf } from "../../core/acl/questions.ts";
+import { questionOf } from "../../plugins/acl/questions.ts";
 import { parseRules } from "../../core/acl/rules.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";

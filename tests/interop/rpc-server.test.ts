@@ -2,7 +2,6 @@
  * A real Consul client agent whose only server is ours. Its gossip, its anti-entropy and all
  * commands use our RPC methods.
  */
-import { noAclAdmin } from "../support/acl.ts";
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -64,7 +63,6 @@ async function setUp(net: string): Promise<Setup> {
   let serverAddress = "";
   const endpoints = rpcEndpoints({
     acl: withoutAcls,
-    aclAdmin: noAclAdmin,
     ...ports,
     store: served.store,
     cluster: {

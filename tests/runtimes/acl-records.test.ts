@@ -106,8 +106,8 @@ describe("the records of ACLs", () => {
   it("hide the secrets in a long list, and the placeholder is no secret (CVE-2019-8336)", () =>
     withAgent(async (call, agent) => {
       const reader = await tokenWith(agent.fetch, 'acl = "read"');
-      const clone = { kind: "clone", id: (await call("PUT token", {})).AccessorID, description: "" } as const;
-      await Promise.all(Array.from({ length: 300 }, () => agent.api.aclAdmin.perform(clone, { token: managementSecret })));
+      const clone = `PUT token/${(await call("PUT token", {})).AccessorID}/clone`;
+      await Promise.all(Array.from({ length: 300 }, () => call(clone, {})));
       const secrets = async (secret: string) =>
         new Set((await call<AclJson[]>("GET tokens", undefined, secret)).map((token) => token.SecretID));
       assert.equal((await secrets(managementSecret)).size, 304);

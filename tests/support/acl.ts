@@ -23,6 +23,3 @@ export async function tokenWith(fetch: Fetch, rules: string): Promise<string> {
   const { ID } = await put("/v1/acl/policy", { Name: `policy-${crypto.randomUUID()}`, Rules: rules });
   return (await put("/v1/acl/token", { Policies: [{ ID }] })).SecretID;
 }
-
-const off = () => Promise.reject(new Error("ACLs are off in this test"));
-export const noAclAdmin = { perform: off, grants: off };

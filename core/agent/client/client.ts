@@ -5,8 +5,7 @@
  *   plugins, anti-entropy ──StoreApi──► ClientStore ──RPC──► a server
  *   ClientCluster: LAN gossip ──alive servers──► ClientServers
  */
-import type { AclApi } from "../../api/acl.ts";
-import type { AclAdminApi } from "../../api/acl-admin.ts";
+import { type AclApi, withoutAcls } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
 import type { CaApi } from "../../api/ca.ts";
@@ -20,7 +19,9 @@ import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
 import { Members } from "../members/members.ts";
-import { clientAcl, clientAclAdmin } from "./acl.ts";
+import { fetchGrants } from "../../endpoints/acl-resolve.ts";
+import { roleAcl } from "../guard/acl.ts";
+import { RemoteResolver } from "../guard/remote-resolver.ts";
 import { type AutoEncrypt, autoEncryptOf } from "./auto-encrypt.ts";
 import { ClientCluster } from "./cluster.ts";
 import { fromBindAddress } from "./source-address.ts";
@@ -30,7 +31,6 @@ import type { Rpc } from "../../plugin/rpc.ts";
 export class Client implements Role {
   readonly acl: AclApi;
   readonly store: StoreApi;
-  readonly aclAdmin: AclAdminApi;
   readonly cluster: ClientCluster;
   readonly rpc: Rpc;
   readonly server = undefined;
@@ -74,7 +74,8 @@ export class Client implements Role {
     this.#logger = logger;
     this.#members = members;
     this.#servers = servers;
-    this.acl = clientAcl(options, store);
+    const fetch = (secret: string) => fetchGrants((call, where) => store.call(call, where), secret, config.datacenter);
+    this.acl = config.acl.isEnabled ? roleAcl(new RemoteResolver({ ...runtime, config, fetch }), options.denials) : withoutAcls;
     this.store = store;
     this.rpc = {
       acl: this.acl,
@@ -83,7 +84,6 @@ export class Client implements Role {
       callForList: (call, where) => store.callForList(call, where),
       callMember: (member, request) => members.call(member, request),
     };
-    this.aclAdmin = clientAclAdmin(options, store);
     this.autopilot = {
       configuration: (where) => store.autopilotConfiguration(where),
       configure: (settings, where) => store.configureAutopilot(settings, where),

@@ -16,11 +16,12 @@ import { isSameSecret } from "./secret-map.ts";
 const recoveryCheckPeriod: Millis = 1000;
 
 /** A caller without a secret is anonymous, whatever tokens the agent has. */
-export function roleAcl(resolver: Resolver, denials: Pick<Denials, "note">): AclApi {
+export function roleAcl(resolver: Resolver, denials: Denials): AclApi {
   return {
     resolve: (secret, cancel) => resolver.resolve(secretOrAnonymous(secret), cancel),
     resolveNow: (secret) => resolver.resolveNow(secretOrAnonymous(secret)),
     watch: (caller, onChange) => resolver.watch(caller, onChange),
+    denied: (accessor) => denials.of(accessor),
     demand({ access, accessor }, permission) {
       const { resource, action, name, isStored } = permission;
       if (access.allows(resource, action, name)) return;
@@ -48,6 +49,7 @@ export function agentAcl(acl: AclApi, { clock, crypto, config, tokens }: AgentAc
   const recovery: Caller = { accessor: `agent-recovery:${config.nodeName}`, access, grants: undefined };
   return {
     demand: acl.demand,
+    denied: acl.denied,
     resolve(given, cancel) {
       const secret = given || tokens.get("default");
       return isRecovery(tokens, secret) ? Promise.resolve(recovery) : acl.resolve(secret, cancel);

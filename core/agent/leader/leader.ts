@@ -9,10 +9,9 @@
  *   reconcile.ts    gossip's members appear in the catalog, failed ones turn critical, gone ones leave
  *   identities.ts   who holds a node ID or name, whatever gossip claims
  *   sessions.ts     a session ends when its time is over
- *   acl.ts          the built-in records of ACLs exist, and expired tokens go
  *   tombstones.ts   deleted keys are forgotten after 15 minutes
  *   autopilot.ts    which servers are added to the group, get a vote, or are taken out; health.ts: how they are
- *   replication.ts  a secondary datacenter copies records: acl-replication.ts, acl-copy.ts, table-copy.ts
+ *   replication.ts  a secondary datacenter copies records: table-copy.ts
  *   led-group.ts    the group as these see it
  *
  * Every decision goes through the log, like the write of a client (Consul 1.8,

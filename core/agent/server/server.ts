@@ -29,17 +29,13 @@ import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
-import { AclAdmin } from "../acl/acl.ts";
-import { AgentTokenIssuer } from "../acl/agent-tokens.ts";
 import { Authority } from "../ca/authority.ts";
 import { Ca } from "../ca/ca.ts";
 import { Founding } from "../founding/founding.ts";
 import { payloadNamed } from "../events/payload.ts";
 import { roleAcl } from "../guard/acl.ts";
 import { serverResolver } from "../guard/secondary-resolver.ts";
-import { AclDuties } from "../leader/acl.ts";
 import { GuardedStore } from "../guard/guard.ts";
-import { AclReplicator } from "../leader/acl-replication.ts";
 import { Autopilot } from "../leader/autopilot.ts";
 import { configEntryDuty } from "../leader/config-entries.ts";
 import { CaDuties } from "../leader/ca.ts";
@@ -77,7 +73,6 @@ type CreateListener = (options: ListenerOptions) => RpcServer;
 export class Server implements Role {
   readonly acl: AclApi;
   readonly store: StoreApi;
-  readonly aclAdmin: AclAdmin;
   readonly cluster: Cluster;
   readonly rpc: ServerRpc;
   readonly server: ServerContext;
@@ -110,7 +105,6 @@ export class Server implements Role {
     this.#tellGauges = serverGauges({ ...given, ...own });
     this.acl = parts.acl;
     this.store = parts.guard ?? parts.store;
-    this.aclAdmin = parts.aclAdmin;
     this.cluster = parts.cluster;
     const { acl, catalog, store, group, members, datacenters, calls } = parts;
     const { datacenter } = options.config;
@@ -119,6 +113,7 @@ export class Server implements Role {
       catalog,
       store,
       raft: group,
+      files: options.storage.files,
       members,
       datacenters,
       callLeader: (call, token) => calls.atLeader(call, token),
@@ -165,7 +160,6 @@ export class Server implements Role {
     peers.announce();
     this.#connectServers();
     founding.start(() => this.#connectServers());
-    this.#parts.agentTokens.start();
   }
 
   #addExtensions(): void {
@@ -226,7 +220,6 @@ export class Server implements Role {
   quiesce(): void {
     const { founding, duties, endpoints, shared, datacenters } = this.#parts;
     founding.stop();
-    this.#parts.agentTokens.stop();
     duties.resign();
     endpoints.stop();
     this.#parts.store.stop();
@@ -377,11 +370,8 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const caring = { ...given, logger: logger.child("autopilot"), catalog, group, members, identities, peers, requests, calls };
   const autopilot = new Autopilot(caring);
   const health = new HealthWatch(caring);
-  const replication = new AclReplicator({ ...given, catalog, group, store, datacenters });
-  const aclDuties = new AclDuties({ ...given, catalog, group, replication });
   const caDuties = new CaDuties({ ...given, catalog, authority, datacenters });
   const features: readonly LeaderRoutine[] = [
-    aclDuties,
     intentionDuty({ ...given, group, store, datacenters }),
     caDuties,
     configEntryDuty({ ...given, group, store, datacenters }),
@@ -391,10 +381,8 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const duties = new LeaderDuties({ ...caring, logger, currentConfig, routines, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
-  const agentTokens = new AgentTokenIssuer({ ...given, catalog, store });
-
-  const core = { agentTokens, members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard, authority };
-  return { ...core, budget, identities, shared, sessions, store, autopilot, health, duties, aclDuties, replication };
+  const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard, authority };
+  return { ...core, budget, identities, shared, sessions, store, autopilot, health, duties };
 }
 
 /** The budget limits the group's log, and leaves that log out of its figures. */
@@ -417,7 +405,6 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
   const autopilotOperations = new AutopilotOperations({ ...given, ...parts });
   const keyring = new KeyringOperations({ ...parts, config });
   const invites = new Invites({ ...given, ...parts });
-  const aclAdmin = new AclAdmin({ ...given, ...parts });
   const ca = new Ca({ ...given, ...parts });
   const archives = new Archives({ ...given, ...parts, raft: group, onRestored: onCatalogDoubtful });
   const { compression } = runtime;
@@ -432,10 +419,9 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
     autopilot: autopilotOperations,
     keyring,
     invites,
-    aclAdmin,
     ca,
     raftStats: () => raftStatsOf(group),
     fireEvent: (name, payload) => members.fireEvent(name, payloadNamed(name, payload)),
   });
-  return { cluster, autopilotOperations, keyring, invites, ca, archives, snapshots, endpoints, aclAdmin };
+  return { cluster, autopilotOperations, keyring, invites, ca, archives, snapshots, endpoints };
 }

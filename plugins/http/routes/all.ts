@@ -2,9 +2,6 @@
 import { needing } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { Route } from "../extension.ts";
-import { aclRoutes } from "./acl.ts";
-import { aclExplainRoutes } from "./acl-explain.ts";
-import { aclTemplateRoutes } from "./acl-templates.ts";
 import { authorizeRoutes } from "./agent-authorize.ts";
 import { agentConnectRoutes } from "./agent-connect.ts";
 import { agentControlRoutes } from "./agent-control.ts";
@@ -40,9 +37,6 @@ import { usageRoutes } from "./usage.ts";
 
 export function apiRoutes(context: ApiContext): readonly Route[] {
   return [
-    ...aclRoutes(context),
-    ...aclExplainRoutes(context),
-    ...aclTemplateRoutes(context),
     ...agentControlRoutes(context),
     ...agentConnectRoutes(context),
     ...debugRoutes(context),

@@ -103,8 +103,6 @@ const refusals: readonly (readonly [method: string, args: Encodable, text: strin
   ["Session.Renew", dc, "failed session lookup: index error: UUID must be 36 characters"],
   ["Coordinate.Update", { ...dc, Node: "n", Coord: { ...coord, Vec: [1] } }, "incompatible coordinate"],
   ["Coordinate.Update", { ...dc, Node: "n", Coord: { ...coord, Error: Number.NaN } }, "invalid coordinate"],
-  ["ACL.TokenRead", dc, "ACL support disabled"],
-  ["ACL.PolicyResolve", dc, "ACL support disabled"],
   ["PreparedQuery.Explain", { ...dc, QueryIDOrName: "q" }, "Query not found"],
 ];
 

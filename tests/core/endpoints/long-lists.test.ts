@@ -2,7 +2,6 @@
  * Tests long lists between a server and a client agent. They are encoded and decoded in turns, and
  * must be the same as if they were handled at once.
  */
-import { noAclAdmin } from "../../support/acl.ts";
 import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
 import { ServerAnswers } from "../../../core/agent/client/answers.ts";
 import type { Command } from "../../../core/catalog/commands.ts";
@@ -41,7 +40,6 @@ async function sharedReadOf(
   const logger = recordingLogger([]);
   const { handlers } = rpcEndpoints({
     acl: withoutAcls,
-    aclAdmin: noAclAdmin,
     store,
     cluster: cluster(),
     config: () => config,

@@ -2,7 +2,6 @@
  * Servers that share one catalog, and the store of a client agent that asks them, over a network in
  * memory.
  */
-import { noAclAdmin } from "../../support/acl.ts";
 import { ClientStore } from "../../../core/agent/client/store.ts";
 import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
 import { ServerCalls } from "../../../core/agent/client/calls.ts";
@@ -102,7 +101,6 @@ export async function servedCatalog(crypto: Crypto = platformCrypto): Promise<Se
   const served = catalogStore(world.clock);
   const { handlers } = rpcEndpoints({
     acl: withoutAcls,
-    aclAdmin: noAclAdmin,
     store: served.store,
     cluster: cluster(),
     config: () => config,

@@ -3,7 +3,6 @@
  * Function calls replace Raft and gossip. Its state is that of the Consul agent from which
  * tests/cases/http was recorded.
  */
-import { noAclAdmin } from "../../support/acl.ts";
 import { withoutAcls } from "../../../core/api/acl.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { compression } from "../../../adapters/node-api/compression.ts";
@@ -29,6 +28,7 @@ import { createHooks } from "../../../core/plugin/hooks.ts";
 import type { LogFollow, Logger, LogLevel, Metrics } from "../../../core/ports/telemetry.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { HttpApp } from "../../../plugins/http/app.ts";
+import { aclRoutes } from "../../../plugins/acl/routes/routes.ts";
 import { createApp } from "../../../plugins/http/plugin.ts";
 import type { Route } from "../../../plugins/http/extension.ts";
 import { queryRoutes } from "../../../plugins/prepared-queries/routes.ts";
@@ -98,7 +98,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     },
   });
   let eventTime = 1;
-  const tokens: AgentApi["tokens"] = { get: () => "", toSend: (given) => given ?? "", set: async () => {} };
+  const tokens: AgentApi["tokens"] = { get: () => "", toSend: (given) => given ?? "", set: async () => {}, adopt() {} };
   const agent = {
     config,
     nodeId,
@@ -108,7 +108,6 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     local,
     cluster: createCluster(),
     acl: withoutAcls,
-    aclAdmin: noAclAdmin,
     tokens,
     addresses: () => [],
     invites: remoteInvites(() => Promise.reject(new Error("join codes need a server: see join-codes.test.ts"))),
@@ -155,7 +154,8 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
   };
   const context = { agent, clock, compression, crypto, logger, metrics: silentMetrics, logFollow };
   const executor = { execute: () => Promise.reject(new Error("Only whole agents execute prepared queries")) };
-  const app = createApp(context, [...extensions, ...queryRoutes({ ...context, executor })]);
+  const admin = { perform: () => Promise.reject(new Error("ACLs are off in this test")) };
+  const app = createApp(context, [...extensions, ...aclRoutes({ ...context, admin }), ...queryRoutes({ ...context, executor })]);
   for (const command of founding(config)) apply(command);
   const setLeader = (known: boolean): void => {
     leading = known;

@@ -1,0 +1,272 @@
+/**
+ * A server's administration of ACLs (../requests.ts).
+ *
+ *   request ──► the datacenter that owns the record ──► fresh catalog ──► "acl:write" ──► checks ──► log
+ *
+ * Any server checks and proposes. The command names the index of the record that was checked, so it
+ * has no effect if another write came between; the server then begins again.
+ *
+ *   drafts.ts   checks of all records     tokens.ts   those of tokens     sources.ts   links, identities
+ *   login-token.ts   the token of a login
+ *   bootstrap.ts     the first management token
+ *   questions.ts     authorize, explain and suggest
+ *   legacy.ts        tokens with rules of their own, as before Consul 1.4
+ *   own-change.ts    blocking reads of the caller's token
+ */
+import {
+  type AclCommand,
+  type AclFields,
+  type AclRecords,
+  type AclRow,
+  type AclTable,
+  anonymous,
+  type Grants,
+  idFault,
+  isPrimary,
+  keepsTokens,
+  refused,
+  type ServerContext,
+  tokenForElsewhere,
+  type TokenRecord,
+  unknownToken,
+} from "../../../core/agent/extension.ts";
+import {
+  type AclApi,
+  type AgentConfig,
+  AgentError,
+  type Caller,
+  type Cancel,
+  type Clock,
+  type Consistency,
+  type Crypto,
+  messageOf,
+  type NodeId,
+  type ReadOptions,
+  type Runtime,
+  unreachable,
+} from "../../../core/plugin/mod.ts";
+import type { Logins } from "../login/login.ts";
+import { builtInPolicies, find, findBySecret } from "../records.ts";
+import type { AclAdminApi, AclReplication, AclRequest, AclRequestOf, AclResults, LegacyRequest } from "../requests.ts";
+import { aclCall } from "../rpc/rpc.ts";
+import { bootstrap, type BootstrapOptions } from "./bootstrap.ts";
+import { checkedDraft, type DraftOptions } from "./drafts.ts";
+import { legacyToken, listLegacy } from "./legacy.ts";
+import { loginToken } from "./login-token.ts";
+import { ownChange } from "./own-change.ts";
+import { clonedToken } from "./tokens.ts";
+
+export interface AclAdminOptions extends ServerContext, Pick<BootstrapOptions, "routine" | "logger"> {
+  readonly config: AgentConfig;
+  readonly nodeId: NodeId;
+  readonly acl: AclApi;
+  readonly runtime: Runtime;
+  readonly clock: Clock;
+  readonly crypto: Crypto;
+  readonly replication: { status(): AclReplication | undefined };
+}
+
+/** How often a write begins again because another one changed its record first. */
+const attemptsMax = 16;
+/** The size of a request in JSON: as much as a value of the KV store may have by default. */
+const requestLengthMax = 512 * 1024;
+
+export class AclAdmin implements AclAdminApi {
+  readonly #options: AclAdminOptions & DraftOptions;
+  #logins: Promise<Logins> | undefined;
+
+  constructor(options: AclAdminOptions) {
+    const load = async () => new (await import("../login/login.ts")).Logins(options.runtime);
+    this.#options = { ...options, logins: () => (this.#logins ??= load()) };
+  }
+
+  /** A missing token is the anonymous one here, and never the server's default token. */
+  perform<Request extends AclRequest>(request: Request, options?: Partial<ReadOptions>): Promise<AclResults[Request["kind"]]>;
+  async perform(request: AclRequest, options: Partial<ReadOptions> = {}): Promise<unknown> {
+    const { config, store } = this.#options;
+    const { datacenter, token = "" } = options;
+    if (!config.acl.isEnabled) throw refused("ACL support disabled");
+    if (JSON.stringify(request).length > requestLengthMax)
+      throw new AgentError("too-large", { message: `An ACL record may have at most ${requestLengthMax} bytes: split it` });
+    if (datacenter && datacenter !== config.datacenter) return this.#forward(datacenter, request, options);
+    if (request.kind === "self") return this.#self(request, options);
+    await store.fresh("default");
+    if (!isPrimary(config) && this.#isGlobal(request, token))
+      return this.#forward(config.acl.primaryDatacenter, request, options);
+    return this.#performHere(request, token || anonymous.secret, options.cancel);
+  }
+
+  /** Undefined unless a token that is valid here has this secret. */
+  async grants(secret: string, consistency: Consistency): Promise<Grants | undefined> {
+    return (await this.#holder(secret, consistency))?.grants;
+  }
+
+  async #self({ blocking }: AclRequestOf<"self">, options: Partial<ReadOptions>): Promise<AclResults["self"]> {
+    const { token: secret = "", consistency = "default", cancel } = options;
+    if (blocking !== undefined && blocking.minIndex > 0) {
+      const caller = await this.#holder(secret, consistency);
+      if (caller !== undefined) await ownChange(this.#options, caller, { ...blocking, ...(cancel && { cancel }) });
+    }
+    const token = (await this.grants(secret, consistency))?.token;
+    return { token, index: token?.modifyIndex ?? 1 };
+  }
+
+  async #holder(secret: string, consistency: Consistency): Promise<Caller | undefined> {
+    const { store, acl } = this.#options;
+    if (secret === "") return undefined;
+    await store.fresh(consistency);
+    try {
+      return await acl.resolve(secret);
+    } catch (error) {
+      if (messageOf(error).includes(unknownToken().message)) return undefined;
+      throw error;
+    }
+  }
+
+  async #performHere(request: Exclude<AclRequest, { readonly kind: "self" }>, secret: string, cancel?: Cancel): Promise<unknown> {
+    const { config, raft, callLeader, replication } = this.#options;
+    switch (request.kind) {
+      case "put":
+        return this.#put(
+          secret,
+          () => find(this.#options, request.table, request.record.id),
+          () => checkedDraft(this.#options, request),
+        );
+      case "delete":
+        return this.#delete(request, await this.#writer(secret));
+      case "clone":
+        await this.#writer(secret);
+        return this.#create(clonedToken(this.#options, request));
+      case "login":
+        return this.#create(await loginToken(this.#options, request));
+      case "logout":
+        return this.#logOut(secret);
+      case "bootstrap":
+        if (!isPrimary(config))
+          throw refused(`ACL support disabled: bootstrap in the primary datacenter, ${config.acl.primaryDatacenter}`);
+        if (!raft.isLeader()) return callLeader(aclCall(request, undefined));
+        return this.#stored("tokens", await bootstrap(this.#options, request.secret, (command) => this.#write(command)));
+      case "replication":
+        return raft.isLeader() ? replication.status() : callLeader(aclCall(request, undefined));
+      case "legacyPut":
+      case "legacyDelete":
+      case "legacyList":
+        return this.#performLegacy(request, secret, cancel);
+      case "authorize":
+      case "explain":
+      case "suggest":
+      case "denials":
+        return (await import("./questions.ts")).answer(this.#options, request, secret);
+      default:
+        return unreachable(request);
+    }
+  }
+
+  async #performLegacy(request: LegacyRequest, secret: string, cancel?: Cancel): Promise<unknown> {
+    const options = this.#options;
+    await this.#writer(secret);
+    if (request.kind === "legacyList") {
+      const listed = await listLegacy(options.store, { minIndex: 0, wait: 0, ...request.blocking, ...(cancel && { cancel }) });
+      await this.#writer(secret);
+      return listed;
+    }
+    const current = () => findBySecret(options, request.secret);
+    if (request.kind === "legacyPut") {
+      const row = async () => ({ table: "tokens", record: await legacyToken(options, request, current()) }) as const;
+      return ((await this.#put(secret, current, row)) as TokenRecord).secret;
+    }
+    const id = current()?.id;
+    if (id === anonymous.accessor)
+      throw new AgentError("permission-denied", { message: "Permission denied: Cannot delete anonymous token" });
+    if (id !== undefined) await this.#write({ kind: "aclDelete", table: "tokens", id });
+    return undefined;
+  }
+
+  /**
+   * Whether a secondary datacenter leaves the request to the primary one. Throws if the request is
+   * about local records, and this datacenter may have none.
+   */
+  #isGlobal(request: AclRequest, secret: string): boolean {
+    const options = this.#options;
+    const local = (refusal: string): false => {
+      if (!keepsTokens(options.config)) throw refused(refusal);
+      return false;
+    };
+    if (request.kind === "logout") return findBySecret(options, secret)?.isLocal !== true;
+    if (request.kind === "clone" || (request.kind === "delete" && request.table === "tokens"))
+      return find(options, "tokens", request.id)?.isLocal !== true;
+    if (request.kind === "put" && request.table === "tokens")
+      return !request.record.isLocal || local("Local tokens are disabled");
+    const table = "table" in request ? request.table : undefined;
+    if (request.kind === "login" || table === "authMethods" || table === "bindingRules")
+      return local("Token replication is required for auth methods to function");
+    return table !== undefined || request.kind.startsWith("legacy");
+  }
+
+  async #forward(datacenter: string, request: AclRequest, options: Partial<ReadOptions>): Promise<unknown> {
+    const token = await tokenForElsewhere(this.#options.acl, options.token);
+    return this.#options.datacenters.store(datacenter).call(aclCall(request, token), { ...options, datacenter, token });
+  }
+
+  async #writer(secret: string): Promise<Caller> {
+    const { acl } = this.#options;
+    const caller = await acl.resolve(secret);
+    acl.demand(caller, { resource: "acl", action: "write" });
+    return caller;
+  }
+
+  /** Replaces the `current` record, if there is one, with the `checked` one. */
+  async #put(
+    secret: string,
+    current: () => AclRecords[AclTable] | undefined,
+    checked: () => Promise<AclRow>,
+  ): Promise<AclRecords[AclTable]> {
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      await this.#writer(secret);
+      const index = current()?.modifyIndex ?? 0;
+      const row = await checked();
+      if (await this.#write({ kind: "aclPut", index, ...row })) return this.#stored(row.table, row.record.id);
+    }
+    throw refused("Cannot write the ACL record, because other requests keep changing it. Try again");
+  }
+
+  async #create(record: AclFields<"tokens">): Promise<TokenRecord> {
+    await this.#write({ kind: "aclPut", table: "tokens", index: 0, record });
+    return this.#stored("tokens", record.id);
+  }
+
+  async #delete({ table, id }: AclRequestOf<"delete">, caller: Caller): Promise<void> {
+    const found = find(this.#options, table, id);
+    if (table === "tokens") {
+      if (idFault(id) !== undefined) throw refused("Accessor ID is missing or an invalid UUID");
+      if (id === anonymous.accessor) throw refused("Delete operation not permitted on the anonymous token");
+      if (found?.id === caller.accessor) throw refused("Deletion of the request's authorization token is not permitted");
+    }
+    const builtIn = table === "policies" ? builtInPolicies.get(id) : undefined;
+    if (builtIn !== undefined) throw refused(`Delete operation not permitted on the builtin ${builtIn.name} policy`);
+    if (found !== undefined) await this.#write({ kind: "aclDelete", table, id, sparesGlobal: !isPrimary(this.#options.config) });
+  }
+
+  async #logOut(secret: string): Promise<void> {
+    const token = (await this.#options.acl.resolve(secret)).grants?.token;
+    if (token === undefined || token.id === anonymous.accessor) throw unknownToken();
+    if (token.authMethod === "")
+      throw new AgentError("permission-denied", { message: "Permission denied: token wasn't created via login" });
+    await this.#write({ kind: "aclDelete", table: "tokens", id: token.id });
+  }
+
+  /** Returns whether the command had an effect. This server's catalog has applied it by then. */
+  async #write(command: AclCommand): Promise<boolean> {
+    const { store } = this.#options;
+    const result = await store.write(command);
+    if (result.kind === "rejected") throw refused(result.message);
+    await store.fresh("default");
+    return result.kind === "took" && result.effect;
+  }
+
+  #stored<Table extends AclTable>(table: Table, id: string): AclRecords[Table] {
+    const record = find(this.#options, table, id);
+    if (record === undefined) throw refused("The ACL record was written, but another request has already deleted it");
+    return record;
+  }
+}

@@ -1,0 +1,109 @@
+/** Turns drafts into the records that are stored. Throws `rejected` with Consul's texts. */
+import {
+  type AclDraft,
+  type AclFields,
+  type AclRow,
+  checkNewRules,
+  hashed,
+  idFault,
+  isPrimary,
+  refused,
+} from "../../../core/agent/extension.ts";
+import { type AgentConfig, formatDuration, goQuote, inTurns, unreachable, uuid } from "../../../core/plugin/mod.ts";
+import type { Logins } from "../login/login.ts";
+import { builtInPolicies, find, namePatterns, type RecordOptions } from "../records.ts";
+import { allowedCharacters, checkedSources } from "./sources.ts";
+import { checkedToken, ttlFault } from "./tokens.ts";
+
+export interface DraftOptions extends RecordOptions {
+  readonly config: Pick<AgentConfig, "acl" | "datacenter">;
+  /** Loads the code at its first use. */
+  readonly logins: () => Promise<Logins>;
+}
+
+/** Reads the catalog only before it first waits, so the record fits the state at the call. */
+export async function checkedDraft(options: DraftOptions, draft: AclDraft): Promise<AclRow> {
+  switch (draft.table) {
+    case "tokens":
+      return { table: draft.table, record: checkedToken(options, draft) };
+    case "policies":
+      return { table: draft.table, record: await checkedPolicy(options, draft.record) };
+    case "roles":
+      return { table: draft.table, record: checkedRole(options, draft.record) };
+    case "authMethods":
+      return { table: draft.table, record: await checkedMethod(options, draft.record) };
+    case "bindingRules":
+      return { table: draft.table, record: await checkedRule(options, draft.record) };
+    default:
+      return unreachable(draft);
+  }
+}
+
+async function checkedPolicy(options: RecordOptions, draft: AclFields<"policies">): Promise<AclFields<"policies">> {
+  checkName("Policy", draft.name);
+  const before = replacedBy(options, "policies", "Policy", draft);
+  const builtIn = builtInPolicies.get(draft.id);
+  if (/^builtin\//i.test(draft.name) && draft.name !== builtIn?.name)
+    throw refused("Invalid Policy: invalid Name. Names cannot be prefixed with 'builtin/'");
+  if (builtIn !== undefined) {
+    if (draft.datacenters.length > 0)
+      throw refused(`Changing the Datacenters of the builtin ${builtIn.name} policy is not permitted`);
+    if (draft.rules !== before?.rules)
+      throw refused(`Changing the Rules for the builtin ${builtIn.name} policy is not permitted`);
+  }
+  await inTurns(options.clock, checkNewRules(draft.rules));
+  return hashed(options.crypto, { ...draft, id: before?.id ?? uuid(options.crypto) });
+}
+
+function checkedRole(options: RecordOptions, draft: AclFields<"roles">): AclFields<"roles"> {
+  checkName("Role", draft.name);
+  const id = replacedBy(options, "roles", "Role", draft)?.id ?? uuid(options.crypto);
+  return hashed(options.crypto, { ...draft, id, ...checkedSources(options, draft, { noun: "role", isLocal: false }) });
+}
+
+async function checkedMethod(options: DraftOptions, draft: AclFields<"authMethods">): Promise<AclFields<"authMethods">> {
+  checkName("Auth Method", draft.id);
+  const type = find(options, "authMethods", draft.id)?.type ?? draft.type;
+  if (draft.type !== "" && draft.type !== type) throw refused("the Type field of an Auth Method is immutable");
+  const fault = draft.tokenTtlMax === 0 ? undefined : ttlFault(draft.tokenTtlMax);
+  if (fault !== undefined) throw refused(`MaxTokenTTL ${formatDuration(draft.tokenTtlMax)} ${fault}`);
+  if (!["", "local", "global"].includes(draft.tokenLocality))
+    throw refused("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
+  if (draft.tokenLocality === "global" && !isPrimary(options.config))
+    throw refused("Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter");
+  const method = { ...draft, type, tokenTtlMax: Math.floor(draft.tokenTtlMax) };
+  await (await options.logins()).checkMethod(method);
+  return method;
+}
+
+async function checkedRule(options: DraftOptions, draft: AclFields<"bindingRules">): Promise<AclFields<"bindingRules">> {
+  const before = replacedBy(options, "bindingRules", "Binding Rule", draft);
+  const authMethod = before?.authMethod ?? draft.authMethod;
+  if (draft.authMethod !== "" && draft.authMethod !== authMethod)
+    throw refused("the AuthMethod field of an Binding Rule is immutable");
+  if (authMethod === "") throw refused("Invalid Binding Rule: no AuthMethod is set");
+  const method = find(options, "authMethods", authMethod);
+  if (method === undefined) throw refused(`cannot find auth method with name ${goQuote(authMethod)}`);
+  const rule = { ...draft, authMethod, id: before?.id ?? uuid(options.crypto) };
+  (await options.logins()).checkRule(rule, method);
+  return rule;
+}
+
+function checkName(noun: keyof typeof namePatterns, name: string): void {
+  if (name === "") throw refused(`Invalid ${noun}: no Name is set`);
+  if (!namePatterns[noun].test(name)) throw refused(`Invalid ${noun}: invalid Name. ${allowedCharacters}`);
+}
+
+/** The record that a draft with an ID replaces. Undefined for a draft without one. */
+function replacedBy<Table extends "policies" | "roles" | "bindingRules">(
+  options: RecordOptions,
+  table: Table,
+  noun: string,
+  { id }: { readonly id: string },
+) {
+  if (id === "") return undefined;
+  if (idFault(id) !== undefined) throw refused(`${noun} ID invalid UUID`);
+  const before = find(options, table, id);
+  if (before === undefined) throw refused(`cannot find ${noun.toLowerCase()} ${id}`);
+  return before;
+}

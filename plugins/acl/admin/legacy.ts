@@ -1,0 +1,60 @@
+/** Makes and lists the tokens of the API from before Consul 1.4. Throws with Consul's texts. */
+import {
+  type AclFields,
+  checkNewRules,
+  hiddenSecret,
+  newToken,
+  readKey,
+  refused,
+  type TokenRecord,
+} from "../../../core/agent/extension.ts";
+import { AgentError, type Blocking, inTurns, messageOf, type Steps, type StoreApi } from "../../../core/plugin/mod.ts";
+import { type LegacyDraft, type LegacyToken, legacyTokens } from "../legacy.ts";
+import { find, managementToken, type RecordOptions } from "../records.ts";
+import type { AclResults } from "../requests.ts";
+
+/** Consul's agents take the first three for built-in policies. */
+const reservedSecrets = ["allow", "deny", "manage", hiddenSecret];
+
+/** The token that replaces `before`, which has the draft's secret. */
+export async function legacyToken(
+  options: RecordOptions,
+  { secret, name, type, rules }: LegacyDraft,
+  before: TokenRecord | undefined,
+): Promise<AclFields<"tokens">> {
+  if (type !== "client" && type !== "management") throw refused("Invalid ACL Type");
+  if (before !== undefined && before.legacy === undefined)
+    throw refused("Cannot use legacy endpoint to modify a non-legacy token");
+  if (reservedSecrets.includes(secret))
+    throw new AgentError("permission-denied", { message: "Permission denied: Cannot modify root ACL" });
+  if (find(options, "tokens", secret) !== undefined) throw refused("Invalid Token: the ID is an AccessorID, which is public");
+  await inTurns(options.clock, checkNewRules(rules, "legacy")).catch((error: unknown) => {
+    throw refused(`ACL rule compilation failed: ${messageOf(error)}`);
+  });
+  const kept = before && { id: before.id, created: before.created };
+  return (type === "client" ? newToken : managementToken)(options, {
+    ...kept,
+    secret,
+    description: name,
+    legacy: { type, rules },
+  });
+}
+
+/** `store` has no guard. The caller checks "acl:write" before and after the wait. */
+export async function listLegacy(store: Pick<StoreApi, "readShared">, blocking: Blocking): Promise<AclResults["legacyList"]> {
+  const [query, options] = [{ kind: "aclTokens", isLocal: false }, { consistency: "default" }] as const;
+  const { meta, rendered } = await store.readShared<"aclTokens", readonly LegacyToken[]>(
+    { key: readKey(query, options, ["rpc", "legacy"]), query, options, render: legacyTokens, renderLong: pickLegacy },
+    blocking,
+  );
+  return { tokens: rendered, index: meta.index };
+}
+
+function* pickLegacy(tokens: Iterable<TokenRecord | undefined>): Steps<readonly LegacyToken[]> {
+  const found: LegacyToken[] = [];
+  for (const token of tokens) {
+    found.push(...legacyTokens([token]));
+    yield;
+  }
+  return found;
+}

@@ -1,0 +1,48 @@
+/** Makes the token of a login. */
+import { type AclFields, newToken, refused, unknownToken } from "../../../core/agent/extension.ts";
+import { AgentError, sameData } from "../../../core/plugin/mod.ts";
+import { jsonStringMap } from "../../http/extension.ts";
+import { find, findByName } from "../records.ts";
+import type { AclRequestOf } from "../requests.ts";
+import type { DraftOptions } from "./drafts.ts";
+import { checkedLinks, checkedSources } from "./sources.ts";
+
+/** A login needs no right to write, so it may store only little. */
+const metaLengthMax = 4096;
+
+/** Rejects with `permission-denied` if the method is unknown or the bearer would get no rights. */
+export async function loginToken(
+  options: DraftOptions,
+  { authMethod, bearer, meta, source }: AclRequestOf<"login">,
+): Promise<AclFields<"tokens">> {
+  const terms = () => ({
+    method: find(options, "authMethods", authMethod),
+    rules: options.catalog.evaluate<"aclBindingRules">({ kind: "aclBindingRules", authMethod }).answer,
+  });
+  const { method, rules } = terms();
+  if (method === undefined) throw unknownToken();
+  const noted = jsonStringMap(meta);
+  if (noted.length > metaLengthMax) throw refused(`Cannot log in: Meta may have at most ${metaLengthMax} characters`);
+  const bound = await (await options.logins()).bind(method, rules, bearer, options.config.datacenter, source);
+  // Verifying may take seconds, in which an operator may have withdrawn the trust.
+  if (!sameData({ method, rules }, terms())) throw refused("Cannot log in: the auth method has just changed. Try again");
+
+  const isLocal = method.tokenLocality !== "global";
+  const existing = (table: "policies" | "roles") =>
+    bound[table].filter(({ name }) => findByName(options, table, name) !== undefined);
+  const rights = {
+    ...checkedSources(options, { ...bound, policies: existing("policies") }, { noun: "token", isLocal }),
+    roles: checkedLinks(options, "roles", existing("roles")),
+  };
+  if (Object.values(rights).every((list) => list.length === 0))
+    throw new AgentError("permission-denied", { message: "Permission denied: no binding rule gives this identity any rights" });
+  const created = Math.floor(options.clock.wall());
+  return newToken(options, {
+    ...rights,
+    isLocal,
+    created,
+    expires: method.tokenTtlMax === 0 ? undefined : created + method.tokenTtlMax,
+    authMethod: method.id,
+    description: noted === "{}" ? "token created via login" : `token created via login: ${noted}`,
+  });
+}

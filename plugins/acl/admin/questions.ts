@@ -1,0 +1,97 @@
+/** Answers questions about the rights of a token. Those about another's token need "acl:read". */
+import {
+  anonymous,
+  Callers,
+  hasExpired,
+  idFault,
+  keepsTokens,
+  type ServerContext,
+  type TokenRecord,
+} from "../../../core/agent/extension.ts";
+import {
+  type AclApi,
+  type AgentConfig,
+  AgentError,
+  type Caller,
+  inTurns,
+  type Millis,
+  type NodeId,
+  unreachable,
+} from "../../../core/plugin/mod.ts";
+import { Advice } from "../advice.ts";
+import { noSuchAccessor, type Suggestion } from "../questions.ts";
+import { find, type RecordOptions } from "../records.ts";
+import type { AclQuestion, AclRequestOf } from "../requests.ts";
+import { aclCall } from "../rpc/rpc.ts";
+
+const denialsTimeout: Millis = 2000;
+
+interface QuestionOptions extends RecordOptions, Pick<ServerContext, "raft" | "callServer" | "datacenters"> {
+  readonly config: Pick<AgentConfig, "acl" | "datacenter">;
+  readonly nodeId: NodeId;
+  readonly acl: Pick<AclApi, "resolve" | "demand" | "denied">;
+}
+
+export async function answer(options: QuestionOptions, question: AclQuestion, secret: string): Promise<unknown> {
+  const caller = await options.acl.resolve(secret);
+  if (question.kind === "authorize") return question.permissions.map((permission) => caller.access.decide(permission).isAllowed);
+  const accessor = question.accessor.toLowerCase();
+  const isOwn = accessor === "" || accessor === caller.accessor.toLowerCase();
+  // All strangers share the anonymous token, and its denials name what the others asked for.
+  const isShared = question.kind !== "explain" && caller.accessor === anonymous.accessor;
+  if (!isOwn || isShared) options.acl.demand(caller, { resource: "acl", action: "read" });
+  const subject = isOwn ? caller : await callerByAccessor(options, accessor, secret);
+  switch (question.kind) {
+    case "explain":
+      return inTurns(options.clock, (await adviceAbout(options, subject)).explain(question.permission));
+    case "suggest":
+      return suggest(options, subject, question, secret);
+    case "denials":
+      return options.acl.denied(subject.accessor);
+    default:
+      return unreachable(question);
+  }
+}
+
+function adviceAbout({ clock, config }: QuestionOptions, subject: Caller): Promise<Advice> {
+  return inTurns(clock, Advice.about(subject, config.datacenter));
+}
+
+/** Asks all servers, because each one remembers only the requests that it has denied itself. */
+async function suggest(
+  options: QuestionOptions,
+  subject: Caller,
+  { denied }: AclRequestOf<"suggest">,
+  secret: string,
+): Promise<Suggestion> {
+  const { nodeId, raft, callServer, acl, clock } = options;
+  const call = aclCall({ kind: "denials", accessor: subject.accessor }, secret);
+  const others = raft.servers().filter(({ id }) => id !== nodeId);
+  const answers = await Promise.all(others.map(({ id }) => callServer(id, call, denialsTimeout, secret).catch(() => undefined)));
+  const all = [...denied, ...acl.denied(subject.accessor), ...answers.flatMap((permissions) => permissions ?? [])];
+  const suggestion = await inTurns(clock, (await adviceAbout(options, subject)).suggest(all));
+  const silent = others.filter((_, at) => answers[at] === undefined);
+  const gaps = silent.map(({ address }) => `The server at ${address} did not answer, so its denials are missing.`);
+  return { ...suggestion, Notes: [...suggestion.Notes, ...gaps] };
+}
+
+async function callerByAccessor(options: QuestionOptions, accessor: string, secret: string): Promise<Caller> {
+  const token = idFault(accessor) === undefined ? await tokenOf(options, accessor, secret) : undefined;
+  // The text leaves the ID out, because people confuse it with the secret.
+  if (token === undefined || hasExpired(token, options.clock)) throw new AgentError("not-found", { message: noSuchAccessor });
+  const roles = token.roles.flatMap(({ id }) => find(options, "roles", id) ?? []);
+  const policies = [token, ...roles].flatMap((holder) =>
+    holder.policies.flatMap(({ id }) => find(options, "policies", id) ?? []),
+  );
+  return new Callers(options).of({ token, roles, policies: [...new Set(policies)] });
+}
+
+/** Every datacenter has the roles and the policies, but not every one has the tokens. */
+async function tokenOf(options: QuestionOptions, id: string, token: string): Promise<TokenRecord | undefined> {
+  if (keepsTokens(options.config)) return find(options, "tokens", id);
+  const datacenter = options.config.acl.primaryDatacenter;
+  const read = await options.datacenters
+    .store(datacenter)
+    .read<"aclToken">({ kind: "aclToken", id }, { datacenter, token, consistency: "default" });
+  return read.answer?.isLocal === false ? read.answer : undefined;
+}

@@ -1,0 +1,81 @@
+/** Checks the links and identities of a token or a role. Throws `rejected` with Consul's texts. */
+import {
+  idLookupFault,
+  isIdentityName,
+  type Link,
+  refused,
+  type RuleSources,
+  templateFault,
+} from "../../../core/agent/extension.ts";
+import { goQuote } from "../../../core/plugin/mod.ts";
+import { find, findByName, type RecordOptions } from "../records.ts";
+
+/** For each kind of link or identity. All rules of a token are compiled in one turn. */
+const sourcesMax = 1000;
+export const allowedCharacters = "Only alphanumeric characters, '-' and '_' are allowed";
+
+interface Holder {
+  readonly noun: "token" | "role";
+  readonly isLocal: boolean;
+  /** The identities that the holder has already. Servers issue some whose names Consul refuses. */
+  readonly kept?: RuleSources["nodeIdentities"];
+}
+
+/** Returns the sources with complete links, and without duplicates. */
+export function checkedSources(options: RecordOptions, sources: RuleSources, { noun, isLocal, kept = [] }: Holder): RuleSources {
+  const policies = checkedLinks(options, "policies", sources.policies);
+  for (const { service, datacenters } of bounded("service identities", sources.serviceIdentities)) {
+    if (service === "") throw refused(`Service identity is missing the service name field on this ${noun}`);
+    const subject = `Service identity ${goQuote(service)}`;
+    if (isLocal && datacenters.length > 0) throw refused(`${subject} cannot specify a list of datacenters on a local token`);
+    if (!isIdentityName(service)) throw refused(`${subject} has an invalid name. ${allowedCharacters}`);
+  }
+  for (const { node, datacenter } of bounded("node identities", sources.nodeIdentities)) {
+    if (node === "") throw refused(`Node identity is missing the node name field on this ${noun}`);
+    if (datacenter === "") throw refused(`Node identity is missing the datacenter field on this ${noun}`);
+    if (!isIdentityName(node) && !kept.some((known) => known.node === node))
+      throw refused(`Node identity has an invalid name. ${allowedCharacters}`);
+  }
+  for (const templated of bounded("templated policies", sources.templatedPolicies)) {
+    const fault = templateFault(templated);
+    if (fault !== undefined) throw refused(fault);
+  }
+  return {
+    policies,
+    serviceIdentities: merged(sources.serviceIdentities),
+    nodeIdentities: distinct(sources.nodeIdentities),
+    templatedPolicies: distinct(sources.templatedPolicies),
+  };
+}
+
+/** A link with an ID names that record, whatever its name says. */
+export function checkedLinks(options: RecordOptions, table: "policies" | "roles", links: readonly Link[]): readonly Link[] {
+  const noun = table === "roles" ? "role" : "policy";
+  const complete = ({ id, name }: Link): Link => {
+    const fault = id === "" ? undefined : idLookupFault(id);
+    if (fault !== undefined)
+      throw refused(`Error looking up ${noun} for id ${goQuote(id)}: failed acl ${noun} lookup: index error: ${fault}`);
+    const found = id === "" ? findByName(options, table, name) : find(options, table, id);
+    if (found === undefined) throw refused(`No such ACL ${noun} with ${id === "" ? "name" : "ID"} ${goQuote(id || name)}`);
+    return { id: found.id, name: found.name };
+  };
+  return distinct(bounded(table, links).map(complete));
+}
+
+function bounded<Item>(what: string, items: readonly Item[]): readonly Item[] {
+  if (items.length <= sourcesMax) return items;
+  throw refused(`Cannot attach ${items.length} ${what}: the limit is ${sourcesMax}. Combine their rules in a policy`);
+}
+
+function distinct<Item>(items: readonly Item[]): readonly Item[] {
+  return [...new Map(items.map((item) => [JSON.stringify(item), item])).values()];
+}
+
+/** One identity for each service, sorted. If one of them holds everywhere, so does the result. */
+function merged(identities: RuleSources["serviceIdentities"]): RuleSources["serviceIdentities"] {
+  const services = [...new Set(identities.map(({ service }) => service))].sort();
+  return services.map((service) => {
+    const lists = identities.filter((identity) => identity.service === service).map(({ datacenters }) => datacenters);
+    return { service, datacenters: lists.some((list) => list.length === 0) ? [] : [...new Set(lists.flat())].sort() };
+  });
+}

@@ -1,0 +1,102 @@
+/** Makes tokens of drafts and of other tokens. Throws `rejected` with Consul's texts. */
+import {
+  type AclDraft,
+  type AclFields,
+  hasExpired,
+  hashed,
+  idFault,
+  idLookupFault,
+  newToken,
+  refused,
+  type TokenRecord,
+  unknownToken,
+} from "../../../core/agent/extension.ts";
+import { type EpochMillis, formatDuration, goQuote, type Millis } from "../../../core/plugin/mod.ts";
+import { find, findBySecret, type RecordOptions, reservedPrefix } from "../records.ts";
+import type { AclRequestOf } from "../requests.ts";
+import { checkedLinks, checkedSources } from "./sources.ts";
+
+type Token = AclFields<"tokens">;
+type Draft = Extract<AclDraft, { readonly table: "tokens" }>;
+
+const ttlMin: Millis = 60_000;
+const ttlMax: Millis = 24 * 3_600_000;
+
+export function checkedToken(options: RecordOptions, draft: Draft): Token {
+  return draft.isNew === true || draft.record.id === "" ? created(options, draft) : replaced(options, draft);
+}
+
+export function clonedToken(options: RecordOptions, { id, description }: AclRequestOf<"clone">): Token {
+  const original = findValid(options, id);
+  if (original === undefined) throw unknownToken();
+  if (original.authMethod !== "") throw refused("Cannot clone a token created from an auth method");
+  if (original.legacy?.rules) throw refused("Cannot clone a legacy ACL with this endpoint");
+  const { isLocal, expires } = original;
+  const rights = rightsOf(options, original, original.nodeIdentities);
+  return newToken(options, { ...rights, isLocal, expires, description: description || original.description });
+}
+
+/** Checks an accessor or a secret that the user chose. Neither may be the other of any token. */
+export function checkChosenId(options: RecordOptions, field: "AccessorID" | "SecretID", id: string): void {
+  if (id === "") return;
+  if (idFault(id) !== undefined) throw refused(`Invalid Token: ${field} is not a valid UUID`);
+  if ((find(options, "tokens", id) ?? findBySecret(options, id)) !== undefined)
+    throw refused(`Invalid Token: ${field} is already in use`);
+  if (id.startsWith(reservedPrefix))
+    throw refused(`Invalid Token: UUIDs with the prefix ${goQuote(reservedPrefix)} are reserved`);
+}
+
+/** Says which limit the lifetime of a token breaks, as the end of a sentence. */
+export function ttlFault(ttl: Millis): string | undefined {
+  if (ttl > ttlMax) return `cannot be more than ${formatDuration(ttlMax)}`;
+  return ttl < ttlMin ? `cannot be less than ${formatDuration(ttlMin)}` : undefined;
+}
+
+function created(options: RecordOptions, draft: Draft): Token {
+  const { record } = draft;
+  const fault = record.id === "" ? undefined : idLookupFault(record.id);
+  if (fault !== undefined) throw refused(`Failed acl token lookup by accessor: failed acl token lookup: index error: ${fault}`);
+  checkChosenId(options, "AccessorID", record.id);
+  checkChosenId(options, "SecretID", record.secret);
+  if (record.id !== "" && record.id.toLowerCase() === record.secret.toLowerCase())
+    throw refused("Invalid Token: SecretID must differ from the AccessorID, which is public");
+  if (record.authMethod !== "") throw refused("AuthMethod field is disallowed outside of Login");
+  const now = Math.floor(options.clock.wall());
+  return newToken(options, { ...record, created: now, expires: expiryOf(draft, now), ...rightsOf(options, record) });
+}
+
+function expiryOf({ record, ttl = 0 }: Draft, now: EpochMillis): EpochMillis | undefined {
+  if (ttl < 0) throw refused(`Token Expiration TTL '${formatDuration(ttl)}' should be > 0`);
+  if (ttl > 0 && record.expires !== undefined) throw refused("Token Expiration TTL and Expiration Time cannot both be set");
+  const expires = ttl > 0 ? now + Math.floor(ttl) : record.expires;
+  if (expires === undefined) return undefined;
+  if (expires < now) throw refused("ExpirationTime cannot be before CreateTime");
+  const fault = ttlFault(expires - now);
+  if (fault !== undefined) throw refused(`ExpirationTime ${fault} in the future (was ${formatDuration(expires - now)})`);
+  return expires;
+}
+
+function replaced(options: RecordOptions, { record, ttl = 0 }: Draft): Token {
+  const { id, description } = record;
+  const before = findValid(options, id);
+  if (before === undefined) throw refused(`Cannot find token ${goQuote(id)}`);
+  if (record.secret !== "" && findBySecret(options, record.secret)?.id !== before.id)
+    throw refused("Changing a tokens SecretID is not permitted");
+  if (record.isLocal !== before.isLocal) throw refused(`cannot toggle local mode of ${id}`);
+  if (record.authMethod !== "" && record.authMethod !== before.authMethod) throw refused(`Cannot change AuthMethod of ${id}`);
+  if (ttl !== 0 || (record.expires ?? before.expires) !== before.expires) throw refused(`Cannot change expiration time of ${id}`);
+  const { createIndex: _created, modifyIndex: _modified, legacy: _upgraded, ...kept } = before;
+  return hashed(options.crypto, { ...kept, description, ...rightsOf(options, record, before.nodeIdentities) });
+}
+
+function rightsOf(options: RecordOptions, token: Token, kept: Token["nodeIdentities"] = []) {
+  return {
+    ...checkedSources(options, token, { noun: "token", isLocal: token.isLocal, kept }),
+    roles: checkedLinks(options, "roles", token.roles),
+  };
+}
+
+function findValid(options: RecordOptions, id: string): TokenRecord | undefined {
+  const token = find(options, "tokens", id);
+  return hasExpired(token, options.clock) ? undefined : token;
+}

@@ -1,0 +1,212 @@
+/**
+ * The leader of a secondary datacenter keeps a copy of the primary's policies and roles, and with
+ * `enable_token_replication` of its global tokens. One round makes the copy equal to the original:
+ *
+ *   read:    tokens ──► roles ──► policies
+ *   write:   end tokens ──► put policies ──► put roles ──► put tokens ──► end roles and policies
+ *
+ * The order keeps every link alive, because a dead link to a policy that denies would widen the
+ * rights of a token. Local tokens are never touched.
+ */
+import {
+  type AclCommand,
+  type AclRecords,
+  type AclRow,
+  anonymous,
+  type Asking,
+  batchCall,
+  type Call,
+  changeOf,
+  type Copy,
+  hashSecret,
+  hiddenSecret,
+  isPrimary,
+  Replication,
+  type ReplicationOptions,
+  type ServerContext,
+  type TokenRecord,
+  writeAll,
+} from "../../../core/agent/extension.ts";
+import { AgentError, type LogIndex, type ReadOptions, type StoreApi, Turns } from "../../../core/plugin/mod.ts";
+import { find, findByName, type RecordOptions } from "../records.ts";
+import type { AclReplication } from "../requests.ts";
+
+type Primary = Pick<StoreApi, "read" | "readShared"> & { call<Reply>(call: Call<Reply>, options: ReadOptions): Promise<Reply> };
+
+export interface AclReplicatorOptions extends RecordOptions, ReplicationOptions {
+  /** This server's store, without its guard. */
+  readonly store: Pick<StoreApi, "read">;
+  readonly raft: Pick<ServerContext["raft"], "write">;
+  readonly datacenters: { store(datacenter: string): Primary };
+}
+
+const lists = {
+  policies: { kind: "aclPolicies" },
+  roles: { kind: "aclRoles" },
+  tokens: { kind: "aclTokens", isLocal: false },
+} as const;
+type CopiedTable = keyof typeof lists;
+type ListKind = (typeof lists)[CopiedTable]["kind"];
+type Copied = AclRecords[CopiedTable];
+
+interface Difference<Table extends CopiedTable> {
+  /** Of the primary's list. */
+  readonly index: LogIndex;
+  readonly changed: readonly AclRecords[Table][];
+  /** The IDs of the records that only the copy has. */
+  readonly gone: readonly string[];
+}
+
+/** The records in one reply. A policy may have half a megabyte. */
+const fetchedMax = { policies: 32, roles: 256, tokens: 1024 };
+
+export class AclReplicator {
+  readonly #config: ReplicationOptions["config"];
+  readonly #replication: Replication<CopiedTable>;
+
+  constructor(options: AclReplicatorOptions) {
+    this.#config = options.config;
+    this.#replication = new Replication(options, "ACL", (asking) => new AclCopy(options, asking));
+  }
+
+  /** Undefined if this datacenter copies nothing. */
+  status(): AclReplication | undefined {
+    const { isEnabled, primaryDatacenter: source, replicatesTokens: includesTokens } = this.#config.acl;
+    if (!isEnabled || isPrimary(this.#config)) return undefined;
+    return { indexes: { policies: 0, roles: 0, tokens: 0 }, ...this.#replication.status(), source, includesTokens };
+  }
+
+  start(): void {
+    if (this.#config.acl.isEnabled) this.#replication.start();
+  }
+
+  stop(): void {
+    this.#replication.stop();
+  }
+}
+
+class AclCopy implements Copy<CopiedTable> {
+  readonly tables: readonly CopiedTable[];
+  readonly #options: AclReplicatorOptions;
+  readonly #primary: Primary;
+  readonly #asking: Asking;
+  /** A record that cannot be stored fails the round at its end, so that it holds up no other. */
+  #fault: string | undefined;
+
+  constructor(options: AclReplicatorOptions, asking: Asking) {
+    this.tables = options.config.acl.replicatesTokens ? ["policies", "roles", "tokens"] : ["policies", "roles"];
+    this.#options = options;
+    this.#primary = options.datacenters.store(asking.datacenter);
+    this.#asking = asking;
+  }
+
+  async update(): Promise<Readonly<Record<CopiedTable, LogIndex>>> {
+    const tokens = this.tables.includes("tokens") ? await this.#compare("tokens") : { index: 0, changed: [], gone: [] };
+    const roles = await this.#compare("roles");
+    const policies = await this.#compare("policies");
+    await this.#delete("tokens", tokens.gone);
+    await this.#putNamed("policies", policies.changed);
+    await this.#putNamed("roles", roles.changed);
+    await this.#putTokens(tokens.changed);
+    await this.#delete("roles", roles.gone);
+    await this.#delete("policies", policies.gone);
+    this.#throwFault();
+    return { policies: policies.index, roles: roles.index, tokens: tokens.index };
+  }
+
+  changeOf(table: CopiedTable, minIndex: LogIndex): Promise<unknown> {
+    return changeOf(this.#primary, lists[table], minIndex, this.#asking);
+  }
+
+  /** The lists of Consul's servers lack rules and secrets, so changed records are read again. */
+  async #compare<Table extends CopiedTable>(table: Table): Promise<Difference<Table>> {
+    const { store, clock } = this.#options;
+    const theirs = await this.#primary.read<ListKind>(lists[table], this.#asking);
+    const ours = await store.read<ListKind>(lists[table], { consistency: "stale" });
+    const turns = new Turns(clock);
+    const unmatched = new Map<string, Copied>();
+    for (const record of ours.answer) {
+      unmatched.set(record.id, record);
+      if (turns.over) await turns.next();
+    }
+    const wanted: string[] = [];
+    for (const record of theirs.answer) {
+      if (isCurrent(unmatched.get(record.id), record)) unmatched.delete(record.id);
+      else if (record.id !== "") wanted.push(record.id); // a token from before 1.4 may have no ID
+      if (turns.over) await turns.next();
+    }
+    const changed: AclRecords[Table][] = [];
+    for (let at = 0; at < wanted.length; at += fetchedMax[table]) {
+      const records = await this.#primary.call(batchCall(table, wanted.slice(at, at + fetchedMax[table])), this.#asking);
+      // A token that was made anew under its ID ends first, which frees its old secret.
+      for (const record of records) if (birthOf(unmatched.get(record.id)) === birthOf(record)) unmatched.delete(record.id);
+      changed.push(...records);
+    }
+    return { index: theirs.meta.index, changed, gone: [...unmatched.keys()] };
+  }
+
+  /** Names are unique and may have changed hands, so their former holders step aside first. */
+  async #putNamed(table: "policies" | "roles", records: readonly AclRecords[typeof table][]): Promise<void> {
+    await this.#write(records, ({ id, name }) => {
+      const holder = findByName(this.#options, table, name);
+      return holder && holder.id !== id ? put(table, { ...holder, name: `renamed ${holder.id}`, hash: "" }) : undefined;
+    });
+    await this.#write(records, (record) => put(table, record));
+    // Later records may link to the one that is missing.
+    this.#throwFault();
+  }
+
+  /** The anonymous token comes last, because it tells the servers that the copy is complete. */
+  async #putTokens(tokens: readonly TokenRecord[]): Promise<void> {
+    for (const isLast of [false, true])
+      await this.#write(
+        tokens.filter(({ id }) => (id === anonymous.accessor) === isLast),
+        (token) => this.#tokenCommand(token),
+      );
+  }
+
+  /** The placeholder for a secret must never become one (CVE-2019-8336). */
+  #tokenCommand(token: TokenRecord): AclCommand | undefined {
+    const before = find(this.#options, "tokens", token.id);
+    const secret = token.secret === hiddenSecret ? before?.secret : token.secret;
+    if (before?.isLocal || token.isLocal) this.#fault = `Cannot copy the token ${token.id}: a local token has its AccessorID`;
+    else if (!secret) this.#fault = 'The replication token may not read the secrets of tokens. It needs the rule acl = "write"';
+    else return this.#storing({ ...token, secret, secretHash: hashSecret(this.#options.crypto, secret) }, before);
+    return undefined;
+  }
+
+  /**
+   * The first complete copy uses the bootstrap up. Otherwise anybody could make a management token
+   * on the day when this datacenter becomes the primary one.
+   */
+  #storing(token: TokenRecord, before: TokenRecord | undefined): AclCommand {
+    if (token.id !== anonymous.accessor || before !== undefined) return put("tokens", token);
+    const { answer: resetIndex } = this.#options.catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" });
+    return { kind: "aclBootstrap", token, resetIndex };
+  }
+
+  #delete(table: CopiedTable, ids: readonly string[]): Promise<void> {
+    return this.#write(ids, (id) => ({ kind: "aclDelete", table, id }));
+  }
+
+  async #write<Item>(items: readonly Item[], commandOf: (item: Item) => AclCommand | undefined): Promise<void> {
+    const { raft, clock } = this.#options;
+    this.#fault = (await writeAll({ group: raft, clock }, items, commandOf, this.#asking.cancel)) ?? this.#fault;
+  }
+
+  #throwFault(): void {
+    if (this.#fault !== undefined) throw new AgentError("rejected", { message: this.#fault });
+  }
+}
+
+/** An empty hash proves nothing (CVE-2020-12797), and Consul's covers neither secret nor expiry. */
+function isCurrent(copy: Copied | undefined, original: Copied): boolean {
+  return original.hash !== "" && copy?.hash === original.hash && birthOf(copy) === birthOf(original);
+}
+
+const birthOf = (record: Copied | undefined) => (record && "created" in record ? record.created : undefined);
+
+/** The catalog gives the record indexes of its own. */
+function put(table: CopiedTable, { createIndex: _, modifyIndex: __, ...record }: Copied): AclCommand {
+  return { kind: "aclPut", ...({ table, record } as AclRow) };
+}

@@ -1,0 +1,128 @@
+/**
+ * Binding rules: a selector chooses bearers by their facts, and a name says what they get. A rule
+ * is compiled against the same fields when it is written and when it is used.
+ */
+import {
+  type AclFields,
+  compileFilter,
+  isIdentityName,
+  type Link,
+  type Predicate,
+  type RuleSources,
+  serverPrefix,
+  templateFault,
+} from "../../../core/agent/extension.ts";
+import { AgentError, filterBudget, filtered, goQuote, messageOf, type Steps } from "../../../core/plugin/mod.ts";
+import { namePatterns } from "../records.ts";
+import { type Facts, refuse, type Validator } from "./validator.ts";
+
+export type BindingRule = Omit<AclFields<"bindingRules">, "id" | "description">;
+export type StoredRule = BindingRule & { readonly id: string };
+type Schema = Pick<Validator, "fields" | "variables">;
+export type Bindings = RuleSources & { readonly roles: readonly Link[] };
+
+/** A rule after its variables were replaced. */
+interface Target {
+  readonly type: string;
+  readonly name: string;
+  readonly variable: string;
+}
+
+const validTargets = new Map<string, (target: Target) => boolean>([
+  ["service", ({ name }) => isIdentityName(name)],
+  ["node", ({ name }) => isIdentityName(name)],
+  ["role", ({ name }) => namePatterns.Role.test(name)],
+  ["policy", ({ name }) => namePatterns.Policy.test(name)],
+  ["templated-policy", ({ name, variable }) => templateFault({ template: name, name: variable }) === undefined],
+]);
+
+/** Throws `rejected`, in Consul's words. */
+export function checkRule(rule: BindingRule, method: Schema): void {
+  const invalid = (problem: string): never => refuse(`Invalid Binding Rule: ${problem}`);
+  try {
+    compileSelector(rule, method);
+  } catch (error) {
+    refuse(`invalid Binding Rule: Selector is invalid: ${messageOf(error).replace(serverPrefix, "")}`);
+  }
+  if (rule.bindType === "") invalid("no BindType is set");
+  if (rule.bindName === "") invalid("no BindName is set");
+  const isValid = validTargets.get(rule.bindType) ?? invalid(`unknown BindType ${goQuote(rule.bindType)}`);
+  const isTemplated = rule.bindType === "templated-policy";
+  if (!isTemplated && rule.bindVariable !== "") invalid("BindVars is only allowed with the BindType templated-policy");
+  const samples = new Map(method.variables.map((variable) => [variable, "sample"]));
+  const target = targetOf(rule, samples, (problem) => invalid(`invalid BindName: ${problem}`));
+  if (isValid(target)) return;
+  invalid(
+    isTemplated
+      ? `invalid BindName or BindVars: ${templateFault({ template: target.name, name: target.variable })}`
+      : "invalid BindName",
+  );
+}
+
+/**
+ * Adds up the rules that match. Throws `rejected` if a selector cannot be evaluated, or if a rule
+ * yields an invalid name.
+ */
+export function* bindAll(rules: readonly StoredRule[], method: Schema, facts: Facts, datacenter: string): Steps<Bindings> {
+  const variables = variablesOf(method, facts);
+  const targets = new Map<string, Target>();
+  for (const rule of yield* filtered(rules, (each) => selects(each, method, facts))) {
+    const subject = `${goQuote(rule.bindType)} bind name for bind target`;
+    const target = targetOf(rule, variables, (problem) => refuse(`cannot compute ${subject}: ${problem}`));
+    if (validTargets.get(target.type)?.(target) !== true)
+      refuse(`computed ${subject} is invalid: ${goQuote(target.variable || target.name)}`);
+    targets.set(JSON.stringify(target), target);
+  }
+  const of = (type: string): Target[] => [...targets.values()].filter((target) => target.type === type);
+  return {
+    serviceIdentities: of("service").map(({ name }) => ({ service: name, datacenters: [] })),
+    nodeIdentities: of("node").map(({ name }) => ({ node: name, datacenter })),
+    roles: of("role").map(({ name }) => ({ id: "", name })),
+    policies: of("policy").map(({ name }) => ({ id: "", name })),
+    templatedPolicies: of("templated-policy").map(({ name, variable }) => ({ template: name, name: variable, datacenters: [] })),
+  };
+}
+
+function compileSelector({ selector }: BindingRule, { fields }: Schema): Predicate<Facts> | undefined {
+  return compileFilter(selector, fields, filterBudget(false));
+}
+
+/** Any error denies the login, because the rule may be the one that binds a policy that denies. */
+function selects(rule: StoredRule, method: Schema, facts: Facts): boolean {
+  try {
+    return compileSelector(rule, method)?.(facts) ?? true;
+  } catch (error) {
+    if (!(error instanceof AgentError)) throw error;
+    // The bearer is told no part of the selector, which takes `acl:read`.
+    const reason = error.message.startsWith(serverPrefix)
+      ? "it is not valid for this auth method. An operator must update or delete the rule"
+      : "it takes too long for these claims";
+    return refuse(`cannot evaluate the selector of the binding rule ${rule.id}: ${reason}`);
+  }
+}
+
+/** Values are in lower case, as the names of identities must be. A missing fact is "". */
+function variablesOf(method: Schema, facts: Facts): ReadonlyMap<string, string> {
+  const variables = new Map(method.variables.map((variable) => [variable, ""]));
+  for (const [group, named] of Object.entries(facts)) {
+    for (const [name, fact] of Object.entries(named)) {
+      // Unicode's own mapping would turn the Kelvin sign into "k", and so one name into another.
+      if (typeof fact === "string")
+        variables.set(
+          `${group}.${name}`,
+          fact.replace(/[A-Z]+/g, (upper) => upper.toLowerCase()),
+        );
+    }
+  }
+  return variables;
+}
+
+/** Replaces each variable once, so a value cannot bring in another variable. */
+function targetOf(rule: BindingRule, variables: ReadonlyMap<string, string>, fail: (problem: string) => never): Target {
+  const fill = (pattern: string): string =>
+    pattern.replace(/\$\{(?:\s*([\w.-]+)\s*\})?/g, (_, variable: string | undefined, at: number) => {
+      if (variable === undefined) return fail("parse error: syntax error");
+      return variables.get(variable) ?? fail(`1:${at + 3}: unknown variable accessed: ${variable}`);
+    });
+  return { type: rule.bindType, name: fill(rule.bindName), variable: fill(rule.bindVariable) };
+}

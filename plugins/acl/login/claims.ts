@@ -1,0 +1,96 @@
+/** Checks the claims of a JWT whose signature is good, and turns them into facts. */
+import type { FieldTable } from "../../../core/agent/extension.ts";
+import { type EpochMillis, isObject, type Json, type JsonObject, type Millis, type StringMap } from "../../../core/plugin/mod.ts";
+import { type Facts, refuse } from "./validator.ts";
+
+export interface Expectations {
+  /** `iss` must equal each of these. */
+  readonly issuers: readonly string[];
+  /** `aud` must have one of these. If there are none, the JWT must not be meant for anybody. */
+  readonly audiences: readonly string[];
+  /** The lifetime of a JWT without `exp`. */
+  readonly expirationLeeway: Millis;
+  /** The lifetime of a JWT that has only `exp`. */
+  readonly notBeforeLeeway: Millis;
+  readonly clockSkew: Millis;
+}
+
+/** Throws `rejected`, in Consul's words. */
+export function checkClaims(claims: JsonObject, expected: Expectations, now: EpochMillis): void {
+  const issued = timeOf(claims, "iat");
+  const start = timeOf(claims, "nbf");
+  const end = timeOf(claims, "exp");
+  if (issued === 0 && start === 0 && end === 0) refuse("no issue time, notbefore, or expiration time encoded in token");
+  const audiences = listOf(valueAt(claims, "aud"));
+  if (audiences.length > 0 && expected.audiences.length === 0)
+    refuse("error validating claims: audience claim found in JWT but no audiences are bound");
+  if (expected.issuers.some((issuer) => issuer !== valueAt(claims, "iss"))) invalid("invalid issuer claim (iss)");
+  if (now + expected.clockSkew < (start || issued || end - expected.notBeforeLeeway)) invalid("token not valid yet (nbf)");
+  if (now - expected.clockSkew > (end || Math.max(issued, start) + expected.expirationLeeway)) invalid("token is expired (exp)");
+  if (now + expected.clockSkew < issued) invalid("token issued in the future (iat)");
+  if (expected.audiences.length > 0 && !expected.audiences.some((audience) => audiences.includes(audience))) {
+    refuse("error validating claims: aud claim does not match any bound audience");
+  }
+}
+
+function invalid(problem: string): never {
+  return refuse(`error validating claims: square/go-jose/jwt: validation failed, ${problem}`);
+}
+
+/** 0 if the claim is missing. */
+function timeOf(claims: JsonObject, claim: string): EpochMillis {
+  const seconds = valueAt(claims, claim) ?? 0;
+  return typeof seconds === "number" ? seconds * 1000 : refuse(`error validating claims: ${claim} is not a number`);
+}
+
+/** Both groups are maps, as in Consul, so a selector can ask whether a claim is there. */
+export const claimFields: FieldTable<Facts> = {
+  value: {
+    kind: "map",
+    get: (facts) => facts["value"],
+    element: { kind: "text", get: (fact: string) => fact },
+    // Otherwise a rule for the addresses of a domain would select every bearer without one.
+    matchesNeedsKey: true,
+  },
+  list: { kind: "map", get: (facts) => facts["list"], element: { kind: "texts", get: (fact: readonly string[]) => fact } },
+};
+
+/**
+ * Both mappings lead from a claim to the name of a fact. As in Consul, a claim that is missing or
+ * null gives no fact, and lists lose their empty elements.
+ */
+export function factsOf(claims: JsonObject, mappings: { readonly value: StringMap; readonly list: StringMap }): Facts {
+  const mapped = <Fact>(mapping: StringMap, read: (claim: string, value: Json) => Fact) =>
+    Object.fromEntries(
+      Object.entries(mapping).flatMap(([claim, name]) => {
+        const value = valueAt(claims, claim);
+        return value === null ? [] : [[name, read(claim, value)] as const];
+      }),
+    );
+  const texts = (claim: string, value: Json) => listOf(value).flatMap((each) => scalarText(claim, each) || []);
+  return { value: mapped(mappings.value, scalarText), list: mapped(mappings.list, texts) };
+}
+
+/** `path` is a key or, if it begins with "/", a JSON pointer (RFC 6901). Null if it is absent. */
+export function valueAt(root: JsonObject, path: string): Json {
+  const unescaped = (step: string): string => step.replaceAll("~1", "/").replaceAll("~0", "~");
+  let value: Json = root;
+  for (const step of path.startsWith("/") ? path.slice(1).split("/").map(unescaped) : [path]) {
+    if (typeof value !== "object" || value === null || !Object.prototype.propertyIsEnumerable.call(value, step)) return null;
+    value = (value as JsonObject)[step] ?? null;
+  }
+  return value;
+}
+
+function listOf(value: Json): readonly Json[] {
+  if (value === null) return [];
+  return Array.isArray(value) ? value : [value];
+}
+
+function scalarText(claim: string, value: Json): string {
+  const problem = `error converting claim '${claim}' to string`;
+  // Rounding would give two subjects the same name.
+  if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER) refuse(`${problem}: the number is too large`);
+  if (value === null || typeof value !== "object") return String(value ?? "");
+  return refuse(`${problem} from unknown type ${isObject(value) ? "map[string]" : "[]"}interface {}`);
+}

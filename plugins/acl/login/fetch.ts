@@ -1,0 +1,54 @@
+/** Asks the system behind an auth method for JSON. */
+import {
+  type Bytes,
+  goQuote,
+  isObject,
+  jsonBodyMax,
+  type JsonObject,
+  type Millis,
+  parseJson,
+  text,
+  utf8,
+} from "../../../core/plugin/mod.ts";
+import { type LoginPorts, refuse } from "./validator.ts";
+
+const timeout: Millis = 10_000;
+const responseBytesMax = 1024 * 1024;
+
+interface JsonRequest {
+  readonly url: string;
+  /** The authorities to trust, in PEM; "" for those of the machine. */
+  readonly ca: string;
+  readonly bearer?: string;
+  /** Makes the request a POST. */
+  readonly body?: JsonObject;
+}
+
+/** Follows no redirect, because one could lead the bearer elsewhere, or away from TLS. */
+export async function fetchJson({ httpClient }: LoginPorts, { url, ca, bearer, body }: JsonRequest): Promise<JsonObject> {
+  if (httpClient === undefined) refuse("this runtime cannot make HTTP requests; use JWTValidationPubKeys");
+  const response = await httpClient.request({
+    url,
+    timeout,
+    responseBytesMax,
+    headers: {
+      Accept: "application/json",
+      ...(body !== undefined && { "Content-Type": "application/json" }),
+      ...(bearer !== undefined && { Authorization: `Bearer ${bearer}` }),
+    },
+    ...(body === undefined ? { method: "GET" } : { method: "POST", body: utf8(JSON.stringify(body)) }),
+    ...(ca !== "" && { tls: { caPem: [ca] } }),
+  });
+  if (response.status < 200 || response.status > 299) refuse(`${goQuote(url)} answered with status ${response.status}`);
+  return objectIn(response.body) ?? refuse(`${goQuote(url)} did not answer with a JSON object`);
+}
+
+/** Undefined unless the bytes are a JSON object. The parser's error would show some of them. */
+export function objectIn(bytes: Bytes): JsonObject | undefined {
+  try {
+    const value = parseJson(text(bytes), { extent: "document", limits: jsonBodyMax });
+    return isObject(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}

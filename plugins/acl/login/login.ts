@@ -1,0 +1,104 @@
+/**
+ * Logins: a credential of another system is exchanged for rights. ../admin stores the token.
+ *
+ *   bearer ──jwt.ts or kubernetes.ts──► facts ──binding.ts──► identities, roles, policies
+ *
+ *   settings.ts   the Config of an auth method      claims.ts       the content of a JWT
+ *   key-set.ts    keys that an issuer publishes     signatures.ts   calls the library jose
+ *   fetch.ts      requests to the other system      validator.ts    what each type provides
+ *
+ * Invariants
+ * - The auth method alone chooses keys and addresses. A bearer's own hints are ignored.
+ * - No setting names a file, and no error shows a bearer or the body of an answer.
+ */
+import type { AclFields } from "../../../core/agent/extension.ts";
+import {
+  AgentError,
+  type Charge,
+  inTurns,
+  type JsonObject,
+  type Millis,
+  strangerShare,
+  TimeBudget,
+} from "../../../core/plugin/mod.ts";
+import { bindAll, type BindingRule, type Bindings, checkRule, type StoredRule } from "./binding.ts";
+import { jwtValidator } from "./jwt.ts";
+import { kubernetesValidator } from "./kubernetes.ts";
+import { type Facts, type LoginPorts, prefixed, refuse, type Validator } from "./validator.ts";
+
+type Method = Pick<AclFields<"authMethods">, "id" | "type" | "config">;
+
+interface Opened {
+  readonly validator: Validator;
+  pending: number;
+}
+
+/** Anybody may try to log in, and each try may wait for another system. */
+const pendingPerMethodMax = 256;
+const bearerCharactersMax = 64 * 1024;
+/** The time of a login that is not measured, such as a request to Kubernetes. */
+const verifyingCost: Millis = 10;
+
+/** All methods throw `rejected`, in Consul's words. */
+export class Logins {
+  readonly #ports: LoginPorts;
+  readonly #strangerTime: TimeBudget;
+  /** By the immutable Config, so that fetched keys last until their method changes. */
+  readonly #opened = new WeakMap<JsonObject, Opened>();
+
+  constructor(ports: LoginPorts) {
+    this.#ports = ports;
+    this.#strangerTime = new TimeBudget(ports.clock, strangerShare);
+  }
+
+  /** Checks the type and the Config. Fetches the keys if the Config names their address. */
+  checkMethod(method: Method): Promise<void> {
+    return prefixed("Invalid Auth Method", () => this.#validatorOf(method).check());
+  }
+
+  checkRule(rule: BindingRule, method: Method): void {
+    checkRule(rule, this.#open(method).validator);
+  }
+
+  /** Verifies the bearer, and adds up all rules that match it. Links have only their name. */
+  async bind(method: Method, rules: readonly StoredRule[], bearer: string, datacenter: string, source = ""): Promise<Bindings> {
+    if (bearer.length > bearerCharactersMax) refuse(`The bearer token is longer than ${bearerCharactersMax} characters`);
+    const opened = this.#open(method);
+    const facts = await this.#strangerTime.spend(source, verifyingCost, (charge) => this.#verify(opened, bearer, charge));
+    const own = rules.filter(({ authMethod }) => authMethod.toLowerCase() === method.id.toLowerCase());
+    return inTurns(this.#ports.clock, bindAll(own, opened.validator, facts, datacenter));
+  }
+
+  async #verify(opened: Opened, bearer: string, charge: Charge): Promise<Facts> {
+    if (opened.pending >= pendingPerMethodMax) {
+      throw new AgentError("rate-limited", { message: "Too many logins wait for this auth method. Try again shortly" });
+    }
+    opened.pending++;
+    try {
+      const facts = await opened.validator.verify(bearer, charge).catch(hideCredentials);
+      charge.refund();
+      return facts;
+    } finally {
+      opened.pending--;
+    }
+  }
+
+  #open(method: Method) {
+    const opened = this.#opened.get(method.config) ?? { validator: this.#validatorOf(method), pending: 0 };
+    this.#opened.set(method.config, opened);
+    return opened;
+  }
+
+  #validatorOf({ type, config }: Method): Validator {
+    if (type === "jwt") return jwtValidator(this.#ports, config);
+    if (type === "kubernetes") return kubernetesValidator(this.#ports, config);
+    return refuse("Type should be one of: [jwt kubernetes]");
+  }
+}
+
+/** Takes the user and the query out of quoted addresses, because anybody can make a login fail. */
+function hideCredentials(error: unknown): never {
+  if (!(error instanceof AgentError)) throw error;
+  const message = error.message.replace(/"(https?:\/\/)(?:[^"/?]*@)?([^"?]*)[^"]*/gi, '"$1$2');
+  throw new AgentError(error.code, { message });
+}

@@ -1,0 +1,72 @@
+/**
+ * The administration of ACLs: tokens, policies, roles, logins and replication. The agent itself
+ * enforces the rules, and does not start with ACLs enabled unless it has this plugin.
+ *
+ *   routes/ ──► on a server: admin/ ──► log          on a client: rpc/ ──► a server's admin/
+ *
+ *   requests.ts   what can be asked       records.ts        look-ups and built-in records
+ *   login/        verifies credentials    leader/           built-in records, expiry, replication
+ *   advice.ts     explain and suggest     questions.ts      their shapes
+ *   legacy.ts     tokens of Consul 1.3    server-token.ts   a server's own agent token
+ */
+import { leaderRoutines, type Rpc, rpcMethods, type ServerContext } from "../../core/agent/extension.ts";
+import type { AgentTokensApi, Lifecycle, Plugin, PluginContext } from "../../core/plugin/mod.ts";
+import { apiContext, httpRoutes } from "../http/extension.ts";
+import { AclAdmin } from "./admin/admin.ts";
+import { AclRoutine } from "./leader/leader.ts";
+import { AclReplicator } from "./leader/replication.ts";
+import type { AclAdminApi, AclRequest } from "./requests.ts";
+import { aclRoutes } from "./routes/routes.ts";
+import { aclCall, aclMethods } from "./rpc/rpc.ts";
+import { ServerTokenIssuer } from "./server-token.ts";
+
+export const aclPlugin: Plugin = {
+  name: "acl",
+  setup(context) {
+    const { agent, rpc, server, extend } = context;
+    const { admin, lifecycle } = server === undefined ? { admin: clientAdmin(rpc), lifecycle: {} } : setUpServer(context, server);
+    for (const route of aclRoutes({ ...apiContext(context), admin: withAgentTokens(admin, agent.tokens) }))
+      extend(httpRoutes, route);
+    return lifecycle;
+  },
+};
+
+function setUpServer({ agent, rpc, runtime, logger, hooks, extend }: PluginContext<undefined>, server: ServerContext) {
+  const { config, nodeId, tokens } = agent;
+  const { clock, crypto } = runtime;
+  const { acl, store } = rpc;
+  const options = { ...server, config, nodeId, tokens, acl, runtime, clock, crypto, logger };
+  const replication = new AclReplicator(options);
+  const routine = new AclRoutine({ ...options, replication });
+  const admin = new AclAdmin({ ...options, replication, routine });
+  const issuer = new ServerTokenIssuer(options);
+  extend(leaderRoutines, routine);
+  for (const method of aclMethods({ acl, store, clock, config: () => agent.config }, admin)) extend(rpcMethods, method);
+  // Plugins stop after the store, whose rejections the issuer would log as failures.
+  hooks.onNotify("agentStopping", () => issuer.stop());
+  const lifecycle: Lifecycle = { start: async () => issuer.start() };
+  return { admin, lifecycle };
+}
+
+function clientAdmin(rpc: Rpc): AclAdminApi {
+  return {
+    perform(request, where) {
+      // Servers know nothing of the denials at this agent's own endpoints.
+      const own = request.kind === "suggest" && { denied: [...rpc.acl.denied(request.accessor), ...request.denied] };
+      return rpc.call(aclCall<typeof request>({ ...request, ...own }, where?.token), where);
+    },
+  };
+}
+
+const withoutToken: ReadonlySet<AclRequest["kind"]> = new Set(["bootstrap", "login", "replication"]);
+
+/** Fills in the default token, and keeps the recovery secret inside the agent. */
+function withAgentTokens(admin: AclAdminApi, tokens: AgentTokensApi): AclAdminApi {
+  return {
+    async perform(request, options) {
+      // A stranger must not end the default token, on which all other callers depend.
+      const isAnonymous = withoutToken.has(request.kind) || (request.kind === "logout" && !options?.token);
+      return admin.perform(request, { ...options, token: isAnonymous ? "" : tokens.toSend(options?.token) });
+    },
+  };
+}

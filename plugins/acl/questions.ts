@@ -1,0 +1,54 @@
+/** Permissions under the names of the API, and the answers of `explain` and `suggest`. */
+import { type Action, hasNames, resources } from "../../core/agent/extension.ts";
+import { AgentError, goQuote, type Permission } from "../../core/plugin/mod.ts";
+
+export type Question = { readonly Resource: string; readonly Access: string; readonly Segment: string };
+
+export interface Explanation extends Question {
+  readonly AccessorID: string;
+  readonly Allow: boolean;
+  readonly Reason: string;
+  /** The rule that decided, in HCL; "" if the default policy did. */
+  readonly Rule: string;
+  readonly Sources: readonly { readonly Kind: string; readonly Name: string; readonly Role: string }[];
+  /** The rules to add, in HCL; "" if none are needed. */
+  readonly WouldAllow: string;
+  readonly Notes: readonly string[];
+}
+
+export interface Suggestion {
+  readonly AccessorID: string;
+  /** HCL. */
+  readonly Rules: string;
+  /** The permissions that were denied lately, and still would be. */
+  readonly Denied: readonly Question[];
+  readonly Notes: readonly string[];
+}
+
+export const noSuchAccessor = "No token of this datacenter has this AccessorID. `consul acl token list` shows all";
+
+export function questionOf({ resource, action, name = "" }: Permission): Question {
+  return { Resource: resource, Access: action, Segment: name };
+}
+
+/** Throws `bad-request`, in Consul's words. */
+export function permissionOf({ Resource, Access, Segment }: Question): Permission {
+  const resource =
+    resources.find((known) => known === Resource) ?? refuse(`Invalid ACL resource requested: ${goQuote(Resource)}`);
+  const actions: readonly Action[] = resource === "key" ? ["read", "list", "write", "write-prefix"] : ["read", "write"];
+  const action =
+    actions.find((known) => known === Access.toLowerCase()) ?? refuse(`Invalid access level for ${resource} resource: ${Access}`);
+  return hasNames(resource) ? { resource, action, name: Segment } : { resource, action };
+}
+
+const questionsMax = 64;
+
+/** The permissions of one request to authorize. Throws as `permissionOf` does. */
+export function permissionsOf(questions: readonly Question[]): readonly Permission[] {
+  if (questions.length > questionsMax) refuse(`Refusing to process more than ${questionsMax} authorizations at once`);
+  return questions.map(permissionOf);
+}
+
+function refuse(message: string): never {
+  throw new AgentError("bad-request", { message });
+}

@@ -1,0 +1,95 @@
+/** Finds and completes records, and has those with which every cluster begins. */
+import {
+  type AclFields,
+  type AclRecordKind,
+  aclRecordQuery,
+  type AclRecords,
+  type AclTable,
+  type Catalog,
+  hashSecret,
+  newToken,
+  readOnlyPolicyId,
+  type TokenRecord,
+} from "../../core/agent/extension.ts";
+import type { Clock, Crypto } from "../../core/plugin/mod.ts";
+
+/** The parts of a server against which a record is checked. */
+export interface RecordOptions {
+  readonly catalog: Pick<Catalog, "evaluate">;
+  readonly clock: Clock;
+  readonly crypto: Crypto;
+}
+
+/** The names that users may give to records. */
+export const namePatterns = {
+  /** Consul allows one "/" since 1.16. */
+  Policy: /^(?=.{1,128}$)[\w-]+(?:\/[\w-]*)?$/,
+  Role: /^[\w-]{1,256}$/,
+  "Auth Method": /^[\w-]{1,128}$/,
+} as const;
+
+/** The IDs of built-in records begin like this. */
+export const reservedPrefix = "00000000-0000-0000-0000-0000000000";
+
+function rulesForEverything(level: "read" | "write"): string {
+  const plain = (word: string): string => `${word} = "${level}"`;
+  const named = (resource: string, more = ""): string => `${resource}_prefix "" {\n\t${plain("policy")}${more}\n}`;
+  return [
+    "",
+    plain("acl"),
+    named("agent"),
+    named("event"),
+    named("key"),
+    plain("keyring"),
+    named("node"),
+    plain("operator"),
+    named("query"),
+    named("service", `\n\t${plain("intentions")}`),
+    named("session"),
+  ].join("\n");
+}
+
+const globalManagement: AclFields<"policies"> = {
+  id: `${reservedPrefix}01`,
+  name: "global-management",
+  description: "Builtin Policy that grants unlimited access",
+  rules: rulesForEverything("write"),
+  datacenters: [],
+  hash: "",
+};
+
+const globalReadOnly: AclFields<"policies"> = {
+  ...globalManagement,
+  id: readOnlyPolicyId,
+  name: "builtin/global-read-only",
+  description: "Builtin Policy that grants unlimited read-only access to all components",
+  rules: rulesForEverything("read"),
+};
+
+/** By ID. Users may change only their names and descriptions. */
+export const builtInPolicies: ReadonlyMap<string, AclFields<"policies">> = new Map(
+  [globalManagement, globalReadOnly].map((policy) => [policy.id, policy]),
+);
+
+/** Also finds a token that has expired and is not deleted yet. */
+export function find<Table extends AclTable>(
+  { catalog }: RecordOptions,
+  table: Table,
+  id: string,
+): AclRecords[Table] | undefined {
+  return catalog.evaluate<AclRecordKind>(aclRecordQuery(table, id)).answer as AclRecords[Table] | undefined;
+}
+
+export function findByName({ catalog }: RecordOptions, table: "policies" | "roles", name: string) {
+  return catalog.evaluate<"aclPolicy" | "aclRole">({ kind: table === "roles" ? "aclRole" : "aclPolicy", by: "name", value: name })
+    .answer;
+}
+
+export function findBySecret({ catalog, crypto }: RecordOptions, secret: string): TokenRecord | undefined {
+  return catalog.evaluate<"aclGrants">({ kind: "aclGrants", by: "secretHash", value: hashSecret(crypto, secret) }).answer?.token;
+}
+
+export function managementToken(options: RecordOptions, fields: Partial<AclFields<"tokens">>): AclFields<"tokens"> {
+  const policies = [{ id: globalManagement.id, name: globalManagement.name }];
+  return newToken(options, { legacy: { type: "management", rules: "" }, ...fields, policies });
+}

@@ -1,0 +1,109 @@
+/** Changes tokens, policies, roles, auth methods and binding rules. The store reads them. */
+import type { AclDraft, AclRecords, AclTable, Grants, TokenRecord } from "../../core/agent/extension.ts";
+import type { Blocking, Consistency, EpochMillis, LogIndex, Permission, ReadOptions, StringMap } from "../../core/plugin/mod.ts";
+import type { LegacyDraft, LegacyToken } from "./legacy.ts";
+import type { Explanation, Suggestion } from "./questions.ts";
+
+export interface AclAdminApi {
+  /**
+   * Carries a request out in the datacenter that owns its record. Rejects like a write of the
+   * store, with `permission-denied`, and with `rejected` and Consul's text if the record is invalid.
+   */
+  perform<Request extends AclRequest>(request: Request, options?: Partial<ReadOptions>): Promise<AclResults[Request["kind"]]>;
+}
+
+export interface GrantsSource {
+  /** Undefined unless a token that is valid here has this secret. */
+  grants(secret: string, consistency: Consistency): Promise<Grants | undefined>;
+}
+
+/** The first three need "acl:write", and the next five no permission. */
+export type AclRequest =
+  /** Creates a record, or replaces it as a whole. */
+  | ({ readonly kind: "put" } & AclDraft)
+  /** A missing record is no error. */
+  | { readonly kind: "delete"; readonly table: AclTable; readonly id: string }
+  /** With "", the new token keeps the description. */
+  | { readonly kind: "clone"; readonly id: string; readonly description: string }
+  /** Makes the first management token. With "", its secret is random. */
+  | { readonly kind: "bootstrap"; readonly secret: string }
+  | {
+      readonly kind: "login";
+      readonly authMethod: string;
+      readonly bearer: string;
+      readonly meta: StringMap;
+      /** The IP address of the caller, by which logins take turns. It is not sent on. */
+      readonly source?: string;
+    }
+  /** Deletes the caller's token, if a login made it. */
+  | { readonly kind: "logout" }
+  /** Reads the caller's token. With `blocking`, it first waits for a change. */
+  | { readonly kind: "self"; readonly blocking?: Omit<Blocking, "cancel"> }
+  | { readonly kind: "replication" }
+  | LegacyRequest
+  | AclQuestion;
+
+/** The API from before Consul 1.4. All need "acl:write". */
+export type LegacyRequest =
+  /** Creates or replaces the token with the draft's secret, and returns the secret. */
+  | ({ readonly kind: "legacyPut" } & LegacyDraft)
+  | { readonly kind: "legacyDelete"; readonly secret: string }
+  | { readonly kind: "legacyList"; readonly blocking?: Omit<Blocking, "cancel"> };
+
+/** The `accessor` "" stands for the caller's token. Any other token needs "acl:read". */
+export type AclQuestion =
+  | { readonly kind: "authorize"; readonly permissions: readonly Permission[] }
+  | { readonly kind: "explain"; readonly accessor: string; readonly permission: Permission }
+  /** Finds the rules for `denied`, and for all that this agent and the servers have denied. */
+  | { readonly kind: "suggest"; readonly accessor: string; readonly denied: readonly Permission[] }
+  /** Reads the denials that one server remembers. */
+  | { readonly kind: "denials"; readonly accessor: string };
+
+export type AclRequestOf<Kind extends AclRequest["kind"]> = Extract<AclRequest, { readonly kind: Kind }>;
+
+export interface AclResults {
+  readonly put: AclRecords[AclTable];
+  readonly delete: undefined;
+  readonly clone: TokenRecord;
+  readonly bootstrap: TokenRecord;
+  readonly login: TokenRecord;
+  readonly logout: undefined;
+  readonly self: { readonly token: TokenRecord | undefined; readonly index: LogIndex };
+  /** Undefined in the primary datacenter. */
+  readonly replication: AclReplication | undefined;
+  readonly legacyPut: string;
+  readonly legacyDelete: undefined;
+  readonly legacyList: { readonly tokens: readonly LegacyToken[]; readonly index: LogIndex };
+  readonly authorize: readonly boolean[];
+  readonly explain: Explanation;
+  readonly suggest: Suggestion;
+  readonly denials: readonly Permission[];
+}
+
+/** How far a secondary datacenter has copied the records of the primary one. */
+export interface AclReplication {
+  readonly isRunning: boolean;
+  readonly source: string;
+  readonly includesTokens: boolean;
+  /** Indexes of the primary datacenter. */
+  readonly indexes: Readonly<Record<"policies" | "roles" | "tokens", LogIndex>>;
+  readonly lastSuccess: EpochMillis | undefined;
+  readonly lastError: EpochMillis | undefined;
+  readonly lastErrorMessage: string;
+}
+
+/** Consul's struct, for JSON and for RPC. */
+export function writeReplication<Time>(status: AclReplication | undefined, time: (time: EpochMillis | undefined) => Time) {
+  return {
+    Enabled: status !== undefined,
+    Running: status?.isRunning ?? false,
+    SourceDatacenter: status?.source ?? "",
+    ReplicationType: status === undefined ? "" : status.includesTokens ? "tokens" : "policies",
+    ReplicatedIndex: status?.indexes.policies ?? 0,
+    ReplicatedRoleIndex: status?.indexes.roles ?? 0,
+    ReplicatedTokenIndex: status?.indexes.tokens ?? 0,
+    LastSuccess: time(status?.lastSuccess),
+    LastError: time(status?.lastError),
+    ...(status?.lastErrorMessage ? { LastErrorMessage: status.lastErrorMessage } : {}),
+  };
+}

@@ -1,0 +1,35 @@
+/** The way of a request to the administration of ACLs, and of its result back. */
+import { waitOf } from "../../../core/agent/extension.ts";
+import type { Blocking, Json, LogIndex } from "../../../core/plugin/mod.ts";
+import {
+  type ApiContext,
+  type HttpReply,
+  type HttpRequest,
+  isPretty,
+  jsonInOrder,
+  jsonReply,
+  metaHeaders,
+  writeOptions,
+} from "../../http/extension.ts";
+import type { AclAdminApi, AclRequest } from "../requests.ts";
+
+export interface RouteContext extends ApiContext {
+  readonly admin: AclAdminApi;
+}
+
+export function perform<Request extends AclRequest>({ agent, admin }: RouteContext, request: HttpRequest, asked: Request) {
+  return admin.perform(asked, writeOptions(request, agent));
+}
+
+export function reply({ agent }: ApiContext, request: HttpRequest, body: Json, headers: readonly string[] = []): HttpReply {
+  return jsonReply(jsonInOrder(body), isPretty(request, agent), 200, headers);
+}
+
+/** The field `blocking` of a request that may wait. */
+export function waitingOf({ agent }: ApiContext, blocking: Blocking | undefined) {
+  return blocking && { blocking: { minIndex: blocking.minIndex, wait: waitOf(agent.config, blocking.wait) } };
+}
+
+export function headersAt(index: LogIndex): readonly string[] {
+  return metaHeaders({ index, knownLeader: true, lastContact: 0 });
+}

@@ -1,0 +1,176 @@
+/** The records of ACLs in the JSON of requests and replies. */
+import {
+  type AclRecords,
+  type AclTable,
+  type StructReader,
+  type StructWriter,
+  writeStruct,
+} from "../../../core/agent/extension.ts";
+import {
+  type Bytes,
+  type EpochMillis,
+  formatDuration,
+  goQuote,
+  type Json,
+  JsonError,
+  type JsonObject,
+  parseDuration,
+  readJson,
+} from "../../../core/plugin/mod.ts";
+import {
+  any,
+  bool,
+  custom,
+  decode,
+  type Decoded,
+  fields,
+  flag,
+  type GoFields,
+  type GoType,
+  jsonValue,
+  list,
+  map,
+  number,
+  Refusal,
+  slice,
+  string,
+  struct,
+  text,
+  texts,
+  timeJson,
+  uint64,
+  zeroTime,
+} from "../../http/extension.ts";
+
+export function recordJson<Table extends AclTable>(table: Table, record: AclRecords[Table]): JsonObject {
+  const written = writeStruct(table, record, jsonWriter);
+  if (table !== "tokens") return written;
+  // Only RPC carries the type of a legacy token.
+  const { Type: _, ...shown } = written;
+  return shown;
+}
+
+/** A record in a list, without the rules of a policy and the configuration of an auth method. */
+export function listedJson(table: AclTable, record: AclRecords[AclTable]): JsonObject {
+  const { Rules, Config: _config, ...listed } = recordJson(table, record);
+  if (!("rules" in record)) return Rules === undefined ? listed : { ...listed, Legacy: true };
+  return { ID: record.id, Name: record.name, Description: record.description, Datacenters: null, ...listed };
+}
+
+const jsonWriter: StructWriter<Json> = {
+  time: timeJson,
+  duration: formatDuration,
+  hash: (base64) => base64,
+  variableField: "name",
+  // Go sorts the keys of a map.
+  json: (object) => JSON.parse(jsonValue(object)),
+};
+
+export function badRequest(reason: string): Refusal {
+  return new Refusal(400, `Bad request: ${reason}`);
+}
+
+/** Throws 400 with a text that begins with `failure`. */
+export function decodeBody(body: Bytes, type: GoType, failure: string): StructReader {
+  try {
+    return jsonReader(decode(type, readJson(body), { unknownFields: "refuse" }));
+  } catch (error) {
+    throw error instanceof JsonError ? badRequest(`${failure}: ${error.message}`) : error;
+  }
+}
+
+function jsonReader(value: Decoded): StructReader {
+  const given = fields(value) ?? {};
+  return {
+    text: (name) => text(given[name]),
+    texts: (name) => texts(given[name]),
+    flag: (name) => flag(given[name]),
+    struct: (name) => jsonReader(given[name]),
+    structs: (name) => list(given[name]).map(jsonReader),
+    time: (name) => given[name] as EpochMillis | undefined,
+    duration: (name) => number(given[name]),
+    // Clients send back the hash that they read. The server computes its own.
+    hash: () => "",
+    json: (name) => (given[name] ?? {}) as JsonObject,
+  };
+}
+
+const time = custom(string, (value) => {
+  if (typeof value !== "string" || value === zeroTime) return undefined;
+  const parsed = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/.test(value) ? Date.parse(value) : Number.NaN;
+  if (Number.isNaN(parsed))
+    throw new JsonError(`parsing time ${goQuote(value)}: expected RFC 3339, such as "2030-01-02T15:04:05Z"`);
+  return parsed;
+});
+
+/** A text such as "10m", or nanoseconds. */
+const duration = custom(any, (value) => {
+  if (value === null || value === "") return 0;
+  if (typeof value === "number" && Math.abs(value) < 2 ** 63) return value / 1e6;
+  const parsed = parseDuration(typeof value === "string" ? value : JSON.stringify(value));
+  if (parsed.kind === "invalid") throw new JsonError(parsed.problem);
+  return parsed.millis;
+});
+
+const enterprise = { neutral: "default", refusal: "this is a feature of Consul Enterprise" };
+const laterFields = { Namespace: enterprise, Partition: enterprise, AuthMethodNamespace: enterprise, NamespaceRules: enterprise };
+
+function record(name: string, own: GoFields): GoType {
+  return struct(`structs.${name}`, { ...own, Description: string, CreateIndex: uint64, ModifyIndex: uint64 }, laterFields);
+}
+
+const links = (name: string): GoType => slice(struct(`structs.${name}`, { ID: string, Name: string }));
+const variables = struct("structs.ACLTemplatedPolicyVariables", { Name: string });
+const identities: GoFields = {
+  ServiceIdentities: slice(struct("structs.ACLServiceIdentity", { ServiceName: string, Datacenters: slice(string) })),
+  NodeIdentities: slice(struct("structs.ACLNodeIdentity", { NodeName: string, Datacenter: string })),
+  TemplatedPolicies: slice(
+    struct("structs.ACLTemplatedPolicy", {
+      TemplateID: string,
+      TemplateName: string,
+      TemplateVariables: variables,
+      Datacenters: slice(string),
+    }),
+  ),
+};
+
+export const recordBodies: Readonly<Record<AclTable, GoType>> = {
+  tokens: record("ACLToken", {
+    AccessorID: string,
+    SecretID: string,
+    Policies: links("ACLTokenPolicyLink"),
+    Roles: links("ACLTokenRoleLink"),
+    ...identities,
+    Rules: string,
+    Local: bool,
+    AuthMethod: string,
+    ExpirationTime: time,
+    ExpirationTTL: duration,
+    CreateTime: time,
+    Hash: string,
+  }),
+  policies: record("ACLPolicy", { ID: string, Name: string, Rules: string, Datacenters: slice(string), Hash: string }),
+  roles: record("ACLRole", { ID: string, Name: string, Policies: links("ACLRolePolicyLink"), ...identities, Hash: string }),
+  authMethods: record("ACLAuthMethod", {
+    Name: string,
+    Type: string,
+    DisplayName: string,
+    MaxTokenTTL: duration,
+    TokenLocality: string,
+    Config: map(any),
+  }),
+  bindingRules: record("ACLBindingRule", {
+    ID: string,
+    AuthMethod: string,
+    Selector: string,
+    BindType: string,
+    BindName: string,
+    BindVars: variables,
+  }),
+};
+export const loginBody = struct(
+  "structs.ACLLoginParams",
+  { AuthMethod: string, BearerToken: string, Meta: map(string) },
+  laterFields,
+);
+export const bootstrapBody = struct("api.BootstrapRequest", { BootstrapSecret: string });

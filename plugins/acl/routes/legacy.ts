@@ -1,0 +1,120 @@
+/** The ACL API from before Consul 1.4. routes.ts has its routes, and loads this on demand. */
+import { translateRules, unknownToken } from "../../../core/agent/extension.ts";
+import { inTurns, type LogIndex, messageOf, text, utf8, visitAll } from "../../../core/plugin/mod.ts";
+import {
+  type HttpReply,
+  type HttpRequest,
+  isPretty,
+  jsonBodyBytesMax,
+  jsonInOrder,
+  jsonReply,
+  readParameters,
+  Refusal,
+  string,
+  struct,
+  textReply,
+  uint64,
+} from "../../http/extension.ts";
+import { type LegacyDraft, legacyTokens, readLegacy, writeLegacy } from "../legacy.ts";
+import type { AclResults } from "../requests.ts";
+import { headersAt, perform, reply, type RouteContext, waitingOf } from "./calls.ts";
+import { badRequest, decodeBody } from "./json.ts";
+import { parametersOf } from "./reads.ts";
+
+const body = struct("structs.ACL", {
+  ID: string,
+  Name: string,
+  Type: string,
+  Rules: string,
+  CreateIndex: uint64,
+  ModifyIndex: uint64,
+});
+
+export const handlers = {
+  create: async (context, request) => put(context, request, await draftOf(request)),
+
+  async update(context, request) {
+    const draft = await draftOf(request);
+    if (draft.secret === "") throw new Refusal(400, "ACL ID must be set");
+    return put(context, request, draft);
+  },
+
+  async "destroy/"(context, request) {
+    await perform(context, request, { kind: "legacyDelete", secret: secretIn(request) });
+    return reply(context, request, true);
+  },
+
+  "info/": async (context, request) => listReply(context, request, await named(context, request)),
+
+  async "clone/"(context, request) {
+    const { tokens, index } = await named(context, request);
+    const [original] = tokens;
+    if (original === undefined) return withIndex(textReply(403, "Permission denied"), index);
+    return withIndex(await put(context, request, { ...original, secret: "" }), index);
+  },
+
+  async list(context, request) {
+    const { agent } = context;
+    const { options, blocking } = readParameters(request, agent);
+    return listReply(
+      context,
+      request,
+      await context.admin.perform({ kind: "legacyList", ...waitingOf(context, blocking) }, options),
+    );
+  },
+
+  "rules/translate": async (context, request) => translated(context, text(await request.body(jsonBodyBytesMax))),
+
+  async "rules/translate/"(context, request) {
+    if (request.rest === "") throw badRequest("Missing token ID");
+    const { options } = parametersOf(context, request, "tokens");
+    const { meta, answer } = await context.agent.store.read<"aclToken">({ kind: "aclToken", id: request.rest }, options);
+    if (answer === undefined) throw unknownToken();
+    if (!answer.legacy?.rules) throw new Refusal(500, "The specified token does not have any rules set");
+    return withIndex(await translated(context, answer.legacy.rules), meta.index);
+  },
+} satisfies Record<string, (context: RouteContext, request: HttpRequest) => Promise<HttpReply>>;
+
+async function draftOf(request: HttpRequest): Promise<LegacyDraft> {
+  const given = await request.body(jsonBodyBytesMax);
+  const draft = readLegacy(decodeBody(given.length === 0 ? utf8("{}") : given, body, "Request decode failed"));
+  return { ...draft, type: draft.type || "client" };
+}
+
+async function put(context: RouteContext, request: HttpRequest, draft: LegacyDraft): Promise<HttpReply> {
+  return reply(context, request, { ID: await perform(context, request, { kind: "legacyPut", ...draft }) });
+}
+
+function withIndex(answer: HttpReply, index: LogIndex): HttpReply {
+  return { ...answer, headers: [...answer.headers, ...headersAt(index)] };
+}
+
+function secretIn({ rest }: HttpRequest): string {
+  if (rest === "") throw new Refusal(400, "Missing ACL");
+  return rest;
+}
+
+/** Needs no right, because the path has the token's secret. */
+async function named(context: RouteContext, request: HttpRequest): Promise<AclResults["legacyList"]> {
+  const { options, blocking } = readParameters(request, context.agent);
+  const asked = { kind: "self", ...waitingOf(context, blocking) } as const;
+  const { token, index } = await context.admin.perform(asked, { ...options, token: secretIn(request) });
+  return { tokens: legacyTokens([token]), index };
+}
+
+async function listReply({ agent, clock }: RouteContext, request: HttpRequest, { tokens, index }: AclResults["legacyList"]) {
+  const items: string[] = [];
+  await inTurns(
+    clock,
+    visitAll(tokens, (token) => items.push(jsonInOrder(writeLegacy(token)))),
+  );
+  return jsonReply(`[${items.join()}]`, isPretty(request, agent), 200, headersAt(index));
+}
+
+async function translated({ clock }: RouteContext, rules: string): Promise<HttpReply> {
+  try {
+    return textReply(200, await inTurns(clock, translateRules(rules)));
+  } catch (error) {
+    throw badRequest(messageOf(error));
+  }
+}

@@ -1,0 +1,126 @@
+/** Reads the records of ACLs: one, a list, or a token with all that it links to. */
+import {
+  type AclListKind,
+  type AclRecordKind,
+  aclRecordQuery,
+  type AclRecords,
+  type AclTable,
+  keepsTokens,
+  type Link,
+  readKey,
+  readOnlyPolicyId,
+  type TokenRecord,
+} from "../../../core/agent/extension.ts";
+import type { QueryOf } from "../../../core/plugin/mod.ts";
+import {
+  type ApiContext,
+  type HttpReply,
+  type HttpRequest,
+  isPretty,
+  jsonArray,
+  jsonBody,
+  jsonInOrder,
+  jsonReply,
+  metaHeaders,
+  notBlocking,
+  type ReadParameters,
+  readParameters,
+  rendered,
+  serveShared,
+  textReply,
+} from "../../http/extension.ts";
+import { listedJson, recordJson } from "./json.ts";
+
+const shared = { showConsistency: false, errorsCarryIndex: true } as const;
+
+/** Today's clients look for the status, and older ones for the last three words. */
+const missing = (noun: string): HttpReply => textReply(404, `Requested ${noun} does not exist: ACL not found`);
+
+export function readRecord(
+  context: ApiContext,
+  request: HttpRequest,
+  { table, noun }: { readonly table: AclTable; readonly noun: string },
+  query: QueryOf<AclRecordKind> = aclRecordQuery(table, request.rest),
+): Promise<HttpReply> {
+  const { status, body, headers } = missing(noun);
+  return serveShared<AclRecordKind>(context, request, {
+    ...shared,
+    parameters: parametersOf(context, request, table),
+    query,
+    render: (record, meta, pretty) =>
+      record === undefined
+        ? rendered(status, body, meta, undefined, headers)
+        : rendered(200, jsonBody(jsonInOrder(recordJson(table, record)), pretty), meta, undefined),
+  });
+}
+
+export function readList(context: ApiContext, request: HttpRequest, table: AclTable): Promise<HttpReply> {
+  const given = (name: string): string => request.query.get(name) ?? "";
+  const [policy, role, authMethod] = [given("policy"), given("role"), given("authmethod")];
+  const queries: Record<AclTable, QueryOf<AclListKind>> = {
+    tokens: { kind: "aclTokens", policy, role, authMethod, service: given("servicename") },
+    // Clients of Consul 1.8 count on a single built-in policy.
+    policies: { kind: "aclPolicies", except: request.query.has("builtin") ? "" : readOnlyPolicyId },
+    roles: { kind: "aclRoles", policy },
+    authMethods: { kind: "aclAuthMethods" },
+    bindingRules: { kind: "aclBindingRules", authMethod },
+  };
+  const write = (record: AclRecords[AclTable]): string => jsonInOrder(listedJson(table, record));
+  return serveShared<AclListKind>(context, request, {
+    ...shared,
+    parameters: parametersOf(context, request, table),
+    query: queries[table],
+    render: (records, meta, pretty) =>
+      rendered(200, jsonBody(jsonArray<AclRecords[AclTable]>(records, write), pretty), meta, undefined),
+    list: { write },
+  });
+}
+
+/** Answers `?expanded` with several reads, so that it also works under servers of Consul 1.8. */
+export async function readExpanded(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const { store, config } = context.agent;
+  const { options, blocking } = parametersOf(context, request, "tokens");
+  const linked = async <Table extends "policies" | "roles">(table: Table, links: readonly Link[]) => {
+    const found: AclRecords[Table][] = [];
+    for (const id of new Set(links.map((link) => link.id))) {
+      const { answer } = await store.read<AclRecordKind>(aclRecordQuery(table, id), options);
+      if (answer !== undefined) found.push(answer as AclRecords[Table]);
+    }
+    return found;
+  };
+  const query = { kind: "aclToken", id: request.rest } as const;
+  const { cancel: _, ...asked } = options;
+  const { meta, rendered: found } = await store.readShared<"aclToken", { readonly token: TokenRecord | undefined }>(
+    { key: readKey(query, asked, ["http", "expanded"]), query, options: asked, render: (token) => ({ token }) },
+    blocking ?? notBlocking(request),
+  );
+  const { token } = found;
+  if (token === undefined) {
+    const reply = missing("token");
+    return { ...reply, headers: [...reply.headers, ...metaHeaders(meta)] };
+  }
+  const roles = await linked("roles", token.roles);
+  const policies = await linked(
+    "policies",
+    [token, ...roles].flatMap((holder) => holder.policies),
+  );
+  const expanded = {
+    ExpandedPolicies: policies.map((policy) => recordJson("policies", policy)),
+    ExpandedRoles: roles.map((role) => recordJson("roles", role)),
+    NamespaceDefaultPolicyIDs: null,
+    NamespaceDefaultRoleIDs: null,
+    AgentACLDefaultPolicy: config.acl.defaultPolicy,
+    AgentACLDownPolicy: config.acl.downPolicy,
+    ResolvedByAgent: config.nodeName,
+    ...recordJson("tokens", token),
+  };
+  return jsonReply(jsonInOrder(expanded), isPretty(request, context.agent), 200, metaHeaders(meta));
+}
+
+/** A server without tokens of its own reads those of the primary datacenter. */
+export function parametersOf({ agent }: ApiContext, request: HttpRequest, table: AclTable): ReadParameters {
+  const { config } = agent;
+  const parameters = readParameters(request, agent);
+  if (table !== "tokens" || !config.server || keepsTokens(config) || parameters.options.datacenter) return parameters;
+  return { ...parameters, options: { ...parameters.options, datacenter: config.acl.primaryDatacenter } };
+}

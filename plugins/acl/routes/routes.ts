@@ -1,0 +1,172 @@
+/** /v1/acl/: tokens, policies, roles, auth methods and binding rules; bootstrap and logins. */
+import { type AclDraft, type AclTable, readDraft, unknownToken } from "../../../core/agent/extension.ts";
+import { AgentError, type StringMap } from "../../../core/plugin/mod.ts";
+import {
+  type HttpReply,
+  type HttpRequest,
+  jsonBodyBytesMax,
+  type Method,
+  readParameters,
+  Refusal,
+  refuseNamespace,
+  type Route,
+  textReply,
+  timeJson,
+} from "../../http/extension.ts";
+import { writeReplication } from "../requests.ts";
+import { headersAt, perform, reply, type RouteContext, waitingOf } from "./calls.ts";
+import { aclExplainRoutes } from "./explain.ts";
+import { badRequest, bootstrapBody, decodeBody, loginBody, recordBodies, recordJson } from "./json.ts";
+import { readExpanded, readList, readRecord } from "./reads.ts";
+import { aclTemplateRoutes } from "./templates.ts";
+
+/** A table with its paths, and with the words that Consul's errors have for it. */
+interface Collection {
+  readonly table: AclTable;
+  readonly one: string;
+  readonly many: string;
+  readonly noun: string;
+  readonly struct: string;
+  readonly id: string;
+}
+
+const tokens: Collection = { table: "tokens", one: "token", many: "tokens", noun: "token", struct: "Token", id: "Accessor ID" };
+const policies: Collection = { table: "policies", one: "policy", many: "policies", noun: "policy", struct: "Policy", id: "ID" };
+const roles: Collection = { table: "roles", one: "role", many: "roles", noun: "role", struct: "Role", id: "ID" };
+const collections: readonly Collection[] = [
+  tokens,
+  policies,
+  roles,
+  { table: "authMethods", one: "auth-method", many: "auth-methods", noun: "auth method", struct: "AuthMethod", id: "Name" },
+  { table: "bindingRules", one: "binding-rule", many: "binding-rules", noun: "binding rule", struct: "BindingRule", id: "ID" },
+];
+
+const legacyRoutes = [
+  ["create", "PUT", "inside"],
+  ["update", "PUT", "inside"],
+  ["destroy/", "PUT", "inside"],
+  ["info/", "GET", "open"],
+  ["clone/", "PUT", "inside"],
+  ["list", "GET", "inside"],
+  ["rules/translate", "POST", { resource: "acl", action: "read" }],
+  ["rules/translate/", "GET", "store"],
+] as const;
+
+/** With ACLs off, the routes answer 401, as Consul's do. */
+export function aclRoutes(context: RouteContext): readonly Route[] {
+  const routes = [...recordRoutes(context), ...aclExplainRoutes(context), ...aclTemplateRoutes(context)];
+  if (context.agent.config.acl.isEnabled) return routes;
+  return routes.map((route) => ({ ...route, handle: () => textReply(401, "ACL support disabled") }));
+}
+
+function recordRoutes(context: RouteContext): readonly Route[] {
+  const route = (
+    path: string,
+    methods: readonly Method[],
+    needs: NonNullable<Route["needs"]>,
+    handle: Route["handle"],
+  ): Route => ({
+    path: `/v1/acl/${path}`,
+    methods,
+    needs,
+    handle(request) {
+      refuseNamespace(request);
+      return handle(request);
+    },
+  });
+  const byName = (collection: Collection, kind: "aclPolicy" | "aclRole"): Route =>
+    route(`${collection.one}/name/`, ["GET"], "store", (request) => {
+      if (request.rest === "") throw badRequest(`Missing ${collection.noun} Name`);
+      // The Go client escapes the "/" in a name twice.
+      return readRecord(context, request, collection, { kind, by: "name", value: request.rest.replace(/%2f/i, "/") });
+    });
+  return [
+    ...collections.flatMap((collection) => [
+      route(collection.many, ["GET"], "store", (request) => readList(context, request, collection.table)),
+      route(collection.one, ["PUT"], "inside", (request) => put(context, request, collection)),
+      route(`${collection.one}/`, ["GET", "PUT", "DELETE"], "inside", (request) => onRecord(context, request, collection)),
+    ]),
+    byName(policies, "aclPolicy"),
+    byName(roles, "aclRole"),
+    route("token/self", ["GET"], "inside", (request) => self(context, request)),
+    route("bootstrap", ["PUT"], "open", (request) => bootstrap(context, request)),
+    route("login", ["POST"], "open", (request) => login(context, request)),
+    route("logout", ["POST"], "inside", async (request) => {
+      await perform(context, request, { kind: "logout" });
+      return reply(context, request, true);
+    }),
+    route("replication", ["GET"], "open", async (request) =>
+      reply(context, request, writeReplication(await perform(context, request, { kind: "replication" }), timeJson)),
+    ),
+    ...legacyRoutes.map(([path, method, needs]) =>
+      route(path, [method], needs, async (request) => (await import("./legacy.ts")).handlers[path](context, request)),
+    ),
+  ];
+}
+
+const cloneSuffix = "/clone";
+
+async function onRecord(context: RouteContext, request: HttpRequest, collection: Collection): Promise<HttpReply> {
+  const { method, rest: id } = request;
+  const { table, noun } = collection;
+  if (method === "PUT")
+    return table === "tokens" && id.endsWith(cloneSuffix) ? clone(context, request) : put(context, request, collection);
+  if (id === "") throw badRequest(`Missing ${noun} ${table === "authMethods" ? "name" : "ID"}`);
+  if (method === "DELETE") {
+    await perform(context, request, { kind: "delete", table, id });
+    return reply(context, request, true);
+  }
+  const isExpanded = table === "tokens" && request.query.has("expanded") && request.query.get("expanded") !== "false";
+  return isExpanded ? readExpanded(context, request) : readRecord(context, request, collection);
+}
+
+async function put(context: RouteContext, request: HttpRequest, collection: Collection): Promise<HttpReply> {
+  const { table, noun, struct } = collection;
+  const given = await draftOf(request, collection);
+  const isNew = request.rest === "";
+  const id = given.record.id || request.rest;
+  if (isNew && id !== "" && table !== "tokens" && table !== "authMethods")
+    throw badRequest(`Cannot specify the ID when creating a new ${noun}`);
+  if (!isNew && id !== request.rest) throw badRequest(`${struct} ${collection.id} in URL and payload do not match`);
+  const draft = { ...given, isNew, record: { ...given.record, id } } as AclDraft;
+  return reply(context, request, recordJson(table, await perform(context, request, { kind: "put", ...draft })));
+}
+
+async function clone(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
+  const { description } = (await draftOf(request, tokens)).record;
+  const token = await perform(context, request, { kind: "clone", id: request.rest.slice(0, -cloneSuffix.length), description });
+  return reply(context, request, recordJson("tokens", token));
+}
+
+async function self(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
+  const { options, blocking } = readParameters(request, context.agent);
+  const waiting = waitingOf(context, blocking);
+  const { token, index } = await context.admin.perform({ kind: "self", ...waiting }, options);
+  if (token === undefined) throw unknownToken();
+  return reply(context, request, recordJson("tokens", token), headersAt(index));
+}
+
+async function bootstrap(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
+  const body = await request.body(jsonBodyBytesMax);
+  const secret = body.length === 0 ? "" : decodeBody(body, bootstrapBody, "Request decoding failed").text("BootstrapSecret");
+  const token = await perform(context, request, { kind: "bootstrap", secret }).catch((error: unknown) => {
+    // In Consul, the agent adds these words, and not the server.
+    const isUsedUp = error instanceof AgentError && error.code === "permission-denied";
+    throw isUsedUp ? new Refusal(403, `Permission denied: ${error.message}`) : error;
+  });
+  return reply(context, request, { ID: token.secret, ...recordJson("tokens", token) });
+}
+
+async function login(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
+  const body = decodeBody(await request.body(jsonBodyBytesMax), loginBody, "Failed to decode request body");
+  const given = { authMethod: body.text("AuthMethod"), bearer: body.text("BearerToken"), meta: body.json("Meta") as StringMap };
+  return reply(
+    context,
+    request,
+    recordJson("tokens", await perform(context, request, { kind: "login", ...given, source: request.from.host })),
+  );
+}
+
+async function draftOf(request: HttpRequest, { table, struct }: Collection): Promise<AclDraft> {
+  return readDraft(table, decodeBody(await request.body(jsonBodyBytesMax), recordBodies[table], `${struct} decoding failed`));
+}

@@ -1,0 +1,73 @@
+/** The methods of ACL behind the API from before Consul 1.4. */
+import {
+  type Call,
+  decodeIndexes,
+  decodeQueryOptions,
+  encodeList,
+  Fields,
+  indexField,
+  type NamedHandler,
+  readCall,
+  refused,
+  refusing,
+  structs,
+  type Value,
+  writeCall,
+} from "../../../core/agent/extension.ts";
+import { type Clock, inTurns } from "../../../core/plugin/mod.ts";
+import { legacyTokens, readLegacy, writeLegacy } from "../legacy.ts";
+import type { AclAdminApi, AclResults, LegacyRequest } from "../requests.ts";
+import { metaAt } from "./reads.ts";
+
+export function legacyCall(request: LegacyRequest): Call<unknown> {
+  if (request.kind === "legacyList") return { ...readCall("ACL.List", {}, decodeList), blocking: request.blocking };
+  if (request.kind === "legacyDelete")
+    return writeCall("ACL.Apply", { Op: "delete", ACL: { ID: request.secret } }, () => undefined);
+  return writeCall("ACL.Apply", { Op: "set", ACL: writeLegacy(request) }, (reply) =>
+    new Fields(new Map([["ID", reply]])).text("ID"),
+  );
+}
+
+function decodeList(reply: Value): AclResults["legacyList"] {
+  const fields = new Fields(reply);
+  const tokens = structs(fields, "ACLs").map((token) => ({ ...readLegacy(token), ...decodeIndexes(token) }));
+  return { tokens, index: indexField(fields, "Index") };
+}
+
+export function legacyHandlers(admin: AclAdminApi, clock: Clock): readonly NamedHandler[] {
+  const listed = async ({ tokens, index }: AclResults["legacyList"]) => ({
+    ...metaAt(index),
+    ACLs: (await inTurns(clock, encodeList(tokens, { encodeItem: writeLegacy }))).list,
+  });
+  const tooOld = refusing("Agents from before Consul 1.4 cannot use these servers' ACLs: upgrade them first");
+  return [
+    [
+      "ACL.Apply",
+      async (args, { cancel }) => {
+        const [draft, options] = [readLegacy(args.fields("ACL")), { token: args.text("Token"), cancel }];
+        if (args.text("Op") === "set") return admin.perform({ kind: "legacyPut", ...draft }, options);
+        if (args.text("Op") !== "delete") throw refused("Invalid ACL Operation");
+        await admin.perform({ kind: "legacyDelete", secret: draft.secret }, options);
+        return "";
+      },
+    ],
+    [
+      "ACL.Get",
+      async (args, { cancel }) => {
+        const { consistency, minIndex, wait } = decodeQueryOptions(args);
+        const options = { token: args.text("ACL"), consistency, cancel };
+        const { token, index } = await admin.perform({ kind: "self", blocking: { minIndex, wait } }, options);
+        return listed({ tokens: legacyTokens([token]), index });
+      },
+    ],
+    [
+      "ACL.List",
+      async (args, { cancel }) => {
+        const { token, minIndex, wait } = decodeQueryOptions(args);
+        return listed(await admin.perform({ kind: "legacyList", blocking: { minIndex, wait } }, { token, cancel }));
+      },
+    ],
+    ["ACL.Bootstrap", tooOld],
+    ["ACL.GetPolicy", tooOld],
+  ];
+}

@@ -1,0 +1,106 @@
+/** Answers the methods of ACL that read records: with "acl:read", or with the secret of a token. */
+import {
+  type AclListKind,
+  aclReadMethods,
+  type AclRecords,
+  type BatchTable,
+  decodeQueryOptions,
+  denial,
+  encodeAclRecord,
+  encodeList,
+  encodeQueryMeta,
+  Fields,
+  hiddenSecret,
+  keepsTokens,
+  type NamedHandler,
+  readHandler,
+  readHandlers,
+  requestDatacenter,
+  type RpcHandler,
+  type Served,
+  type Struct,
+  unknownToken,
+  wireNames,
+} from "../../../core/agent/extension.ts";
+import { type Clock, inTurns, type LogIndex, utf8 } from "../../../core/plugin/mod.ts";
+import type { AclAdminApi, GrantsSource } from "../requests.ts";
+
+export function aclReadHandlers(
+  served: Served & { readonly clock: Clock },
+  admin: AclAdminApi & GrantsSource,
+): readonly NamedHandler[] {
+  const { aclToken, aclTokens, ...others } = aclReadMethods;
+  const byAccessor = whereTokensAre(served, readHandler(served, aclToken));
+  const bySecret = ownTokenHandler(admin, served.config().datacenter);
+  return [
+    ...readHandlers(served, ...Object.values(others)),
+    [aclToken.method, (args, call) => (args.text("TokenIDType") === "accessor" ? byAccessor : bySecret)(args, call)],
+    [aclTokens.method, whereTokensAre(served, readHandler(served, aclTokens))],
+    ["ACL.TokenBatchRead", whereTokensAre(served, batchHandler(served, "tokens", "aclTokens"))],
+    ["ACL.PolicyBatchRead", batchHandler(served, "policies", "aclPolicies")],
+    ["ACL.RoleBatchRead", batchHandler(served, "roles", "aclRoles")],
+    ["ACL.PolicyResolve", resolveHandler(admin, "policies")],
+    ["ACL.RoleResolve", resolveHandler(admin, "roles")],
+  ];
+}
+
+function batchHandler({ store, clock }: Served & { readonly clock: Clock }, table: BatchTable, kind: AclListKind): RpcHandler {
+  const names = wireNames[table];
+  return async (args, { cancel }) => {
+    const { consistency, token } = decodeQueryOptions(args);
+    const ids = args.texts(names.ids);
+    const { meta, answer } = await store.read<AclListKind>(kind === "aclTokens" ? { kind, ids } : { kind }, {
+      consistency,
+      token,
+      cancel,
+      datacenter: requestDatacenter(args),
+    });
+    const wanted = new Set(ids);
+    const found = (answer as readonly AclRecords[BatchTable][]).filter(({ id }) => wanted.has(id));
+    const { list } = await inTurns(clock, encodeList(found, { encodeItem: (record) => encodeAclRecord(table, record) }));
+    // Without this flag, Consul's secondary datacenters would store the placeholder as a secret.
+    const isRedacted = found.some((record) => "secret" in record && record.secret === hiddenSecret);
+    return { ...encodeQueryMeta(meta), [names.many]: list, Redacted: isRedacted };
+  };
+}
+
+/** A datacenter without tokens of its own reads those of the primary one. */
+function whereTokensAre({ config }: Served, handler: RpcHandler): RpcHandler {
+  return (args, call) =>
+    handler(
+      keepsTokens(config()) ? args : new Fields(new Map(args.map).set("Datacenter", utf8(config().acl.primaryDatacenter))),
+      call,
+    );
+}
+
+function ownTokenHandler(admin: AclAdminApi, datacenter: string): RpcHandler {
+  return async (args, { cancel }) => {
+    const { consistency, minIndex, wait } = decodeQueryOptions(args);
+    const options = { token: args.text("TokenID"), consistency, cancel };
+    const { token, index } = await admin.perform({ kind: "self", blocking: { minIndex, wait } }, options);
+    return {
+      ...metaAt(index),
+      Token: token === undefined ? null : encodeAclRecord("tokens", token),
+      SourceDatacenter: datacenter,
+    };
+  };
+}
+
+function resolveHandler(source: GrantsSource, table: "policies" | "roles"): RpcHandler {
+  const names = wireNames[table];
+  return async (args) => {
+    const { token, consistency } = decodeQueryOptions(args);
+    const grants = await source.grants(token, consistency);
+    if (grants === undefined) throw unknownToken();
+    const wanted = new Set(args.texts(names.ids));
+    const found = grants[table].filter(({ id }) => wanted.has(id));
+    // A denial tells the agent that its copy of the token is out of date.
+    if (found.length < wanted.size) throw denial(grants.token.id, { resource: "acl", action: "read" });
+    return { ...metaAt(grants.token.modifyIndex), [names.many]: found.map((record) => encodeAclRecord(table, record)) };
+  };
+}
+
+/** An answer about one token has that token's own index, which tells nothing about others. */
+export function metaAt(index: LogIndex): Struct {
+  return encodeQueryMeta({ index, knownLeader: true, lastContact: 0 });
+}

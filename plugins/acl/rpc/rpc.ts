@@ -1,0 +1,175 @@
+/** The methods of ACL on the server port: the call for each request, and its handler. */
+import {
+  aclTableNames,
+  type Call,
+  decodeAclRecord,
+  decodeDraft,
+  decodeQueryOptions,
+  type Encodable,
+  encodeAclRecord,
+  encodeDraft,
+  encodeMap,
+  encodeTime,
+  Fields,
+  indexField,
+  type NamedHandler,
+  ownTokenCall,
+  readCall,
+  refusing,
+  type RpcMethod,
+  type Served,
+  timeField,
+  type Value,
+  wireNames,
+  writeCall,
+} from "../../../core/agent/extension.ts";
+import { type Clock, unreachable } from "../../../core/plugin/mod.ts";
+import {
+  type AclAdminApi,
+  type AclReplication,
+  type AclRequest,
+  type AclResults,
+  type GrantsSource,
+  writeReplication,
+} from "../requests.ts";
+import { legacyCall, legacyHandlers } from "./legacy.ts";
+import { questionCall, questionHandlers } from "./questions.ts";
+import { aclReadHandlers } from "./reads.ts";
+
+/** The call for a request. `secret` is the token with which it will be sent. */
+export function aclCall<Request extends AclRequest>(
+  request: Request,
+  secret: string | undefined,
+): Call<AclResults[Request["kind"]]>;
+export function aclCall(request: AclRequest, secret = ""): Call<unknown> {
+  const token = (reply: Value) => decodeAclRecord("tokens", new Fields(reply));
+  switch (request.kind) {
+    case "put": {
+      const { one, draft } = wireNames[request.table];
+      const args = { [draft]: encodeDraft(request), Create: request.isNew === true };
+      return writeCall(`ACL.${one}Set`, args, (reply) => decodeAclRecord(request.table, new Fields(reply)));
+    }
+    case "delete": {
+      const { one, id } = wireNames[request.table];
+      return writeCall(`ACL.${one}Delete`, { [id]: request.id }, () => undefined);
+    }
+    case "clone":
+      return writeCall("ACL.TokenClone", { ACLToken: { AccessorID: request.id, Description: request.description } }, token);
+    case "bootstrap":
+      return writeCall("ACL.BootstrapTokens", { BootstrapSecret: request.secret }, token);
+    case "login": {
+      const auth = { AuthMethod: request.authMethod, BearerToken: request.bearer, Meta: encodeMap(request.meta) };
+      // Consul's servers refuse a login that comes with a token.
+      return writeCall("ACL.Login", { Auth: auth, Token: "" }, token);
+    }
+    case "logout":
+      return writeCall("ACL.Logout", {}, () => undefined);
+    case "self":
+      return { ...ownTokenCall(secret), blocking: request.blocking };
+    case "replication":
+      return readCall("ACL.ReplicationStatus", {}, (reply) => decodeReplication(new Fields(reply)));
+    case "legacyPut":
+    case "legacyDelete":
+    case "legacyList":
+      return legacyCall(request);
+    case "authorize":
+    case "explain":
+    case "suggest":
+    case "denials":
+      return questionCall(request);
+    default:
+      return unreachable(request);
+  }
+}
+
+/** They need no permission. The argument of ACL.Get is the secret. */
+const openMethods = ["ACL.Get", "ACL.ReplicationStatus"];
+
+/** With ACLs off, each method says so. Consul's agents recognise that text. */
+export function aclMethods(served: Served & { readonly clock: Clock }, admin: AclAdminApi & GrantsSource): readonly RpcMethod[] {
+  const { acl } = served.config();
+  const handlers: readonly NamedHandler[] = [
+    ...requestHandlers(admin),
+    ...questionHandlers(admin),
+    ...aclReadHandlers(served, admin),
+    ...legacyHandlers(admin, served.clock),
+  ];
+  return handlers.map(([name, handle]) => ({
+    name,
+    needs: openMethods.includes(name) ? "open" : "inside",
+    handle: acl.isEnabled ? handle : refusing("ACL support disabled"),
+  }));
+}
+
+function requestHandlers(admin: AclAdminApi): readonly NamedHandler[] {
+  const handler = <const Request extends AclRequest>(
+    name: string,
+    decode: (args: Fields, source: string) => Request,
+    encode: (result: AclResults[Request["kind"]]) => Encodable,
+  ): NamedHandler => [
+    `ACL.${name}`,
+    async (args, { cancel, from }) => {
+      const { token, consistency } = decodeQueryOptions(args);
+      return encode(await admin.perform(decode(args, from.host), { token, consistency, cancel }));
+    },
+  ];
+  const token = (record: AclResults["login"]) => encodeAclRecord("tokens", record);
+  const clone = (given: Fields) =>
+    ({ kind: "clone", id: given.text("AccessorID"), description: given.text("Description") }) as const;
+  const login = (auth: Fields, source: string) =>
+    ({
+      kind: "login",
+      authMethod: auth.text("AuthMethod"),
+      bearer: auth.text("BearerToken"),
+      meta: auth.textMap("Meta"),
+      source,
+    }) as const;
+  return [
+    ...aclTableNames.flatMap((table) => {
+      const { one, id, draft } = wireNames[table];
+      return [
+        handler(
+          `${one}Set`,
+          (args) => ({ kind: "put", ...decodeDraft(table, args.fields(draft)), isNew: args.flag("Create") }),
+          (record) => encodeAclRecord(table, record),
+        ),
+        // Consul's agents expect a text or a flag, and ignore it.
+        handler(
+          `${one}Delete`,
+          (args) => ({ kind: "delete", table, id: args.text(id) }),
+          () => (table === "authMethods" || table === "bindingRules" ? true : ""),
+        ),
+      ];
+    }),
+    handler("TokenClone", (args: Fields) => clone(args.fields("ACLToken")), token),
+    handler("BootstrapTokens", (args: Fields) => ({ kind: "bootstrap", secret: args.text("BootstrapSecret") }), token),
+    handler("Login", (args: Fields, source: string) => login(args.fields("Auth"), source), token),
+    handler(
+      "Logout",
+      () => ({ kind: "logout" }),
+      () => true,
+    ),
+    handler(
+      "ReplicationStatus",
+      () => ({ kind: "replication" }),
+      (status) => writeReplication(status, encodeTime),
+    ),
+  ];
+}
+
+function decodeReplication(fields: Fields): AclReplication | undefined {
+  if (!fields.flag("Enabled")) return undefined;
+  return {
+    isRunning: fields.flag("Running"),
+    source: fields.text("SourceDatacenter"),
+    includesTokens: fields.text("ReplicationType") === "tokens",
+    indexes: {
+      policies: indexField(fields, "ReplicatedIndex"),
+      roles: indexField(fields, "ReplicatedRoleIndex"),
+      tokens: indexField(fields, "ReplicatedTokenIndex"),
+    },
+    lastSuccess: timeField(fields, "LastSuccess"),
+    lastError: timeField(fields, "LastError"),
+    lastErrorMessage: fields.text("LastErrorMessage"),
+  };
+}

@@ -1,0 +1,90 @@
+/** `acl.issue_agent_tokens`: a server makes the token of its own node. */
+import {
+  type AgentIdentity,
+  agentTokenAccessor,
+  type Catalog,
+  newAgentToken,
+  refused,
+  topics,
+  type Unwatch,
+} from "../../core/agent/extension.ts";
+import {
+  type AgentConfig,
+  type AgentTokensApi,
+  type Consistency,
+  type Logger,
+  messageOf,
+  type Millis,
+  type StoreApi,
+  type Timer,
+} from "../../core/plugin/mod.ts";
+import { find, type RecordOptions } from "./records.ts";
+
+interface IssuerOptions extends RecordOptions {
+  readonly catalog: Pick<Catalog, "evaluate" | "watches">;
+  readonly config: Pick<AgentConfig, "acl" | "datacenter" | "nodeName" | "snapshotCopy">;
+  readonly store: Pick<StoreApi, "write"> & { fresh(consistency: Consistency): Promise<void>; hasLeader(): boolean };
+  readonly logger: Logger;
+  readonly tokens: Pick<AgentTokensApi, "adopt">;
+}
+
+/** The pause between two looks of a server that lacks its token. */
+const retryPause: Millis = 200;
+const failurePause: Millis = 5000;
+
+export class ServerTokenIssuer {
+  readonly #options: IssuerOptions;
+  readonly #self: AgentIdentity;
+  #unwatch: Unwatch | undefined;
+  /** Set from the plan to create this server's token until the end of that attempt. */
+  #attempt: Timer | undefined;
+
+  constructor(options: IssuerOptions) {
+    this.#options = options;
+    this.#self = { role: "server", datacenter: options.config.datacenter, node: options.config.nodeName };
+  }
+
+  /** Keeps this server supplied with a token, also after a deletion or a restore. */
+  start(): void {
+    const { config, catalog } = this.#options;
+    if (!config.acl.issuesAgentTokens || config.snapshotCopy) return;
+    this.#unwatch = catalog.watches.watch([topics.acl("tokens")], () => this.#look(0));
+    this.#look(0);
+  }
+
+  stop(): void {
+    this.#unwatch?.();
+    this.#unwatch = undefined;
+    this.#attempt?.cancel();
+  }
+
+  #look(pause: Millis): void {
+    if (this.#unwatch === undefined) return;
+    const { crypto, clock, tokens } = this.#options;
+    const token = find(this.#options, "tokens", agentTokenAccessor(crypto, this.#self));
+    if (token !== undefined) tokens.adopt(token.secret);
+    else this.#attempt ??= clock.after(pause, () => void this.#createOwn());
+  }
+
+  async #createOwn(): Promise<void> {
+    const { store, logger } = this.#options;
+    let pause = retryPause;
+    try {
+      if (store.hasLeader()) await this.#create();
+    } catch (error) {
+      if (this.#unwatch !== undefined)
+        logger.log("warn", "Cannot create this server's agent token yet", { error: messageOf(error) });
+      pause = failurePause;
+    }
+    this.#attempt = undefined;
+    this.#look(pause);
+  }
+
+  async #create(): Promise<void> {
+    const { store } = this.#options;
+    const record = newAgentToken(this.#options, this.#self, `Agent token of the server ${this.#self.node}`);
+    const result = await store.write({ kind: "aclPut", table: "tokens", index: 0, record });
+    if (result.kind === "rejected") throw refused(result.message);
+    await store.fresh("default");
+  }
+}

@@ -1,0 +1,86 @@
+import type { Permission } from "../../../core/acl/access.ts";
+import { Advice } from "../../../plugins/acl/advice.ts";
+import { Denials, denialsPerTokenMax } from "../../../core/acl/denials.ts";
+import { finish } from "../../../core/types/steps.ts";
+import { callerWith, grantsWith } from "../../support/acl-grants.ts";
+import { permissions, policyTexts } from "../../support/acl-rules.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
+
+const adviceFor = (...texts: string[]) => finish(Advice.about(callerWith(grantsWith(texts)), "dc1"));
+const key = (action: Permission["action"], name: string): Permission => ({ resource: "key", action, name });
+
+describe("an explanation", () => {
+  it("names the denial that an added rule would not overcome", () => {
+    const { Sources, Notes } = finish(
+      adviceFor('key "a" { policy = "write" }', 'key "a" { policy = "deny" }').explain(key("read", "a")),
+    );
+    assert.deepEqual(Sources, [{ Kind: "policy", Name: "p1", Role: "" }]);
+    assert.match(Notes.join(), /^Remove key "a" \{ policy = "deny" \} from policy "p1" first/);
+  });
+
+  it("names the rule inside a tree that keeps it from being deleted", () => {
+    const advice = adviceFor('key_prefix "a/" { policy = "write" } key "a/b" { policy = "read" }');
+    assert.equal(finish(advice.explain(key("write-prefix", "a/"))).Rule, 'key "a/b" { policy = "read" }');
+  });
+
+  it("names the rule that protects another spelling of a service", () => {
+    const advice = adviceFor('service_prefix "" { policy = "write" } service "Db" { policy = "read" }');
+    const { Rule, Reason } = finish(advice.explain({ resource: "service", action: "write", name: "dB" }));
+    assert.equal(Rule, 'service "Db" { policy = "read" }');
+    assert.match(Reason, /another spelling/);
+  });
+
+  it("traces a permission to intentions back to the rule of the service", () => {
+    const rule = 'service_prefix "" { policy = "write" }';
+    const { Rule, WouldAllow } = finish(adviceFor(rule).explain({ resource: "intention", action: "write", name: "web" }));
+    assert.deepEqual([Rule, WouldAllow], [rule, 'service "web" { policy = "write" intentions = "write" }']);
+  });
+
+  it("points at an identity for another datacenter, and at a broken policy", () => {
+    const caller = callerWith(grantsWith([], { nodeIdentities: [{ node: "n1", datacenter: "dc2" }] }));
+    const { Notes } = finish(finish(Advice.about(caller, "dc1")).explain({ resource: "node", action: "write", name: "n1" }));
+    assert.deepEqual(Notes, ['The node identity "n1" has a rule for this, but counts only in dc2.']);
+    assert.match(finish(adviceFor("{").explain(key("read", "a"))).Reason, /policy "p0" cannot be parsed/);
+  });
+});
+
+describe("a suggestion", () => {
+  it("allows all that was denied and takes no right away, unless it names an obstacle", () => {
+    const contested = permissions.filter(({ resource }) => ["key", "service", "intention", "operator"].includes(resource));
+    const wishes = fc.array(fc.constantFrom(...contested), { minLength: 1, maxLength: 5 });
+    fc.assert(
+      fc.property(policyTexts, wishes, fc.constantFrom("allow", "deny"), ({ hcl }, denied, defaultPolicy) => {
+        const before = callerWith(grantsWith([hcl]), defaultPolicy);
+        const { Rules, Notes } = finish(finish(Advice.about(before, "dc1")).suggest(denied));
+        const { access } = callerWith(grantsWith([hcl, Rules]), defaultPolicy);
+        const wanted = [...denied, ...permissions.filter((permission) => before.access.decide(permission).isAllowed)];
+        const lacking = wanted.filter((permission) => !access.decide(permission).isAllowed);
+        assert.ok(lacking.length === 0 || Notes.length > 0, `${Rules}\n${JSON.stringify(lacking)}\n${Notes}`);
+      }),
+      { numRuns: 300 },
+    );
+  });
+
+  it("has no rule that another one implies, or that the token has by now", () => {
+    const denied = [key("read", "a"), key("write", "a"), key("read", "b"), key("write", "t/x"), key("write-prefix", "t/")];
+    const { Rules } = finish(adviceFor('key "b" { policy = "read" }').suggest(denied));
+    assert.equal(Rules, 'key "a" { policy = "write" }\nkey_prefix "t/" { policy = "write" }');
+  });
+});
+
+describe("the memory of denials", () => {
+  it("keeps the latest of each token, for an hour", async () => {
+    const clock = new VirtualClock();
+    const denials = new Denials(clock);
+    denials.note("quiet", key("read", "a"));
+    denials.note("quiet", key("read", "a"));
+    denials.note("quiet", { resource: "session", action: "write" });
+    for (let at = 0; at < 1000; at++) denials.note("noisy", key("read", `${at}`));
+    assert.deepEqual(denials.of("quiet"), [key("read", "a")]);
+    assert.deepEqual([denials.of("noisy").length, denials.of("noisy").at(-1)?.name], [denialsPerTokenMax, "999"]);
+    await clock.advance(3_600_000);
+    assert.deepEqual(denials.of("quiet"), []);
+  });
+});

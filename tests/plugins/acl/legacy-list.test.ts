@@ -1,0 +1,19 @@
+import { listLegacy } from "../../../plugins/acl/admin/legacy.ts";
+import type { StoreApi } from "../../../core/api/store.ts";
+import { putToken } from "../../support/acl-records.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { Rig } from "../../core/agent/guard/rig.ts";
+
+describe("the list of legacy tokens", () => {
+  it("is picked from many tokens in turns", async () => {
+    const { store, clock, catalog } = new Rig();
+    const tokens = Array.from({ length: 2000 }, (_, at) =>
+      putToken(`id-${at}`, { secret: `s${at}`, ...(at === 7 && { legacy: { type: "client", rules: "" } }) }),
+    );
+    for (const token of tokens) catalog.apply(catalog.lastIndex + 1, token);
+    const readShared: StoreApi["readShared"] = (request, blocking) =>
+      store.readShared({ ...request, render: () => assert.fail("all tokens were read in one turn") }, blocking);
+    const [listed] = await Promise.all([listLegacy({ readShared }, { minIndex: 0, wait: 0 }), clock.advance(1000)]);
+    assert.equal(listed.tokens.map(({ secret }) => secret).join(), "s7");
+  });
+});

@@ -1,0 +1,162 @@
+import { createCrypto } from "../../../adapters/node-api/crypto.ts";
+import { anonymous } from "../../../core/acl/acl.ts";
+import { AclReplicator, type AclReplicatorOptions } from "../../../plugins/acl/leader/replication.ts";
+import { type AclCommand, type AclRecordKind, aclRecordQuery } from "../../../core/catalog/acl-records.ts";
+import { Catalog } from "../../../core/catalog/catalog.ts";
+import type { QueryOf } from "../../../core/catalog/queries.ts";
+import { linksTo, putPolicy, putRole, putToken } from "../../support/acl-records.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { settle, VirtualClock } from "../../support/virtual-clock.ts";
+
+const apply = (catalog: Catalog, command: AclCommand) => catalog.apply(catalog.lastIndex + 1, command);
+const end = (table: "tokens" | "policies", id: string): AclCommand => ({ kind: "aclDelete", table, id });
+
+function read(catalog: Catalog, query: QueryOf<"aclTokens">) {
+  const { index, answer } = catalog.evaluate<"aclTokens">(query);
+  return { meta: { index }, answer };
+}
+
+/** A primary datacenter whose blocking queries answer at `wake`. */
+class Primary {
+  readonly catalog = new Catalog();
+  readonly waiting: (() => void)[] = [];
+  isDown = false;
+  hidesSecrets = false;
+
+  async read(query: QueryOf<"aclTokens">) {
+    if (this.isDown) throw new Error("No path to datacenter");
+    return read(this.catalog, query);
+  }
+  readShared(): Promise<void> {
+    return new Promise((resolve) => this.waiting.push(resolve));
+  }
+  async call({ method, args }: { method: string; args: Record<string, string[]> }) {
+    const table = method.includes("Token") ? "tokens" : method.includes("Role") ? "roles" : "policies";
+    const records = Object.values(args)
+      .flat()
+      .map((id) => this.catalog.evaluate<AclRecordKind>(aclRecordQuery(table, id)).answer);
+    return records.map((record) => (table === "tokens" && this.hidesSecrets ? { ...record, secret: "<hidden>" } : record));
+  }
+  wake(): void {
+    this.waiting.shift()?.();
+  }
+}
+
+function twoDatacenters(replicatesTokens = true) {
+  const [primary, catalog, clock] = [new Primary(), new Catalog(), new VirtualClock()];
+  const written: string[] = [];
+  const write = async (command: AclCommand) => {
+    written.push("id" in command ? `-${command.id}` : `+${("record" in command ? command.record : command.token).id}`);
+    return apply(catalog, command);
+  };
+  const replicator = new AclReplicator({
+    catalog,
+    clock,
+    crypto: createCrypto(),
+    config: { datacenter: "dc2", acl: { isEnabled: true, primaryDatacenter: "dc1", replicatesTokens } },
+    store: { read: async (query: QueryOf<"aclTokens">) => read(catalog, query) },
+    raft: { write },
+    datacenters: { store: () => primary },
+    tokens: { get: () => "replication" },
+    logger: { log() {} },
+  } as unknown as AclReplicatorOptions);
+  replicator.start();
+  /** Changes the primary, and returns the writes that the copy then gets. */
+  const change = async (...commands: readonly AclCommand[]) => {
+    await settle();
+    for (const command of commands)
+      apply(
+        primary.catalog,
+        "record" in command
+          ? ({ ...command, record: { ...command.record, hash: JSON.stringify(command) } } as AclCommand)
+          : command,
+      );
+    primary.wake();
+    await settle();
+    await clock.advance(8000);
+    return written.splice(0).join(" ");
+  };
+  const tokens = () =>
+    read(catalog, { kind: "aclTokens" }).answer.map(({ id, secret, description }) => `${id} ${secret} ${description}`.trim());
+  return { primary, catalog, clock, replicator, change, tokens };
+}
+
+describe("ACL replication", () => {
+  it("keeps links alive, writes the anonymous token last, and writes nothing twice (CVE-2020-25201)", async () => {
+    const { change, primary } = twoDatacenters();
+    const first = [
+      putToken(anonymous.accessor),
+      putToken("t", { roles: linksTo("r") }),
+      putToken("u"),
+      putRole("r"),
+      putPolicy("p"),
+    ];
+    assert.equal(await change(...first), `+p +r +t +u +${anonymous.accessor}`);
+    assert.equal(await change(), "");
+    assert.equal(
+      await change(end("policies", "p"), putPolicy("q"), putRole("r", { policies: linksTo("q") }), end("tokens", "u")),
+      "-u +q +r -p",
+    );
+    assert.equal(primary.waiting.length, 3);
+  });
+
+  it("copies no token unless it is told to", async () => {
+    assert.equal(await twoDatacenters(false).change(putPolicy("p"), putToken("t")), "+p");
+  });
+
+  it("follows policies that have swapped their names", async () => {
+    const { change, catalog } = twoDatacenters();
+    await change(putPolicy("a"), putPolicy("b"));
+    await change(putPolicy("a", { name: "x" }), putPolicy("b", { name: "a" }), putPolicy("a", { name: "b" }));
+    assert.deepEqual(
+      catalog.evaluate<"aclPolicies">({ kind: "aclPolicies" }).answer.map(({ name }) => name),
+      ["b", "a"],
+    );
+  });
+
+  it("leaves the local tokens of both sides alone", async () => {
+    const { change, catalog, tokens } = twoDatacenters();
+    apply(catalog, putToken("ours", { isLocal: true }));
+    await change(putToken("theirs", { isLocal: true }), putToken("ours", { secret: "usurper" }), putToken("t"));
+    assert.deepEqual(tokens(), ["ours secret-ours", "t secret-t"]);
+  });
+
+  it("never stores a hidden secret, but still changes and revokes tokens", async () => {
+    const { change, primary, tokens, replicator } = twoDatacenters();
+    await change(putToken("kept"), putToken("revoked"));
+    primary.hidesSecrets = true;
+    await change(putToken("new"), putToken("kept", { description: "narrowed" }), end("tokens", "revoked"));
+    assert.deepEqual(tokens(), ["kept secret-kept narrowed"]);
+    assert.match(replicator.status()?.lastErrorMessage ?? "", /acl = "write"/);
+  });
+
+  it("notices changes that the hash does not cover", async () => {
+    const { change, primary, tokens } = twoDatacenters();
+    for (const version of [1, 2]) {
+      apply(primary.catalog, putToken("remade", { hash: "same", secret: `s${version}`, created: version }));
+      apply(primary.catalog, putToken("unhashed", { description: `d${version}` }));
+      await change();
+    }
+    assert.deepEqual(tokens(), ["remade s2", "unhashed secret-unhashed d2"]);
+  });
+
+  it("keeps its copy through an outage, catches up, and ends with the leadership", async () => {
+    const { change, primary, clock, replicator } = twoDatacenters();
+    await change(putToken("t"));
+    primary.isDown = true;
+    assert.equal(await change(end("tokens", "t")), "");
+    await clock.advance(600_000);
+    primary.isDown = false;
+    assert.equal(await change(), "-t");
+    replicator.stop();
+    assert.deepEqual([await change(putToken("u")), clock.pending], ["", 0]);
+  });
+
+  it("uses the bootstrap up, so that no unauthenticated caller takes over a datacenter that becomes the primary", async () => {
+    const { change, catalog, tokens } = twoDatacenters();
+    await change(putToken(anonymous.accessor));
+    assert.notEqual(catalog.evaluate({ kind: "aclResetIndex" }).answer, 0);
+    await change(putToken(anonymous.accessor, { description: "changed" }));
+    assert.match(tokens().join(), /changed/);
+  });
+});
