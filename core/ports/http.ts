@@ -68,6 +68,8 @@ export interface DirectRequest {
   readonly target: string;
   /** `name` must be in lower case. */
   header(name: string): string | undefined;
+  /** All headers, with their names in lower case. */
+  headers(): Iterable<[name: string, value: string]>;
   readonly from: Address;
   /**
    * The whole body. Rejects with `too-large` beyond `bytesMax`, and with `connection-closed` when

@@ -15,14 +15,14 @@ import { RegExpRouter } from "hono/router/reg-exp-router";
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import { emptyBytes, utf8 } from "../../core/types/bytes.ts";
+import { utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { isBlocked, mayWrite } from "../../core/api/http-access.ts";
 import { escapePath } from "../../core/go/url.ts";
 import { callerOf, guardedStream, permissionFor } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./route.ts";
-import { FetchRequest, toResponse } from "./fetch-request.ts";
+import { FetchRequest, fromResponse, toResponse } from "./fetch-request.ts";
 import { acceptsGzip, gzip, gzipRendered } from "./gzip.ts";
 import { HotReads, splitBlocking } from "./hot-reads.ts";
 import { logError, logFinished, redact } from "./log.ts";
@@ -86,9 +86,16 @@ export class HttpApp {
     return found.kind === "reply" ? found.reply : this.#serve(request, found);
   }
 
-  /** {@link handle} for web-standard requests. */
-  async fetch(request: Request, from: Address): Promise<Response> {
-    return toResponse(request.method, await this.handle(new FetchRequest(request, from, this.#context.closing)));
+  /** Adapts `handle`, or a function around it, to web-standard requests. */
+  async fetch(request: Request, from: Address, handle: HttpApp["handle"] = (arrived) => this.handle(arrived)): Promise<Response> {
+    return toResponse(request.method, await handle(new FetchRequest(request, from, this.#context.closing)));
+  }
+
+  /** The decoded path by which a request is routed, or as it was sent if it reaches no route. */
+  pathOf(request: DirectRequest): string {
+    const found = this.#find(request);
+    const path = found.kind === "route" ? found.path : (request.target.split("?")[0] as string);
+    return routable(path.startsWith("/") ? path : "/");
   }
 
   /** A reload replaces the configuration, and the same target may have another meaning then. */
@@ -195,8 +202,7 @@ export class HttpApp {
    * prefix. "/v1/kv" also finds the prefix "/v1/kv/".
    */
   #match(path: string): Route | undefined {
-    // The router's wildcard does not match the end of a line, which a name may contain.
-    const [[first]] = this.#router.match(METHOD_NAME_ALL, path.replace(/[\n\r\u2028\u2029]/g, " "));
+    const [[first]] = this.#router.match(METHOD_NAME_ALL, routable(path));
     return first?.[0];
   }
 
@@ -284,6 +290,11 @@ function inOrder(routes: readonly Route[]): Route[] {
   });
 }
 
+/** The wildcard of Hono's router does not match the end of a line, which a name may contain. */
+function routable(path: string): string {
+  return path.replace(/[\n\r\u2028\u2029]/g, " ");
+}
+
 type ExtraHeaders = Readonly<Record<"api" | "page", readonly string[]>>;
 
 /** Returns the configured `response_headers`, and for the API those that describe the agent. */
@@ -336,17 +347,3 @@ function redirect(method: string, location: string): HttpReply {
 }
 
 const htmlEscapes: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&#34;", "'": "&#39;" };
-
-/**
- * Headers about how a body was transferred. `fetch` leaves them in a response after it has
- * decompressed the body, but this API transfers and compresses bodies by itself.
- */
-const ofTransport = new Set(["connection", "content-encoding", "content-length", "keep-alive", "transfer-encoding"]);
-
-/** If the route streams, the body is passed on piece by piece. Otherwise it is read completely. */
-async function fromResponse(response: Response, streams: boolean): Promise<HttpReply> {
-  const { status, body } = response;
-  const headers = [...response.headers].filter(([name]) => !ofTransport.has(name)).flat();
-  if (streams && body !== null) return { status, headers, body: emptyBytes, stream: body };
-  return { status, headers, body: new Uint8Array(await response.arrayBuffer()) };
-}

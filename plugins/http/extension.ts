@@ -11,6 +11,7 @@
  * ```
  */
 export * from "./route.ts";
+export { honoRoute, httpMiddleware } from "./hono.ts";
 
 // Reading requests as Consul does.
 export { isBlocked, mayWrite } from "../../core/api/http-access.ts";

@@ -29,6 +29,10 @@ export class FetchRequest implements DirectRequest {
     return this.#request.headers.get(name) ?? undefined;
   }
 
+  headers(): Iterable<[string, string]> {
+    return this.#request.headers;
+  }
+
   /** Creates the signal only when it is needed, because most requests never need it. */
   get cancel(): Cancel {
     const { signal } = this.#request;
@@ -85,4 +89,18 @@ export function toResponse(method: string, reply: HttpReply): Response {
   headers.set("Content-Length", String(reply.body.length));
   const bodiless = method === "HEAD" || reply.body.length === 0;
   return new Response(bodiless ? null : (reply.body as Bytes & Uint8Array<ArrayBuffer>), { status: reply.status, headers });
+}
+
+/**
+ * Headers about how a body was transferred. `fetch` leaves them in a response after it has
+ * decompressed the body, but this API transfers and compresses bodies by itself.
+ */
+const ofTransport = new Set(["connection", "content-encoding", "content-length", "keep-alive", "transfer-encoding"]);
+
+/** If the route streams, the body is passed on piece by piece. Otherwise it is read completely. */
+export async function fromResponse(response: Response, streams: boolean): Promise<HttpReply> {
+  const { status, body } = response;
+  const headers = [...response.headers].filter(([name]) => !ofTransport.has(name)).flat();
+  if (streams && body !== null) return { status, headers, body: emptyBytes, stream: body };
+  return { status, headers, body: new Uint8Array(await response.arrayBuffer()) };
 }

@@ -28,6 +28,7 @@ import { redact } from "./log.ts";
 import { refuseForeignPage } from "./origin.ts";
 import { apiRoutes } from "./routes/all.ts";
 import { missingPluginRoutes } from "./routes/left-out.ts";
+import { httpMiddleware, withMiddleware } from "./hono.ts";
 
 /**
  * The maximum size of the request line and the headers together. Go's server has the same limit: 1
@@ -53,12 +54,15 @@ class HttpSurface implements Lifecycle {
   }
 
   async start(): Promise<void> {
-    const { agent, runtime } = this.#context;
+    const { agent } = this.#context;
     const api = { ...apiContext(this.#context), closing: this.#closing };
     const app = createApp(api, this.#context.extensions(httpRoutes));
     this.#app = app;
-    for (const at of agent.config.httpAddrs) await this.#listen(runtime.httpServer as HttpServer, "http", at, app);
-    for (const at of agent.config.httpsAddrs) await this.#listen(runtime.httpServer as HttpServer, "https", at, app);
+    const middleware = this.#context.extensions(httpMiddleware);
+    const handle: HttpApp["handle"] =
+      middleware.length === 0 ? (request) => app.handle(request) : withMiddleware(api, app, middleware);
+    for (const at of agent.config.httpAddrs) await this.#listen("http", at, app, handle);
+    for (const at of agent.config.httpsAddrs) await this.#listen("https", at, app, handle);
   }
 
   async stop(deadline: Millis): Promise<void> {
@@ -74,16 +78,17 @@ class HttpSurface implements Lifecycle {
     throw new AgentError("not-supported", { message: `${redact(request.target)} streams its answer` });
   }
 
-  async #listen(server: HttpServer, surface: "http" | "https", at: ListenAddress, app: HttpApp): Promise<void> {
-    const { agent } = this.#context;
+  async #listen(surface: "http" | "https", at: ListenAddress, app: HttpApp, handle: HttpApp["handle"]): Promise<void> {
+    const { agent, runtime } = this.#context;
+    const server = runtime.httpServer as HttpServer;
     const tls = () => ({ ...agent.tls.serving("https"), timeout: agent.config.limits.httpsHandshakeTimeout });
     const listener = await server.serve({
       at,
       ...(surface === "https" && { tls }),
       socketAccess: agent.config.unixSockets,
-      fetch: (request, from) => app.fetch(request as Request, from),
+      fetch: (request, from) => app.fetch(request as Request, from, handle),
       // `direct` sees every request from a socket first, and none from inside the process.
-      direct: (request) => refuseForeignPage(agent.config, request, surface) ?? app.handle(request),
+      direct: (request) => refuseForeignPage(agent.config, request, surface) ?? handle(request),
       limits: { headerBytesMax, connectionsPerClientMax: () => connectionsMax(agent.config.limits.httpMaxConnsPerClient) },
     });
     this.#listeners.push(listener);

@@ -54,6 +54,10 @@ export class ParsedRequest implements HttpRequest {
     return this.#request.header(name);
   }
 
+  headers(): Iterable<[string, string]> {
+    return this.#request.headers();
+  }
+
   body(bytesMax: number): Promise<Bytes> {
     const declared = Number(this.#request.header("content-length") ?? 0);
     return declared > bytesMax ? Promise.reject(tooLarge(declared, bytesMax)) : this.#request.body(bytesMax);

@@ -24,6 +24,8 @@ export interface HttpRequest {
   readonly query: QueryValues;
   /** `name` must be in lower case. */
   header(name: string): string | undefined;
+  /** All headers, with their names in lower case. */
+  headers(): Iterable<[name: string, value: string]>;
   readonly from: Address;
   /**
    * Reads the whole body. Rejects with `too-large` if it is longer than `bytesMax`, and with

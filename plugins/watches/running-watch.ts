@@ -68,6 +68,7 @@ export class RunningWatch {
       method: "GET",
       target: escapeExactPath(watch.path) + encodeQuery(parameters),
       header: (name) => (name === "x-consul-token" && token !== "" ? token : undefined),
+      headers: () => (token === "" ? [] : [["x-consul-token", token]]),
       from: here,
       body: async () => emptyBytes,
       cancel: this.#asking,

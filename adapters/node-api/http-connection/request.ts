@@ -5,7 +5,7 @@ import type { Cancel } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { type RequestBody, tooLarge } from "./body.ts";
-import { headerIn, type RequestHead } from "./head.ts";
+import { headerIn, type RequestHead, valueIn } from "./head.ts";
 
 /** Most bytes that a body may keep in memory besides itself. That is enough for a usual head. */
 const keptAlongMax = 1024;
@@ -44,6 +44,13 @@ export class IncomingRequest implements DirectRequest {
 
   header(name: string): string | undefined {
     return headerIn(this.lines, name);
+  }
+
+  *headers(): Iterable<[string, string]> {
+    for (const line of this.lines.split("\r\n")) {
+      const colon = line.indexOf(":");
+      if (colon > 0) yield [line.slice(0, colon).toLowerCase(), valueIn(line, colon + 1, line.length)];
+    }
   }
 
   body(bytesMax: number): Promise<Bytes> {

@@ -35,6 +35,7 @@ const throughDirect: Way = async (agent, exchange) => {
     method,
     target,
     header: (name) => lower.get(name),
+    headers: () => lower,
     from,
     body: async () => utf8(body),
     cancel: new AbortController().signal,

@@ -42,6 +42,7 @@ export function directRequest({ method = "GET", target, headers = {}, body, from
     method,
     target,
     header: (name) => lower.get(name),
+    headers: () => lower,
     from: { host: from, port: 40_000 },
     body: async (bytesMax) => {
       if (content.length > bytesMax) throw new AgentError("too-large", { message: `more than ${bytesMax} bytes` });

@@ -1,0 +1,88 @@
+/** Hono apps and middleware of plugins, over real sockets. */
+import { request } from "node:http";
+import { after, before } from "node:test";
+import { Hono } from "hono";
+import { bearerAuth } from "hono/bearer-auth";
+import type { AgentHandle } from "../../../adapters/compose/embed.ts";
+import type { Plugin } from "../../../core/plugin/mod.ts";
+import { honoRoute, httpMiddleware, httpRoutes } from "../../../plugins/http/extension.ts";
+import { aclConfig, managementSecret } from "../../support/acl.ts";
+import { createAgent } from "../../support/embedded.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+const bodies: string[] = [];
+const plugin: Plugin = {
+  name: "hono",
+  setup({ extend }) {
+    const app = new Hono().get("/*", (c) => c.text(c.req.path));
+    extend(httpRoutes, honoRoute("/v1/app/", app));
+    extend(httpMiddleware, { path: "/v1/kv/closed/*", handler: bearerAuth({ token: "secret" }) });
+    extend(httpMiddleware, { path: "/v1/kv/broken", handler: () => Promise.reject(new Error("broken")) });
+    extend(httpMiddleware, {
+      path: "/v1/kv/signed-in",
+      async handler(c, next) {
+        c.req.raw.headers.set("X-Consul-Token", managementSecret);
+        if (c.req.method === "PUT") bodies.push(await c.req.text());
+        await next();
+      },
+    });
+  },
+};
+
+let agent: AgentHandle;
+const manager = { "X-Consul-Token": managementSecret };
+
+/** Sends the target as it is, which `fetch` would not. */
+function statusOf(path: string, method = "GET"): Promise<number | undefined> {
+  return new Promise((resolve, reject) => {
+    const { hostname: host, port } = new URL(agent.url ?? "");
+    request({ host, port, path, method, headers: manager }, (reply) => resolve(reply.resume().statusCode))
+      .on("error", reject)
+      .end();
+  });
+}
+
+describe("Hono in a plugin", () => {
+  before(async () => {
+    agent = await createAgent({ config: aclConfig, plugins: [plugin] });
+  });
+  after(() => agent.stop());
+
+  it("gives an app the rest of the path, behind the default ACLs of a route", async () => {
+    assert.equal(await (await fetch(`${agent.url}/v1/app/a/b`, { headers: manager })).text(), "/a/b");
+    assert.equal((await fetch(`${agent.url}/v1/app/a/b`)).status, 403);
+    assert.equal(await statusOf("/v1/app/a%2F..%2Fb"), 400);
+  });
+
+  it("runs middleware for each spelling of its path", async () => {
+    for (const path of [
+      "/v1/kv/closed/a",
+      "/v1/%6bv/closed/a",
+      "/v1/kv/closed%2Fa",
+      "/v1/kv/closed/a%0Ab",
+      "/v1/kv//closed/a?token=x",
+    ])
+      assert.equal(await statusOf(path), 401, path);
+  });
+
+  it("passes on the headers that middleware sets, and a body that it has read", async () => {
+    assert.equal((await fetch(`${agent.url}/v1/kv/signed-in`, { method: "PUT", body: "value" })).status, 200);
+    assert.equal(await (await fetch(`${agent.url}/v1/kv/signed-in?raw`)).text(), "value");
+    assert.deepEqual(bodies, ["value"]);
+  });
+
+  it("keeps compression, the length of HEAD, and streams", async () => {
+    const self = await fetch(`${agent.url}/v1/agent/self`, { headers: { ...manager, "Accept-Encoding": "gzip" } });
+    assert.ok("Config" in ((await self.json()) as object));
+    const head = await agent.fetch("/v1/status/leader", { method: "HEAD" });
+    assert.notEqual(head.headers.get("Content-Length"), "0");
+    const monitor = await fetch(`${agent.url}/v1/agent/monitor`, { headers: manager });
+    assert.equal(monitor.status, 200);
+    await monitor.body?.cancel();
+  });
+
+  it("answers 500 if middleware fails, and goes on", async () => {
+    assert.equal(await statusOf("/v1/kv/broken"), 500);
+    assert.equal(await statusOf("/v1/status/leader"), 200);
+  });
+});
