@@ -4,10 +4,12 @@
  */
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { aclPlugin } from "../../plugins/acl/plugin.ts";
+import { connectApi, connectPlugin } from "../../plugins/connect/plugin.ts";
 import { preparedQueriesPlugin } from "../../plugins/prepared-queries/plugin.ts";
 import { repairPlugin } from "../../plugins/repair/plugin.ts";
 
 export { aclPlugin };
+export { connectApi, connectPlugin };
 export { preparedQueriesPlugin };
 export { repairPlugin };
 
@@ -15,6 +17,7 @@ export { repairPlugin };
 // biome-ignore format: one line for each plugin
 export const features: readonly AnyPlugin[] = [
   aclPlugin,
+  connectPlugin,
   preparedQueriesPlugin,
   repairPlugin,
 ];

@@ -1,4 +1,5 @@
 /** A feature that the configuration enables must not be silently missing. */
+import { isPrimary } from "../../core/config/acl.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -12,6 +13,11 @@ interface Requirement {
 
 const requirements: readonly Requirement[] = [
   { plugin: "acl", key: "acl.enabled", isSet: (config) => config.acl.isEnabled },
+  { plugin: "connect", key: "auto_encrypt", isSet: ({ autoEncrypt }) => autoEncrypt.tls || autoEncrypt.allowTls },
+  { plugin: "connect", key: "connect.enabled", isSet: (config) => config.connect.isEnabled },
+  { plugin: "connect", key: "config_entries.bootstrap", isSet: (config) => config.bootstrapEntries.length > 0 },
+  // Without replication, clients would be told that no intentions and config entries exist.
+  { plugin: "connect", key: "primary_datacenter", isSet: (config) => config.server && !isPrimary(config) },
   { plugin: "watches", key: "watches", isSet: (config) => config.watches.length > 0 },
 ];
 

@@ -12,7 +12,6 @@
  *   local/    what was registered here        checks/    is it healthy        events/   small messages to all
  *   members/  gossip                          server/ or client/  the role    leader/, founding/  parts of a server
  *   newcomer/  a join code, before the start      cache/  answers kept in memory
- *   leaves/   the certificates of services
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.
@@ -28,7 +27,6 @@ import { admit } from "../api/admit.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { EventsApi } from "../api/events.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
-import type { CaApi } from "../api/ca.ts";
 import type { LocalApi } from "../api/local.ts";
 import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
@@ -51,7 +49,6 @@ import { CoordinateSender } from "./local/coordinate.ts";
 import { Events } from "./events/events.ts";
 import { Denials } from "../acl/denials.ts";
 import { agentAcl } from "./guard/acl.ts";
-import { Leaves } from "./leaves/leaves.ts";
 import { AgentStore } from "./store.ts";
 import { LocalState } from "./local/local.ts";
 import { createPersisted, type Persisted } from "./local/persisted.ts";
@@ -118,8 +115,6 @@ export class Agent implements AgentApi {
   readonly snapshots?: SnapshotApi;
   readonly keyring?: KeyringApi;
   readonly invites: InvitesApi;
-  readonly ca: CaApi;
-  readonly leaves: Leaves;
   readonly autopilot: AutopilotApi;
   readonly hooks: Hooks;
 
@@ -160,7 +155,7 @@ export class Agent implements AgentApi {
     const events = this.#createEvents();
     this.#role = this.#createRole(events);
     const { cluster } = this.#role;
-    const { autopilot, snapshots, keyring, invites, ca } = guardedOperations(this, this.#role);
+    const { autopilot, snapshots, keyring, invites } = guardedOperations(this, this.#role);
     // The servers of a client may have ACLs although the client has not.
     const tokens = config.acl.isEnabled || !config.server ? this.tokens : undefined;
     const store = new AgentStore({ store: this.#role.store, clock, limits: () => this.#config.limits, metrics, tokens });
@@ -173,8 +168,6 @@ export class Agent implements AgentApi {
     if (snapshots !== undefined) this.snapshots = snapshots;
     if (keyring !== undefined) this.keyring = keyring;
     this.invites = invites;
-    this.ca = ca;
-    this.leaves = new Leaves(this, runtime);
 
     const persisted = config.dataDir === undefined ? undefined : createPersisted({ ...runtime, ...dependencies.storage, logger });
     if (config.enableCentralServiceConfig)
@@ -199,9 +192,9 @@ export class Agent implements AgentApi {
       onJoined: () => dependencies.onJoined?.(),
     });
     this.#metrics = new AgentMetrics({ ...given, host, version: this.version, look: () => this.#tellMetrics() });
-    const { rpc, server } = this.#role;
+    const { rpc, server, client } = this.#role;
     const { sections } = config;
-    this.#plugins = new PluginHost({ ...dependencies, logger, agent: this, hooks: this.hooks, sections, rpc, server });
+    this.#plugins = new PluginHost({ ...dependencies, logger, agent: this, hooks: this.hooks, sections, rpc, server, client });
   }
 
   get config(): AgentConfig {

@@ -99,3 +99,84 @@ export type { Field, FieldTable } from "../catalog/filter-fields.ts";
 export { compileFilter, type Predicate, serverPrefix } from "../catalog/filter.ts";
 export { idFault, idLookupFault } from "../catalog/uuid.ts";
 export { topics, type Unwatch } from "../catalog/watch.ts";
+// Permissions of operations outside the store.
+export { permissionsTo } from "../acl/operations.ts";
+
+// Replication from the primary datacenter.
+export { type AclConfig, defaultIntentionAction } from "../config/acl.ts";
+export { requireWritable } from "../config/snapshot-copy.ts";
+
+// The rules of Connect: certificates, intentions, config entries and discovery chains.
+export {
+  checkSourceType,
+  intentionDelete,
+  intentionIdFault,
+  intentionNotFound,
+  intentionPut,
+  intentionsReplace,
+  notDeleted,
+  type Stamping,
+} from "../api/intentions.ts";
+export {
+  type CaConfiguration,
+  type CaSettings,
+  defaultCaConfiguration,
+  firstCaConfiguration,
+  settingsOf,
+  stateIsReadOnly,
+  stateOf,
+} from "../connect/ca-settings.ts";
+export { type ConfigEntry, type EntryKind, storedName } from "../connect/config-entries.ts";
+export { isDnsName, lasting, renewalDelay, validFor } from "../connect/connect.ts";
+export { type ChainOverrides, chainShape, overridesShape } from "../connect/discovery-chain.ts";
+export { decodeStruct, statedKind } from "../connect/entry-decode.ts";
+export { shapedJson } from "../connect/entry-json.ts";
+export { parseEntry } from "../connect/entry-rules.ts";
+export { entryShapes, isEntryKind, serviceIntentionsShape } from "../connect/entry-schema.ts";
+export { decodePermissions } from "../connect/intention-permissions.ts";
+export type { IntentionDraft } from "../connect/intention-rules.ts";
+export {
+  decidingFor,
+  endFields,
+  endOf,
+  type Ends,
+  type Intention,
+  type IntentionEnd,
+  intentionText,
+  parseEnd,
+  precedenceOf,
+  readEnds,
+  sameEnd,
+  sameEnds,
+} from "../connect/intentions.ts";
+export {
+  decodeServiceIntentions,
+  type DestinationDraft,
+  intentionsKind,
+  ruleFields,
+  serviceIntentionsOf,
+} from "../connect/service-intentions.ts";
+export {
+  type AgentId,
+  agentUri,
+  authorityUri,
+  type LeafId,
+  parseSpiffe,
+  type ServiceId,
+  serviceUri,
+  trustDomainFor,
+} from "../connect/spiffe.ts";
+
+// The records of Connect in the catalog, and filters over them.
+export type { CaFields, CaRecord, CaRoot } from "../catalog/ca-records.ts";
+export { rootName, rootsOf } from "../catalog/connect-ca.ts";
+export { selectorsOf } from "../catalog/entry-fields.ts";
+export { checkMatchedNames } from "../catalog/evaluate-intentions.ts";
+export { entryIndexes } from "../catalog/intentions.ts";
+export { type ConfigEntryRecord, type IntentionRecord, type RoutingCommand, unlessHidden } from "../catalog/routing-records.ts";
+export { laterIntention, tenancy } from "../definitions/later-fields.ts";
+
+// Blocking reads over RPC, and the wire form of times, maps and the records of the CA.
+export { caRoots, decodeCaConfiguration, decodeRoots, writeRoots } from "../endpoints/connect-ca.ts";
+export { discoveryChain } from "../endpoints/discovery-chain.ts";
+export { encodeJsonObject } from "../endpoints/wire-values.ts";

@@ -3,21 +3,15 @@ import { permissionsTo } from "../acl/operations.ts";
 import { type Admitter, admit } from "../api/admit.ts";
 import type { Role } from "./role.ts";
 
-type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring" | "invites" | "ca">;
+type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring" | "invites">;
 
-export function guardedOperations(agent: Admitter, { autopilot, snapshots, keyring, invites, ca }: Operations): Operations {
+export function guardedOperations(agent: Admitter, { autopilot, snapshots, keyring, invites }: Operations): Operations {
   const { inspect, operate, invite, archive, useKeyring } = permissionsTo;
   return {
     autopilot: {
       configuration: async (where) => autopilot.configuration(await admit(agent, where, inspect)),
       configure: async (settings, where) => autopilot.configure(settings, await admit(agent, where, operate)),
       health: async (where = {}) => autopilot.health(await admit(agent, where, inspect)),
-    },
-    ca: {
-      // The signer demands the permission for the identity in the request.
-      sign: async (request, where = {}) => ca.sign(request, await admit(agent, where, [])),
-      configuration: async (where) => ca.configuration(await admit(agent, where, operate)),
-      configure: async (configuration, where = {}) => ca.configure(configuration, await admit(agent, where, operate)),
     },
     snapshots: snapshots && {
       save: async (where) => snapshots.save(await admit(agent, where, archive)),

@@ -7,7 +7,6 @@ import type { AgentConfig } from "../config/config.ts";
 import type { Denials } from "../acl/denials.ts";
 import type { AclApi, AgentTokensApi } from "../api/acl.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
-import type { CaApi } from "../api/ca.ts";
 import type { Member, RoleCluster } from "../api/cluster.ts";
 import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
@@ -17,7 +16,7 @@ import type { Logger, Runtime, Storage } from "../ports/mod.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { PluginContext } from "../plugin/plugin.ts";
-import type { Rpc, ServerContext } from "../plugin/rpc.ts";
+import type { ClientContext, Rpc, ServerContext } from "../plugin/rpc.ts";
 import type { MembersOptions } from "./members/members.ts";
 
 export interface Role {
@@ -27,13 +26,13 @@ export interface Role {
   readonly cluster: RoleCluster;
   readonly rpc: Rpc;
   readonly server: ServerContext | undefined;
+  readonly client: ClientContext | undefined;
   /** Undefined if this role has no state of its own to save. */
   readonly snapshots: SnapshotApi | undefined;
   readonly autopilot: AutopilotApi;
   /** Undefined on a client, because only servers manage the keys of gossip. */
   readonly keyring: KeyringApi | undefined;
   readonly invites: InvitesApi;
-  readonly ca: CaApi;
   /**
    * Asks a server to gossip an encoded user event in the LAN pool of a datacenter. `name` is
    * without prefix. Rejects with `no-datacenter`, or with `rejected` and Consul's text if the event

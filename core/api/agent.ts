@@ -8,10 +8,9 @@
  *   cluster.ts   members, joining, leaving, the leader
  *   acl.ts       the rights of callers, and the agent's own tokens
  *   admit.ts · local-access.ts · elsewhere.ts   the checks of tokens outside the store
- *   leaves.ts    the certificates of services
  *   prepared-queries.ts   the rules of prepared queries
  *   changes.ts   the stream of changes
- *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts · ca.ts
+ *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts
  */
 import type { StringMap } from "../types/json.ts";
 import type { Change } from "../catalog/changes.ts";
@@ -20,7 +19,6 @@ import type { AgentTls } from "../tls/tls.ts";
 import type { AclApi, AgentTokensApi } from "./acl.ts";
 import type { SnapshotApi } from "./archive.ts";
 import type { AutopilotApi } from "./autopilot.ts";
-import type { CaApi } from "./ca.ts";
 import type { CacheApi } from "./cache.ts";
 import type { ChangesOptions } from "./changes.ts";
 import type { ClusterApi } from "./cluster.ts";
@@ -28,7 +26,6 @@ import type { Discovered } from "./discovery.ts";
 import type { EventsApi } from "./events.ts";
 import type { InvitesApi } from "./invites.ts";
 import type { KeyringApi } from "./keyring.ts";
-import type { LeavesApi } from "./leaves.ts";
 import type { LocalApi } from "./local.ts";
 import type { StoreApi } from "./store.ts";
 
@@ -58,8 +55,6 @@ export interface AgentApi {
   /** Absent on a client agent, because only servers manage the keys. */
   readonly keyring?: KeyringApi;
   readonly invites: InvitesApi;
-  readonly ca: CaApi;
-  readonly leaves: LeavesApi;
   /** Absent if this agent cannot reach the settings of autopilot. */
   readonly autopilot?: AutopilotApi;
   /**

@@ -1,8 +1,8 @@
 /**
  * The names and lifetimes in certificates. A cluster has up to two CAs:
  *
- *   manual.ts      the operator's, in files ──────► servers, clients and the command line
- *   automatic.ts   the servers' own, in the catalog ──► services, and clients with `auto_encrypt`
+ *   manual.ts            the operator's, in files ──────────► servers, clients and the command line
+ *   the Connect plugin   the servers' own, in the catalog ──► services, and clients with `auto_encrypt`
  *
  * Only the manual CA ever signs the name of a server. spiffe.ts has the identities in the
  * certificates of the servers' own, and ca-settings.ts has its configuration.

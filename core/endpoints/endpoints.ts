@@ -26,15 +26,12 @@ import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { Clock, Logger } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
-import { type Enroller, enrolHandler } from "./auto-encrypt.ts";
 import { autopilotHandlers } from "./autopilot.ts";
 import { catalogHandlers } from "./catalog.ts";
 import { changes, kvHistory, kvHistoryRules, setHistoryHandler } from "./changes.ts";
 import { configEntryHandlers } from "./config-entry.ts";
-import { caHandlers, type ServedCa } from "./connect-ca.ts";
 import { type CoordinateServer, coordinateHandlers } from "./coordinate.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
-import { discoveryChain } from "./discovery-chain.ts";
 import { gatewayDump, gatewayServices } from "./gateways.ts";
 import { healthHandlers } from "./health.ts";
 import { intentionHandlers } from "./intention.ts";
@@ -60,8 +57,6 @@ export interface RpcEndpointsOptions extends SessionServer, StatusServer, Intern
   readonly keyring?: KeyringApi;
   /** Absent if join codes are not served. */
   readonly invites?: InvitesApi & Redeemer;
-  /** Absent if certificates are not served. */
-  readonly ca?: ServedCa & Enroller;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -88,10 +83,9 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...internalHandlers(options),
     ...operatorHandlers(cluster),
     ...preparedQueryHandlers(options),
-    ...readHandlers(options, usage, changes, kvHistory, kvHistoryRules, discoveryChain, gatewayServices, gatewayDump),
+    ...readHandlers(options, usage, changes, kvHistory, kvHistoryRules, gatewayServices, gatewayDump),
     setHistoryHandler(options),
     ...statusHandlers(options),
-    ...(options.ca === undefined ? [] : [...caHandlers(options, options.ca), enrolHandler(options.ca)]),
     ...(autopilot === undefined ? [] : autopilotHandlers(autopilot)),
     ...(keyring === undefined ? [] : keyringHandlers(keyring)),
     ...(options.invites === undefined ? [] : inviteHandlers(options.invites)),

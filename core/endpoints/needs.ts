@@ -17,16 +17,11 @@ const operate = () => permissionsTo.operate;
 
 /** By method, or else by service. */
 const table: Readonly<Record<string, RpcNeeds>> = {
-  AutoEncrypt: "inside",
   Catalog: "store",
   "Catalog.ListDatacenters": "open",
   ConfigEntry: "store",
-  ConnectCA: operate,
-  "ConnectCA.Roots": "store",
-  "ConnectCA.Sign": "inside",
   Coordinate: "store",
   "Coordinate.ListDatacenters": "open",
-  DiscoveryChain: "store",
   Health: "store",
   Intention: "store",
   "Internal.Changes": "store",

@@ -16,7 +16,7 @@ import type { ExtensionPoint, Lifecycle, Plugin, PluginContext } from "./plugin.
 // biome-ignore lint/suspicious/noExplicitAny: a list of plugins holds plugins of every configuration type
 export type AnyPlugin = Plugin<any>;
 
-export interface PluginHostOptions extends Pick<PluginContext<unknown>, "rpc" | "server"> {
+export interface PluginHostOptions extends Pick<PluginContext<unknown>, "rpc" | "server" | "client"> {
   readonly plugins: readonly AnyPlugin[];
   readonly runtime: Runtime;
   readonly agent: AgentApi;
@@ -91,7 +91,7 @@ export class PluginHost {
   }
 
   #setUp(plugin: AnyPlugin): Lifecycle | undefined {
-    const { runtime, agent, hooks, logger, sections, rpc, server } = this.#options;
+    const { runtime, agent, hooks, logger, sections, rpc, server, client } = this.#options;
     const config = plugin.config?.schema.parse(sections[plugin.config.key ?? plugin.name]);
     const life = plugin.setup({
       config,
@@ -101,6 +101,7 @@ export class PluginHost {
       hooks,
       rpc,
       server,
+      client,
       extend: (point, extension) => this.#extend(point, extension),
       extensions: (point) => this.extensions(point),
       announce: (surface, address, networks = ["path" in address ? "unix" : "tcp"]) => {

@@ -91,3 +91,16 @@ export { jsonBodyMax } from "../types/work-limits.ts";
 export { formatDuration, parseDuration } from "../go/duration.ts";
 export { JsonError, parseJson, readJson } from "../go/json.ts";
 export { isObject } from "../types/json.ts";
+// Limits of work, and small helpers for time, numbers and text.
+export { whileRightsLast } from "../api/acl.ts";
+export { waitOf } from "../api/store.ts";
+export { parseUint64 } from "../go/numbers.ts";
+export type { Certificates, Credential, Names, Validity } from "../ports/certificates.ts";
+export { below, between, formatAddress } from "../ports/mod.ts";
+export { RateLimit } from "../time/rate-limit.ts";
+export { BoundedMap } from "../types/bounded-map.ts";
+export { compareAsUtf8 } from "../types/bytes.ts";
+export { clientGone } from "../types/cancel.ts";
+export { oneLine } from "../types/one-line.ts";
+export { Places } from "../types/places.ts";
+export { collected } from "../types/steps.ts";

@@ -12,7 +12,7 @@ import type { OpenSource } from "../api/discovery.ts";
 import type { QueryExecutor } from "../api/prepared-queries.ts";
 import type { Hooks } from "./hooks.ts";
 import type { RepairApi } from "../api/repair.ts";
-import type { Rpc, ServerContext } from "./rpc.ts";
+import type { ClientContext, Rpc, ServerContext } from "./rpc.ts";
 
 /**
  * Reads the configuration section that belongs to a plugin. Throws `AgentError("config-invalid")`
@@ -62,6 +62,8 @@ export interface PluginContext<Config> {
   readonly rpc: Rpc;
   /** The catalog and Raft of this server. Undefined on a client agent. Unstable. */
   readonly server: ServerContext | undefined;
+  /** The TLS and the servers of this client agent. Undefined on a server. Unstable. */
+  readonly client?: ClientContext | undefined;
   extend<Extension>(point: ExtensionPoint<Extension>, extension: Extension): void;
   /** All extensions registered so far. The list is complete when `start` is called. */
   extensions<Extension>(point: ExtensionPoint<Extension>): readonly Extension[];

@@ -1,4 +1,4 @@
-/** A plugin's calls to other agents, and its view of the server in which it runs. */
+/** A plugin's calls to other agents, and its view of the server or client in which it runs. */
 import type { AclApi } from "../api/acl.ts";
 import type { Member } from "../api/cluster.ts";
 import type { Consistency, ReadOptions, StoreApi } from "../api/store.ts";
@@ -6,7 +6,9 @@ import type { Catalog } from "../catalog/catalog.ts";
 import type { Command, CommandResult } from "../catalog/commands.ts";
 import type { Call, ListCall } from "../endpoints/method.ts";
 import type { FileStore } from "../ports/mod.ts";
+import type { Address } from "../ports/net.ts";
 import type { CallOutcome } from "../serf/calls.ts";
+import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis, NodeId } from "../types/ids.ts";
@@ -52,6 +54,8 @@ export interface ServerContext {
   };
   /** The small files in this server's data directory. The agent keeps its own there, too. */
   readonly files: FileStore;
+  /** The authorities whose certificates the server port accepts. */
+  readonly tls: Pick<AgentTls, "authorities" | "trustAlso">;
   readonly members: { members(pool: "lan" | "wan"): readonly Member[] };
   readonly datacenters: {
     /** Another datacenter. Throws `no-datacenter` if it is unknown. Tokens are sent as given. */
@@ -63,4 +67,18 @@ export interface ServerContext {
   callLeader<Reply>(call: Call<Reply>, token?: string): Promise<Reply>;
   /** Calls a method at one other server of this datacenter. */
   callServer<Reply>(id: NodeId, call: Call<Reply>, timeout: Millis, token?: string): Promise<Reply>;
+}
+
+/** `PluginContext.client`: for a plugin that gets a client's credentials from its servers. */
+export interface ClientContext {
+  readonly tls: Pick<AgentTls, "adopt" | "trustAlso">;
+  /** The server ports of the servers that gossip considers alive. */
+  servers(): readonly Address[];
+  /**
+   * Calls a method with `allowsUnverifiedCallers`, on a TLS connection of its own that verifies the
+   * server. It needs `ca_file` but no certificate, and does not wait for `dialPrerequisites`.
+   */
+  callUnverified<Reply>(server: Address, call: Call<Reply>, timeout: Millis, token: string): Promise<Reply>;
+  /** Starts a full anti-entropy sync. Earlier ones may have failed for lack of credentials. */
+  syncFull(): void;
 }

@@ -1,8 +1,9 @@
-/** The extension points of a server. `proconsul/server` exports them. */
+/** The extension points of servers and of RPC. `proconsul/server` exports them. */
 import type { QueryKind } from "../catalog/queries.ts";
 import type { RpcNeeds } from "../endpoints/needs.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import type { Bytes } from "../types/bytes.ts";
+import type { Millis } from "../types/ids.ts";
 import type { ExtensionPoint } from "./plugin.ts";
 
 /** A method on the server port. Calls for another datacenter are forwarded before `handle`. */
@@ -57,6 +58,12 @@ export interface QueryPrerequisite {
 }
 
 export const queryPrerequisites: ExtensionPoint<QueryPrerequisite> = { name: "server.query-prerequisites" };
+
+/**
+ * A client agent awaits these before each connection to a server. Each must settle within
+ * `timeout`, and a rejection is the error of the connection. Servers ignore this point.
+ */
+export const dialPrerequisites: ExtensionPoint<(timeout: Millis) => Promise<void>> = { name: "client.dial-prerequisites" };
 
 /**
  * Answers `rpc.callMember` of another agent. The caller has only proved that it knows the

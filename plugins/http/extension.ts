@@ -26,8 +26,30 @@ export { runsJson } from "./routes/since.ts";
 export { rendered } from "./shared.ts";
 
 // Bodies and replies in the JSON of Go.
-export { bool, type DecodedFields, map, safeInt, slice, string, struct, uint64 } from "../../core/go/json-decode.ts";
-export { jsonArray, jsonInOrder, jsonObjectPieces, type JsonParts, jsonString, listParts } from "../../core/go/json-write.ts";
+export {
+  any,
+  bool,
+  custom,
+  type DecodedFields,
+  decode,
+  int,
+  map,
+  safeInt,
+  slice,
+  string,
+  struct,
+  uint64,
+} from "../../core/go/json-decode.ts";
+export {
+  jsonArray,
+  jsonInOrder,
+  jsonObjectPieces,
+  type JsonParts,
+  jsonString,
+  jsonStringMap,
+  jsonValue,
+  listParts,
+} from "../../core/go/json-write.ts";
 export { readBody, rejected } from "./bodies.ts";
 export { emptyReply, errorReply, jsonHeaders, otherMethodReply } from "./reply.ts";
 
@@ -39,13 +61,19 @@ export { translation } from "./routes/translate.ts";
 export { checkJson, nodeJson, nodeServiceJson } from "./shapes.ts";
 export { effectiveConsistency, joined, metaHeaders, unknownMeta } from "./shared.ts";
 // Request bodies, decoded as Go decodes them.
-export { any, custom, decode, type Decoded, type GoFields, type GoType } from "../../core/go/json-decode.ts";
+export { type Decoded, type GoFields, type GoType } from "../../core/go/json-decode.ts";
 export { decodeOrRefuse, fields, flag, jsonBodyBytesMax, list, number, text, texts } from "./bodies.ts";
 
 // The caller and the parameters of a request; Go's JSON and the headers of replies.
-export { jsonStringMap, jsonValue } from "../../core/go/json-write.ts";
 export { callerOf } from "./access.ts";
 export { notBlocking } from "./context.ts";
 export { readDatacenter } from "./query.ts";
 export { textReply } from "./reply.ts";
 export { timeJson, zeroTime } from "./times.ts";
+
+// Bodies, headers and long lists.
+export { stringMap } from "./bodies.ts";
+export { booleanReply, textHeaders } from "./reply.ts";
+export { emptyList } from "./routes/empty-lists.ts";
+export { requiredName } from "./routes/selection.ts";
+export { type RenderedBody, renderedList, renderedObject, renderers, withoutIndex } from "./shared.ts";

@@ -6,13 +6,14 @@ import { createTls } from "../../adapters/node-api/tls.ts";
 import { ByteReader } from "../../adapters/shared/byte-reader.ts";
 import { certificates } from "../../adapters/shared/certificates.ts";
 import { readResponseHead } from "../../adapters/shared/http-message.ts";
-import { leafNames } from "../../core/connect/automatic.ts";
+import { leafNames } from "../../plugins/connect/ca/names.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { createAgent } from "../support/embedded.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { believedCallers, believedServers, dial, startMesh, type TestMesh } from "../support/mesh.ts";
 import { insist, patience } from "../support/patience.ts";
+import { connectOf } from "../support/connect.ts";
 
 describe("connect and serve", () => {
   let mesh: TestMesh;
@@ -99,7 +100,7 @@ describe("connect and serve", () => {
     await using _server = await serve("db", naming, { consul, address: "127.0.0.1" });
     await using db = await connect("db", { as: "web", consul });
     assert.equal(await said(db.fetch("/")), "web");
-    assert.ok((await agent.api.leaves.read("web")).leaf.notAfter <= validity.notAfter);
+    assert.ok((await connectOf(agent).leafCertificates.read("web")).leaf.notAfter <= validity.notAfter);
   });
 
   it("end a connection whose certificate is of another trust domain, so that a renewal counts", async () => {

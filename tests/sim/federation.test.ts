@@ -14,6 +14,7 @@ import { World } from "../../adapters/sim/world.ts";
 import { configHost } from "../core/config/host.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { network } from "../../core/agent/network.ts";
+import { connectPlugin } from "../../plugins/connect/plugin.ts";
 
 async function startServer(host: SimHost, datacenter: string, settings: Readonly<Record<string, unknown>>): Promise<Agent> {
   const { runtime } = host;
@@ -25,7 +26,7 @@ async function startServer(host: SimHost, datacenter: string, settings: Readonly
   const config = await loadConfig(sources, configHost({}, [host.address]));
   const storage = await runtime.openStorage(config.dataDir);
   const nodeId = await nodeIdentity(config, storage.files, runtime.crypto, runtime.logger);
-  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], network });
+  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [connectPlugin], network });
   await agent.start();
   return agent;
 }

@@ -2,7 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { createClient } from "../../adapters/client/client.ts";
 import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
-import { leafNames } from "../../core/connect/automatic.ts";
+import { leafNames } from "../../plugins/connect/ca/names.ts";
 import { agentUri, serviceUri } from "../../core/connect/spiffe.ts";
 import type { Credential, LeafFields } from "../../core/ports/certificates.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";

@@ -8,13 +8,11 @@
 import { type AclApi, withoutAcls } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
-import type { CaApi } from "../../api/ca.ts";
 import type { InvitesApi } from "../../api/invites.ts";
 import type { Role, RoleOptions } from "../role.ts";
 import type { StoreApi } from "../../api/store.ts";
 import { RemoteArchives } from "../../archive/remote.ts";
-import { remoteCa } from "../../endpoints/connect-ca.ts";
-import type { Logger } from "../../ports/mod.ts";
+import type { Logger, Streams } from "../../ports/mod.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
@@ -22,11 +20,13 @@ import { Members } from "../members/members.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { roleAcl } from "../guard/acl.ts";
 import { RemoteResolver } from "../guard/remote-resolver.ts";
-import { type AutoEncrypt, autoEncryptOf } from "./auto-encrypt.ts";
 import { ClientCluster } from "./cluster.ts";
 import { fromBindAddress } from "./source-address.ts";
 import { ClientServers } from "./servers.ts";
-import type { Rpc } from "../../plugin/rpc.ts";
+import { argsOf } from "../../endpoints/method.ts";
+import type { ClientContext, Rpc } from "../../plugin/rpc.ts";
+import { dialPrerequisites } from "../../plugin/server.ts";
+import { callOnce } from "../../rpc/client.ts";
 
 export class Client implements Role {
   readonly acl: AclApi;
@@ -34,6 +34,7 @@ export class Client implements Role {
   readonly cluster: ClientCluster;
   readonly rpc: Rpc;
   readonly server = undefined;
+  readonly client: ClientContext;
   readonly snapshots: SnapshotApi;
   /**
    * Undefined, because a client could change the keys of the LAN pool only. Consul's clients refuse
@@ -42,13 +43,11 @@ export class Client implements Role {
   readonly keyring = undefined;
   readonly autopilot: AutopilotApi;
   readonly invites: InvitesApi;
-  readonly ca: CaApi;
 
   readonly #options: RoleOptions;
   readonly #logger: Logger;
   readonly #members: Members;
   readonly #servers: ClientServers;
-  readonly #autoEncrypt: AutoEncrypt | undefined;
 
   constructor(options: RoleOptions) {
     const { runtime, config, currentConfig } = options;
@@ -59,9 +58,14 @@ export class Client implements Role {
     const members = new Members({ ...options, logger, agentLogger: options.logger });
     const plain = fromBindAddress(streams, config.bindAddr);
     const secured = options.tls.secured(plain, { datacenter: config.datacenter });
-    this.#autoEncrypt = autoEncryptOf(options, plain, members);
     const servers = new ClientServers({
-      streams: this.#autoEncrypt?.holding(secured) ?? secured,
+      streams: {
+        ...secured,
+        async connect(to, how) {
+          for (const ready of options.extensions(dialPrerequisites)) await ready(how.timeout);
+          return secured.connect(to, how);
+        },
+      },
       clock,
       random: random.fork("client"),
       logger,
@@ -77,6 +81,7 @@ export class Client implements Role {
     const fetch = (secret: string) => fetchGrants((call, where) => store.call(call, where), secret, config.datacenter);
     this.acl = config.acl.isEnabled ? roleAcl(new RemoteResolver({ ...runtime, config, fetch }), options.denials) : withoutAcls;
     this.store = store;
+    this.client = clientContext(options, plain, members);
     this.rpc = {
       acl: this.acl,
       store,
@@ -90,7 +95,6 @@ export class Client implements Role {
       health: (where) => store.groupHealth(where),
     };
     this.invites = store.invites();
-    this.ca = remoteCa(store);
     this.snapshots = new RemoteArchives({ connect: () => servers.connect(), datacenter: config.datacenter });
     this.cluster = new ClientCluster({ clock, config, logger, members, servers });
   }
@@ -102,7 +106,6 @@ export class Client implements Role {
   async start(): Promise<void> {
     const { onMember, onUserEvent, onLeaderChanged, onCatalogDoubtful } = this.#options;
     await this.cluster.start({ onMember, onUserEvent, onLeader: onLeaderChanged, onNewLeader: onCatalogDoubtful });
-    void this.#autoEncrypt?.run(this.#servers.store);
   }
 
   /** Returns undefined, because nothing depends on a client. */
@@ -120,7 +123,6 @@ export class Client implements Role {
   }
 
   quiesce(): void {
-    this.#autoEncrypt?.stop();
     this.#servers.store.stop();
   }
 
@@ -143,4 +145,21 @@ export class Client implements Role {
       ...this.#members.stats(),
     };
   }
+}
+
+/** `plain` are streams without TLS. */
+function clientContext(options: RoleOptions, plain: Streams, members: Members): ClientContext {
+  const { tls, runtime, config, onCatalogDoubtful } = options;
+  const { datacenter } = config;
+  const streams = tls.secured(plain, { datacenter, isStranger: true });
+  return {
+    tls,
+    servers: () => members.servers().flatMap(({ alive, address }) => (alive ? [address] : [])),
+    async callUnverified(server, call, timeout, token) {
+      const stream = await streams.connect(server, { timeout });
+      const args = argsOf(call, { datacenter, token });
+      return call.result(await callOnce(stream, { clock: runtime.clock, timeout }, call.method, args));
+    },
+    syncFull: onCatalogDoubtful,
+  };
 }

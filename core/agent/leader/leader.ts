@@ -11,7 +11,7 @@
  *   sessions.ts     a session ends when its time is over
  *   tombstones.ts   deleted keys are forgotten after 15 minutes
  *   autopilot.ts    which servers are added to the group, get a vote, or are taken out; health.ts: how they are
- *   replication.ts  a secondary datacenter copies records: table-copy.ts
+ *   replication.ts  a secondary datacenter copies records
  *   led-group.ts    the group as these see it
  *
  * Every decision goes through the log, like the write of a client (Consul 1.8,

@@ -25,7 +25,7 @@ import { tokenForElsewhere } from "../../api/elsewhere.ts";
 import type { Resolver } from "../guard/resolver.ts";
 
 /** A caller of these methods has no certificate yet, and authenticates in another way. */
-const strangerMethods = ["AutoEncrypt.Sign", "Invite.Redeem"];
+const strangerMethods = ["Invite.Redeem"];
 
 export interface ListenerOptions {
   readonly tls: AgentTls;

@@ -29,19 +29,14 @@ import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
-import { Authority } from "../ca/authority.ts";
-import { Ca } from "../ca/ca.ts";
 import { Founding } from "../founding/founding.ts";
 import { payloadNamed } from "../events/payload.ts";
 import { roleAcl } from "../guard/acl.ts";
 import { serverResolver } from "../guard/secondary-resolver.ts";
 import { GuardedStore } from "../guard/guard.ts";
 import { Autopilot } from "../leader/autopilot.ts";
-import { configEntryDuty } from "../leader/config-entries.ts";
-import { CaDuties } from "../leader/ca.ts";
 import { HealthWatch } from "../leader/health.ts";
 import { Identities } from "../leader/identities.ts";
-import { intentionDuty } from "../leader/intentions.ts";
 import { LeaderDuties } from "../leader/leader.ts";
 import { Sessions } from "../leader/sessions.ts";
 import { KeyringOperations } from "../members/keyring.ts";
@@ -64,7 +59,7 @@ import { serverStats } from "./stats.ts";
 import { ServerStore, sharedReadsOf } from "./store.ts";
 import { StoreMetrics } from "./store-metrics.ts";
 import type { ServerContext } from "../../plugin/rpc.ts";
-import { type LeaderRoutine, leaderRoutines, queryPrerequisites, rpcMethods } from "../../plugin/server.ts";
+import { leaderRoutines, queryPrerequisites, rpcMethods } from "../../plugin/server.ts";
 import type { RpcServer } from "../../rpc/server.ts";
 import { ServerRpc } from "./rpc.ts";
 
@@ -76,10 +71,10 @@ export class Server implements Role {
   readonly cluster: Cluster;
   readonly rpc: ServerRpc;
   readonly server: ServerContext;
+  readonly client = undefined;
   readonly autopilot: AutopilotOperations;
   readonly keyring: KeyringOperations;
   readonly invites: Invites;
-  readonly ca: Ca;
   readonly snapshots: SnapshotApi | undefined;
 
   readonly #options: RoleOptions;
@@ -114,6 +109,7 @@ export class Server implements Role {
       store,
       raft: group,
       files: options.storage.files,
+      tls: options.tls,
       members,
       datacenters,
       callLeader: (call, token) => calls.atLeader(call, token),
@@ -122,7 +118,6 @@ export class Server implements Role {
     this.autopilot = parts.autopilotOperations;
     this.keyring = parts.keyring;
     this.invites = parts.invites;
-    this.ca = parts.ca;
     this.snapshots = parts.snapshots;
   }
 
@@ -165,7 +160,7 @@ export class Server implements Role {
   #addExtensions(): void {
     const { extensions } = this.#options;
     const { store, acl, resolver, peers, datacenters, snapshots } = this.#parts;
-    store.dependOn([this.#parts.authority, ...extensions(queryPrerequisites)]);
+    store.dependOn(extensions(queryPrerequisites));
     const methods = extensions(rpcMethods);
     for (const method of methods) this.rpc.register(method);
     const unverifiedMethods = methods.filter((method) => method.allowsUnverifiedCallers).map(({ name }) => name);
@@ -359,7 +354,6 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const sessions = new Sessions({ ...given, clock: listeningClock(clock), catalog, group });
   const reading = { catalog, shared, metrics: storeMetrics };
   const store = new ServerStore({ ...given, ...reading, group, budget, sessions, requests, datacenters });
-  const authority = new Authority({ ...given, catalog, store });
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>
     fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
@@ -370,18 +364,12 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const caring = { ...given, logger: logger.child("autopilot"), catalog, group, members, identities, peers, requests, calls };
   const autopilot = new Autopilot(caring);
   const health = new HealthWatch(caring);
-  const caDuties = new CaDuties({ ...given, catalog, authority, datacenters });
-  const features: readonly LeaderRoutine[] = [
-    intentionDuty({ ...given, group, store, datacenters }),
-    caDuties,
-    configEntryDuty({ ...given, group, store, datacenters }),
-  ];
   const currentConfig = () => ({ ...given.currentConfig(), retention: budget.limited(given.currentConfig().retention) });
-  const routines = () => [...features, ...given.extensions(leaderRoutines)];
+  const routines = () => given.extensions(leaderRoutines);
   const duties = new LeaderDuties({ ...caring, logger, currentConfig, routines, sessions, autopilot, health });
   state.onApplied((command, result) => duties.onApplied(command, result));
 
-  const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard, authority };
+  const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard };
   return { ...core, budget, identities, shared, sessions, store, autopilot, health, duties };
 }
 
@@ -405,7 +393,6 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
   const autopilotOperations = new AutopilotOperations({ ...given, ...parts });
   const keyring = new KeyringOperations({ ...parts, config });
   const invites = new Invites({ ...given, ...parts });
-  const ca = new Ca({ ...given, ...parts });
   const archives = new Archives({ ...given, ...parts, raft: group, onRestored: onCatalogDoubtful });
   const { compression } = runtime;
   const snapshots = compression && new RoutedArchives({ config, here: new ArchiveFiles(archives, compression), datacenters });
@@ -419,9 +406,8 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
     autopilot: autopilotOperations,
     keyring,
     invites,
-    ca,
     raftStats: () => raftStatsOf(group),
     fireEvent: (name, payload) => members.fireEvent(name, payloadNamed(name, payload)),
   });
-  return { cluster, autopilotOperations, keyring, invites, ca, archives, snapshots, endpoints };
+  return { cluster, autopilotOperations, keyring, invites, archives, snapshots, endpoints };
 }

@@ -2,8 +2,6 @@
 import { needing } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { Route } from "../extension.ts";
-import { authorizeRoutes } from "./agent-authorize.ts";
-import { agentConnectRoutes } from "./agent-connect.ts";
 import { agentControlRoutes } from "./agent-control.ts";
 import { agentHealthRoutes } from "./agent-health.ts";
 import { agentLocalRoutes } from "./agent-local.ts";
@@ -12,22 +10,17 @@ import { autopilotRoutes } from "./autopilot.ts";
 import { catalogRoutes } from "./catalog.ts";
 import { changesRoutes } from "./changes.ts";
 import { kvHistoryRoutes } from "./kv-history.ts";
-import { configRoutes } from "./config.ts";
-import { connectCaRoutes } from "./connect-ca.ts";
 import { coordinateRoutes } from "./coordinate.ts";
-import { discoveryChainRoutes } from "./discovery-chain.ts";
 import { emptyListRoutes } from "./empty-lists.ts";
 import { eventRoutes } from "./event.ts";
 import { debugRoutes } from "./debug.ts";
 import { healthRoutes } from "./health.ts";
-import { intentionRoutes } from "./intentions.ts";
 import { internalUiRoutes } from "./internal-ui.ts";
 import { inviteRoutes } from "./invites.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
 import { leftOutRoutes } from "./left-out.ts";
 import { operatorRoutes } from "./operator.ts";
-import { serviceIntentionsView } from "./service-intentions.ts";
 import { sessionRoutes } from "./session.ts";
 import { sinceRoutes } from "./since.ts";
 import { snapshotRoutes } from "./snapshot.ts";
@@ -38,23 +31,17 @@ import { usageRoutes } from "./usage.ts";
 export function apiRoutes(context: ApiContext): readonly Route[] {
   return [
     ...agentControlRoutes(context),
-    ...agentConnectRoutes(context),
     ...debugRoutes(context),
     ...needing("inside", agentHealthRoutes(context)),
     ...needing("inside", agentLocalRoutes(context)),
     ...needing("inside", agentRegisterRoutes(context)),
-    ...needing("inside", authorizeRoutes(context)),
     ...needing("inside", autopilotRoutes(context)),
     ...needing("store", catalogRoutes(context)),
     ...needing("store", changesRoutes(context)),
     ...needing("store", kvHistoryRoutes(context)),
-    ...needing("store", configRoutes(context, new Map([serviceIntentionsView(context)]))),
-    ...connectCaRoutes(context),
     ...needing("store", coordinateRoutes(context)),
-    ...needing("store", discoveryChainRoutes(context)),
     ...needing("inside", eventRoutes(context)),
     ...needing("store", healthRoutes(context)),
-    ...needing("store", intentionRoutes(context)),
     ...needing("store", internalUiRoutes(context)),
     ...needing("inside", inviteRoutes(context)),
     ...needing("inside", keyringRoutes(context)),

@@ -6,7 +6,7 @@
  * like all others.
  */
 import { type ApiContext, serveShared } from "../context.ts";
-import type { HttpReply, HttpRequest, Route } from "../extension.ts";
+import type { HttpReply, HttpRequest, Route } from "../route.ts";
 import { readParameters, refuseNamespace } from "../query.ts";
 import { jsonBody } from "../reply.ts";
 import { rendered } from "../shared.ts";

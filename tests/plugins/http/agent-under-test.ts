@@ -23,7 +23,6 @@ import type { AgentApi } from "../../../core/api/agent.ts";
 import type { Blocking, ReadOptions, SharedRead, StoreApi } from "../../../core/api/store.ts";
 import type { Member } from "../../../core/api/cluster.ts";
 import { remoteInvites } from "../../../core/endpoints/invites.ts";
-import { remoteCa } from "../../../core/endpoints/connect-ca.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
 import type { LogFollow, Logger, LogLevel, Metrics } from "../../../core/ports/telemetry.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -34,6 +33,7 @@ import type { Route } from "../../../plugins/http/extension.ts";
 import { queryRoutes } from "../../../plugins/prepared-queries/routes.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
+import { type ConnectApi, connectRoutes } from "../../../plugins/connect/plugin.ts";
 
 const nodeId = "703d2115-9d36-b5c7-5f45-d8fb9b80a18c";
 
@@ -111,8 +111,6 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     tokens,
     addresses: () => [],
     invites: remoteInvites(() => Promise.reject(new Error("join codes need a server: see join-codes.test.ts"))),
-    leaves: { read: () => Promise.reject(new Error("certificates need a server: see leaves.test.ts")) },
-    ca: remoteCa({ call: () => Promise.reject(new Error("certificates need a server: see ca.test.ts")) }),
     events,
     snapshots: new RoutedArchives({
       here: new ArchiveFiles(
@@ -154,8 +152,15 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
   };
   const context = { agent, clock, compression, crypto, logger, metrics: silentMetrics, logFollow };
   const executor = { execute: () => Promise.reject(new Error("Only whole agents execute prepared queries")) };
+  // Certificates need a server, so tests/plugins/connect asks for them.
+  const connect = connectRoutes(context, {} as ConnectApi);
   const admin = { perform: () => Promise.reject(new Error("ACLs are off in this test")) };
-  const app = createApp(context, [...extensions, ...aclRoutes({ ...context, admin }), ...queryRoutes({ ...context, executor })]);
+  const app = createApp(context, [
+    ...extensions,
+    ...connect,
+    ...aclRoutes({ ...context, admin }),
+    ...queryRoutes({ ...context, executor }),
+  ]);
   for (const command of founding(config)) apply(command);
   const setLeader = (known: boolean): void => {
     leading = known;

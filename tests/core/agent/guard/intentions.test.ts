@@ -1,4 +1,4 @@
-import { copiedIntentions } from "../../../../core/agent/leader/intentions.ts";
+import { copiedIntentions } from "../../../../plugins/connect/config-entries.ts";
 import type { Command } from "../../../../core/catalog/commands.ts";
 import type { Query } from "../../../../core/catalog/queries.ts";
 import { Fields } from "../../../../core/codec/fields.ts";

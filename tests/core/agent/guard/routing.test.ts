@@ -1,5 +1,5 @@
-import { copiedIntentions } from "../../../../core/agent/leader/intentions.ts";
-import { tableCopy } from "../../../../core/agent/leader/table-copy.ts";
+import { copiedIntentions } from "../../../../plugins/connect/config-entries.ts";
+import { tableCopy } from "../../../../plugins/connect/table-copy.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command } from "../../../../core/catalog/commands.ts";
 import { unlessHidden } from "../../../../core/catalog/routing-records.ts";

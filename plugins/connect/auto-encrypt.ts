@@ -1,0 +1,163 @@
+/**
+ * Gets a client's certificate from the servers, and keeps it valid. The key stays in memory.
+ *
+ *   asking ──signed──► holding ──60 to 90 % of its life, another root, or no answer──► asking
+ *     ▲ └──► waiting ─┐
+ *     └───────────────┘
+ *
+ * Gossip names the servers, so every way to join works. Renewals take the way of the first request,
+ * which needs no certificate. So a client recovers even after its own has expired.
+ */
+import { type Call, type ClientContext, dialPrerequisites, renewalDelay } from "../../core/agent/extension.ts";
+import {
+  type Address,
+  type AgentConfig,
+  AgentError,
+  below,
+  between,
+  CancelSource,
+  type Certificates,
+  type Clock,
+  formatAddress,
+  type Lifecycle,
+  type Logger,
+  messageOf,
+  type Millis,
+  pause,
+  type PluginContext,
+  type Random,
+  type StoreApi,
+} from "../../core/plugin/mod.ts";
+import { leafNames, unknownTrustDomain } from "./ca/names.ts";
+import { enrolCall, type Enrolment } from "./ca/rpc.ts";
+
+/** How often a client that knows no server looks for one. */
+const glance: Millis = 100;
+const callTimeout: Millis = 10_000;
+const retryMin: Millis = 500;
+const retryMax: Millis = 30_000;
+/** How often a client compares the servers' root with that of its certificate. */
+const rootsInterval: Millis = 60_000;
+
+interface AutoEncryptOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly certificates: Certificates;
+  readonly config: Pick<AgentConfig, "datacenter" | "nodeName" | "autoEncrypt">;
+  readonly tls: ClientContext["tls"];
+  /** The server ports of the servers that are alive. */
+  readonly servers: () => readonly Address[];
+  /** Calls a server without a certificate, and with the agent's token. */
+  readonly ask: (server: Address, call: Call<Enrolment>) => Promise<Enrolment>;
+  /** Called after each new certificate. Calls may have failed for the lack of it. */
+  readonly onAdopted: () => void;
+}
+
+interface Held {
+  readonly rootId: string;
+  /** Wall time, because certificates also age while a machine sleeps. */
+  readonly renewAt: Millis;
+}
+
+export class AutoEncrypt {
+  readonly #options: AutoEncryptOptions;
+  readonly #stopping = new CancelSource();
+  /** Aborted at the first certificate, and at the end. */
+  readonly #waiting = new CancelSource();
+  #problem = "no server has answered";
+
+  constructor(options: AutoEncryptOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves when there is a certificate. Rejects with the reason if there is none in time. */
+  async awaitCertificate(timeout: Millis): Promise<void> {
+    await pause(this.#options.clock, timeout, this.#waiting);
+    if (!this.#waiting.aborted || this.#stopping.aborted)
+      throw new AgentError("connection-refused", { message: `auto_encrypt has no certificate yet: ${this.#problem}` });
+  }
+
+  /** Resolves after {@link stop}. Never rejects. */
+  async run(store: Pick<StoreApi, "read">): Promise<void> {
+    const { clock, random, logger, servers } = this.#options;
+    let retry = retryMin;
+    while (!this.#stopping.aborted) {
+      const known = servers();
+      if (known.length === 0) {
+        await pause(clock, glance, this.#stopping);
+        continue;
+      }
+      const server = known[below(random, known.length)] as Address;
+      try {
+        await this.#hold(await this.#enrol(server), store);
+        retry = retryMin;
+      } catch (error) {
+        if (this.#stopping.aborted) return;
+        this.#problem = messageOf(error);
+        logger.log("error", "AutoEncrypt.Sign RPC failed", { addr: formatAddress(server), error: this.#problem });
+        await pause(clock, between(random, retry / 2, retry), this.#stopping);
+        retry = Math.min(2 * retry, retryMax);
+      }
+    }
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+    this.#waiting.abort();
+  }
+
+  async #enrol(server: Address): Promise<Held> {
+    const { certificates, config, clock, random, tls, logger, ask, onAdopted } = this.#options;
+    const { dnsSan, ipSan } = config.autoEncrypt;
+    const id = { trustDomain: unknownTrustDomain, datacenter: config.datacenter, node: config.nodeName };
+    const names = { dnsNames: ["localhost", ...dnsSan], ipAddresses: ["127.0.0.1", "::1", ...ipSan] };
+    const keys = await certificates.createKeys();
+    const request = await certificates.createRequest(keys, leafNames(id, names));
+    const { cert, roots, manualRoots, verifyServerHostname } = await ask(server, enrolCall(request));
+    const validity = await certificates.describe(cert);
+    if (this.#stopping.aborted) throw new AgentError("closed", { message: "The agent has stopped" });
+    tls.adopt({ cert, key: keys.privateKey, roots: manualRoots, verifyServerHostname });
+    tls.trustAlso(roots.roots.map((root) => root.cert));
+    logger.log("info", this.#waiting.aborted ? "renewed the certificate" : "automatically upgraded to TLS");
+    this.#waiting.abort();
+    onAdopted();
+    return { rootId: roots.activeId, renewAt: clock.wall() + renewalDelay(validity, random) };
+  }
+
+  /** Resolves when a new certificate is due. Servers that got another root refuse this one. */
+  async #hold({ rootId, renewAt }: Held, store: Pick<StoreApi, "read">): Promise<void> {
+    const { clock, random } = this.#options;
+    const cancel = this.#stopping;
+    for (;;) {
+      await pause(clock, between(random, rootsInterval / 2, rootsInterval), cancel);
+      if (cancel.aborted || clock.wall() >= renewAt) return;
+      const read = await store.read<"caRoots">({ kind: "caRoots" }, { consistency: "stale", cancel }).catch(() => undefined);
+      if (read?.answer.activeId !== rootId) return;
+      this.#options.tls.trustAlso(read.answer.roots.map(({ cert }) => cert));
+    }
+  }
+}
+
+/** Throws `config-invalid` if the runtime cannot make keys. */
+export function setUpAutoEncrypt(context: PluginContext<unknown>, client: ClientContext): Lifecycle {
+  const { agent, runtime, rpc, hooks, extend } = context;
+  const { clock, random, certificates, name } = runtime;
+  if (certificates === undefined)
+    throw new AgentError("config-invalid", { message: `The runtime "${name}" cannot make keys: remove auto_encrypt.tls` });
+  const autoEncrypt = new AutoEncrypt({
+    clock,
+    certificates,
+    config: agent.config,
+    tls: client.tls,
+    random: random.fork("auto-encrypt"),
+    logger: runtime.logger.child("agent").child("auto_encrypt"),
+    servers: () => client.servers(),
+    ask: (server, call) => client.callUnverified(server, call, callTimeout, agent.tokens.get("agent")),
+    onAdopted: () => client.syncFull(),
+  });
+  extend(dialPrerequisites, (timeout) => autoEncrypt.awaitCertificate(timeout));
+  // Unlike `stop`, this hook also ends waiting connections if the agent fails before plugins start.
+  hooks.onNotify("agentStopping", () => autoEncrypt.stop());
+  return { start: async () => void autoEncrypt.run(rpc.store) };
+}

@@ -1,0 +1,156 @@
+/**
+ * Keeps the authority's record. The primary datacenter makes its root at the first need, so an
+ * agent that never uses Connect never loads the library for certificates.
+ */
+import {
+  type CaConfiguration,
+  type CaFields,
+  type CaRecord,
+  firstCaConfiguration,
+  isPrimary,
+  refused,
+  rootsOf,
+  type ServerContext,
+  stateIsReadOnly,
+  stateOf,
+  topics,
+} from "../../../core/agent/extension.ts";
+import {
+  type AgentConfig,
+  AgentError,
+  type Logger,
+  messageOf,
+  type QueryKind,
+  type Runtime,
+  sameData,
+  uuid,
+} from "../../../core/plugin/mod.ts";
+import { founded, reconfigured, type Tools } from "./roots.ts";
+
+/** How often a change begins again because another one came first. */
+const attemptsMax = 4;
+
+export interface AuthorityOptions {
+  readonly runtime: Pick<Runtime, "certificates" | "clock" | "crypto" | "name">;
+  readonly currentConfig: () => AgentConfig;
+  readonly logger: Logger;
+  readonly tls: ServerContext["tls"];
+  readonly catalog: ServerContext["catalog"];
+  readonly store: Pick<ServerContext["store"], "write" | "fresh">;
+}
+
+export class Authority {
+  readonly #options: AuthorityOptions;
+  #creating: Promise<void> | undefined;
+  #hasReaders = false;
+
+  constructor(options: AuthorityOptions) {
+    const { runtime, currentConfig, catalog } = options;
+    if (runtime.certificates === undefined && currentConfig().autoEncrypt.allowTls)
+      throw new AgentError("config-invalid", {
+        message: `The runtime "${runtime.name}" cannot sign: remove auto_encrypt.allow_tls`,
+      });
+    this.#options = options;
+    // The watch also fires at a restore, and ends with the catalog.
+    catalog.watches.watch([topics.ca], () => this.#onChange());
+  }
+
+  /** Throws `rejected` if this server is no authority. */
+  tools(): Tools {
+    const { certificates, clock, crypto, name } = this.#options.runtime;
+    if (!this.#options.currentConfig().connect.isEnabled) throw refused("Connect must be enabled in order to use this endpoint");
+    if (certificates === undefined) throw refused(`Connect needs certificates, which the runtime "${name}" cannot make`);
+    return { certificates, clock, crypto };
+  }
+
+  /** Whether the store must wait for {@link prepare} before it answers such a query. */
+  holdsBack(kind: QueryKind): boolean {
+    if (kind !== "caRoots" && kind !== "discoveryChain") return false;
+    const { catalog, currentConfig } = this.#options;
+    this.#hasReaders = currentConfig().connect.isEnabled;
+    return !this.#hasReaders || catalog.ca === undefined;
+  }
+
+  /** Makes the root in the primary datacenter. The leader of a secondary one fetches it. */
+  async prepare(): Promise<void> {
+    this.tools();
+    if (isPrimary(this.#options.currentConfig())) await this.create();
+  }
+
+  /** Like {@link prepare}, when nobody waits for the outcome. */
+  prepareSoon(): void {
+    this.prepare().catch((error: unknown) =>
+      this.#options.logger.log("warn", "failed to initialize the CA; the next request tries again", { error: messageOf(error) }),
+    );
+  }
+
+  async record(): Promise<CaRecord> {
+    await this.prepare();
+    const { ca } = this.#options.catalog;
+    if (ca === undefined) throw uninitialised();
+    return ca;
+  }
+
+  /** Makes a root of this datacenter's own, unless there is a record. */
+  async create(): Promise<void> {
+    const { catalog, currentConfig } = this.#options;
+    if (catalog.ca !== undefined) return;
+    const first = firstCaConfiguration(currentConfig().connect);
+    this.#creating ??= this.change(async (before) => before ?? this.#found(first)).finally(() => {
+      this.#creating = undefined;
+    });
+    await this.#creating;
+  }
+
+  configure({ provider, config, state = {}, isForced }: CaConfiguration): Promise<void> {
+    return this.change(async (before) => {
+      const old = before?.configuration;
+      if (Object.keys(state).length > 0 && !sameData(state, old?.state)) throw refused(stateIsReadOnly);
+      if (provider === old?.provider && sameData(config, old.config)) return before;
+      const configuration = { provider, config, state: stateOf(config) ?? old?.state, isForced };
+      if (before !== undefined) return reconfigured(this.tools(), before, configuration);
+      if (!isPrimary(this.#options.currentConfig())) throw uninitialised();
+      return this.#found(configuration);
+    });
+  }
+
+  /** Writes the record that `next` returns, and resolves when this server has it. */
+  async change(next: (before: CaRecord | undefined) => Promise<CaFields | undefined>): Promise<void> {
+    const { catalog, store, logger } = this.#options;
+    this.tools();
+    await store.fresh("default");
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const before = catalog.ca;
+      const ca = await next(before);
+      if (ca === undefined || sameData(ca, before)) return;
+      const result = await store.write(
+        before ? { kind: "caReplace", ca, index: before.modifyIndex } : { kind: "caCreate", ...ca },
+      );
+      if (result.kind === "rejected") throw refused(result.message);
+      await store.fresh("default");
+      if (result.kind !== "took" || !result.effect) continue;
+      logger.log("info", ca.root.id === before?.root.id ? "CA updated" : "CA has a new root", { root: ca.root.id });
+      return;
+    }
+    throw refused("Cannot change the CA, because others keep changing it. Try again");
+  }
+
+  #found(configuration: CaConfiguration): Promise<CaFields> {
+    const tools = this.tools();
+    return founded(tools, this.#options.currentConfig().connect.clusterId || uuid(tools.crypto), configuration);
+  }
+
+  #onChange(): void {
+    const { catalog, currentConfig, tls } = this.#options;
+    if (currentConfig().autoEncrypt.allowTls) tls.trustAlso(rootsOf(catalog.ca).roots.map(({ cert }) => cert));
+    // A restore has taken the record away, and readers of a shared answer never come by `prepare`.
+    if (catalog.ca === undefined && this.#hasReaders) this.prepareSoon();
+  }
+}
+
+function uninitialised(): AgentError {
+  return refused(
+    "CA is uninitialized and unable to sign certificates yet: the primary datacenter has not signed for this one. " +
+      "The leader's log says why",
+  );
+}

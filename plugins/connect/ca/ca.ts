@@ -1,0 +1,187 @@
+/**
+ * A server as the certificate authority of services, and of clients with `auto_encrypt`.
+ *
+ *   request ──signing-limit.ts──► ca.ts ──► authority.ts ──► the record in the catalog
+ *                                                ▲ roots.ts: the record after a change
+ *                            leader.ts ──────────┘ old roots, and the primary datacenter's
+ *
+ * Invariants
+ * - The key is in the catalog, so every server signs. No answer holds a key that a server made.
+ * - A leaf has one identity, and the caller may write that service or node.
+ * - The record changes as a whole, and only if nobody has changed it meanwhile.
+ */
+import {
+  anonymous,
+  authorityUri,
+  type CaConfiguration,
+  type CaRecord,
+  defaultCaConfiguration,
+  denial,
+  isPrimary,
+  lasting,
+  requireWritable,
+  rootsOf,
+  settingsOf,
+  trustDomainFor,
+} from "../../../core/agent/extension.ts";
+import {
+  type AclApi,
+  type Caller,
+  type Cancel,
+  type Certificates,
+  type Charge,
+  type Millis,
+  type ReadOptions,
+  sameData,
+  strangerShare,
+  TimeBudget,
+  type WriteOptions,
+} from "../../../core/plugin/mod.ts";
+import type { Authority, AuthorityOptions } from "./authority.ts";
+import { leafNames, refusal, requestedId } from "./names.ts";
+import { leafValidity, newAuthorityNames, withColons } from "./roots.ts";
+import { type CaApi, type Issued, remoteCa, type ServedCa } from "./rpc.ts";
+import { SigningLimit } from "./signing-limit.ts";
+
+const requestLengthMax = 8 * 1024;
+/** Reading a request of that length can take this long, if its sender wants it to. */
+const readingTimeMax: Millis = 100;
+
+interface CaOptions extends AuthorityOptions {
+  readonly acl: AclApi;
+  readonly authority: Authority;
+  readonly datacenters: { store(datacenter: string): Parameters<typeof remoteCa>[0] };
+}
+
+/** `sign` and `enrol` check the token. The callers of the other methods do that. */
+export class Ca implements ServedCa {
+  readonly #options: CaOptions;
+  readonly #limit: SigningLimit;
+  readonly #strangerTime: TimeBudget;
+
+  constructor(options: CaOptions) {
+    this.#options = options;
+    this.#limit = new SigningLimit(options.runtime.clock);
+    this.#strangerTime = new TimeBudget(options.runtime.clock, strangerShare);
+  }
+
+  async sign(request: string, where: WriteOptions = {}): Promise<Issued> {
+    return this.#remote(where)?.sign(request, where) ?? (await this.#issue(request, where, "anybody")).issued;
+  }
+
+  async enrol(request: string, where: WriteOptions): ReturnType<ServedCa["enrol"]> {
+    const { currentConfig, tls } = this.#options;
+    if (!currentConfig().autoEncrypt.allowTls)
+      throw refusal("AutoEncrypt.AllowTLS must be enabled in order to use this endpoint");
+    const { issued, ca } = await this.#issue(request, where, "agent");
+    const { verifyServerHostname } = currentConfig().tls;
+    return { ...issued, roots: rootsOf(ca), rootsIndex: ca.modifyIndex, manualRoots: tls.authorities, verifyServerHostname };
+  }
+
+  async signIntermediate(request: string, cancel: Cancel): Promise<string> {
+    const { authority, currentConfig, store, logger } = this.#options;
+    const tools = authority.tools();
+    if (!isPrimary(currentConfig())) throw refusal("not the primary datacenter");
+    return this.#withRequest(request, "secondary datacenters", async ({ publicKey, uris }, charge) => {
+      charge.refund();
+      await store.fresh("default", cancel);
+      const { root, key, configuration } = await authority.record();
+      const own = authorityUri(trustDomainFor(root.clusterId));
+      if (!sameData(uris, [own])) throw refusal(`incoming CSR must have the one URI ${own}, but has: ${uris.join(", ")}`);
+      const validity = lasting(tools.clock.wall(), settingsOf(configuration).intermediateTtl);
+      const fields = { ...newAuthorityNames(tools, root.clusterId, "sec"), ...validity };
+      logger.log("info", "signing the CA certificate of a secondary datacenter", { name: fields.commonName });
+      return tools.certificates.issueIntermediate({ cert: root.cert, key }, publicKey, fields);
+    });
+  }
+
+  async configuration(where: ReadOptions): ReturnType<CaApi["configuration"]> {
+    const { authority, store } = this.#options;
+    const remote = this.#remote(where);
+    if (remote !== undefined) return remote.configuration(where);
+    await store.fresh(where.consistency, where.cancel);
+    return (await authority.record()).configuration;
+  }
+
+  configure(configuration: CaConfiguration, where: WriteOptions = {}): Promise<void> {
+    return this.#remote(where)?.configure(configuration, where) ?? this.#options.authority.configure(configuration);
+  }
+
+  async #issue(
+    request: string,
+    { token, cancel }: WriteOptions,
+    holder: "agent" | "anybody",
+  ): Promise<{ readonly issued: Issued; readonly ca: CaRecord }> {
+    const { authority, currentConfig, acl, catalog, store, logger } = this.#options;
+    const tools = authority.tools();
+    const { certificates } = tools;
+    const caller = await acl.resolve(token, cancel);
+    if (!mayHaveCertificate(caller, holder)) {
+      // This server may not have heard yet that the token got its rights.
+      await store.fresh("default", cancel);
+      if (!mayHaveCertificate(await acl.resolve(token, cancel), holder))
+        throw denial(caller.accessor, { resource: holder === "agent" ? "node" : "service", action: "write" });
+    }
+    return this.#withRequest(request, caller.accessor, async ({ publicKey, ...names }, charge) => {
+      const id = requestedId(names, currentConfig().datacenter);
+      if (holder === "agent" && id.kind !== "agent")
+        throw refusal(`SPIFFE ID in CSR must be that of a client agent: ${names.uris[0]}`);
+      // A follower must not sign for a token that the leader has revoked.
+      await store.fresh("default", cancel);
+      const [resource, name] = id.kind === "agent" ? (["node", id.node] as const) : (["service", id.service] as const);
+      acl.demand(await acl.resolve(token, cancel), { resource, action: "write", name });
+      // Without ACLs, a certificate of the server port is the credential, which `enrol` lacks.
+      if (caller.accessor === "" ? holder !== "agent" : caller.accessor !== anonymous.accessor) charge.refund();
+
+      // The clients of a secondary datacenter must get in even if the primary one signs nothing.
+      if (holder === "agent") await authority.create();
+      const ca = await authority.record();
+      const trustDomain = trustDomainFor(ca.root.clusterId);
+      if (id.kind === "service" && id.trustDomain !== trustDomain)
+        throw refusal(`SPIFFE ID in CSR from a different trust domain: ${id.trustDomain}, we are ${trustDomain}`);
+      const fields = { ...leafNames({ ...id, trustDomain }, names), ...(await leafValidity(tools, ca)) };
+      const signer = { cert: ca.intermediate || ca.root.cert, key: ca.key };
+      const leaf = await charge.measure(() =>
+        certificates.issue(signer, publicKey, { ...fields, usages: ["clientAuth", "serverAuth"] }),
+      );
+      const { serial, notBefore, notAfter, uris } = await certificates.describe(leaf);
+      logger.log("debug", "signed a certificate", { [resource]: name, serial });
+      // Each certificate needs a higher index than the one before it.
+      await store.write({ kind: "barrier" });
+      await store.fresh("default", cancel);
+      const cert = [...ca.root.intermediates, leaf].reduceRight((chain, link) => `${chain}${link.trim()}\n`, "");
+      return {
+        ca,
+        issued: { cert, uri: uris[0] as string, serial: withColons(serial), notBefore, notAfter, index: catalog.lastIndex },
+      };
+    });
+  }
+
+  /** Reads a request and acts on it, within the limits. Its sender may have no certificate. */
+  #withRequest<Result>(
+    request: string,
+    sender: string,
+    act: (read: Awaited<ReturnType<Certificates["readRequest"]>>, charge: Charge) => Promise<Result>,
+  ): Promise<Result> {
+    const { authority, catalog, currentConfig } = this.#options;
+    // The copy of a snapshot has the key of the real cluster.
+    requireWritable(currentConfig());
+    if (request.length > requestLengthMax) throw refusal(`CSR is longer than ${requestLengthMax} characters`);
+    const settings = settingsOf(catalog.ca?.configuration ?? defaultCaConfiguration);
+    const read = () => authority.tools().certificates.readRequest(request);
+    return this.#limit.run(sender, settings, () =>
+      this.#strangerTime.spend(sender, readingTimeMax, async (charge) => act(await charge.measure(read), charge)),
+    );
+  }
+
+  #remote({ datacenter }: WriteOptions): CaApi | undefined {
+    const { currentConfig, datacenters } = this.#options;
+    return datacenter && datacenter !== currentConfig().datacenter ? remoteCa(datacenters.store(datacenter)) : undefined;
+  }
+}
+
+/** False if the caller may write no name at all, so that its request need not be read. */
+function mayHaveCertificate({ access }: Caller, holder: "agent" | "anybody"): boolean {
+  const resources = holder === "agent" ? (["node"] as const) : (["node", "service"] as const);
+  return resources.some((resource) => access.allows(resource, "write", "") || access.hasRuleBelow(resource, "write", ""));
+}

@@ -1,0 +1,147 @@
+/**
+ * The leader's work for the certificate authority. It drops retired roots. In a secondary
+ * datacenter it follows the primary's root, and has the primary sign a key that never leaves here.
+ */
+import {
+  type Asking,
+  type CaConfiguration,
+  type CaFields,
+  type CaRecord,
+  type CaRoot,
+  changeOf,
+  firstCaConfiguration,
+  isPrimary,
+  type LeaderRoutine,
+  Replication,
+  type ReplicationOptions,
+  type ServerContext,
+  settingsOf,
+  topics,
+} from "../../../core/agent/extension.ts";
+import {
+  type AgentConfig,
+  type Credential,
+  type LogIndex,
+  messageOf,
+  type Millis,
+  type Timer,
+} from "../../../core/plugin/mod.ts";
+import type { Authority } from "./authority.ts";
+import { founded, newAuthorityNames, pruned, rootOf, succeeding, withColons } from "./roots.ts";
+import { signIntermediateCall } from "./rpc.ts";
+
+const tidyInterval: Millis = 3_600_000;
+
+interface CaRoutineOptions extends ReplicationOptions, Pick<ServerContext, "catalog" | "datacenters"> {
+  readonly config: AgentConfig;
+  readonly authority: Authority;
+}
+
+export class CaRoutine implements LeaderRoutine {
+  readonly #options: CaRoutineOptions;
+  readonly #replication: Replication<"roots">;
+  #isLeading = false;
+  #timer: Timer | undefined;
+
+  constructor(options: CaRoutineOptions) {
+    this.#options = options;
+    this.#replication = new Replication(options, "CA root", (asking) => ({
+      tables: ["roots"],
+      update: async () => ({ roots: await this.#follow(asking) }),
+      changeOf: (_, index) => changeOf(options.datacenters.store(asking.datacenter), { kind: "caRoots" }, index, asking),
+    }));
+    options.catalog.watches.watch([topics.ca], () => this.#tidyAfter(tidyInterval));
+  }
+
+  start(): void {
+    const { config, authority } = this.#options;
+    this.stop();
+    if (!config.connect.isEnabled || config.snapshotCopy) return;
+    this.#isLeading = true;
+    this.#replication.start();
+    this.#tidyAfter(0);
+    // Even the first snapshots must hold the root that the clients depend on.
+    if (config.autoEncrypt.allowTls) authority.prepareSoon();
+  }
+
+  stop(): void {
+    this.#isLeading = false;
+    this.#replication.stop();
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  /** Sets a timer only while there is something to wait for. */
+  #tidyAfter(delay: Millis): void {
+    const { catalog, clock, authority, logger } = this.#options;
+    const { ca } = catalog;
+    if (!this.#isLeading || ca === undefined) return;
+    if (ca.retired.length === 0 && ca.root.notAfter !== 0 && !this.#isPromoted(ca)) return;
+    this.#timer ??= clock.after(delay, () => {
+      this.#timer = undefined;
+      void authority
+        .change(async (before) => before && this.#tidied(before))
+        .catch((error: unknown) => logger.log("error", "error pruning CA roots", { error: messageOf(error) }))
+        .finally(() => this.#tidyAfter(tidyInterval));
+    });
+  }
+
+  async #tidied(before: CaRecord): Promise<CaFields> {
+    const tools = this.#options.authority.tools();
+    const now = tools.clock.wall();
+    const ca = pruned(before, now);
+    if (this.#isPromoted(ca)) return succeeding(ca, await founded(tools, ca.root.clusterId, ca.configuration), now);
+    return ca.root.notAfter === 0 && ca.intermediate === "" ? { ...ca, root: await rootOf(tools, ca.root) } : ca;
+  }
+
+  /** A secondary datacenter that has become the primary lacks the root's key. */
+  #isPromoted(ca: CaRecord): boolean {
+    return ca.intermediate !== "" && isPrimary(this.#options.config);
+  }
+
+  async #follow(asking: Asking): Promise<LogIndex> {
+    const { authority, config, clock } = this.#options;
+    const { root, index } = await this.#primaryRoot(asking);
+    await authority.change(async (before) => {
+      const configuration = before?.configuration ?? firstCaConfiguration(config.connect);
+      const { cert, key } = (await this.#keptUnder(root, before)) ?? (await this.#signedUnder(root, configuration, asking));
+      const keyId = withColons((await authority.tools().certificates.describe(cert)).keyId);
+      const own = { ...before?.root, ...root, keyId, intermediates: [...root.intermediates, cert] };
+      const after = { ...before, root: own, key, intermediate: cert, retired: [], configuration };
+      return asking.cancel.aborted ? before : succeeding(before, after, clock.wall());
+    });
+    return index;
+  }
+
+  async #primaryRoot(asking: Asking): Promise<{ readonly root: CaRoot; readonly index: LogIndex }> {
+    const { meta, answer } = await this.#options.datacenters
+      .store(asking.datacenter)
+      .read<"caRoots">({ kind: "caRoots" }, asking);
+    const active = answer.roots.find(({ id }) => id === answer.activeId);
+    if (active === undefined) throw new Error("The primary datacenter has no active root yet");
+    const { createIndex: _created, modifyIndex: _modified, ...root } = active;
+    return { root: { ...root, clusterId: answer.trustDomain.replace(/\..*/, "") }, index: meta.index };
+  }
+
+  /** Undefined if the intermediate is missing, of another root, or past half of its life. */
+  async #keptUnder(root: CaRoot, ca: CaRecord | undefined): Promise<Credential | undefined> {
+    const { certificates, clock } = this.#options.authority.tools();
+    if (ca?.root.id !== root.id || ca.root.clusterId !== root.clusterId || ca.intermediate === "") return undefined;
+    const { notBefore, notAfter } = await certificates.describe(ca.intermediate);
+    return clock.wall() < (notBefore + notAfter) / 2 ? { cert: ca.intermediate, key: ca.key } : undefined;
+  }
+
+  async #signedUnder(root: CaRoot, configuration: CaConfiguration, asking: Asking): Promise<Credential> {
+    const tools = this.#options.authority.tools();
+    const { certificates } = tools;
+    const keys = await certificates.createKeys(settingsOf(configuration).keyKind);
+    const request = await certificates.createRequest(keys, newAuthorityNames(tools, root.clusterId, "sec"));
+    const cert = await this.#options.datacenters.store(asking.datacenter).call(signIntermediateCall(request), asking);
+    const { publicKey, isAuthority } = await certificates.describe(cert);
+    if (publicKey !== keys.publicKey || !isAuthority)
+      throw new Error("The primary datacenter has sent no CA certificate for our key");
+    if ((await this.#primaryRoot(asking)).root.id !== root.id)
+      throw new Error("The primary datacenter has changed its root meanwhile");
+    return { cert, key: keys.privateKey };
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * The certificates of the servers' own CA. A request gives its public key, its identity and
+ * its alternative names. The signer writes everything else.
+ */
+import {
+  type AgentId,
+  agentUri,
+  authorityUri,
+  isDnsName,
+  type LeafId,
+  parseSpiffe,
+  type ServiceId,
+  serviceUri,
+} from "../../../core/agent/extension.ts";
+import { AgentError, type Names, oneLine, parseIp } from "../../../core/plugin/mod.ts";
+
+/** A client does not know the cluster's trust domain yet. Consul's clients send this one, too. */
+export const unknownTrustDomain = "unknown.consul";
+
+const namesMax = 64;
+/** From RFC 5280. */
+const commonNameLengthMax = 64;
+const shownLengthMax = 300;
+
+type Naming = Names & { readonly commonName: string };
+
+/** `label` tells the CAs of one cluster apart: "pri-" or "sec-", and eight characters. */
+export function authorityNames(trustDomain: string, label: string): Naming {
+  const commonName = `${label}.consul.ca.${trustDomain.slice(0, 8)}.consul`;
+  return { commonName, dnsNames: [], ipAddresses: [], uris: [authorityUri(trustDomain)] };
+}
+
+export function leafNames(id: AgentId | ServiceId, { dnsNames = [], ipAddresses = [] }: Partial<Names> = {}): Naming {
+  return { commonName: commonNameOf(id), dnsNames, ipAddresses, uris: ["node" in id ? agentUri(id) : serviceUri(id)] };
+}
+
+function commonNameOf(id: AgentId | ServiceId): string {
+  const [name, kind] = "node" in id ? [id.node, "agnt"] : [id.service, "svc.default"];
+  const suffix = `.${kind}.${id.trustDomain.slice(0, 8).replace(/\.$/, "")}.consul`;
+  const label = name.toLowerCase().replace(/[^a-z0-9]/g, "");
+  return label.slice(0, commonNameLengthMax - suffix.length) + suffix;
+}
+
+/** Returns the identity that a request is for. Throws `rejected` if nobody may have it signed. */
+export function requestedId({ uris, dnsNames, ipAddresses }: Names, ownDatacenter: string): LeafId {
+  // The permissions are checked for one identity, so a second one would come for free
+  // (CVE-2022-40716).
+  if (uris.length !== 1) throw refusal(`CSR SAN contains an invalid number of URIs: ${uris.length}`);
+  const id = parseSpiffe(uris[0] as string);
+  if (id === undefined || (id.kind === "service" && (id.namespace !== "default" || id.service.includes("/"))))
+    throw refusal(`SPIFFE ID is not in the expected format: ${uris[0]}`);
+  if (id.kind === "authority") throw refusal("SPIFFE ID in CSR must be a service or agent ID");
+  if (id.datacenter !== ownDatacenter)
+    throw refusal(`SPIFFE ID in CSR from a different datacenter: ${id.datacenter}, we are ${ownDatacenter}`);
+  if (dnsNames.length + ipAddresses.length > namesMax) throw refusal(`CSR SAN contains more than ${namesMax} names`);
+  for (const address of ipAddresses)
+    if (parseIp(address) === undefined) throw refusal(`CSR SAN contains an invalid IP address: ${address}`);
+  // A real Consul would take the holder of such a name for a server.
+  for (const name of dnsNames)
+    if (!isDnsName(name) || /(^|\.)server\.[^.]+\./i.test(name))
+      throw refusal(`CSR SAN (auto_encrypt.dns_san) takes plain DNS names, without wildcards and "server.DC.DOMAIN": ${name}`);
+  return id;
+}
+
+/** The message may quote a request, so it is cut. */
+export function refusal(message: string): AgentError {
+  return new AgentError("rejected", { message: oneLine(message, shownLengthMax) });
+}

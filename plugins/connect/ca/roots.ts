@@ -1,0 +1,139 @@
+/** Works out the authority's record after a change. Nothing here writes to the catalog. */
+import {
+  type CaConfiguration,
+  type CaFields,
+  type CaRecord,
+  type CaRoot,
+  type CaSettings,
+  lasting,
+  rootName,
+  settingsOf,
+  trustDomainFor,
+  validFor,
+} from "../../../core/agent/extension.ts";
+import {
+  type Certificates,
+  type Clock,
+  type Credential,
+  type Crypto,
+  type EpochMillis,
+  messageOf,
+  type Millis,
+  toHex,
+  type Validity,
+} from "../../../core/plugin/mod.ts";
+import { authorityNames, refusal } from "./names.ts";
+
+export interface Tools {
+  readonly certificates: Certificates;
+  readonly crypto: Crypto;
+  readonly clock: Pick<Clock, "wall">;
+}
+
+const rootDays = 3650;
+/** JSON has a root's serial as a number, so it stays below 2^53. */
+const rootSerialBytes = 6;
+/** Consul's seven days. */
+const crossSignatureMin: Millis = 7 * 86_400_000;
+/** The oldest root goes early, because a rotation may be urgent and must not be refused. */
+const retiredMax = 16;
+
+/** An authority with a root of its own, and no past. Rejects with `rejected`. */
+export async function founded(tools: Tools, clusterId: string, configuration: CaConfiguration): Promise<CaFields> {
+  const { cert, key } = await credentialFor(tools, clusterId, settingsOf(configuration)).catch((error: unknown) => {
+    throw refusal(`error generating CA root certificate: ${messageOf(error)}`);
+  });
+  return { root: await rootOf(tools, { clusterId, cert }), key, intermediate: "", retired: [], configuration };
+}
+
+/** Rotates the root if the configuration names another one. Rejects with `rejected`. */
+export async function reconfigured(tools: Tools, before: CaRecord, configuration: CaConfiguration): Promise<CaFields> {
+  const [old, next] = [settingsOf(before.configuration), settingsOf(configuration)];
+  const isSecondary = before.intermediate !== "";
+  if (isSecondary || (old.privateKey === next.privateKey && old.rootCert === next.rootCert)) return { ...before, configuration };
+  const made = await founded(tools, before.root.clusterId, configuration);
+  if (made.root.id === before.root.id) return { ...before, configuration };
+  if (!old.crossSigns && !configuration.isForced)
+    throw refusal(
+      "The current CA Provider does not support cross-signing. You can try again with " +
+        "ForceWithoutCrossSigningSet but this may cause disruption - see documentation for more.",
+    );
+  const now = tools.clock.wall();
+  if (!old.crossSigns) return succeeding(before, made, now);
+  // The last leaf that carries the signature is made just before the old root goes.
+  const validity = lasting(now, Math.max(crossSignatureMin, overlapOf(before, made) + next.leafTtl));
+  const bridge = await tools.certificates.crossSign({ cert: before.root.cert, key: before.key }, made.root.cert, validity);
+  return succeeding(before, { ...made, root: { ...made.root, intermediates: [bridge] } }, now);
+}
+
+/** Gives `after` the retired roots of `before`, and retires its active one if that is replaced. */
+export function succeeding(before: CaRecord | undefined, after: CaFields, now: EpochMillis): CaFields {
+  if (before === undefined) return after;
+  const all = [...before.retired, { root: before.root, trustedUntil: now + overlapOf(before, after) }];
+  return { ...after, retired: all.filter(({ root }) => root.id !== after.root.id).slice(-retiredMax) };
+}
+
+/** Drops the roots whose time is over. The signature of a predecessor goes with the last one. */
+export function pruned(ca: CaRecord, now: EpochMillis): CaRecord {
+  const retired = ca.retired.filter(({ trustedUntil }) => trustedUntil > now);
+  const intermediates = retired.length === 0 && ca.intermediate === "" ? [] : ca.root.intermediates;
+  return { ...ca, retired, root: { ...ca.root, intermediates } };
+}
+
+/**
+ * A leaf ends no later than its signers, because its holder plans the renewal by that end. Rejects
+ * with `rejected` if a signer has expired.
+ */
+export async function leafValidity({ certificates, clock }: Tools, ca: CaFields): Promise<Validity> {
+  const now = clock.wall();
+  const { notBefore, notAfter } = lasting(now, settingsOf(ca.configuration).leafTtl);
+  // A root of data format 1 has no end until the leader has read it.
+  const rootEnd = ca.root.notAfter || notAfter;
+  if (rootEnd <= now) throw refusal("The CA's root has expired. Set a new one with: consul connect ca set-config");
+  const signerEnd = ca.intermediate === "" ? rootEnd : (await certificates.describe(ca.intermediate)).notAfter;
+  if (signerEnd <= now)
+    throw refusal("This datacenter's CA certificate has expired. The leader's log says why the primary has not renewed it");
+  return { notBefore, notAfter: Math.min(notAfter, rootEnd, signerEnd) };
+}
+
+export async function rootOf({ certificates }: Tools, { clusterId, cert }: Pick<CaRoot, "clusterId" | "cert">): Promise<CaRoot> {
+  const { fingerprint, keyId, serial, notBefore, notAfter, keyKind } = await certificates.describe(cert);
+  const names = { id: withColons(fingerprint), name: rootName, keyId: withColons(keyId), clusterId };
+  return { ...names, cert, intermediates: [], serial: String(BigInt(`0x0${serial.slice(-16)}`)), notBefore, notAfter, keyKind };
+}
+
+/** Each authority gets a subject of its own, because verifiers look an issuer up by it. */
+export function newAuthorityNames({ crypto }: Tools, clusterId: string, rank: "pri" | "sec"): ReturnType<typeof authorityNames> {
+  return authorityNames(trustDomainFor(clusterId), `${rank}-${toHex(crypto.randomBytes(4))}`);
+}
+
+export function withColons(hex: string): string {
+  return hex.replace(/..(?!$)/g, "$&:");
+}
+
+/** How long a replaced root stays trusted. */
+function overlapOf(before: CaFields, after: CaFields): Millis {
+  return 2 * Math.max(settingsOf(before.configuration).leafTtl, settingsOf(after.configuration).leafTtl);
+}
+
+async function credentialFor(
+  tools: Tools,
+  clusterId: string,
+  { privateKey, rootCert, keyKind }: CaSettings,
+): Promise<Credential> {
+  const { certificates, crypto, clock } = tools;
+  const keys = await (privateKey === "" ? certificates.createKeys(keyKind) : certificates.readKey(privateKey));
+  const now = clock.wall();
+  if (rootCert === "") {
+    const serial = `01${toHex(crypto.randomBytes(rootSerialBytes))}`;
+    const fields = { ...newAuthorityNames(tools, clusterId, "pri"), ...validFor({ now, days: rootDays }), serial };
+    return certificates.createAuthority(fields, keys);
+  }
+  // Anybody may read the roots, so a key in the same text would be public.
+  if (rootCert.includes("PRIVATE KEY")) throw new Error("RootCert must hold no private key");
+  const { publicKey, isAuthority, notBefore, notAfter } = await certificates.describe(rootCert);
+  if (publicKey !== keys.publicKey) throw new Error("PrivateKey is not the key of RootCert");
+  if (!isAuthority) throw new Error("RootCert is not the certificate of a CA");
+  if (now < notBefore || now > notAfter) throw new Error("RootCert has expired, or is not valid yet");
+  return { cert: `${rootCert.trim()}\n`, key: privateKey };
+}

@@ -1,0 +1,190 @@
+/**
+ * ConnectCA.* and AutoEncrypt.Sign, in both directions of the wire. AutoEncrypt.Sign serves callers
+ * that have no certificate yet. Consul's clients then follow ConnectCA.Roots, and renew through
+ * ConnectCA.Sign.
+ */
+import {
+  type CaConfiguration,
+  type Call,
+  decodeCaConfiguration,
+  decodeQueryOptions,
+  decodeRoots,
+  encodeJsonObject,
+  encodeMap,
+  encodeTime,
+  Fields,
+  indexField,
+  parseSpiffe,
+  permissionsTo,
+  readCall,
+  type RpcMethod,
+  type Struct,
+  timeField,
+  writeCall,
+  writeRoots,
+} from "../../../core/agent/extension.ts";
+import {
+  type Answers,
+  type Cancel,
+  type Indexed,
+  type LogIndex,
+  messageOf,
+  type ReadOptions,
+  type Validity,
+  type WriteOptions,
+} from "../../../core/plugin/mod.ts";
+import { signerIsBusy } from "./signing-limit.ts";
+
+/** All methods reject if the servers have Connect switched off. */
+export interface CaApi {
+  /**
+   * Signs a request (PEM) with one SPIFFE ID. Needs write on its service or node. Rejects with
+   * `rate-limited` if the server is busy.
+   */
+  sign(request: string, where?: WriteOptions): Promise<Issued>;
+  /** Needs operator:write, because the answer may hold a key that an operator gave. */
+  configuration(where: ReadOptions): Promise<CaConfiguration & Indexed>;
+  /** Needs operator:write. A change of PrivateKey or RootCert rotates the root. */
+  configure(configuration: CaConfiguration, where?: WriteOptions): Promise<void>;
+}
+
+export interface Issued extends Validity {
+  /** PEM: the leaf, then the certificates that lead to a root. */
+  readonly cert: string;
+  /** Hexadecimal, with colons. */
+  readonly serial: string;
+  readonly uri: string;
+  /** Higher than that of each earlier certificate. Consul's clients take a renewal only then. */
+  readonly index: LogIndex;
+}
+
+/** A client's certificate, and the authorities that it is to trust. All texts are PEM. */
+export interface Enrolment {
+  readonly cert: string;
+  readonly roots: Answers["caRoots"];
+  readonly manualRoots: readonly string[];
+  readonly verifyServerHostname: boolean;
+}
+
+export interface ServedCa extends CaApi {
+  /** Signs the request of a secondary datacenter. Both texts are PEM. */
+  signIntermediate(request: string, cancel: Cancel): Promise<string>;
+  /** Demands node:write for the node in the request. */
+  enrol(request: string, caller: WriteOptions): Promise<Enrolment & Issued & { readonly rootsIndex: LogIndex }>;
+}
+
+const methods = {
+  sign: "ConnectCA.Sign",
+  signIntermediate: "ConnectCA.SignIntermediate",
+  get: "ConnectCA.ConfigurationGet",
+  set: "ConnectCA.ConfigurationSet",
+  enrol: "AutoEncrypt.Sign",
+};
+
+export function caMethods(ca: ServedCa): readonly RpcMethod[] {
+  const operate = () => permissionsTo.operate;
+  return [
+    {
+      name: methods.sign,
+      needs: "inside",
+      handle: async (args, { cancel }) => encodeIssued(await ca.sign(args.text("CSR"), { token: args.text("Token"), cancel })),
+    },
+    {
+      name: methods.signIntermediate,
+      needs: operate,
+      handle: (args, { cancel }) => ca.signIntermediate(args.text("CSR"), cancel),
+    },
+    {
+      name: methods.get,
+      needs: operate,
+      async handle(args, { cancel }) {
+        const found = await ca.configuration({ consistency: decodeQueryOptions(args).consistency, cancel });
+        return { ...encodeConfiguration(found), CreateIndex: found.createIndex, ModifyIndex: found.modifyIndex };
+      },
+    },
+    {
+      name: methods.set,
+      needs: operate,
+      handle: (args, { cancel }) => ca.configure(decodeCaConfiguration(args.fields("Config")), { cancel }).then(() => null),
+    },
+    {
+      name: methods.enrol,
+      needs: "inside",
+      allowsUnverifiedCallers: true,
+      async handle(args, { cancel }) {
+        const signed = await ca.enrol(args.text("CSR"), { token: args.text("Token"), cancel });
+        return {
+          IssuedCert: encodeIssued(signed),
+          ConnectCARoots: { ...writeRoots(signed.roots, encodeTime), Index: signed.rootsIndex },
+          ManualCARoots: signed.manualRoots,
+          VerifyServerHostname: signed.verifyServerHostname,
+        };
+      },
+    },
+  ];
+}
+
+/** The authority of the servers that `servers` reaches. */
+export function remoteCa(servers: { call<Reply>(call: Call<Reply>, where?: Partial<ReadOptions>): Promise<Reply> }): CaApi {
+  return {
+    sign(request, where) {
+      const call = writeCall(methods.sign, { CSR: request }, (reply) => decodeIssued(new Fields(reply)));
+      return servers.call(call, where).catch((error: unknown) => {
+        throw messageOf(error).endsWith(signerIsBusy().message) ? signerIsBusy() : error;
+      });
+    },
+    configuration(where) {
+      const call = readCall(methods.get, {}, (reply) => decodeCaConfiguration(new Fields(reply)));
+      return servers.call(call, where);
+    },
+    configure(configuration, where) {
+      const call = writeCall(methods.set, { Config: encodeConfiguration(configuration) }, () => undefined);
+      return servers.call(call, where);
+    },
+  };
+}
+
+export function signIntermediateCall(request: string): Call<string> {
+  return writeCall(methods.signIntermediate, { CSR: request }, (reply) => new Fields(new Map([["reply", reply]])).text("reply"));
+}
+
+export function enrolCall(request: string): Call<Enrolment> {
+  return writeCall(methods.enrol, { CSR: request }, (reply) => {
+    const fields = new Fields(reply);
+    return {
+      cert: fields.fields("IssuedCert").text("CertPEM"),
+      roots: decodeRoots(fields.fields("ConnectCARoots")),
+      manualRoots: fields.texts("ManualCARoots"),
+      verifyServerHostname: fields.flag("VerifyServerHostname"),
+    };
+  });
+}
+
+function encodeIssued({ serial, cert, uri, notBefore, notAfter, index }: Issued): Struct {
+  const id = parseSpiffe(uri);
+  return {
+    SerialNumber: serial,
+    CertPEM: cert,
+    ...(id?.kind === "service" && { Service: id.service, ServiceURI: uri }),
+    ...(id?.kind === "agent" && { Agent: id.node, AgentURI: uri }),
+    ValidAfter: encodeTime(notBefore),
+    ValidBefore: encodeTime(notAfter),
+    CreateIndex: index,
+    ModifyIndex: index,
+  };
+}
+
+function decodeIssued(fields: Fields): Issued {
+  return {
+    serial: fields.text("SerialNumber"),
+    cert: fields.text("CertPEM"),
+    uri: fields.text("ServiceURI") || fields.text("AgentURI"),
+    notBefore: timeField(fields, "ValidAfter") ?? 0,
+    notAfter: timeField(fields, "ValidBefore") ?? 0,
+    index: indexField(fields, "ModifyIndex"),
+  };
+}
+
+function encodeConfiguration({ provider, config, state, isForced }: CaConfiguration): Struct {
+  return { Provider: provider, Config: encodeJsonObject(config), State: encodeMap(state), ForceWithoutCrossSigning: isForced };
+}

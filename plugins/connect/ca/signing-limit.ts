@@ -1,0 +1,89 @@
+/**
+ * Keeps the requests for certificates from taking a server's thread, as after a rotation. Senders
+ * take turns, because a request counts before its rights are known.
+ */
+import type { CaSettings } from "../../../core/agent/extension.ts";
+import { AgentError, type Clock, type Millis, Places, RateLimit } from "../../../core/plugin/mod.ts";
+
+/** An ordinary request takes about a millisecond, and so many may share a turn. */
+const burstMax = 10;
+/** Holds whatever the configuration says. */
+const perSecondCeiling = 200;
+/** As in Consul. */
+const waitMax: Millis = 500;
+const glance: Millis = 20;
+const waitingMax = 256;
+
+type Limits = Pick<CaSettings, "perSecondMax" | "concurrentMax">;
+
+interface Waiter {
+  readonly limits: Limits;
+  readonly deadline: Millis;
+  readonly settle: (hasBegun: boolean) => void;
+}
+
+/** Consul's clients recognise this text, and back off. */
+export function signerIsBusy(): AgentError {
+  return new AgentError("rate-limited", { message: "Rate limit reached, try again later" });
+}
+
+export class SigningLimit {
+  readonly #clock: Clock;
+  readonly #rate: RateLimit;
+  readonly #places = new Places(waitingMax);
+  /** By sender, the next one first. No queue is empty, and a timer runs while there is one. */
+  readonly #queues = new Map<string, readonly Waiter[]>();
+  #running = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#rate = new RateLimit(burstMax, clock.monotonic());
+  }
+
+  /** Rejects with `rate-limited` if `work` cannot begin within half a second. */
+  async run<Result>(sender: string, limits: Limits, work: () => Promise<Result>): Promise<Result> {
+    const hasBegun = (this.#queues.size === 0 && this.#begin(limits)) || (await this.#wait(sender, limits));
+    if (!hasBegun) throw signerIsBusy();
+    try {
+      return await work();
+    } finally {
+      this.#running--;
+    }
+  }
+
+  async #wait(sender: string, limits: Limits): Promise<boolean> {
+    if (!this.#places.take(sender)) return false;
+    if (this.#queues.size === 0) this.#clock.after(glance, () => this.#serve());
+    const deadline = this.#clock.monotonic() + waitMax;
+    return new Promise<boolean>((settle) => {
+      this.#queues.set(sender, [...(this.#queues.get(sender) ?? []), { limits, deadline, settle }]);
+    }).finally(() => this.#places.leave(sender));
+  }
+
+  #serve(): void {
+    // The loop comes again to a sender that it has moved to the end.
+    for (const [sender, [first, ...others]] of this.#queues) {
+      if (first === undefined || !this.#begin(first.limits)) break;
+      first.settle(true);
+      this.#queues.delete(sender);
+      if (others.length > 0) this.#queues.set(sender, others);
+    }
+    const now = this.#clock.monotonic();
+    for (const [sender, queue] of this.#queues) {
+      const late = queue.filter(({ deadline }) => deadline <= now);
+      for (const { settle } of late) settle(false);
+      if (late.length === queue.length) this.#queues.delete(sender);
+      else this.#queues.set(sender, queue.slice(late.length));
+    }
+    if (this.#queues.size > 0) this.#clock.after(glance, () => this.#serve());
+  }
+
+  /** Counts one more request as running, if the limits allow it. */
+  #begin({ perSecondMax, concurrentMax }: Limits): boolean {
+    if (concurrentMax > 0 && this.#running >= concurrentMax) return false;
+    const rate = Math.min(perSecondMax || perSecondCeiling, perSecondCeiling);
+    if (!this.#rate.take(this.#clock.monotonic(), rate, burstMax)) return false;
+    this.#running++;
+    return true;
+  }
+}

@@ -1,0 +1,165 @@
+/**
+ * Makes keys for services, and has the servers sign them.
+ *
+ *   read ──► rights ──► roots (cache) ──► Holder: the certificate, renewed if due ──► answer
+ *     ▲                                                      │ the caller has it already
+ *     └──── other roots, other rights, or a renewal is due ◄─┘
+ *
+ * Only readers cause work, so a service that is gone costs neither a timer nor a signature. Two
+ * tokens never share a key.
+ */
+import type { ServiceId } from "../../core/agent/extension.ts";
+import {
+  type AgentApi,
+  AgentError,
+  between,
+  type Blocking,
+  BoundedMap,
+  clientGone,
+  failedWith,
+  type Freshness,
+  type Millis,
+  Places,
+  type Runtime,
+  toHex,
+  Turns,
+  utf8,
+  waitOf,
+  whileRightsLast,
+  type WriteOptions,
+} from "../../core/plugin/mod.ts";
+import { leafNames, refusal } from "./ca/names.ts";
+import type { CaApi, Issued } from "./ca/rpc.ts";
+import { Holder, type Leaf } from "./leaf-holder.ts";
+
+/** A certificate with its key and chain takes about 2 KB. */
+const leavesMax = 8192;
+/** One token may take half of them. */
+const signingMax = 1024;
+/** All services of a machine may start at once, and a server signs only 50 in a second. */
+const attemptsMax = 8;
+const busyPauseMax: Millis = 500;
+const nameLengthMax = 1024;
+/** A waiting reader checks the wall clock this often, as timers stop while a machine sleeps. */
+const glance: Millis = 60_000;
+/** After a rotation, renewals are spread over a time that grows with the cluster. */
+const spreadPerMember: Millis = 300;
+const spreadMax: Millis = 30_000;
+
+type Agent = Pick<AgentApi, "acl" | "cache" | "cluster" | "config" | "tokens">;
+
+/** The age counts from the signing. */
+interface FoundLeaf extends Freshness {
+  readonly leaf: Leaf;
+}
+
+export class LeafCertificates {
+  readonly #agent: Agent;
+  readonly #runtime: Runtime;
+  readonly #ca: Pick<CaApi, "sign">;
+  readonly #holders = new BoundedMap<string, Holder>(leavesMax);
+  /** Holders without a certificate yet. Requests that fail must not push out those with one. */
+  readonly #pending = new BoundedMap<string, Holder>(signingMax);
+  readonly #signing = new Places(signingMax);
+  /** Keys are made one after another. Made together, they would all be encoded in one turn. */
+  #made: Promise<unknown> = Promise.resolve();
+
+  constructor(agent: Agent, runtime: Runtime, ca: Pick<CaApi, "sign">) {
+    this.#agent = agent;
+    this.#runtime = runtime;
+    this.#ca = ca;
+  }
+
+  /**
+   * Returns the same certificate for a service and token until its renewal is due. Each call needs
+   * write on the service, for as long as it waits. Rejects like `CaApi.sign`, unless an earlier
+   * certificate is still valid.
+   */
+  async read(service: string, where: WriteOptions = {}, blocking?: Omit<Blocking, "cancel">): Promise<FoundLeaf> {
+    const { acl, cache, config, tokens } = this.#agent;
+    const { clock } = this.#runtime;
+    const token = tokens.toSend(where.token);
+    const datacenter = where.datacenter || config.datacenter;
+    const asked = { ...where, consistency: "default" } as const;
+    const deadline = clock.monotonic() + (blocking === undefined ? 0 : waitOf(config, blocking.wait));
+    let known: Leaf | undefined;
+    while (where.cancel?.aborted !== true) {
+      const caller = await acl.resolve(where.token, where.cancel);
+      acl.demand(caller, { resource: "service", action: "write", name: service });
+      const { meta, answer: roots } = await cache.read<"caRoots">({ kind: "caRoots" }, asked);
+      const holder = this.#holder({ trustDomain: roots.trustDomain, datacenter, service }, token);
+      known ??= holder.leaf;
+      const { leaf, signedAt, renewAt } = await holder.current(roots);
+      const left = deadline - clock.monotonic();
+      // A new certificate ends the wait whatever its index is, which a restore may have lowered.
+      if (left <= 0 || leaf !== known || leaf.index > (blocking?.minIndex ?? 0))
+        return { leaf, isHit: leaf === known, age: Math.max(0, clock.wall() - signedAt) };
+      const wait = Math.max(1, Math.min(left, glance, renewAt - clock.wall()));
+      await whileRightsLast(acl, where, caller, async (cancel) => {
+        await cache
+          .read<"caRoots">({ kind: "caRoots" }, asked, { minIndex: meta.index, wait, cancel })
+          .catch((error: unknown) => {
+            if (!cancel.aborted) throw error;
+          });
+      });
+    }
+    throw clientGone();
+  }
+
+  #holder(id: ServiceId, token: string): Holder {
+    if (id.service === "") throw refusal("URI must be either service or agent");
+    if (id.service.length > nameLengthMax) throw refusal(`The name in a certificate may have ${nameLengthMax} characters`);
+    const { clock, random, logger, crypto } = this.#runtime;
+    const identity = utf8(JSON.stringify([id, token]));
+    const key = toHex(crypto.sha256().update(identity).digest());
+    const holder: Holder =
+      this.#holders.get(key) ??
+      this.#pending.get(key) ??
+      new Holder({
+        clock,
+        random,
+        logger: logger.child("agent").child("leaves"),
+        sign: async () => {
+          const leaf = await this.#sign(id, token);
+          this.#pending.delete(key);
+          this.#holders.set(key, holder);
+          return leaf;
+        },
+        spread: () => Math.min(spreadMax, spreadPerMember * this.#agent.cluster.members("lan").length),
+      });
+    (this.#holders.get(key) ? this.#holders : this.#pending).set(key, holder);
+    return holder;
+  }
+
+  async #sign(id: ServiceId, token: string): Promise<Leaf> {
+    const { certificates, clock, name } = this.#runtime;
+    if (certificates === undefined) throw new AgentError("not-supported", { message: `The runtime "${name}" cannot make keys` });
+    if (!this.#signing.take(token))
+      throw new AgentError("rate-limited", { message: "Too many certificates are being signed already. Try again later" });
+    try {
+      const made = this.#made.then(async () => {
+        await new Turns(clock).next();
+        const keys = await certificates.createKeys();
+        return { key: keys.privateKey, request: await certificates.createRequest(keys, leafNames(id)) };
+      });
+      this.#made = made.catch(() => {});
+      const { key, request } = await made;
+      return { ...(await this.#submit(request, { token, datacenter: id.datacenter })), key };
+    } finally {
+      this.#signing.leave(token);
+    }
+  }
+
+  /** Asks again while the signer is busy. */
+  async #submit(request: string, where: WriteOptions): Promise<Issued> {
+    const { clock, random } = this.#runtime;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#ca.sign(request, where);
+      } catch (error) {
+        if (attempt === attemptsMax || !failedWith(error, "rate-limited")) throw error;
+      }
+      await new Promise<void>((resolve) => clock.after(between(random, 0, busyPauseMax), resolve));
+    }
+  }
+}

@@ -1,0 +1,80 @@
+/** Holds one certificate, and decides when the next one is due. */
+import { renewalDelay } from "../../core/agent/extension.ts";
+import { AgentError, between, type EpochMillis, messageOf, type Millis, type Runtime } from "../../core/plugin/mod.ts";
+import type { Issued } from "./ca/rpc.ts";
+
+const retryMin: Millis = 5000;
+const retryMax: Millis = 30_000;
+
+export interface Leaf extends Issued {
+  /** PEM. The agent keeps it in memory, and the servers never see it. */
+  readonly key: string;
+}
+
+interface HolderOptions extends Pick<Runtime, "clock" | "random" | "logger"> {
+  readonly sign: () => Promise<Leaf>;
+  /** The longest delay of a renewal after the root has changed. */
+  readonly spread: () => Millis;
+}
+
+interface Roots {
+  readonly activeId: string;
+  readonly roots: readonly { readonly id: string }[];
+}
+
+interface Held {
+  readonly leaf: Leaf;
+  readonly rootId: string;
+  readonly signedAt: EpochMillis;
+  renewAt: EpochMillis;
+  /** True once a rotation has moved `renewAt`. */
+  isSuperseded: boolean;
+}
+
+export class Holder {
+  readonly #options: HolderOptions;
+  #held: Held | undefined;
+  #renewing: Promise<Held> | undefined;
+
+  constructor(options: HolderOptions) {
+    this.#options = options;
+  }
+
+  get leaf(): Leaf | undefined {
+    return this.#held?.leaf;
+  }
+
+  /** Renews first if due, once for all callers. Rejects if no usable certificate is left. */
+  async current({ activeId, roots }: Roots): Promise<Readonly<Held>> {
+    const { clock, random, spread } = this.#options;
+    // Nobody trusts a certificate whose root is gone, as after a restore.
+    if (!roots.some(({ id }) => id === this.#held?.rootId)) this.#held = undefined;
+    const held = this.#held;
+    if (held !== undefined && held.rootId !== activeId && !held.isSuperseded) {
+      held.isSuperseded = true;
+      held.renewAt = Math.min(held.renewAt, clock.wall() + between(random, 0, spread()));
+    }
+    if (held !== undefined && clock.wall() < held.renewAt) return held;
+    this.#renewing ??= this.#renew(activeId).finally(() => {
+      this.#renewing = undefined;
+    });
+    return this.#renewing;
+  }
+
+  async #renew(rootId: string): Promise<Held> {
+    const { clock, random, logger, sign } = this.#options;
+    try {
+      const leaf = await sign();
+      const signedAt = clock.wall();
+      this.#held = { leaf, rootId, signedAt, renewAt: signedAt + renewalDelay(leaf, random), isSuperseded: false };
+      return this.#held;
+    } catch (error) {
+      if (error instanceof AgentError && error.code === "permission-denied") this.#held = undefined;
+      const held = this.#held;
+      if (held === undefined || clock.wall() >= held.leaf.notAfter) throw error;
+      logger.log("warn", "cannot renew a certificate, which is still valid", { uri: held.leaf.uri, error: messageOf(error) });
+      held.renewAt = Math.min(held.leaf.notAfter, clock.wall() + between(random, retryMin, retryMax));
+      return held;
+    }
+  }
+}

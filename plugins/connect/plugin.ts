@@ -1,0 +1,101 @@
+/**
+ * Connect: the certificate authority, the certificates of services and of client agents,
+ * intentions, config entries and discovery chains.
+ *
+ *   ca/                    a server signs; its leader rotates roots and follows the primary's
+ *   leaf-certificates.ts   an agent makes keys for its services, and renews their certificates
+ *   auto-encrypt.ts        a client agent gets its own certificate
+ *   config-entries.ts      the leader bootstraps and replicates config entries and intentions
+ *   routes/                the HTTP API
+ *
+ * The tables, their rules, and the RPC methods Intention.* and ConfigEntry.* belong to every
+ * server. So central service configuration works without this plugin.
+ */
+import {
+  admit,
+  caRoots,
+  discoveryChain,
+  leaderRoutines,
+  permissionsTo,
+  queryPrerequisites,
+  readHandler,
+  rpcMethods,
+  type ServerContext,
+} from "../../core/agent/extension.ts";
+import type { AgentApi, ExtensionPoint, Plugin, PluginContext } from "../../core/plugin/mod.ts";
+import { type ApiContext, apiContext, httpRoutes, type Route } from "../http/extension.ts";
+import { setUpAutoEncrypt } from "./auto-encrypt.ts";
+import { Authority } from "./ca/authority.ts";
+import { Ca } from "./ca/ca.ts";
+import { CaRoutine } from "./ca/leader.ts";
+import { type CaApi, caMethods, remoteCa } from "./ca/rpc.ts";
+import { configEntryRoutine, intentionRoutine } from "./config-entries.ts";
+import { LeafCertificates } from "./leaf-certificates.ts";
+import { authorizeRoutes } from "./routes/authorize.ts";
+import { caRoutes } from "./routes/ca.ts";
+import { configRoutes } from "./routes/config.ts";
+import { discoveryChainRoutes } from "./routes/discovery-chain.ts";
+import { intentionRoutes } from "./routes/intentions.ts";
+import { serviceIntentionsView } from "./routes/service-intentions.ts";
+
+export interface ConnectApi {
+  readonly ca: CaApi;
+  readonly leafCertificates: Pick<LeafCertificates, "read">;
+}
+
+/** This plugin extends the point, so that other plugins can get certificates. */
+export const connectApi: ExtensionPoint<ConnectApi> = { name: "connect.api" };
+
+export const connectPlugin: Plugin = {
+  name: "connect",
+  setup(context) {
+    const { agent, runtime, rpc, server, client, extend } = context;
+    const ca = withPermissions(agent, server === undefined ? remoteCa(rpc) : setUpServer(context, server));
+    const api = { ca, leafCertificates: new LeafCertificates(agent, runtime, ca) };
+    extend(connectApi, api);
+    for (const route of connectRoutes(apiContext(context), api)) extend(httpRoutes, route);
+    return client !== undefined && agent.config.autoEncrypt.tls ? setUpAutoEncrypt(context, client) : undefined;
+  },
+};
+
+export function connectRoutes(context: ApiContext, { ca, leafCertificates }: ConnectApi): readonly Route[] {
+  return [
+    ...authorizeRoutes(context),
+    ...caRoutes(context, ca, leafCertificates),
+    ...configRoutes(context, new Map([serviceIntentionsView(context)])),
+    ...discoveryChainRoutes(context),
+    ...intentionRoutes(context),
+  ];
+}
+
+function setUpServer({ agent, runtime, logger, rpc, extend }: PluginContext<unknown>, server: ServerContext): Ca {
+  const { catalog, store, datacenters, tls, raft } = server;
+  const { config, tokens } = agent;
+  const { clock, crypto } = runtime;
+  const currentConfig = () => agent.config;
+  const signing = { runtime, currentConfig, logger, tls, catalog, store };
+  const authority = new Authority(signing);
+  const ca = new Ca({ ...signing, authority, datacenters, acl: rpc.acl });
+  extend(queryPrerequisites, authority);
+
+  const leading = { clock, crypto, config, currentConfig, tokens, logger, catalog, store, datacenters, authority, group: raft };
+  for (const routine of [intentionRoutine(leading), new CaRoutine(leading), configEntryRoutine(leading)])
+    extend(leaderRoutines, routine);
+
+  const served = { acl: rpc.acl, store: rpc.store, config: currentConfig };
+  for (const read of [caRoots, discoveryChain])
+    extend(rpcMethods, { name: read.method, needs: "store", handle: readHandler(served, read) });
+  for (const method of caMethods(ca)) extend(rpcMethods, method);
+  return ca;
+}
+
+/** For callers in this process. The `needs` of each method check those of the server port. */
+function withPermissions(agent: AgentApi, ca: CaApi): CaApi {
+  const { operate } = permissionsTo;
+  return {
+    // The signer demands the permission for the identity in the request.
+    sign: async (request, where = {}) => ca.sign(request, await admit(agent, where, [])),
+    configuration: async (where) => ca.configuration(await admit(agent, where, operate)),
+    configure: async (configuration, where = {}) => ca.configure(configuration, await admit(agent, where, operate)),
+  };
+}

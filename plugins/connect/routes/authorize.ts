@@ -1,0 +1,88 @@
+/**
+ * /v1/agent/connect/authorize: decides whether a service accepts a connection. The caller has
+ * verified the client's certificate, so only the name in it counts here.
+ */
+import {
+  type AclConfig,
+  decidingFor,
+  defaultIntentionAction,
+  endOf,
+  type Intention,
+  type IntentionEnd,
+  intentionText,
+  parseSpiffe,
+  tenancy,
+} from "../../../core/agent/extension.ts";
+import {
+  type ApiContext,
+  cacheHeaders,
+  callerOf,
+  type HttpReply,
+  type HttpRequest,
+  isPretty,
+  jsonInOrder,
+  jsonReply,
+  readBody,
+  readToken,
+  Refusal,
+  refuseNamespace,
+  rejected,
+  type Route,
+  string,
+  struct,
+  text,
+} from "../../http/extension.ts";
+
+const question = struct(
+  "structs.ConnectAuthorizeRequest",
+  { Target: string, ClientCertURI: string, ClientCertSerial: string },
+  tenancy,
+);
+
+export function authorizeRoutes(context: ApiContext): readonly Route[] {
+  return [
+    { path: "/v1/agent/connect/authorize", methods: ["POST"], needs: "inside", handle: (request) => authorize(context, request) },
+  ];
+}
+
+async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  refuseNamespace(request);
+  const body = await readBody(request, question, { unknownFields: "refuse" }).catch((error) => {
+    throw error instanceof Refusal && error.status === 400 ? badRequest(error.message) : error;
+  });
+  const target = text(body["Target"]);
+  if (target === "") throw badRequest("Target service must be specified");
+  const source = sourceOf(text(body["ClientCertURI"]));
+  const destination = endOf(target);
+  agent.acl.demand(await callerOf(agent, request), { resource: "service", action: "write", name: target });
+  const token = readToken(request);
+  const found = await agent.cache.read<"intentionMatch">(
+    { kind: "intentionMatch", side: "destination", ends: [destination] },
+    // A stale watch would stay with a server that is cut off, and never learn of a denial.
+    { consistency: "default", cancel: request.cancel, ...(token !== undefined && { token }) },
+  );
+  const [matched] = found.answer;
+  if (matched === undefined) throw rejected("Cannot authorize: the server's answer has no list of intentions");
+  const deciding = decidingFor({ source, destination }, matched);
+  const { acl } = agent.config;
+  const verdict = { Authorized: (deciding?.action ?? defaultIntentionAction(acl)) === "allow", Reason: reasonOf(deciding, acl) };
+  return jsonReply(jsonInOrder(verdict), isPretty(request, agent), 200, cacheHeaders(found));
+}
+
+function sourceOf(uri: string): IntentionEnd {
+  const client = parseSpiffe(uri);
+  if (client === undefined) throw badRequest("ClientCertURI not a valid Connect identifier");
+  if (client.kind !== "service") throw badRequest("ClientCertURI not a valid Service identifier");
+  return endOf(client.service, client.namespace);
+}
+
+function reasonOf(deciding: Intention | undefined, acl: AclConfig): string {
+  if (deciding !== undefined)
+    return `Matched ${deciding.permissions.length > 0 ? "L7 " : ""}intention: ${intentionText(deciding)}`;
+  if (acl.intentionPolicy !== "") return "Default intention policy";
+  return acl.isEnabled ? "Default behavior configured by ACLs" : "ACLs disabled, access is allowed by default";
+}
+
+function badRequest(reason: string): Refusal {
+  return new Refusal(400, `Bad request: ${reason}`);
+}

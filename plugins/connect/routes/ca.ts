@@ -1,0 +1,146 @@
+/**
+ * /v1/connect/ca/: the roots and the configuration of the servers' certificate authority.
+ * /v1/agent/connect/ca/: the roots and the certificates of services, from the agent's memory.
+ */
+import { stateIsReadOnly, writeRoots } from "../../../core/agent/extension.ts";
+import { type Answers, type JsonObject, messageOf, parseBool, utf8 } from "../../../core/plugin/mod.ts";
+import {
+  any,
+  type ApiContext,
+  bool,
+  cacheHeaders,
+  custom,
+  emptyReply,
+  fields,
+  flag,
+  type HttpReply,
+  type HttpRequest,
+  isPretty,
+  jsonBody,
+  jsonInOrder,
+  jsonReply,
+  jsonString,
+  jsonValue,
+  map,
+  metaHeaders,
+  readBody,
+  readParameters,
+  Refusal,
+  refuseNamespace,
+  rendered,
+  type Route,
+  serveShared,
+  string,
+  stringMap,
+  struct,
+  text,
+  timeJson,
+  uint64,
+  writeOptions,
+} from "../../http/extension.ts";
+import type { CaApi } from "../ca/rpc.ts";
+import type { LeafCertificates } from "../leaf-certificates.ts";
+
+export function caRoutes(context: ApiContext, ca: CaApi, leaves: Pick<LeafCertificates, "read">): readonly Route[] {
+  return [
+    { path: "/v1/connect/ca/roots", methods: ["GET"], needs: "store", handle: (request) => roots(context, request) },
+    {
+      path: "/v1/connect/ca/configuration",
+      methods: ["GET", "PUT"],
+      needs: "inside",
+      handle: (request) => (request.method === "GET" ? configuration : configure)(context, ca, request),
+    },
+    { path: "/v1/agent/connect/ca/roots", methods: ["GET"], needs: "store", handle: (request) => cachedRoots(context, request) },
+    {
+      path: "/v1/agent/connect/ca/leaf/",
+      methods: ["GET"],
+      needs: "inside",
+      handle: (request) => leaf(context, leaves, request),
+    },
+  ];
+}
+
+function roots(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const parameters = readParameters(request, context.agent);
+  const asked = parseBool(request.query.get("pem") || "false");
+  if ("error" in asked) throw new Refusal(400, "Bad request: The 'pem' query parameter must be a boolean value");
+  const isPem = asked.value;
+  return serveShared<"caRoots">(context, request, {
+    query: { kind: "caRoots" },
+    layout: isPem ? "pem" : "",
+    parameters,
+    showConsistency: false,
+    errorsCarryIndex: true,
+    render(answer, meta, pretty) {
+      if (!isPem) return rendered(200, jsonBody(rootsJson(answer), pretty), meta, undefined);
+      const pem = answer.roots.flatMap(({ cert, intermediates }) => [cert, ...intermediates]).join("");
+      return rendered(200, utf8(pem), meta, undefined, ["Content-Type", "application/pem-certificate-chain"]);
+    },
+  });
+}
+
+function rootsJson(roots: Answers["caRoots"]): string {
+  return jsonInOrder(writeRoots(roots, timeJson));
+}
+
+async function configuration({ agent }: ApiContext, ca: CaApi, request: HttpRequest): Promise<HttpReply> {
+  const found = await ca.configuration(readParameters(request, agent).options);
+  const json =
+    `{"Provider":${jsonString(found.provider)},"Config":${jsonValue(found.config)},"State":${jsonValue(found.state ?? null)},` +
+    `"ForceWithoutCrossSigning":${found.isForced},"CreateIndex":${found.createIndex},"ModifyIndex":${found.modifyIndex}}`;
+  return jsonReply(json, isPretty(request, agent));
+}
+
+const configurationType = custom(
+  struct("", {
+    Provider: string,
+    Config: map(any),
+    State: map(string),
+    ForceWithoutCrossSigning: bool,
+    force_without_cross_signing: bool,
+    CreateIndex: uint64,
+    ModifyIndex: uint64,
+  }),
+);
+
+async function configure({ agent }: ApiContext, ca: CaApi, request: HttpRequest): Promise<HttpReply> {
+  const body = await readBody(request, configurationType, { unknownFields: "refuse" }).catch((error: unknown) => {
+    throw error instanceof Refusal && error.status === 400 ? new Refusal(400, `Bad request: ${error.message}`) : error;
+  });
+  const wanted = {
+    provider: text(body["Provider"]),
+    config: (fields(body["Config"]) ?? {}) as JsonObject,
+    state: stringMap(body["State"]),
+    isForced: flag(body["ForceWithoutCrossSigning"]) || flag(body["force_without_cross_signing"]),
+  };
+  await ca.configure(wanted, writeOptions(request, agent)).catch((error: unknown) => {
+    if (messageOf(error) !== stateIsReadOnly) throw error;
+    throw new Refusal(400, "Bad request: Provider State is read-only. It must be omitted or identical to the current value");
+  });
+  return emptyReply();
+}
+
+async function cachedRoots({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const { options, blocking } = readParameters(request, agent);
+  const found = await agent.cache.read<"caRoots">({ kind: "caRoots" }, options, blocking);
+  return jsonReply(rootsJson(found.answer), isPretty(request, agent), 200, [...metaHeaders(found.meta), ...cacheHeaders(found)]);
+}
+
+async function leaf({ agent }: ApiContext, leaves: Pick<LeafCertificates, "read">, request: HttpRequest): Promise<HttpReply> {
+  refuseNamespace(request);
+  const { options, blocking } = readParameters(request, agent);
+  const found = await leaves.read(request.rest, options, blocking);
+  const { serial, cert, key, uri, notBefore, notAfter, index } = found.leaf;
+  const json = jsonInOrder({
+    SerialNumber: serial,
+    CertPEM: cert,
+    PrivateKeyPEM: key,
+    Service: request.rest,
+    ServiceURI: uri,
+    ValidAfter: timeJson(notBefore),
+    ValidBefore: timeJson(notAfter),
+    CreateIndex: index,
+    ModifyIndex: index,
+  });
+  return jsonReply(json, isPretty(request, agent), 200, ["X-Consul-Index", String(index), ...cacheHeaders(found)]);
+}

@@ -1,0 +1,53 @@
+/** /v1/discovery-chain/: the compiled chain of a service. A POST carries overrides. */
+import { type ChainOverrides, chainShape, decodeStruct, overridesShape, shapedJson } from "../../../core/agent/extension.ts";
+import { jsonBodyMax, messageOf, parseJson, text } from "../../../core/plugin/mod.ts";
+import {
+  type ApiContext,
+  type HttpReply,
+  type HttpRequest,
+  jsonBody,
+  readParameters,
+  Refusal,
+  refuseNamespace,
+  rendered,
+  requiredName,
+  type Route,
+  serveShared,
+} from "../../http/extension.ts";
+
+/** The overrides become part of the key of a shared read. */
+const overridesBytesMax = 4096;
+const meshGatewayModes: ReadonlySet<string | undefined> = new Set([undefined, "none", "local", "remote"]);
+
+export function discoveryChainRoutes(context: ApiContext): readonly Route[] {
+  return [
+    { path: "/v1/discovery-chain/", methods: ["GET", "POST"], needs: "store", handle: (request) => chain(context, request) },
+  ];
+}
+
+async function chain(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const parameters = readParameters(request, context.agent);
+  const service = requiredName(request, "Bad request: Missing chain name");
+  refuseNamespace(request);
+  const overrides = request.method === "POST" ? parseOverrides(text(await request.body(overridesBytesMax))) : {};
+  if (!meshGatewayModes.has(overrides.OverrideMeshGateway?.Mode))
+    throw new Refusal(400, "Invalid OverrideMeshGateway.Mode parameter");
+  const useIn = parameters.options.datacenter ?? context.agent.config.datacenter;
+  return serveShared<"discoveryChain">(context, request, {
+    query: { kind: "discoveryChain", service, compileIn: request.query.get("compile-dc") || useIn, useIn, overrides },
+    parameters,
+    showConsistency: true,
+    errorsCarryIndex: true,
+    cacheable: true,
+    render: (answer, meta, pretty, consistency) =>
+      rendered(200, jsonBody(`{"Chain":${shapedJson(chainShape, answer)}}`, pretty), meta, consistency),
+  });
+}
+
+function parseOverrides(body: string): ChainOverrides {
+  try {
+    return decodeStruct(overridesShape, parseJson(body, { extent: "first", limits: jsonBodyMax }), "agent");
+  } catch (error) {
+    throw new Refusal(400, `Bad request: Request decoding failed: ${messageOf(error)}`);
+  }
+}

@@ -1,0 +1,246 @@
+/** /v1/connect/intentions: by ID as in Consul 1.8, and by names (`exact`) as in later versions. */
+import {
+  checkMatchedNames,
+  checkSourceType,
+  defaultIntentionAction,
+  type Ends,
+  intentionDelete,
+  type IntentionDraft,
+  type IntentionEnd,
+  intentionIdFault,
+  intentionNotFound,
+  intentionPut,
+  type IntentionRecord,
+  notDeleted,
+  parseEnd,
+  sameEnds,
+  unlessHidden,
+} from "../../../core/agent/extension.ts";
+import {
+  AgentError,
+  collected,
+  type Command,
+  type CommandResult,
+  compareAsUtf8,
+  failedWith,
+  goQuote,
+  messageOf,
+  utf8,
+} from "../../../core/plugin/mod.ts";
+import {
+  type ApiContext,
+  booleanReply,
+  type HttpReply,
+  type HttpRequest,
+  isPretty,
+  jsonArray,
+  jsonBody,
+  type JsonParts,
+  jsonReply,
+  jsonString,
+  listParts,
+  type Method,
+  readParameters,
+  Refusal,
+  refuseNamespace,
+  rejected,
+  rendered,
+  renderedObject,
+  renderers,
+  type Route,
+  serveShared,
+  textHeaders,
+  withoutIndex,
+  writeOptions,
+} from "../../http/extension.ts";
+import { reading } from "./config.ts";
+import { intentionJson, readDraft } from "./intention-json.ts";
+
+type Handler = (context: ApiContext, request: HttpRequest) => Promise<HttpReply>;
+
+export function intentionRoutes(context: ApiContext): readonly Route[] {
+  const route = (suffix: string, handlers: Readonly<Record<string, Handler>>): Route => ({
+    path: `/v1/connect/intentions${suffix}`,
+    methods: Object.keys(handlers) as Method[],
+    needs: "store",
+    handle(request) {
+      refuseNamespace(request);
+      return (handlers[request.method] as Handler)(context, request);
+    },
+  });
+  return [
+    route("", { GET: list, POST: put }),
+    route("/match", { GET: match }),
+    route("/check", { GET: check }),
+    route("/exact", { GET: getExact, PUT: putExact, DELETE: deleteExact }),
+    route("/", { GET: get, PUT: put, DELETE: remove }),
+  ];
+}
+
+function list(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  return serveShared<"intentions">(context, request, {
+    ...reading(context, request),
+    errorsCarryIndex: true,
+    query: { kind: "intentions", filter: request.query.get("filter") },
+    render: (rows, meta, pretty) => rendered(200, jsonBody(jsonArray(rows, intentionJson), pretty), meta, undefined),
+    list: { write: intentionJson },
+  });
+}
+
+function match(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const side = required(request, "by");
+  if (side !== "source" && side !== "destination") throw rejected("'by' parameter must be one of 'source' or 'destination'");
+  const names = [...new Set(request.query.all("name"))].sort(compareAsUtf8);
+  if (names.length === 0) throw notSet("name");
+  checkMatchedNames(names.length);
+  function* parts(lists: readonly (readonly IntentionRecord[])[]): JsonParts {
+    for (const [at, rows] of lists.entries()) {
+      const key = `${at === 0 ? "{" : ","}${jsonString(names[at] ?? "")}:`;
+      yield rows.length === 0 ? `${key}null` : `${yield* listParts(`${key}[`, rows, intentionJson)}]`;
+    }
+    yield "}";
+  }
+  return serveShared<"intentionMatch">(context, request, {
+    ...reading(context, request),
+    query: { kind: "intentionMatch", side, ends: names.map((name) => endFrom("name", name)) },
+    layout: JSON.stringify(names),
+    ...renderers<readonly IntentionRecord[]>(function* (lists, meta, pretty) {
+      return withoutIndex(yield* renderedObject([yield* collected(lists)], meta, parts, { pretty, consistency: undefined }));
+    }),
+  });
+}
+
+async function check({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const { options } = readParameters(request, agent);
+  const query = {
+    kind: "intentionCheck",
+    ...endsFrom(request),
+    defaultAction: defaultIntentionAction(agent.config.acl),
+  } as const;
+  if (request.query.has("source-type")) checkSourceType(request.query.get("source-type"));
+  const { answer } = await agent.store.read<"intentionCheck">(query, options);
+  return jsonReply(`{"Allowed":${answer}}`, isPretty(request, agent));
+}
+
+// ---- By ID
+
+async function get({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const { options } = readParameters(request, agent);
+  const fault = intentionIdFault(request.rest);
+  if (fault !== undefined) throw new Refusal(400, `Bad request: ${fault}`);
+  const found = await agent.store.read<"intention">({ kind: "intention", id: request.rest }, options).catch((error) => {
+    if (messageOf(error).endsWith(intentionNotFound)) return undefined;
+    throw error;
+  });
+  const row = unlessHidden(found?.answer);
+  if (row === undefined) throw new Refusal(404, intentionNotFound);
+  return jsonReply(intentionJson(row), isPretty(request, agent));
+}
+
+async function put(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const command = putById(context, await readDraft(request), request.method === "PUT" ? request.rest : undefined);
+  const result = await write(context, request, command);
+  return jsonReply(`{"ID":${jsonString(result.kind === "stored" ? result.id : "")}}`, isPretty(request, context.agent));
+}
+
+function putById(context: ApiContext, draft: IntentionDraft, id: string | undefined): Command {
+  return id === undefined ? intentionPut(context, "create", draft) : intentionPut(context, "update", { ...draft, id });
+}
+
+async function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const result = await write(context, request, intentionDelete(request.rest));
+  if (result.kind === "took" && !result.effect) throw notDeleted(request.rest);
+  return booleanReply(true, isPretty(request, context.agent));
+}
+
+// ---- By names
+
+function getExact(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const between = endsFrom(request);
+  return serveShared<"intentions">(context, request, {
+    ...reading(context, request),
+    query: { kind: "intentions", between },
+    render(rows, meta, pretty) {
+      const found = rows.find((row) => sameEnds(row, between));
+      if (found === undefined) return rendered(404, utf8(intentionNotFound), meta, undefined, textHeaders);
+      return rendered(200, jsonBody(intentionJson(found), pretty), meta, undefined);
+    },
+  });
+}
+
+async function putExact(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const ends = endsFrom(request);
+  const draft = { ...(await readDraft(request)), ...ends, id: "" };
+  if ((await writeByNames(context, request, intentionPut(context, "upsert", draft))) === undefined) {
+    if (draft.permissions.length > 0) throw needsOurServers("Permissions");
+    await write(context, request, putById(context, draft, await idBetween(context, request, ends)));
+  }
+  return booleanReply(true, isPretty(request, context.agent));
+}
+
+async function deleteExact(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const ends = endsFrom(request);
+  if ((await writeByNames(context, request, { kind: "intentionDeleteBetween", ...ends })) === undefined) {
+    const id = await idBetween(context, request, ends);
+    if (id !== undefined) await write(context, request, intentionDelete(id));
+  }
+  return booleanReply(true, isPretty(request, context.agent));
+}
+
+/**
+ * Asks for a match, because a list would hide the row from a caller who deserves a denial. Asks the
+ * primary datacenter, because a copy may lack the row.
+ */
+async function idBetween({ agent }: ApiContext, request: HttpRequest, ends: Ends): Promise<string | undefined> {
+  const query = { kind: "intentionMatch", side: "destination", ends: [ends.destination] } as const;
+  const where = { datacenter: agent.config.acl.primaryDatacenter, ...writeOptions(request, agent) };
+  const { answer } = await agent.store.read<"intentionMatch">(query, { ...where, consistency: "default" });
+  return answer[0]?.find((row) => sameEnds(row, ends))?.id;
+}
+
+/** Undefined if the servers are those of Consul 1.8, which write only by ID. */
+export async function writeByNames(
+  context: ApiContext,
+  request: HttpRequest,
+  command: Command,
+): Promise<CommandResult | undefined> {
+  try {
+    return await write(context, request, command);
+  } catch (error) {
+    if (failedWith(error, "unknown-method")) return undefined;
+    throw error;
+  }
+}
+
+export function needsOurServers(subject: string): AgentError {
+  const message = `Cannot write ${subject}: the servers are Consul 1.8, which has none. Use "consul intention create" and "delete"`;
+  return new AgentError("not-supported", { message });
+}
+
+async function write({ agent }: ApiContext, request: HttpRequest, command: Command): Promise<CommandResult> {
+  const result = await agent.store.write(command, writeOptions(request, agent));
+  if (result.kind === "rejected") throw rejected(result.message);
+  return result;
+}
+
+// ---- Parameters
+
+function endsFrom(request: HttpRequest): Ends {
+  const [source, destination] = [required(request, "source"), required(request, "destination")];
+  return { source: endFrom("source", source), destination: endFrom("destination", destination) };
+}
+
+function endFrom(parameter: string, text: string): IntentionEnd {
+  const end = parseEnd(text);
+  if (end === undefined) throw rejected(`${parameter} ${goQuote(text)} is invalid: input can contain at most one '/'`);
+  return end;
+}
+
+function required({ query }: HttpRequest, parameter: string): string {
+  if (query.all(parameter).length !== 1) throw notSet(parameter);
+  return query.get(parameter);
+}
+
+function notSet(parameter: string): AgentError {
+  return rejected(`required query parameter '${parameter}' not set`);
+}

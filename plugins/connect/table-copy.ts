@@ -1,0 +1,71 @@
+/** A round of replication for a table whose list has the whole records. */
+import { type Asking, changeOf, type Copy, type ServerContext, writeAll } from "../../core/agent/extension.ts";
+import {
+  AgentError,
+  type Clock,
+  type Command,
+  type Indexed,
+  type ItemOf,
+  type LogIndex,
+  type QueryOf,
+  sameData,
+  type StoreApi,
+  Turns,
+} from "../../core/plugin/mod.ts";
+
+type ListKind = "configEntries" | "intentions";
+
+export interface CopiedList<Kind extends ListKind> {
+  readonly query: QueryOf<Kind>;
+  keyOf(row: ItemOf<Kind>): string;
+  /** The commands that make the copy equal, in the order in which they must be applied. */
+  commandsFor(difference: Readonly<Record<"changed" | "gone", readonly ItemOf<Kind>[]>>): readonly Command[];
+}
+
+export interface TableCopyOptions {
+  readonly clock: Clock;
+  /** This server's store, without its guard. */
+  readonly store: Pick<StoreApi, "read">;
+  readonly group: Pick<ServerContext["raft"], "write">;
+  readonly datacenters: { store(datacenter: string): Pick<StoreApi, "read" | "readShared"> };
+}
+
+export function tableCopy<Kind extends ListKind>(
+  options: TableCopyOptions,
+  list: CopiedList<Kind>,
+  asking: Asking,
+): Copy<"rows"> {
+  const primary = options.datacenters.store(asking.datacenter);
+
+  async function update(): Promise<{ readonly rows: LogIndex }> {
+    const theirs = await primary.read<Kind>(list.query, asking);
+    // Hidden records would seem deleted, and one of them may deny something.
+    if (theirs.meta.isNarrowed)
+      throw new AgentError("rejected", { message: 'The replication token needs "read" on all services and their intentions' });
+    const ours = await options.store.read<Kind>(list.query, { consistency: "stale" });
+    const turns = new Turns(options.clock);
+    const unmatched = new Map<string, ItemOf<Kind>>();
+    for (const row of ours.answer as readonly ItemOf<Kind>[]) {
+      unmatched.set(list.keyOf(row), row);
+      if (turns.over) await turns.next();
+    }
+    const changed: ItemOf<Kind>[] = [];
+    for (const row of theirs.answer as readonly ItemOf<Kind>[]) {
+      const key = list.keyOf(row);
+      if (!sameData(contentOf(unmatched.get(key)), contentOf(row))) changed.push(row);
+      unmatched.delete(key);
+      if (turns.over) await turns.next();
+    }
+    const commands = list.commandsFor({ changed, gone: [...unmatched.values()] });
+    const fault = await writeAll(options, commands, (command) => command, asking.cancel);
+    if (fault !== undefined) throw new AgentError("rejected", { message: fault });
+    return { rows: theirs.meta.index };
+  }
+
+  return { tables: ["rows"], update, changeOf: (_, minIndex) => changeOf(primary, list.query, minIndex, asking) };
+}
+
+/** Each datacenter has indexes of its own. */
+function contentOf(row: unknown): Indexed {
+  return { ...(row as Indexed | undefined), createIndex: 0, modifyIndex: 0 };
+}

@@ -1,0 +1,193 @@
+/** The lifetime of roots and intermediates, in virtual time and with real certificates. */
+import { createCrypto } from "../../../adapters/node-api/crypto.ts";
+import { certificates } from "../../../adapters/shared/certificates.ts";
+import { Authority } from "../../../plugins/connect/ca/authority.ts";
+import { Ca } from "../../../plugins/connect/ca/ca.ts";
+import { leafValidity } from "../../../plugins/connect/ca/roots.ts";
+import { SigningLimit } from "../../../plugins/connect/ca/signing-limit.ts";
+import { CaRoutine } from "../../../plugins/connect/ca/leader.ts";
+import type { CaRecord } from "../../../core/catalog/ca-records.ts";
+import { Catalog } from "../../../core/catalog/catalog.ts";
+import type { Command } from "../../../core/catalog/commands.ts";
+import { SnapshotWriter } from "../../../core/catalog/snapshot-writer.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { insist } from "../../support/patience.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
+
+const hour = 3_600_000;
+const lifetimes = { LeafCertTTL: "1h", IntermediateCertTTL: "4h" };
+
+/** The leader of the datacenter "dc1", or of one below `primary`. */
+class Leader {
+  readonly catalog = new Catalog();
+  readonly acl = { isEnabled: false, primaryDatacenter: "dc1" };
+  readonly authority: Authority;
+  readonly routine: CaRoutine;
+  readonly #ca: Ca;
+  #wake: (() => void) | undefined;
+
+  constructor(clock: VirtualClock, primary?: Leader) {
+    const { catalog, acl } = this;
+    const connect = { isEnabled: true, caConfig: lifetimes };
+    const config = { datacenter: primary ? "dc2" : "dc1", acl, connect, autoEncrypt: {} };
+    const write = async (command: Command) => {
+      const result = catalog.apply(catalog.lastIndex + 1, command);
+      catalog.watches.flush();
+      return result;
+    };
+    const options = {
+      catalog,
+      clock,
+      config,
+      currentConfig: () => config,
+      runtime: { certificates, clock, crypto: createCrypto() },
+      logger: { log: () => {} },
+      tokens: { get: () => "" },
+      store: { fresh: async () => {}, write },
+      datacenters: { store: () => primary },
+    };
+    this.authority = new Authority(options as never);
+    this.routine = new CaRoutine({ ...options, authority: this.authority } as never);
+    this.#ca = new Ca({ ...options, authority: this.authority } as never);
+  }
+
+  async read() {
+    const { index, answer } = this.catalog.evaluate({ kind: "caRoots" });
+    return { meta: { index }, answer };
+  }
+  readShared(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+    });
+  }
+  call({ args }: { args: { CSR: string } }): Promise<string> {
+    return this.#ca.signIntermediate(args.CSR, new CancelSource());
+  }
+  /** Lets time pass, and the secondary datacenter make one whole round. */
+  async round(clock: VirtualClock, time: number): Promise<void> {
+    const idle = () => insist(async () => this.#wake, Boolean);
+    const wake = await idle();
+    this.#wake = undefined;
+    await clock.advance(time);
+    wake?.();
+    await idle();
+  }
+  async rotate(): Promise<void> {
+    const config = { ...lifetimes, PrivateKey: (await certificates.createKeys()).privateKey };
+    await this.authority.configure({ provider: "consul", config, isForced: false });
+  }
+  get record(): CaRecord {
+    return this.catalog.ca!;
+  }
+}
+
+describe("the leader's work for the CA", () => {
+  it("does nothing before the first use, and drops an old root after two lifetimes of a leaf", async () => {
+    const clock = new VirtualClock();
+    const leader = new Leader(clock);
+    leader.routine.start();
+    assert.deepEqual([clock.pending, leader.catalog.ca], [0, undefined]);
+    await leader.authority.prepare();
+    await leader.rotate();
+    const counts = () => [leader.record.retired.length, leader.record.root.intermediates.length, clock.pending];
+    await clock.advance(1.9 * hour);
+    assert.deepEqual(counts(), [1, 1, 1]);
+    await clock.advance(hour);
+    assert.deepEqual(counts(), [0, 0, 0]);
+  });
+
+  it("a secondary gives up its own root, renews at half-life, follows a rotation, and may be promoted", async () => {
+    const clock = new VirtualClock();
+    const primary = new Leader(clock);
+    const secondary = new Leader(clock, primary);
+    await assert.rejects(secondary.authority.record(), /CA is uninitialized/);
+    await Promise.all([primary.authority.prepare(), secondary.authority.create()]);
+    const own = secondary.record.root.id;
+    secondary.routine.start();
+    await primary.round(clock, 1000);
+    const first = secondary.record;
+    const { id, clusterId } = primary.record.root;
+    assert.deepEqual([first.root.id, first.root.clusterId, first.retired[0]?.root.id], [id, clusterId, own]);
+
+    const written = secondary.catalog.lastIndex;
+    await primary.round(clock, 1.9 * hour);
+    assert.equal(secondary.catalog.lastIndex, written);
+    await primary.round(clock, 0.2 * hour);
+    assert.notEqual(secondary.record.root.keyId, first.root.keyId);
+    await primary.rotate();
+    await primary.round(clock, 1000);
+    assert.deepEqual(secondary.record.root.intermediates, [primary.record.root.intermediates[0], secondary.record.intermediate]);
+
+    secondary.acl.primaryDatacenter = "dc2";
+    secondary.routine.start();
+    await clock.advance(1);
+    const promoted = await insist(
+      async () => secondary.record,
+      ({ intermediate }) => intermediate === "",
+    );
+    assert.deepEqual([promoted.root.clusterId, promoted.retired.at(-1)?.root.id], [clusterId, primary.record.root.id]);
+  });
+
+  it("a secondary that is cut off signs nothing that outlives its own certificate", async () => {
+    const clock = new VirtualClock();
+    const primary = new Leader(clock);
+    const secondary = new Leader(clock, primary);
+    await primary.authority.prepare();
+    secondary.routine.start();
+    await primary.round(clock, 1000);
+    const validity = () => leafValidity(secondary.authority.tools(), secondary.record);
+    await clock.advance(3.5 * hour);
+    assert.equal((await validity()).notAfter, (await certificates.describe(secondary.record.intermediate)).notAfter);
+    await clock.advance(hour);
+    await assert.rejects(validity(), /CA certificate has expired/);
+  });
+
+  for (const source of ["log", "snapshot"])
+    it(`completes a root from a ${source} of data format 1`, async () => {
+      const clock = new VirtualClock();
+      const { root, key } = await new Leader(clock).authority.record();
+      const early = { root: { id: root.id, keyId: root.keyId, clusterId: root.clusterId, cert: root.cert }, key };
+      const leader = new Leader(clock);
+      if (source === "log") leader.catalog.apply(1, { kind: "caCreate", ...early });
+      else {
+        const [writer, restoring] = [new SnapshotWriter(), leader.catalog.restore()];
+        restoring.push(writer.begin({ lastIndex: 1, kvIndex: 0 }));
+        for (const frame of [...writer.row("ca", { ...early, createIndex: 1, modifyIndex: 1 }, 1), ...writer.end()])
+          restoring.push(frame);
+        restoring.finish();
+      }
+      leader.routine.start();
+      await clock.advance(1);
+      const after = await insist(
+        async () => leader.record,
+        ({ modifyIndex }) => modifyIndex > 1,
+      );
+      assert.deepEqual([after.root, after.key], [{ ...root, modifyIndex: 2 }, key]);
+    });
+});
+
+describe("the limit on signing", () => {
+  it("serves other senders during a flood, and leaves no timer", async () => {
+    const clock = new VirtualClock();
+    const limit = new SigningLimit(clock);
+    const ask = (sender: string) => limit.run(sender, { perSecondMax: 50, concurrentMax: 0 }, async () => sender).catch(() => "");
+    for (let count = 0; count < 1000; count++) void ask("flood");
+    const served = Promise.all([..."aaabbb"].map(ask));
+    await clock.advance(500);
+    assert.deepEqual([(await served).join(""), clock.pending], ["aaabbb", 0]);
+  });
+
+  for (const [limits, expected] of [
+    [{ perSecondMax: 5, concurrentMax: 0 }, 12],
+    [{ perSecondMax: 0, concurrentMax: 3 }, 3],
+  ] as const)
+    it(`lets ${expected} requests begin within half a second, and refuses the others`, async () => {
+      const clock = new VirtualClock();
+      const limit = new SigningLimit(clock);
+      const work = () => new Promise<void>((resolve) => clock.after(1000, resolve));
+      const outcomes = Promise.allSettled(Array.from({ length: 20 }, () => limit.run("a", limits, work)));
+      await clock.advance(2000);
+      assert.equal((await outcomes).filter(({ status }) => status === "fulfilled").length, expected);
+    });
+});

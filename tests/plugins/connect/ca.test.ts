@@ -1,0 +1,123 @@
+/** The servers' certificate authority, asked through whole agents. */
+import { X509Certificate } from "node:crypto";
+import { certificates } from "../../../adapters/shared/certificates.ts";
+import type { Names } from "../../../core/ports/certificates.ts";
+import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
+import { autoEncryptConfigs } from "../../support/auto-encrypt.ts";
+import { createAgent, createCluster } from "../../support/embedded.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { insist } from "../../support/patience.ts";
+import { connectOf } from "../../support/connect.ts";
+
+type Agent = Awaited<ReturnType<typeof createAgent>>;
+
+const clusterId = "aaaaaaaa-2222-3333-4444-555555555555";
+const connect = { enabled: true, ca_config: { cluster_id: clusterId, leaf_cert_ttl: "2h" } };
+const web = `spiffe://${clusterId}.consul/ns/default/dc/dc1/svc/web`;
+const keys = await certificates.createKeys();
+
+async function sign(agent: Agent, names: Partial<Names> = {}, token = "") {
+  const fields = { commonName: "any", dnsNames: [], ipAddresses: [], uris: [web], ...names };
+  return connectOf(agent).ca.sign(await certificates.createRequest(keys, fields), { token });
+}
+const rootsAt = async ({ store }: Agent) => (await store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" })).answer;
+const configure = (agent: Agent, config: Record<string, string | boolean>, isForced = false) =>
+  connectOf(agent).ca.configure({ provider: "consul", config, isForced });
+
+describe("the certificate authority", () => {
+  it("signs a service's identity for a token that may write the service, and nothing else", async () => {
+    await using agent = await createAgent({ config: { ...aclConfig, connect } });
+    const token = await tokenWith(agent.fetch, 'service "web" { policy = "write" } service "db" { policy = "read" }');
+    const [first, second] = [await sign(agent, {}, token), await sign(agent, {}, token)];
+    assert.equal(new X509Certificate(first.cert).subject, "CN=web.svc.default.aaaaaaaa.consul");
+    assert.deepEqual([first.uri, first.notAfter - first.notBefore, second.index > first.index], [web, 7_200_000, true]);
+    for (const other of ["db", "WEB"])
+      await assert.rejects(sign(agent, { uris: [web.replace("web", other)] }, token), /Permission denied/);
+    const rows = [
+      [{ uris: [web, web.replace("web", "db")] }, /number of URIs: 2/],
+      [{ uris: [web.replace("aaaaaaaa", "bbbbbbbb")] }, /different trust domain/],
+      [{ uris: [web.replace("dc1", "dc2")] }, /different datacenter/],
+      [{ uris: [`${web}%2Fa`] }, /expected format/],
+      [{ uris: [`spiffe://${clusterId}.consul`] }, /service or agent ID/],
+      [{ dnsNames: ["server.dc1.consul"] }, /plain DNS names/],
+    ] as const;
+    for (const [names, refusal] of rows) await assert.rejects(sign(agent, names, managementSecret), refusal);
+  });
+
+  it("is off if the servers say so, whatever a client says", async () => {
+    await using server = await createAgent({ config: { connect: { enabled: false } } });
+    await using client = await createAgent({
+      config: { connect, server: false, node_name: "c1", retry_join: [server.joinAddress] },
+    });
+    for (const agent of [server, client])
+      for (const act of [rootsAt, sign, () => connectOf(agent).leafCertificates.read("web"), () => configure(agent, {})])
+        await assert.rejects(act(agent), /Connect must be enabled/);
+  });
+
+  it("has one root if all servers need it at once, and rotates at any of them", async () => {
+    await using cluster = await createCluster({ servers: 3, config: { connect } });
+    const ids = async () =>
+      new Set((await Promise.all(cluster.servers.map(rootsAt))).flatMap(({ roots }) => roots.map(({ id }) => id)));
+    assert.equal((await ids()).size, 1);
+    await Promise.all(
+      cluster.servers.map(async (at) => configure(at, { PrivateKey: (await certificates.createKeys()).privateKey })),
+    );
+    assert.equal((await ids()).size, 4);
+  });
+
+  it("keeps its root unless a usable key or certificate replaces it", async () => {
+    await using agent = await createAgent({ config: { connect } });
+    const before = await rootsAt(agent);
+    const PrivateKey = keys.privateKey;
+    const own = async (notAfter: number) =>
+      (await certificates.createAuthority({ commonName: "own", notBefore: 0, notAfter }, keys)).cert;
+    const RootCert = await own(Date.UTC(2090, 0));
+    await configure(agent, { LeafCertTTL: "3h", DisableCrossSigning: true });
+    const rows = [
+      [{ PrivateKey: "secret" }, /^(?!.*secret).*no PEM block/],
+      [{ PrivateKey, RootCert: before.roots[0]!.cert }, /not the key of RootCert/],
+      [{ PrivateKey, RootCert: (await sign(agent)).cert }, /not the certificate of a CA/],
+      [{ PrivateKey, RootCert: await own(1000) }, /has expired/],
+      [{ PrivateKey, RootCert: RootCert + PrivateKey }, /must hold no private key/],
+      [{ PrivateKey, RootCert }, /does not support cross-signing/],
+    ] as const;
+    for (const [config, refusal] of rows) await assert.rejects(configure(agent, config), refusal);
+    assert.deepEqual(await rootsAt(agent), before);
+    await configure(agent, { PrivateKey, RootCert }, true);
+    const { roots, activeId } = await rootsAt(agent);
+    const active = roots.find(({ id }) => id === activeId);
+    assert.deepEqual([roots.length, active?.cert, active?.intermediates], [2, RootCert, []]);
+  });
+
+  it("comes back with a snapshot, and restarts after one from before its first use", async () => {
+    await using agent = await createAgent({ config: { connect } });
+    const get = async (path: string) => (await agent.fetch(path)).text();
+    const save = async () => (await agent.fetch("/v1/snapshot")).arrayBuffer();
+    const restore = async (body: ArrayBuffer) =>
+      assert.equal(await (await agent.fetch("/v1/snapshot", { method: "PUT", body })).text(), "");
+    const unused = await save();
+    const { activeId } = await rootsAt(agent);
+    await configure(agent, { PrivateKey: keys.privateKey });
+    const [rotated, roots] = [await save(), await get("/v1/connect/ca/roots")];
+    await restore(unused);
+    const anew = await insist(
+      () => get("/v1/connect/ca/roots"),
+      (body) => body.includes("RootCert"),
+    );
+    assert.ok(!anew.includes(activeId));
+    await restore(rotated);
+    assert.equal(await get("/v1/connect/ca/roots"), roots);
+  });
+
+  it("lets in the clients of auto_encrypt from before and after a rotation", async () => {
+    const configs = await autoEncryptConfigs();
+    await using server = await createAgent({ config: configs.server });
+    const join = (node_name: string) =>
+      createAgent({ config: { ...configs.client, node_name, retry_join: [server.joinAddress] } });
+    await using early = await join("early");
+    await configure(early, { PrivateKey: keys.privateKey });
+    await using late = await join("late");
+    // A snapshot takes a connection of its own.
+    for (const client of [early, late]) assert.equal((await client.fetch("/v1/snapshot")).status, 200);
+  });
+});

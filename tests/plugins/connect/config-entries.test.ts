@@ -1,0 +1,126 @@
+import { after, before } from "node:test";
+import type { ClusterHandle, ClusterMember } from "../../../adapters/compose/cluster/cluster.ts";
+import { configEntryRoutine } from "../../../plugins/connect/config-entries.ts";
+import { Catalog } from "../../../core/catalog/catalog.ts";
+import type { Command } from "../../../core/catalog/commands.ts";
+import type { QueryOf } from "../../../core/catalog/queries.ts";
+import { sampleEntries } from "../../support/config-entries.ts";
+import { createAgent, createCluster } from "../../support/embedded.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { putDefaults } from "../../support/routing-records.ts";
+import { settle } from "../../support/virtual-clock.ts";
+import { Rig } from "../../core/agent/guard/rig.ts";
+
+describe("config entries at a client agent", () => {
+  let cluster: ClusterHandle;
+  before(async () => {
+    const config = { config_entries: { bootstrap: [...sampleEntries].reverse() } };
+    cluster = await createCluster({ servers: 1, clients: 1, config });
+  });
+  after(() => cluster.stop());
+
+  async function ask(method: string, path: string, body?: object) {
+    const client = cluster.clients[0] as ClusterMember;
+    const response = await client.fetch(`/v1/config${path}`, { method, ...(body && { body: JSON.stringify(body) }) });
+    return response.ok ? JSON.parse(await response.text()) : response.text();
+  }
+  const names = async (path: string) => (await ask("GET", path)).map(({ Name }: { Name: string }) => Name).join();
+
+  it("include those of the bootstrap, in whatever order it lists them", async () => {
+    assert.equal(await names("/"), "in,global,web,web,web,web,out");
+  });
+
+  it("are filtered by any of their fields", async () => {
+    assert.equal(await names("/?filter=Name!=web"), "in,global,out");
+    assert.equal(await names("/ingress-gateway?filter=Listeners.Services.Name==db"), "in");
+    assert.equal(await names("/service-resolver?filter=Subsets.v1.OnlyPassing==true"), "");
+    assert.match(await ask("GET", "/service-defaults?filter=Foo==1"), /Selector "Foo" is not valid/);
+  });
+
+  it("are deleted with ?cas only at their index", async () => {
+    const { ModifyIndex } = await ask("GET", "/terminating-gateway/out");
+    assert.equal(await ask("DELETE", `/terminating-gateway/out?cas=${ModifyIndex + 1}`), false);
+    assert.equal(await ask("DELETE", `/terminating-gateway/out?cas=${ModifyIndex}`), true);
+    assert.equal(await names("/terminating-gateway"), "");
+  });
+
+  it("arrive whole in a long list", async () => {
+    const all = Array.from({ length: 20 }, (_, at) => `g${at + 10}`);
+    const Services = [{ Name: "db", SNI: "x".repeat(20_000) }];
+    await Promise.all(all.map((Name) => ask("PUT", "", { Kind: "terminating-gateway", Name, Services })));
+    assert.equal(await names("/terminating-gateway?filter=Name!=out"), all.join());
+  });
+});
+
+describe("config_entries.bootstrap", () => {
+  it("keeps an agent from starting with an entry that breaks a rule", async () => {
+    const config = { config_entries: { bootstrap: [{ kind: "service-splitter", name: "web" }] } };
+    await assert.rejects(createAgent({ config }), /config_entries.bootstrap\[0\]: no splits configured/);
+  });
+
+  it("replaces nothing after a reload, and only logs an entry that does not fit the others", async () => {
+    const catalog = new Catalog();
+    const write = async (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
+    await write(putDefaults("web"));
+    const gateway = { Kind: "terminating-gateway", Name: "out" };
+    const bootstrapEntries = [{ Kind: "service-defaults", Name: "web" }, { Kind: "service-router", Name: "tcp" }, gateway];
+    const logged: string[] = [];
+    await configEntryRoutine({
+      config: { datacenter: "dc1", acl: { primaryDatacenter: "dc1" } },
+      currentConfig: () => ({ bootstrapEntries }),
+      store: { read: async (query: QueryOf<"configEntry">) => catalog.evaluate<"configEntry">(query) },
+      group: { write },
+      logger: { log: (_level: string, _message: string, { name }: { name: string }) => logged.push(name) },
+    } as never).reconfigure?.();
+    const { answer } = catalog.evaluate<"configEntries">({ kind: "configEntries", entryKind: "" });
+    assert.deepEqual(
+      answer.map(({ entry }) => entry),
+      [putDefaults("web").entry, gateway],
+    );
+    assert.deepEqual(logged, ["tcp"]);
+  });
+});
+
+describe("a token for one service", () => {
+  const options = { consistency: "default", token: "t" } as const;
+  const remove = (name: string) => ({ kind: "configEntryDelete", entryKind: "service-defaults", name }) as const;
+  function filled(): Rig {
+    const rig = new Rig();
+    rig.apply(putDefaults("web"), putDefaults("db"));
+    rig.grant("t", "service:web:write service:DB:read");
+    return rig;
+  }
+
+  const watched = [
+    [{ kind: "configEntry", entryKind: "service-defaults", name: "web" }, "web"],
+    [{ kind: "configEntries", entryKind: "" }, "web"],
+    [{ kind: "serviceConfig", name: "web", upstreams: ["db"] }, "db"],
+  ] as const;
+  for (const [query, removed] of watched)
+    it(`wakes from ${query.kind} when the entry of ${removed} is removed`, async () => {
+      const rig = filled();
+      const request = { key: "k", query, options, render: () => ({}) };
+      const { index: minIndex } = (await rig.guard.readShared<typeof query.kind, object>(request)).meta;
+      const waiting = rig.guard.readShared<typeof query.kind, object>(request, { minIndex, wait: 60_000 });
+      await settle();
+      rig.apply(remove(removed));
+      await rig.clock.advance(1000);
+      assert.ok((await waiting).meta.index > minIndex);
+    });
+
+  it("cannot steer the proxies of a service whose name differs in case", async () => {
+    const rig = new Rig();
+    rig.grant("t", "service:DB:write");
+    await rig.guard.write(putDefaults("DB"), options);
+    assert.deepEqual(rig.catalog.evaluate({ kind: "serviceConfig", name: "db", upstreams: ["db"] }).answer, {});
+  });
+
+  it("cannot resolve the defaults of another, nor pose as replication", async () => {
+    const { guard } = filled();
+    const resolve = (name: string) => guard.read({ kind: "serviceConfig", name, upstreams: [] }, options);
+    await assert.rejects(resolve("db"), /Permission denied/);
+    assert.deepEqual((await resolve("DB")).answer, {});
+    for (const command of [putDefaults("web"), remove("web")])
+      await assert.rejects(guard.write({ ...command, isCopy: true }, options), /Permission denied/);
+  });
+});
