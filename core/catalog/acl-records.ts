@@ -168,7 +168,7 @@ export interface AclAnswers {
 }
 
 /** The query for one record. */
-export function aclRecordQuery(table: AclTable, id: string) {
+export function aclRecordQuery(table: AclTable, id: string): Extract<AclQuery, { readonly kind: AclRecordKind }> {
   const queries = {
     tokens: { kind: "aclToken", id },
     policies: { kind: "aclPolicy", by: "id", value: id },
@@ -178,5 +178,5 @@ export function aclRecordQuery(table: AclTable, id: string) {
   } as const;
   return queries[table];
 }
-export type AclRecordKind = ReturnType<typeof aclRecordQuery>["kind"];
+export type AclRecordKind = "aclToken" | "aclPolicy" | "aclRole" | "aclAuthMethod" | "aclBindingRule";
 export type AclListKind = "aclTokens" | "aclPolicies" | "aclRoles" | "aclAuthMethods" | "aclBindingRules";

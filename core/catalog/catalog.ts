@@ -58,6 +58,7 @@ import { appliedTreesMax } from "../types/work-limits.ts";
 import { topics, Watches } from "./watch.ts";
 import type { Sight } from "./sight.ts";
 import { applyRouting } from "./routing.ts";
+import type { Rows } from "./rows.ts";
 import { rowsOf } from "./table-rows.ts";
 
 /**
@@ -85,8 +86,8 @@ const outdated: CommandResult = {
 
 export class Catalog {
   /** Call `watches.flush()` after each batch of `apply`. */
-  readonly watches = new Watches();
-  readonly rows = rowsOf(() => this.#tables);
+  readonly watches: Watches = new Watches();
+  readonly rows: Rows = rowsOf(() => this.#tables);
   #tables = new Tables(this.watches);
   /** Log index of the last command applied. */
   #logIndex: LogIndex = 0;

@@ -7,22 +7,22 @@ import { type ConfigEntryRecord, type IntentionRecord, isNamed, type PreparedQue
 import { foldedKey, Table } from "./table.ts";
 import { idKey } from "./uuid.ts";
 
-export function preparedQueryTable(journal: Journal) {
-  return new Table<PreparedQueryRecord, "name" | "session">(journal, ({ id }) => idKey(id), {
+export function preparedQueryTable(journal: Journal): Table<PreparedQueryRecord, "name" | "session"> {
+  return new Table(journal, ({ id }) => idKey(id), {
     name: (query) => (isNamed(query) ? foldedKey(query.name) : undefined),
     session: ({ session }) => (session === "" ? undefined : idKey(session)),
   });
 }
 
 /** The index "named" finds entries by a service that they lead to, and then by their kind. */
-export function configEntryTable(journal: Journal) {
-  return new Table<ConfigEntryRecord, "named">(journal, ({ entry }) => foldedKey(entry.Kind, entry.Name), {
+export function configEntryTable(journal: Journal): Table<ConfigEntryRecord, "named"> {
+  return new Table(journal, ({ entry }) => foldedKey(entry.Kind, entry.Name), {
     named: ({ entry }) =>
       [...servicesNamedBy(entry), ...statedLinks(entry).map(({ Service }) => Service.Name)].map((name) => foldedKey(name)),
   });
 }
 
-export function intentionTable(journal: Journal) {
+export function intentionTable(journal: Journal): Table<IntentionRecord, "id" | "source"> {
   return new Table<IntentionRecord, "id" | "source">(journal, intentionKey, {
     id: ({ id }) => idKey(id),
     source: ({ source }) => foldedKey(source.namespace, source.name),

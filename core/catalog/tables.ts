@@ -23,13 +23,19 @@ import { foldedKey, Table } from "./table.ts";
 import { idKey } from "./uuid.ts";
 import { type DeletedKeys, topics, type Watches } from "./watch.ts";
 
+interface SessionCheck {
+  readonly node: string;
+  readonly checkId: string;
+  readonly session: string;
+}
+
 export class Tables {
-  readonly journal = new Journal();
-  readonly nodes = new Table<NodeRecord, "id" | "address">(this.journal, (node) => foldedKey(node.node), {
+  readonly journal: Journal = new Journal();
+  readonly nodes: Table<NodeRecord, "id" | "address"> = new Table(this.journal, (node) => foldedKey(node.node), {
     id: (node) => (node.id === "" ? undefined : idKey(node.id)),
     address: (node) => node.address,
   });
-  readonly services = new Table<ServiceRecord, "name" | "connect" | "address">(
+  readonly services: Table<ServiceRecord, "name" | "connect" | "address"> = new Table(
     this.journal,
     (service) => foldedKey(service.node, service.id),
     {
@@ -41,7 +47,7 @@ export class Tables {
       address: (service) => (service.address === "" ? undefined : service.address),
     },
   );
-  readonly checks = new Table<CheckRecord, "service" | "status" | "instance">(
+  readonly checks: Table<CheckRecord, "service" | "status" | "instance"> = new Table(
     this.journal,
     (check) => foldedKey(check.node, check.checkId),
     {
@@ -50,28 +56,28 @@ export class Tables {
       instance: (check) => foldedKey(check.node, check.serviceId),
     },
   );
-  readonly sessions = new Table<SessionRecord, "node">(this.journal, (session) => idKey(session.id), {
+  readonly sessions: Table<SessionRecord, "node"> = new Table(this.journal, (session) => idKey(session.id), {
     node: (session) => foldedKey(session.node),
   });
   /** The sessions that each check can end: one row per session and check. */
-  readonly sessionChecks = new Table<{ readonly node: string; readonly checkId: string; readonly session: string }>(
+  readonly sessionChecks: Table<SessionCheck> = new Table(
     this.journal,
     (row) => foldedKey(row.node, row.checkId, row.session),
     {},
   );
-  readonly coordinates = new Table<CoordinateEntry>(this.journal, (entry) => foldedKey(entry.node, entry.segment), {});
+  readonly coordinates: Table<CoordinateEntry> = new Table(this.journal, (entry) => foldedKey(entry.node, entry.segment), {});
   /** At most one row. */
-  readonly autopilot = new Table<AutopilotRecord>(this.journal, () => "", {});
+  readonly autopilot: Table<AutopilotRecord> = new Table(this.journal, () => "", {});
   /** At most one row. */
-  readonly ca = new Table<CaRecord>(this.journal, () => "", {});
-  readonly joinCodes = new Table<JoinCodeRecord>(this.journal, (record) => record.id, {});
-  readonly acl = createAclTables(this.journal);
-  readonly preparedQueries = preparedQueryTable(this.journal);
-  readonly configEntries = configEntryTable(this.journal);
-  readonly intentions = intentionTable(this.journal);
-  readonly kv = new KvTable(this.journal);
-  readonly lockDelays = new LockDelays(this.journal);
-  readonly history = new KvHistory();
+  readonly ca: Table<CaRecord> = new Table(this.journal, () => "", {});
+  readonly joinCodes: Table<JoinCodeRecord> = new Table(this.journal, (record) => record.id, {});
+  readonly acl: ReturnType<typeof createAclTables> = createAclTables(this.journal);
+  readonly preparedQueries: ReturnType<typeof preparedQueryTable> = preparedQueryTable(this.journal);
+  readonly configEntries: ReturnType<typeof configEntryTable> = configEntryTable(this.journal);
+  readonly intentions: ReturnType<typeof intentionTable> = intentionTable(this.journal);
+  readonly kv: KvTable = new KvTable(this.journal);
+  readonly lockDelays: LockDelays = new LockDelays(this.journal);
+  readonly history: KvHistory = new KvHistory();
   readonly changes: ChangeLog;
   /** The index of the command that is applied, or was applied last. */
   lastIndex: LogIndex = 0;

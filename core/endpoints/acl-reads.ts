@@ -7,7 +7,7 @@ import { type Call, readCall } from "./method.ts";
 import { listAnswers, type ReadMethod } from "./read-method.ts";
 import { pointer, structs } from "./wire-values.ts";
 
-export const aclReadMethods = {
+export const aclReadMethods: { readonly [Kind in AclRecordKind | AclListKind]: ReadMethod<Kind> } = {
   aclToken: recordMethod("aclToken", "tokens"),
   aclPolicy: recordMethod("aclPolicy", "policies"),
   aclRole: recordMethod("aclRole", "roles"),

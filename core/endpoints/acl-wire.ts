@@ -9,6 +9,7 @@ import {
   writeStruct,
 } from "../acl/structs.ts";
 import type { AclRecords, AclTable } from "../catalog/acl-records.ts";
+import type { Indexed } from "../catalog/records.ts";
 import { Fields } from "../codec/fields.ts";
 import type { Encodable } from "../codec/msgpack.ts";
 import { emptyBytes, fromBase64, toBase64 } from "../types/bytes.ts";
@@ -43,7 +44,7 @@ export function decodeAclRecord<Table extends AclTable>(table: Table, fields: Fi
   return { ...readStruct(table, wireReader(fields)), ...decodeIndexes(fields) } as AclRecords[Table];
 }
 
-export function decodeIndexes(fields: Fields) {
+export function decodeIndexes(fields: Fields): Indexed {
   return { createIndex: indexField(fields, "CreateIndex"), modifyIndex: indexField(fields, "ModifyIndex") };
 }
 

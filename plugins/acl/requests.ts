@@ -7,7 +7,7 @@ import type { Explanation, Suggestion } from "./questions.ts";
 export interface AclAdminApi {
   /**
    * Carries a request out in the datacenter that owns its record. Rejects like a write of the
-   * store, with `permission-denied`, and with `rejected` and Consul's text if the record is invalid.
+   * store, with `permission-denied`, and with `rejected` and Consul's text for an invalid record.
    */
   perform<Request extends AclRequest>(request: Request, options?: Partial<ReadOptions>): Promise<AclResults[Request["kind"]]>;
 }

@@ -8,10 +8,8 @@
  *
  *   drafts.ts   checks of all records     tokens.ts   those of tokens     sources.ts   links, identities
  *   login-token.ts   the token of a login
- *   bootstrap.ts     the first management token
  *   questions.ts     authorize, explain and suggest
  *   legacy.ts        tokens with rules of their own, as before Consul 1.4
- *   own-change.ts    blocking reads of the caller's token
  */
 import {
   type AclCommand,
@@ -20,6 +18,7 @@ import {
   type AclRow,
   type AclTable,
   anonymous,
+  bootstrapFault,
   type Grants,
   idFault,
   isPrimary,
@@ -28,41 +27,49 @@ import {
   type ServerContext,
   tokenForElsewhere,
   type TokenRecord,
+  topics,
   unknownToken,
+  waitOf,
 } from "../../../core/agent/extension.ts";
 import {
   type AclApi,
   type AgentConfig,
   AgentError,
+  type Blocking,
   type Caller,
   type Cancel,
+  CancelSource,
   type Clock,
   type Consistency,
   type Crypto,
+  emptyBytes,
+  type Logger,
   messageOf,
   type NodeId,
+  pause,
   type ReadOptions,
   type Runtime,
+  text,
   unreachable,
 } from "../../../core/plugin/mod.ts";
 import type { Logins } from "../login/login.ts";
-import { builtInPolicies, find, findBySecret } from "../records.ts";
+import { builtInPolicies, find, findBySecret, managementToken } from "../records.ts";
 import type { AclAdminApi, AclReplication, AclRequest, AclRequestOf, AclResults, LegacyRequest } from "../requests.ts";
 import { aclCall } from "../rpc/rpc.ts";
-import { bootstrap, type BootstrapOptions } from "./bootstrap.ts";
 import { checkedDraft, type DraftOptions } from "./drafts.ts";
 import { legacyToken, listLegacy } from "./legacy.ts";
 import { loginToken } from "./login-token.ts";
-import { ownChange } from "./own-change.ts";
-import { clonedToken } from "./tokens.ts";
+import { checkChosenId, clonedToken } from "./tokens.ts";
 
-export interface AclAdminOptions extends ServerContext, Pick<BootstrapOptions, "routine" | "logger"> {
+export interface AclAdminOptions extends ServerContext {
   readonly config: AgentConfig;
   readonly nodeId: NodeId;
   readonly acl: AclApi;
   readonly runtime: Runtime;
   readonly clock: Clock;
   readonly crypto: Crypto;
+  readonly logger: Logger;
+  readonly routine: { initialise(): Promise<void> };
   readonly replication: { status(): AclReplication | undefined };
 }
 
@@ -70,6 +77,8 @@ export interface AclAdminOptions extends ServerContext, Pick<BootstrapOptions, "
 const attemptsMax = 16;
 /** The size of a request in JSON: as much as a value of the KV store may have by default. */
 const requestLengthMax = 512 * 1024;
+/** The reset index in this file proves access to the leader's data directory. */
+const resetFile = "acl-bootstrap-reset";
 
 export class AclAdmin implements AclAdminApi {
   readonly #options: AclAdminOptions & DraftOptions;
@@ -105,10 +114,26 @@ export class AclAdmin implements AclAdminApi {
     const { token: secret = "", consistency = "default", cancel } = options;
     if (blocking !== undefined && blocking.minIndex > 0) {
       const caller = await this.#holder(secret, consistency);
-      if (caller !== undefined) await ownChange(this.#options, caller, { ...blocking, ...(cancel && { cancel }) });
+      if (caller !== undefined) await this.#ownChange(caller, { ...blocking, ...(cancel && { cancel }) });
     }
     const token = (await this.grants(secret, consistency))?.token;
     return { token, index: token?.modifyIndex ?? 1 };
+  }
+
+  /** Waits until the token passes `minIndex`, gets other rights or ends, or the wait is over. */
+  async #ownChange(caller: Caller, { minIndex, wait, cancel }: Blocking): Promise<void> {
+    const { catalog, acl, clock, config } = this.#options;
+    // A datacenter without tokens of its own learns of changes through the rights alone.
+    const hasPassed = (): boolean =>
+      ((find(this.#options, "tokens", caller.accessor) ?? caller.grants?.token)?.modifyIndex ?? 0) > minIndex;
+    if (hasPassed() || cancel?.aborted === true) return;
+    const waiting = new CancelSource();
+    const end = (): void => waiting.abort();
+    const watches = [acl.watch(caller, end), catalog.watches.watch([topics.acl("tokens")], () => hasPassed() && end())];
+    cancel?.addEventListener("abort", end);
+    await pause(clock, waitOf(config, wait), waiting);
+    cancel?.removeEventListener("abort", end);
+    for (const unwatch of watches) unwatch();
   }
 
   async #holder(secret: string, consistency: Consistency): Promise<Caller | undefined> {
@@ -145,7 +170,7 @@ export class AclAdmin implements AclAdminApi {
         if (!isPrimary(config))
           throw refused(`ACL support disabled: bootstrap in the primary datacenter, ${config.acl.primaryDatacenter}`);
         if (!raft.isLeader()) return callLeader(aclCall(request, undefined));
-        return this.#stored("tokens", await bootstrap(this.#options, request.secret, (command) => this.#write(command)));
+        return this.#bootstrap(request.secret);
       case "replication":
         return raft.isLeader() ? replication.status() : callLeader(aclCall(request, undefined));
       case "legacyPut":
@@ -160,6 +185,29 @@ export class AclAdmin implements AclAdminApi {
       default:
         return unreachable(request);
     }
+  }
+
+  /** Makes the first management token. Anybody may ask the leader, so a refusal writes nothing. */
+  async #bootstrap(secret: string): Promise<TokenRecord> {
+    const { catalog, files, logger, routine } = this.#options;
+    // A stranger must not overtake the management token of the configuration at a new leader.
+    await routine.initialise();
+    const resetIndex = catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" }).answer;
+    if (resetIndex !== 0) {
+      const found = Number.parseInt(text((await files.get(resetFile)) ?? emptyBytes), 10) || 0;
+      const fault = bootstrapFault(found, resetIndex);
+      if (found === 0) throw new AgentError("permission-denied", { message: fault });
+      if (found !== resetIndex) throw refused(fault);
+    }
+    checkChosenId(this.#options, "SecretID", secret);
+    const token = managementToken(this.#options, { description: "Bootstrap Token (Global Management)", secret });
+    await this.#write({ kind: "aclBootstrap", token, resetIndex });
+    logger.log("info", "ACL bootstrap completed", { accessorID: token.id });
+    // The index in the file is spent. An error here must not cost the operator the new secret.
+    await files
+      .delete(resetFile)
+      .catch((error: unknown) => logger.log("warn", "failed to remove bootstrap file", { error: messageOf(error) }));
+    return this.#stored("tokens", token.id);
   }
 
   async #performLegacy(request: LegacyRequest, secret: string, cancel?: Cancel): Promise<unknown> {
