@@ -25,7 +25,7 @@ const floors = [
   ["core/plugin"],
   ["core/agent/role[.]ts"],
   ["core/archive", "core/agent/local", "core/agent/leader", "core/agent/founding", "plugins/dns"],
-  ["core/agent/client", "core/agent/newcomer", "plugins/http", "adapters/sim/group"],
+  ["core/agent/client", "plugins/http", "adapters/sim/group"],
   ["core/agent/server", "plugins/watches", "plugins/ui", "plugins/auto-join"],
   ["core/agent", "plugins/cli"],
   optional.map((name) => `plugins/${name}`),

@@ -45,12 +45,17 @@ export class Composition {
    */
   plugins(plugins: readonly AnyPlugin[], unused: readonly AnyPlugin[] = []): readonly AnyPlugin[] {
     const names = [...new Set([...plugins, ...unused].map(({ name }) => name))];
-    const overridden = this.#overriddenNames(pluginPrefix);
-    const unknown = overridden.find((name) => !names.includes(name));
+    const unknown = this.#overriddenNames(pluginPrefix).find((name) => !names.includes(name));
     if (unknown !== undefined)
       throw new AgentError("config-invalid", {
         message: `Cannot override the plugin "${unknown}". There are: ${names.join(", ")}`,
       });
+    return this.replaced(plugins);
+  }
+
+  /** Like {@link plugins}, for a list that is not complete yet. */
+  replaced(plugins: readonly AnyPlugin[]): readonly AnyPlugin[] {
+    const overridden = this.#overriddenNames(pluginPrefix);
     for (const plugin of plugins) this.#provide(tokens.plugin(plugin.name), plugin);
     // Two plugins of one name both stay, so that the agent reports them.
     return plugins.flatMap((plugin) =>

@@ -27,7 +27,7 @@ import { type CapturedHttp, captureHttp } from "../shared/capture-http.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import { Composition } from "./container.ts";
 import { requestFor } from "../shared/request-for.ts";
-import { withJoinCode } from "./join-code.ts";
+import { withPluginDefaults } from "./config-defaults.ts";
 import { type GivenCheck, type GivenService, parseCheck, parseService } from "./given-definitions.ts";
 import { exactJson, refuseUnknownOptions } from "./known-options.ts";
 import { asPlugin } from "./loading/forms.ts";
@@ -159,9 +159,10 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
     override(tokens.port("httpServer"), (server) => captureHttp(listen === "none" ? undefined : server)),
   ]);
   const runtime = composition.runtime as Runtime & { readonly host: Host; readonly httpServer: CapturedHttp };
-  const { config, others } = await configure(parts, options, listen, runtime);
+  const listed = listedPlugins(parts, options);
+  const { config, others } = await configure(parts, options, listen, runtime, composition.replaced(listed));
   if (options.log !== undefined) ports.logger.setLevel(config.logLevel);
-  const plugins = composition.plugins(await pluginsOf(parts, options, config, runtime), parts.socketPlugins);
+  const plugins = composition.plugins(await withLoadedPlugins(parts, options, config, runtime, listed), parts.socketPlugins);
   let fatal: AgentError | undefined;
   const agent = await composition.createAgent(config, plugins, {
     network: listen === "none" ? undefined : parts.network,
@@ -215,18 +216,23 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
   };
 }
 
-/** Ours, then those of the options, then the modules that the configuration names. */
-async function pluginsOf(
-  parts: EmbeddedParts,
-  options: CreateAgentOptions,
-  config: AgentConfig,
-  runtime: Runtime,
-): Promise<readonly AnyPlugin[]> {
-  const others = [
+/** Ours, then those of the options. */
+function listedPlugins(parts: EmbeddedParts, options: CreateAgentOptions): readonly AnyPlugin[] {
+  return [
     ...parts.plugins,
     ...(options.listen === "none" ? [] : [...(parts.socketPlugins ?? []), twoGroupsWarning(options.log !== undefined)]),
     ...(options.plugins ?? []).map(asPlugin),
   ];
+}
+
+/** Adds the modules that the configuration names to the `others`. */
+async function withLoadedPlugins(
+  parts: EmbeddedParts,
+  options: CreateAgentOptions,
+  config: AgentConfig,
+  runtime: Runtime,
+  others: readonly AnyPlugin[],
+): Promise<readonly AnyPlugin[]> {
   if (config.plugins.length === 0) return others;
   if (parts.loadPlugins === undefined) {
     const message = 'Cannot load plugins from files here. Import them, and pass them in the option "plugins"';
@@ -275,8 +281,9 @@ async function configure(
   options: CreateAgentOptions,
   listen: Listen,
   runtime: Runtime & { readonly host: Host },
+  plugins: readonly AnyPlugin[],
 ): Promise<{ readonly config: AgentConfig; readonly others: Others }> {
-  const sources = withJoinCode(
+  const sources = withPluginDefaults(
     {
       ...emptySources,
       inMemory: options.dataDir === undefined,
@@ -289,7 +296,7 @@ async function configure(
         exactJson(fragment, configRefusal),
       ),
     },
-    { runtime, fallback: options.joinCode, tell: (sentence) => runtime.logger.child("agent").log("info", sentence) },
+    { runtime, plugins, joinCode: options.joinCode, print: (sentence) => runtime.logger.child("agent").log("info", sentence) },
   );
   const config = await loadConfig(sources, runtime.host);
   const others = listen === "none" ? "none" : othersOf(config);

@@ -5,11 +5,13 @@
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { aclPlugin } from "../../plugins/acl/plugin.ts";
 import { connectApi, connectPlugin } from "../../plugins/connect/plugin.ts";
+import { joinCodesPlugin } from "../../plugins/join-codes/plugin.ts";
 import { preparedQueriesPlugin } from "../../plugins/prepared-queries/plugin.ts";
 import { repairPlugin } from "../../plugins/repair/plugin.ts";
 
 export { aclPlugin };
 export { connectApi, connectPlugin };
+export { joinCodesPlugin };
 export { preparedQueriesPlugin };
 export { repairPlugin };
 
@@ -18,6 +20,7 @@ export { repairPlugin };
 export const features: readonly AnyPlugin[] = [
   aclPlugin,
   connectPlugin,
+  joinCodesPlugin,
   preparedQueriesPlugin,
   repairPlugin,
 ];

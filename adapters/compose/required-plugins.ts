@@ -23,9 +23,12 @@ const requirements: readonly Requirement[] = [
 
 /** Throws `config-invalid` if the configuration needs a plugin that is not among `plugins`. */
 export function requirePlugins(config: AgentConfig, plugins: readonly AnyPlugin[]): void {
-  for (const { plugin, key, isSet } of requirements)
-    if (isSet(config) && !plugins.some(({ name }) => name === plugin))
-      throw new AgentError("config-invalid", {
-        message: `The configuration sets ${key}, which needs the plugin "${plugin}". Add the plugin, or remove the setting`,
-      });
+  for (const { plugin, key, isSet } of requirements) if (isSet(config)) requirePlugin(plugin, key, plugins);
+}
+
+export function requirePlugin(plugin: string, key: string, plugins: readonly AnyPlugin[]): void {
+  if (plugins.some(({ name }) => name === plugin)) return;
+  throw new AgentError("config-invalid", {
+    message: `The configuration sets ${key}, which needs the plugin "${plugin}". Add the plugin, or remove the setting`,
+  });
 }

@@ -32,7 +32,7 @@ import type { MetricsReader } from "../shared/metrics.ts";
 import { metricsText } from "../shared/metrics-text.ts";
 import { banner } from "./banner.ts";
 import { Composition } from "./container.ts";
-import { withJoinCode } from "./join-code.ts";
+import { withPluginDefaults } from "./config-defaults.ts";
 import { followBySyslog } from "./syslog.ts";
 import { ServiceStates } from "./service-state.ts";
 import { network } from "../../core/agent/network.ts";
@@ -78,8 +78,9 @@ function withRemedy(reason: string): string {
 async function run(options: RunAgentOptions): Promise<number> {
   const { runtime } = options;
   const { host, logger } = runtime;
-  const tell = (sentence: string): void => host.stdout(`==> ${sentence}\n`);
-  const sources = withJoinCode(sourcesFromFlags(options.flags), { runtime, fallback: host.env["CONSUL_JOIN_CODE"], tell });
+  const joinCode = host.env["CONSUL_JOIN_CODE"];
+  const print = (sentence: string): void => host.stdout(`==> ${sentence}\n`);
+  const sources = withPluginDefaults(sourcesFromFlags(options.flags), { runtime, plugins: options.plugins, joinCode, print });
   const config = await loadConfig(sources, host);
   const log = logger.child("agent");
   logger.setLevel(config.logLevel);

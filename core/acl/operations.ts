@@ -11,10 +11,6 @@ export const permissionsTo = {
   /** Covers Raft, autopilot and join codes. */
   inspect: [{ resource: "operator", action: "read" }],
   operate: [operatorWrite],
-  /** A join code hands out the gossip key. */
-  invite: [operatorWrite, keyringRead],
-  /** With `acl.issue_agent_tokens`, a join code also makes tokens. */
-  inviteWithToken: [{ resource: "acl", action: "write" }],
   /** An archive holds the secrets of all tokens. */
   archive: [{ resource: "acl", action: "write" }],
   fire: (name: string): readonly Permission[] => [{ resource: "event", action: "write", name }],

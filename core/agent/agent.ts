@@ -11,7 +11,7 @@
  *
  *   local/    what was registered here        checks/    is it healthy        events/   small messages to all
  *   members/  gossip                          server/ or client/  the role    leader/, founding/  parts of a server
- *   newcomer/  a join code, before the start      cache/  answers kept in memory
+ *   cache/  answers kept in memory
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.
@@ -28,7 +28,6 @@ import type { AgentApi } from "../api/agent.ts";
 import type { EventsApi } from "../api/events.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
 import type { LocalApi } from "../api/local.ts";
-import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { SnapshotApi } from "../api/archive.ts";
 import type { Member } from "../api/cluster.ts";
@@ -114,7 +113,6 @@ export class Agent implements AgentApi {
   readonly events: EventsApi;
   readonly snapshots?: SnapshotApi;
   readonly keyring?: KeyringApi;
-  readonly invites: InvitesApi;
   readonly autopilot: AutopilotApi;
   readonly hooks: Hooks;
 
@@ -155,7 +153,7 @@ export class Agent implements AgentApi {
     const events = this.#createEvents();
     this.#role = this.#createRole(events);
     const { cluster } = this.#role;
-    const { autopilot, snapshots, keyring, invites } = guardedOperations(this, this.#role);
+    const { autopilot, snapshots, keyring } = guardedOperations(this, this.#role);
     // The servers of a client may have ACLs although the client has not.
     const tokens = config.acl.isEnabled || !config.server ? this.tokens : undefined;
     const store = new AgentStore({ store: this.#role.store, clock, limits: () => this.#config.limits, metrics, tokens });
@@ -167,7 +165,6 @@ export class Agent implements AgentApi {
     this.autopilot = autopilot;
     if (snapshots !== undefined) this.snapshots = snapshots;
     if (keyring !== undefined) this.keyring = keyring;
-    this.invites = invites;
 
     const persisted = config.dataDir === undefined ? undefined : createPersisted({ ...runtime, ...dependencies.storage, logger });
     if (config.enableCentralServiceConfig)

@@ -36,7 +36,15 @@ export { decodeQueryMeta, decodeQueryOptions, encodeQueryMeta, requestDatacenter
 export { decodeCheckedInstance, encodeCheckedInstance } from "../endpoints/wire-records.ts";
 
 // The rules of prepared queries.
-export * from "../api/prepared-queries.ts";
+export {
+  changeQuery,
+  type Executed,
+  type Execution,
+  executionKey,
+  foundQuery,
+  queryById,
+  type QueryExecutor,
+} from "../api/prepared-queries.ts";
 export { listedDatacenters, queryFields, queryFrom } from "../catalog/prepared-query-fields.ts";
 export type { PreparedQuery, ServiceQuery } from "../catalog/routing-records.ts";
 export { laterQueryTarget } from "../definitions/later-fields.ts";
@@ -180,3 +188,49 @@ export { laterIntention, tenancy } from "../definitions/later-fields.ts";
 export { caRoots, decodeCaConfiguration, decodeRoots, writeRoots } from "../endpoints/connect-ca.ts";
 export { discoveryChain } from "../endpoints/discovery-chain.ts";
 export { encodeJsonObject } from "../endpoints/wire-values.ts";
+
+// The configuration before it is checked, for `Plugin.configDefaults`.
+export type { Setting, Settings } from "../config/decode.ts";
+export { defaultSettings } from "../config/defaults.ts";
+export { tlsOf } from "../config/tls.ts";
+export { refuse, Values } from "../config/values.ts";
+export type { ConfigDefaultsContext } from "../plugin/plugin.ts";
+
+// Calls to a server before there is an agent.
+export { callOnce, RpcClient } from "../rpc/client.ts";
+export { firstByte } from "../rpc/first-byte.ts";
+
+// The rules of join codes, and of the agent tokens that they bring.
+export { describeIssuer, isOnLoopback, type Issuer, type JoinCode, parseCode, refuseCodesAmong } from "../acl/join-code.ts";
+export {
+  createCode,
+  createKeyPair,
+  derive,
+  type Enrollment,
+  type Grant,
+  grantedServersMax,
+  isHostName,
+  type KeyPair,
+  keysOf,
+  openAnswer,
+  openRequest,
+  type ProvenRequest,
+  type RedeemAnswer,
+  redeemPath,
+  type RedeemRequest,
+  sealRequest,
+} from "../acl/join-code-exchange.ts";
+export { demandAll } from "../api/admit.ts";
+export {
+  defaultTerms,
+  type Denial,
+  type JoinCodeRecord,
+  type JoinCodeTerms,
+  type JoinCodeUse,
+  listed,
+  type ListedJoinCode,
+  type Obstacle,
+  termsFault,
+  withUse,
+} from "../catalog/join-code-records.ts";
+export { serverOf } from "./members/servers.ts";

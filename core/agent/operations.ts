@@ -3,10 +3,10 @@ import { permissionsTo } from "../acl/operations.ts";
 import { type Admitter, admit } from "../api/admit.ts";
 import type { Role } from "./role.ts";
 
-type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring" | "invites">;
+type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring">;
 
-export function guardedOperations(agent: Admitter, { autopilot, snapshots, keyring, invites }: Operations): Operations {
-  const { inspect, operate, invite, archive, useKeyring } = permissionsTo;
+export function guardedOperations(agent: Admitter, { autopilot, snapshots, keyring }: Operations): Operations {
+  const { inspect, operate, archive, useKeyring } = permissionsTo;
   return {
     autopilot: {
       configuration: async (where) => autopilot.configuration(await admit(agent, where, inspect)),
@@ -21,11 +21,6 @@ export function guardedOperations(agent: Admitter, { autopilot, snapshots, keyri
     keyring: keyring && {
       run: async ({ token = "", ...request }) =>
         keyring.run({ ...request, ...(await admit(agent, { token }, useKeyring(request.operation))) }),
-    },
-    invites: {
-      create: async (terms, { token = "" } = {}) => invites.create(terms, await admit(agent, { token }, invite)),
-      list: async ({ token = "" } = {}) => invites.list(await admit(agent, { token }, inspect)),
-      revoke: async (id, { token = "" } = {}) => invites.revoke(id, await admit(agent, { token }, operate)),
     },
   };
 }

@@ -8,7 +8,6 @@ import type { Denials } from "../acl/denials.ts";
 import type { AclApi, AgentTokensApi } from "../api/acl.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
 import type { Member, RoleCluster } from "../api/cluster.ts";
-import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { SnapshotApi } from "../api/archive.ts";
 import type { StoreApi } from "../api/store.ts";
@@ -32,7 +31,6 @@ export interface Role {
   readonly autopilot: AutopilotApi;
   /** Undefined on a client, because only servers manage the keys of gossip. */
   readonly keyring: KeyringApi | undefined;
-  readonly invites: InvitesApi;
   /**
    * Asks a server to gossip an encoded user event in the LAN pool of a datacenter. `name` is
    * without prefix. Rejects with `no-datacenter`, or with `rejected` and Consul's text if the event

@@ -10,7 +10,7 @@
  *   admit.ts · local-access.ts · elsewhere.ts   the checks of tokens outside the store
  *   prepared-queries.ts   the rules of prepared queries
  *   changes.ts   the stream of changes
- *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts · invites.ts
+ *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts
  */
 import type { StringMap } from "../types/json.ts";
 import type { Change } from "../catalog/changes.ts";
@@ -24,7 +24,6 @@ import type { ChangesOptions } from "./changes.ts";
 import type { ClusterApi } from "./cluster.ts";
 import type { Discovered } from "./discovery.ts";
 import type { EventsApi } from "./events.ts";
-import type { InvitesApi } from "./invites.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LocalApi } from "./local.ts";
 import type { StoreApi } from "./store.ts";
@@ -54,7 +53,6 @@ export interface AgentApi {
   readonly snapshots?: SnapshotApi;
   /** Absent on a client agent, because only servers manage the keys. */
   readonly keyring?: KeyringApi;
-  readonly invites: InvitesApi;
   /** Absent if this agent cannot reach the settings of autopilot. */
   readonly autopilot?: AutopilotApi;
   /**

@@ -74,7 +74,7 @@ export interface ConfigSources {
    * setting.
    */
   readonly inMemory?: boolean;
-  /** Adds defaults that depend on what the sources say: those that a join code brings. */
+  /** Adds defaults that depend on what the sources say, such as those of a join code. */
   readonly defaultsFor?: (given: Settings) => Promise<Settings>;
 }
 

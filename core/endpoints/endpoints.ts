@@ -8,7 +8,7 @@
  * decodes requests and encodes replies, and a client does the reverse. The two stand side by side,
  * so that nobody adds a field to only one of them. Two large features have their own files:
  * keyring.ts (Internal.KeyringOperation) and autopilot.ts (Operator.Autopilot…). usage.ts has a
- * method of later versions, and invites.ts has methods of our own.
+ * method of later versions.
  *
  *   methods.ts      the methods that a client calls for a query or a command
  *   read-method.ts  methods that read, and how a server answers them
@@ -22,7 +22,6 @@
  * Handlers throw errors with Consul's text, and the RPC server writes that text into the reply.
  */
 import type { AutopilotApi } from "../api/autopilot.ts";
-import type { InvitesApi } from "../api/invites.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { Clock, Logger } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
@@ -36,7 +35,6 @@ import { gatewayDump, gatewayServices } from "./gateways.ts";
 import { healthHandlers } from "./health.ts";
 import { intentionHandlers } from "./intention.ts";
 import { type InternalServer, internalHandlers } from "./internal.ts";
-import { inviteHandlers, type Redeemer } from "./invites.ts";
 import { keyringHandlers } from "./keyring.ts";
 import { kvHandlers } from "./kvs.ts";
 import type { NamedHandler } from "./method.ts";
@@ -55,8 +53,6 @@ export interface RpcEndpointsOptions extends SessionServer, StatusServer, Intern
   readonly autopilot?: AutopilotApi;
   /** If absent, Internal.KeyringOperation is refused. */
   readonly keyring?: KeyringApi;
-  /** Absent if join codes are not served. */
-  readonly invites?: InvitesApi & Redeemer;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -88,7 +84,6 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...statusHandlers(options),
     ...(autopilot === undefined ? [] : autopilotHandlers(autopilot)),
     ...(keyring === undefined ? [] : keyringHandlers(keyring)),
-    ...(options.invites === undefined ? [] : inviteHandlers(options.invites)),
   ];
   const handlers = new Map<string, RpcHandler>([
     ...leftOutHandlers,

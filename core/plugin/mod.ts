@@ -56,6 +56,8 @@ export { sorted } from "../types/steps.ts";
 export { inNetworks, parseIp, parseUnmappedIp } from "../go/ip.ts";
 export { formatIp, parseSocketIp } from "../go/ip.ts";
 export { atoi, parseBool } from "../go/numbers.ts";
+export { parseHttpUrl } from "../go/http-url.ts";
+export { specialNetworks } from "../go/ip.ts";
 export { goQuote } from "../go/text.ts";
 export { sameData } from "../types/same.ts";
 export { parseExactJson } from "../go/json.ts";

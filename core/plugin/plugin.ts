@@ -10,6 +10,8 @@ import type { Millis } from "../types/ids.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { OpenSource } from "../api/discovery.ts";
 import type { QueryExecutor } from "../api/prepared-queries.ts";
+import type { Settings } from "../config/decode.ts";
+import type { ConfigSources } from "../config/load.ts";
 import type { Hooks } from "./hooks.ts";
 import type { RepairApi } from "../api/repair.ts";
 import type { ClientContext, Rpc, ServerContext } from "./rpc.ts";
@@ -34,10 +36,25 @@ export interface Plugin<Config = undefined> {
    */
   readonly config?: { readonly key?: string; readonly schema: Schema<Config> };
   /**
+   * Returns defaults for the agent's configuration. It is called once, before the agent exists, and
+   * may do I/O. A rejection ends the start. A module that the configuration names is loaded too
+   * late for this. Unstable, as all of `proconsul/server`.
+   */
+  configDefaults?(context: ConfigDefaultsContext): Promise<Settings>;
+  /**
    * Registers what the plugin offers and does no I/O. Returns a {@link Lifecycle} if there is
    * something to start or stop.
    */
   setup(context: PluginContext<Config>): Lifecycle | void;
+}
+
+export interface ConfigDefaultsContext {
+  readonly runtime: Runtime;
+  readonly sources: ConfigSources;
+  /** The values of all sources, by key, such as "ports.http". They override the defaults. */
+  readonly settings: Settings;
+  /** Shows a sentence to the person who starts the agent. The log is not configured yet. */
+  readonly print: (sentence: string) => void;
 }
 
 export interface Lifecycle {

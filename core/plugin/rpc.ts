@@ -5,8 +5,7 @@ import type { Consistency, ReadOptions, StoreApi } from "../api/store.ts";
 import type { Catalog } from "../catalog/catalog.ts";
 import type { Command, CommandResult } from "../catalog/commands.ts";
 import type { Call, ListCall } from "../endpoints/method.ts";
-import type { FileStore } from "../ports/mod.ts";
-import type { Address } from "../ports/net.ts";
+import type { Address, FileStore } from "../ports/mod.ts";
 import type { CallOutcome } from "../serf/calls.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
@@ -56,7 +55,13 @@ export interface ServerContext {
   readonly files: FileStore;
   /** The authorities whose certificates the server port accepts. */
   readonly tls: Pick<AgentTls, "authorities" | "trustAlso">;
-  readonly members: { members(pool: "lan" | "wan"): readonly Member[] };
+  readonly members: {
+    members(pool: "lan" | "wan"): readonly Member[];
+    /** The address at which other agents reach this server's RPC. */
+    serverAddress(): Address;
+    /** The key that encrypts gossip in the LAN pool, in base64. Empty if there is none. */
+    gossipKey(): string;
+  };
   readonly datacenters: {
     /** Another datacenter. Throws `no-datacenter` if it is unknown. Tokens are sent as given. */
     store(datacenter: string): StoreApi & RpcCaller;

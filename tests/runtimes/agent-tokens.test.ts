@@ -3,12 +3,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
-import { type EnrollRuntime, redeem } from "../../core/agent/newcomer/redeem.ts";
+import { type EnrollRuntime, redeem } from "../../plugins/join-codes/redeem.ts";
 import { createKeyPair, type KeyPair } from "../../core/acl/join-code-exchange.ts";
 import { parseCode } from "../../core/acl/join-code.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { joinCodesAt } from "../support/join-codes.ts";
 import { insist } from "../support/patience.ts";
 import { tlsFiles } from "../support/tls-files.ts";
 
@@ -35,8 +36,8 @@ async function cluster(change: object = {}) {
     server,
     ask,
     json,
-    invite: async (usesMax = 1) => (await server.api.invites.create({ usesMax }, { token: management })).code,
-    uses: async () => (await server.api.invites.list({ token: management })).flatMap(({ UsedBy }) => UsedBy),
+    joinCode: async (usesMax = 1) => (await joinCodesAt(server, management).create({ usesMax })).code,
+    uses: async () => (await joinCodesAt(server, management).list()).flatMap(({ UsedBy }) => UsedBy),
     revoke: async (secret: string) =>
       ask("DELETE", `acl/token/${(await json("GET", "acl/token/self", undefined, secret)).AccessorID}`),
     async [Symbol.asyncDispose]() {
@@ -48,14 +49,14 @@ async function cluster(change: object = {}) {
 
 /** Redeems a code without starting an agent, as a thief would. */
 async function tokenFor(code: string, node: string, pair?: KeyPair): Promise<string> {
-  const newcomer = { ...parseCode(code), node, pair: pair ?? (await newPair()), wantsToken: true, wantsCertificate: true };
-  return (await redeem(newcomer, runtime as EnrollRuntime, () => {})).acl?.agentToken ?? "";
+  const enrollment = { ...parseCode(code), node, pair: pair ?? (await newPair()), wantsToken: true, wantsCertificate: true };
+  return (await redeem(enrollment, runtime as EnrollRuntime, () => {})).acl?.agentToken ?? "";
 }
 
 describe("the token of a join code", () => {
   it("writes its own node, and nothing else", async () => {
     await using at = await cluster();
-    const token = await tokenFor(await at.invite(), "web");
+    const token = await tokenFor(await at.joinCode(), "web");
     const status = async (method: string, path: string, body?: object) => (await at.ask(method, path, body, token)).status;
     const register = (Node: string, more = {}) => status("PUT", "catalog/register", { Node, Address: "10.0.0.9", ...more });
     assert.equal(await register("web"), 200);
@@ -66,7 +67,7 @@ describe("the token of a join code", () => {
 
   it("is refused for the name of a member, a node or another token, at no cost", async () => {
     await using at = await cluster();
-    const code = await at.invite(2);
+    const code = await at.joinCode(2);
     await at.ask("PUT", "catalog/register", { Node: "External", Address: "10.0.0.9" });
     await tokenFor(code, "asleep");
     for (const name of ["first", "FIRST", "external", "External", "asleep", "Asleep"])
@@ -78,7 +79,7 @@ describe("the token of a join code", () => {
   it("goes to one of those who race for a name, or for the last use", async () => {
     // Handshakes of TLS would take the racers apart.
     await using at = await cluster({ verify_incoming: false });
-    const [many, one, pair] = [await at.invite(9), await at.invite(), await newPair()];
+    const [many, one, pair] = [await at.joinCode(9), await at.joinCode(), await newPair()];
     const races = [
       ["web", "WEB", "web"].map((name) => tokenFor(many, name)),
       [..."abcdefgh"].map((name) => tokenFor(one, name, pair)),
@@ -91,7 +92,7 @@ describe("the token of a join code", () => {
 
   it("is repeated to its key pair, but not for another name, and not after its deletion", async () => {
     await using at = await cluster();
-    const [code, pair] = [await at.invite(2), await newPair()];
+    const [code, pair] = [await at.joinCode(2), await newPair()];
     const token = await tokenFor(code, "web", pair);
     assert.equal(await tokenFor(code, "web", pair), token);
     await assert.rejects(tokenFor(code, "other", pair), /is used up/);
@@ -102,7 +103,7 @@ describe("the token of a join code", () => {
 
   it("can be changed and cloned, even if Consul would refuse the name of its node", async () => {
     await using at = await cluster();
-    const token = await at.json("GET", "acl/token/self", undefined, await tokenFor(await at.invite(), "Web.example.com"));
+    const token = await at.json("GET", "acl/token/self", undefined, await tokenFor(await at.joinCode(), "Web.example.com"));
     const put = async (change: object) => (await at.ask("PUT", `acl/token/${token.AccessorID}`, { ...token, ...change })).status;
     assert.equal(await put({ ServiceIdentities: [{ ServiceName: "web" }] }), 200);
     assert.equal((await at.ask("PUT", `acl/token/${token.AccessorID}/clone`, {})).status, 200);
@@ -114,19 +115,19 @@ describe("the token of a join code", () => {
     await at.ask("PUT", "acl/policy", { Name: "operator", Rules: 'operator = "write" keyring = "read"' });
     const { SecretID: token } = await at.json("PUT", "acl/token", { Policies: [{ Name: "operator" }] });
     await using client = await createAgent({
-      joinCode: await at.invite(),
+      joinCode: await at.joinCode(),
       dataDir: join(at.folder, "c"),
       config: { node_name: "c" },
     });
-    for (const { api } of [at.server, client]) await assert.rejects(api.invites.create({}, { token }), /acl:write/);
-    await client.api.invites.create({}, { token: management });
+    for (const agent of [at.server, client]) await assert.rejects(joinCodesAt(agent, token).create(), /acl:write/);
+    await joinCodesAt(client, management).create();
   });
 });
 
 describe("a join code under TLS and ACLs", () => {
   it("brings a server no certificate, but the cluster's ACLs once it has one", async () => {
     await using at = await cluster();
-    const config = { join_code: await at.invite(), server: true, node_name: "second" };
+    const config = { join_code: await at.joinCode(), server: true, node_name: "second" };
     const dataDir = join(at.folder, "second");
     await assert.rejects(createAgent({ config, dataDir }), /no certificate for a server/);
     assert.deepEqual(await at.uses(), []);
@@ -141,7 +142,7 @@ describe("a join code under TLS and ACLs", () => {
 
   it("lets a client keep a token that replaces the issued one", async () => {
     await using at = await cluster();
-    const options = { joinCode: await at.invite(), dataDir: join(at.folder, "c"), config: { node_name: "c" } };
+    const options = { joinCode: await at.joinCode(), dataDir: join(at.folder, "c"), config: { node_name: "c" } };
     {
       await using client = await createAgent(options);
       await client.api.tokens.set("agent", management);
@@ -152,7 +153,7 @@ describe("a join code under TLS and ACLs", () => {
 
   it("stays unused if the servers sign no certificates", async () => {
     await using at = await cluster({ auto_encrypt: {} });
-    await assert.rejects(tokenFor(await at.invite(), "web"), /give this agent no certificate/);
+    await assert.rejects(tokenFor(await at.joinCode(), "web"), /give this agent no certificate/);
     assert.deepEqual(await at.uses(), []);
   });
 });

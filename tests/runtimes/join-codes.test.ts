@@ -5,6 +5,7 @@ import net from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/embed.ts";
+import { override, tokens } from "../../adapters/compose/tokens.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { formatCode, parseCode } from "../../core/acl/join-code.ts";
 import { createCode, sealDeposit } from "../../core/acl/join-code-exchange.ts";
@@ -14,6 +15,7 @@ import { createRendezvous, memoryStorage } from "../../plugins/auto-join/rendezv
 import { createAgent } from "../support/embedded.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { joinCodesAt } from "../support/join-codes.ts";
 import { insist } from "../support/patience.ts";
 
 const gossipKey = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
@@ -58,7 +60,7 @@ interface Desk {
   list(): Promise<readonly ListedJoinCode[]>;
   revoke(id: string): Promise<unknown>;
   restart(): Promise<void>;
-  /** The records in which invites are kept. */
+  /** The records in which codes are kept. */
   stored(): Promise<string>;
 }
 
@@ -70,9 +72,9 @@ async function serverDesk(scene: Scene): Promise<Desk & { server(): AgentHandle 
   return {
     port,
     server: () => agent,
-    create: (terms) => agent.api.invites.create(terms),
-    list: () => agent.api.invites.list(),
-    revoke: (id) => agent.api.invites.revoke(id),
+    create: (terms) => joinCodesAt(agent).create(terms),
+    list: () => joinCodesAt(agent).list(),
+    revoke: (id) => joinCodesAt(agent).revoke(id),
     async restart() {
       await agent.stop();
       agent = await scene.agent(options);
@@ -113,10 +115,10 @@ async function rendezvousDesk(scene: Scene): Promise<Desk> {
       return { id: keys.id, code };
     },
     async list() {
-      const invites: ListedJoinCode[] = (await admin("GET", "invites")).invites;
-      const uses = invites.flatMap(({ UsedBy }) => UsedBy).length;
+      const codes: ListedJoinCode[] = (await admin("GET", "invites")).invites;
+      const uses = codes.flatMap(({ UsedBy }) => UsedBy).length;
       assert.equal((await admin("GET", "tokens")).tokens.length, 1 + uses, "each use makes one token");
-      return invites;
+      return codes;
     },
     revoke: (id) => admin("DELETE", `invites/${id}`),
     async restart() {
@@ -253,10 +255,10 @@ describe("join codes among several servers", () => {
     "bring a second server, and count a use once across both",
     inScene(async (scene) => {
       const leader = await scene.agent({ config: first });
-      const join_code = (await leader.api.invites.create()).code;
+      const join_code = (await joinCodesAt(leader).create()).code;
       await assert.rejects(scene.agent({ config: { join_code, server: true, bootstrap: true } }), /begin a new one/);
       const follower = await scene.agent({ config: { join_code, server: true } });
-      const { code } = await follower.api.invites.create();
+      const { code } = await joinCodesAt(follower).create();
       const atLeader = formatCode({ ...parseCode(code), issuer: parseCode(join_code).issuer });
       const racers = [scene.join("a", code), scene.join("b", atLeader)];
       await Promise.allSettled(racers);
@@ -265,7 +267,7 @@ describe("join codes among several servers", () => {
       await assertJoined(client);
       for (const query of ["uses=0", "uses=x", "ttl=721h", "ttl=soon", "dc=west"])
         assert.equal((await leader.fetch(`/v1/operator/invites?${query}`, { method: "PUT" })).status, 400);
-      const joinCode = (await leader.api.invites.create()).code;
+      const joinCode = (await joinCodesAt(leader).create()).code;
       await assert.rejects(scene.agent({ joinCode, config: { datacenter: "west" } }), /for the datacenter "east", not "west"/);
     }),
   );
@@ -277,13 +279,30 @@ describe("a client agent", () => {
     await using client = await createAgent({ config: { node_name: "b", server: false, retry_join: [server.joinAddress] } });
     const ask = (method: string, rest = "") => client.fetch(`/v1/operator/invites${rest}`, { method });
     const { ID, Code } = await (await ask("PUT", "?uses=2&ttl=10m")).json();
-    await using _newcomer = await createAgent({ joinCode: Code, config: { node_name: "c" } });
+    await using _enrolled = await createAgent({ joinCode: Code, config: { node_name: "c" } });
     const [{ SecondsLeft, ...listed }] = await (await ask("GET")).json();
     assert.deepEqual(listed, { ID, Status: "open", Uses: 2, UsedBy: ["c"] });
     assert.ok(SecondsLeft <= 600);
     assert.equal((await ask("DELETE", `/${ID}`)).status, 200);
-    assert.deepEqual(await server.api.invites.list(), []);
+    assert.deepEqual(await joinCodesAt(server).list(), []);
     assert.deepEqual([(await ask("PUT", "?uses=-1")).status, (await ask("DELETE", "/none")).status], [400, 404]);
+  });
+});
+
+describe("an agent without the plugin", () => {
+  const overrides = [override(tokens.plugin("join-codes"), () => undefined)];
+
+  it("does not start with a join code, and spends no use", async () => {
+    await using server = await createAgent({ config: first });
+    const { code } = await joinCodesAt(server).create();
+    for (const options of [{ joinCode: code }, { config: { join_code: code } }])
+      await assert.rejects(createAgent({ ...options, overrides }), /sets join_code, which needs the plugin "join-codes"/);
+    assert.deepEqual((await joinCodesAt(server).list())[0]?.UsedBy, []);
+  });
+
+  it("answers 501", async () => {
+    await using agent = await createAgent({ overrides });
+    await assert.rejects(joinCodesAt(agent).create(), /501 .*"join-codes"/);
   });
 });
 
@@ -293,7 +312,7 @@ describe("the addresses that a server's code brings", () => {
     inScene(async (scene) => {
       const retry_join = ["servers.localhost:1", `provider=file path=${join(scene.folder, "none")}`];
       const server = await scene.agent({ config: { ...first, retry_join } });
-      const client = await scene.join("b", (await server.api.invites.create()).code);
+      const client = await scene.join("b", (await joinCodesAt(server).create()).code);
       assert.deepEqual(client.api.config.retryJoin, [server.joinAddress, "servers.localhost:1"]);
     }),
   );

@@ -22,6 +22,7 @@ import { readAll } from "../contract/streams.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { joinCodesAt } from "../support/join-codes.ts";
 import { insist, patience } from "../support/patience.ts";
 import { tlsFiles, verifyAll } from "../support/tls-files.ts";
 
@@ -173,13 +174,13 @@ describe("the server port", () => {
   });
 
   scene("redeems a join code under verify_incoming, and passes that client's snapshots", async ({ start, folder }) => {
-    const { code } = await (await start(verifyAll)).api.invites.create();
+    const { code } = await joinCodesAt(await start(verifyAll)).create();
     await assert.rejects(start({ cert_file: "", key_file: "" }, { joinCode: code }), /The cluster demands TLS/);
-    const newcomer = await start({ ...verifyAll, ...(await tlsFiles(folder, ours, { role: "client" })) }, { joinCode: code });
-    assert.equal(await (await newcomer.fetch("/v1/kv/a", { method: "PUT", body: "1" })).json(), true);
-    await newcomer.fetch("/v1/kv/b", { method: "PUT", body: randomBytes(500_000) });
-    const body = await (await newcomer.fetch("/v1/snapshot")).arrayBuffer();
-    const restored = await newcomer.fetch("/v1/snapshot", { method: "PUT", body });
+    const enrolled = await start({ ...verifyAll, ...(await tlsFiles(folder, ours, { role: "client" })) }, { joinCode: code });
+    assert.equal(await (await enrolled.fetch("/v1/kv/a", { method: "PUT", body: "1" })).json(), true);
+    await enrolled.fetch("/v1/kv/b", { method: "PUT", body: randomBytes(500_000) });
+    const body = await (await enrolled.fetch("/v1/snapshot")).arrayBuffer();
+    const restored = await enrolled.fetch("/v1/snapshot", { method: "PUT", body });
     assert.equal(restored.status, 200, await restored.text());
   });
 });

@@ -8,7 +8,6 @@
 import { type AclApi, withoutAcls } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
-import type { InvitesApi } from "../../api/invites.ts";
 import type { Role, RoleOptions } from "../role.ts";
 import type { StoreApi } from "../../api/store.ts";
 import { RemoteArchives } from "../../archive/remote.ts";
@@ -42,7 +41,6 @@ export class Client implements Role {
    */
   readonly keyring = undefined;
   readonly autopilot: AutopilotApi;
-  readonly invites: InvitesApi;
 
   readonly #options: RoleOptions;
   readonly #logger: Logger;
@@ -94,7 +92,6 @@ export class Client implements Role {
       configure: (settings, where) => store.configureAutopilot(settings, where),
       health: (where) => store.groupHealth(where),
     };
-    this.invites = store.invites();
     this.snapshots = new RemoteArchives({ connect: () => servers.connect(), datacenter: config.datacenter });
     this.cluster = new ClientCluster({ clock, config, logger, members, servers });
   }

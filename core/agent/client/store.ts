@@ -9,7 +9,6 @@
  */
 import type { GroupHealth } from "../../api/autopilot.ts";
 import type { DatacenterMap, RaftPeer } from "../../api/cluster.ts";
-import type { InvitesApi } from "../../api/invites.ts";
 import { readKey } from "../../api/read-key.ts";
 import type { Blocking, ReadMeta, ReadOptions, Shared, SharedRead, StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/commands.ts";
@@ -20,7 +19,6 @@ import { autopilotCall, configureAutopilotCall, groupHealthCall } from "../../en
 import { datacentersCall, instancesByAddress } from "../../endpoints/catalog.ts";
 import { datacenterMapsCall } from "../../endpoints/coordinate.ts";
 import { fireEventCall } from "../../endpoints/internal.ts";
-import { remoteInvites } from "../../endpoints/invites.ts";
 import { argsOf, type Call, type ListCall } from "../../endpoints/method.ts";
 import { callsFor, readMethodOf } from "../../endpoints/methods.ts";
 import { raftServersCall, removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";
@@ -150,10 +148,6 @@ export class ClientStore implements StoreApi {
   /** Asks a server to gossip a user event. */
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
     return this.call(fireEventCall(name, payload), { ...where, consistency: "stale" });
-  }
-
-  invites(): InvitesApi {
-    return remoteInvites((call, sender) => this.call(call, sender));
   }
 
   /** Asks a server for the current Raft configuration. */

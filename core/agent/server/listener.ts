@@ -24,9 +24,6 @@ import { Fields } from "../../codec/fields.ts";
 import { tokenForElsewhere } from "../../api/elsewhere.ts";
 import type { Resolver } from "../guard/resolver.ts";
 
-/** A caller of these methods has no certificate yet, and authenticates in another way. */
-const strangerMethods = ["Invite.Redeem"];
-
 export interface ListenerOptions {
   readonly tls: AgentTls;
   readonly runtime: Runtime;
@@ -83,7 +80,7 @@ export function createListener(options: ListenerOptions): RpcServer {
       forward: async (to, method, args, cancel) => datacenters.forward(to, method, await leaving(args, options), cancel),
     }),
     gate: options.tls.gate(),
-    strangerMethods: [...strangerMethods, ...options.unverifiedMethods],
+    strangerMethods: options.unverifiedMethods,
     upgrades: new Map<number, (stream: ByteStream) => Promise<void>>([
       [firstByte.ownRaft, (stream) => peers.accept(stream)],
       [firstByte.snapshot, snapshots],

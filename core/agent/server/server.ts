@@ -48,7 +48,6 @@ import { Datacenters } from "./datacenters.ts";
 import { serverGauges } from "./gauges.ts";
 import { Group } from "./group.ts";
 import { GroupCalls, raftStatsOf } from "./group-calls.ts";
-import { Invites } from "./invites.ts";
 import { leaveFault } from "./leave.ts";
 import type { ListenerOptions } from "./listener.ts";
 import { MemoryBudget } from "./memory-budget.ts";
@@ -74,7 +73,6 @@ export class Server implements Role {
   readonly client = undefined;
   readonly autopilot: AutopilotOperations;
   readonly keyring: KeyringOperations;
-  readonly invites: Invites;
   readonly snapshots: SnapshotApi | undefined;
 
   readonly #options: RoleOptions;
@@ -117,7 +115,6 @@ export class Server implements Role {
     };
     this.autopilot = parts.autopilotOperations;
     this.keyring = parts.keyring;
-    this.invites = parts.invites;
     this.snapshots = parts.snapshots;
   }
 
@@ -392,7 +389,6 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
   const cluster = new Cluster({ ...given, ...parts });
   const autopilotOperations = new AutopilotOperations({ ...given, ...parts });
   const keyring = new KeyringOperations({ ...parts, config });
-  const invites = new Invites({ ...given, ...parts });
   const archives = new Archives({ ...given, ...parts, raft: group, onRestored: onCatalogDoubtful });
   const { compression } = runtime;
   const snapshots = compression && new RoutedArchives({ config, here: new ArchiveFiles(archives, compression), datacenters });
@@ -405,9 +401,8 @@ function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof 
     cluster,
     autopilot: autopilotOperations,
     keyring,
-    invites,
     raftStats: () => raftStatsOf(group),
     fireEvent: (name, payload) => members.fireEvent(name, payloadNamed(name, payload)),
   });
-  return { cluster, autopilotOperations, keyring, invites, archives, snapshots, endpoints };
+  return { cluster, autopilotOperations, keyring, archives, snapshots, endpoints };
 }

@@ -16,7 +16,6 @@ import { eventRoutes } from "./event.ts";
 import { debugRoutes } from "./debug.ts";
 import { healthRoutes } from "./health.ts";
 import { internalUiRoutes } from "./internal-ui.ts";
-import { inviteRoutes } from "./invites.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
 import { leftOutRoutes } from "./left-out.ts";
@@ -43,7 +42,6 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...needing("inside", eventRoutes(context)),
     ...needing("store", healthRoutes(context)),
     ...needing("store", internalUiRoutes(context)),
-    ...needing("inside", inviteRoutes(context)),
     ...needing("inside", keyringRoutes(context)),
     ...needing("store", kvRoutes(context)),
     ...needing("inside", operatorRoutes(context)),

@@ -19,6 +19,7 @@ export const leftOutRoutes: readonly Route[] = ["states", "states/mesh-gateways"
 /** Paths of the API that an optional plugin serves. One that ends in "/" stands for all below it. */
 const optionalPaths: Readonly<Record<string, readonly string[]>> = {
   connect: ["/v1/connect/", "/v1/agent/connect/", "/v1/config", "/v1/config/", "/v1/discovery-chain/"],
+  "join-codes": ["/v1/operator/invites", "/v1/operator/invites/"],
   "prepared-queries": ["/v1/query", "/v1/query/"],
   acl: ["/v1/acl/", "/v1/internal/acl/authorize"],
   repair: ["/v1/agent/on/"],

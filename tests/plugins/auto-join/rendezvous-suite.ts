@@ -116,9 +116,9 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     const [own, thiefs] = [await createKeyPair(web), await createKeyPair(web)];
     let heard = "";
     const redeem = async (pair: typeof own) => {
-      const newcomer = { issuer, secret, pair, node: "n1" };
-      heard = JSON.stringify(await visitor.send("POST", redeemPath, "", await sealRequest(web, newcomer)));
-      return openAnswer(web, newcomer, JSON.parse(heard));
+      const enrollment = { issuer, secret, pair, node: "n1" };
+      heard = JSON.stringify(await visitor.send("POST", redeemPath, "", await sealRequest(web, enrollment)));
+      return openAnswer(web, enrollment, JSON.parse(heard));
     };
     const grant = (await redeem(own)) as Grant;
     assert.deepEqual([grant.gossipKey, (await visitor.find(grant.token)).status], ["the key", 200]);

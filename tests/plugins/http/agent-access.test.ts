@@ -11,6 +11,7 @@ import { apiRoutes } from "../../../plugins/http/routes/all.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { joinCodesAt } from "../../support/join-codes.ts";
 import { insist } from "../../support/patience.ts";
 
 const canary = "ca9a2100-0000-4000-8000-000000000000";
@@ -164,8 +165,8 @@ describe("an agent that denies by default", () => {
   it("gives a program that embeds it no more than its token allows", async () => {
     const denied = { code: "permission-denied" };
     await assert.rejects(async () => agent.api.snapshots?.save({ stale: true }), denied);
-    await assert.rejects(agent.api.invites.create({}, { datacenter: "dc2" } as object), denied);
-    await assert.rejects(agent.api.invites.list({ token: recovery }), /ACL not found/);
+    await assert.rejects(joinCodesAt(agent).create(), /403 Permission denied/);
+    await assert.rejects(joinCodesAt(agent, recovery).list(), /ACL not found/);
     await assert.rejects(agent.on("n1").setMaintenance(false), denied);
     await agent.on("n1", { token: managementSecret }).setMaintenance(false);
   });

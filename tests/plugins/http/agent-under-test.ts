@@ -22,7 +22,6 @@ import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
 import type { Blocking, ReadOptions, SharedRead, StoreApi } from "../../../core/api/store.ts";
 import type { Member } from "../../../core/api/cluster.ts";
-import { remoteInvites } from "../../../core/endpoints/invites.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
 import type { LogFollow, Logger, LogLevel, Metrics } from "../../../core/ports/telemetry.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -110,7 +109,6 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     acl: withoutAcls,
     tokens,
     addresses: () => [],
-    invites: remoteInvites(() => Promise.reject(new Error("join codes need a server: see join-codes.test.ts"))),
     events,
     snapshots: new RoutedArchives({
       here: new ArchiveFiles(

@@ -3,11 +3,8 @@
  * with which `auto_encrypt` fetches its certificate. A server gets only settings: its certificate
  * lets it bypass all ACLs, so that must come from the holder of the CA's key.
  */
-import type { Setting, Settings } from "../../config/decode.ts";
-import { tlsOf } from "../../config/tls.ts";
-import { Values } from "../../config/values.ts";
-import type { Grant } from "../../acl/join-code-exchange.ts";
-import type { Host } from "../../ports/mod.ts";
+import { type Grant, type Setting, type Settings, tlsOf, Values } from "../../core/agent/extension.ts";
+import type { Host } from "../../core/plugin/mod.ts";
 
 export interface Needs {
   readonly isServer: boolean;
@@ -23,8 +20,8 @@ const serverFault =
   "and give it to this agent as cert_file and key_file";
 const memoryFault = "this agent has no data directory for the cluster's CA. Give it one, or ca_file";
 
-export function needsOf(given: Settings, host: Host, hasDataDir: boolean): Needs {
-  const values = new Values(given, host);
+export function needsOf(settings: Settings, host: Host, hasDataDir: boolean): Needs {
+  const values = new Values(settings, host);
   const { tls, autoEncrypt } = tlsOf(values, []);
   const isServer = values.flag("server");
   const wantsCertificate = !autoEncrypt.tls && tls.rpc.certFile === "";

@@ -4,79 +4,103 @@
  *
  *   no record ──► record with a key pair ── redeem.ts, placement.ts ──► record with the settings
  *
- * The record is DATA/join-codes/ID.json. The key pair is durable before the first request, so a lost
- * answer or a crash costs no use. The settings replace it, and later starts ask nobody. The
+ * The record is DATA/join-codes/ID.json. The key pair is durable before the first request, so a
+ * lost answer or a crash costs no use. The settings replace it, and later starts ask nobody. The
  * cluster's authorities are beside it, in ID-ca.pem (security.ts).
  */
-import type { Setting, Settings } from "../../config/decode.ts";
-import { refuse } from "../../config/values.ts";
-import { createKeyPair, type Grant, type KeyPair, keysOf } from "../../acl/join-code-exchange.ts";
-import type { JoinCode } from "../../acl/join-code.ts";
-import type { FileStore, Host } from "../../ports/mod.ts";
-import { text, utf8 } from "../../types/bytes.ts";
+import {
+  type ConfigDefaultsContext,
+  createKeyPair,
+  type Grant,
+  type JoinCode,
+  type KeyPair,
+  keysOf,
+  parseCode,
+  refuse,
+  refuseCodesAmong,
+  type Setting,
+  type Settings,
+} from "../../core/agent/extension.ts";
+import { type FileStore, type Host, text, utf8 } from "../../core/plugin/mod.ts";
 import { isOwnAddress, placement } from "./placement.ts";
 import { type EnrollRuntime, redeem } from "./redeem.ts";
 import { type Needs, needsOf, securitySettings } from "./security.ts";
 
-export interface EnrollOptions {
+interface EnrollOptions extends Pick<ConfigDefaultsContext, "settings" | "print"> {
   readonly runtime: EnrollRuntime;
-  /** The settings from flags and files. */
-  readonly given: Settings;
   /** Whether an agent without `data_dir` keeps nothing. Otherwise a directory is chosen. */
   readonly inMemory: boolean;
-  /** Receives sentences for the person who started the agent. */
-  readonly tell: (sentence: string) => void;
 }
 
 type Chosen = Readonly<Record<string, Setting>>;
 /** `node` is a name that placement.ts has made up. A second request must have the same one. */
 type JoinRecord = { readonly pair: KeyPair; readonly node?: Setting | undefined } | { readonly settings: Chosen };
 
+const addressKeys = ["start_join", "start_join_wan", "retry_join", "retry_join_wan"] as const;
+
 /** Rejects with `config-invalid` if the code is of no use, and with `storage-failed`. */
-export async function defaultsFromCode(code: JoinCode, options: EnrollOptions): Promise<Settings> {
-  const { runtime, given, inMemory, tell } = options;
+export async function enroll({ runtime, sources, settings, print }: ConfigDefaultsContext): Promise<Settings> {
+  for (const key of addressKeys) refuseCodesAmong((settings.get(key) ?? []) as readonly string[]);
+  // The shell goes on after a failure within -join-code=$(consul invite).
+  if (sources.scalars.get("join_code") === "")
+    throw refuse("-join-code is empty. `consul invite` prints a code, and needs a running server");
+  if (!settings.get("join_code")) return new Map();
+  const code = parseCode(String(settings.get("join_code")));
+  // The first server at a rendezvous does begin the cluster.
+  const begins = sources.devMode || settings.get("bootstrap") === true || settings.get("bootstrap_expect") === 1;
+  if (begins && code.issuer.kind === "server")
+    throw refuse("The join code leads to a cluster that exists, but -dev and -bootstrap begin a new one. Leave them out");
+  const { clock, crypto, host, streams, httpClient, openStorage, tls } = runtime;
+  if (!host || !streams || !httpClient || !openStorage)
+    throw refuse(`Cannot use a join code: the runtime "${runtime.name}" has no sockets or no files. Leave join_code out`);
+  const ports = { clock, crypto, host, streams, httpClient, openStorage, ...(tls && { tls }) };
+  return defaultsFromCode(code, { runtime: ports, settings, inMemory: sources.inMemory ?? false, print });
+}
+
+async function defaultsFromCode(code: JoinCode, options: EnrollOptions): Promise<Settings> {
+  const { runtime, settings, inMemory, print } = options;
   const { id } = await keysOf(runtime.crypto.web(), code.secret);
-  const dataDir = (given.get("data_dir") as string | undefined) || (inMemory ? undefined : defaultDataDir(runtime.host, id));
+  const dataDir = (settings.get("data_dir") as string | undefined) || (inMemory ? undefined : defaultDataDir(runtime.host, id));
   const storage = await runtime.openStorage(dataDir);
-  const needs = needsOf(given, runtime.host, dataDir !== undefined);
+  const needs = needsOf(settings, runtime.host, dataDir !== undefined);
   const stem = `join-codes/${id}`;
   const kept = await keptOrRedeemed(code, { files: storage.files, stem, needs }, options).finally(() => storage.close());
-  const settings: Settings = new Map(Object.entries(kept));
+  const defaults: Settings = new Map(Object.entries(kept));
   // The path is not kept, because the data directory may move.
-  if (kept["verify_outgoing"] === true && needs.wantsAuthorities) settings.set("ca_file", `${dataDir}/${stem}-ca.pem`);
-  const datacenter = String(given.get("datacenter") ?? kept["datacenter"]).toLowerCase();
+  if (kept["verify_outgoing"] === true && needs.wantsAuthorities) defaults.set("ca_file", `${dataDir}/${stem}-ca.pem`);
+  const datacenter = String(settings.get("datacenter") ?? kept["datacenter"]).toLowerCase();
   if (datacenter !== kept["datacenter"])
     throw refuse(`The join code is for the datacenter "${kept["datacenter"]}", not "${datacenter}". Leave \`datacenter\` out`);
   // The machine may have got another address since.
-  if (!isOwnAddress(String(kept["bind_addr"]), runtime.host)) settings.delete("bind_addr");
-  if (dataDir !== undefined && !given.has("data_dir")) {
-    tell(`This agent keeps its data in ${dataDir}`);
-    settings.set("data_dir", dataDir);
+  if (!isOwnAddress(String(kept["bind_addr"]), runtime.host)) defaults.delete("bind_addr");
+  if (dataDir !== undefined && !settings.has("data_dir")) {
+    print(`This agent keeps its data in ${dataDir}`);
+    defaults.set("data_dir", dataDir);
   }
-  return settings;
+  return defaults;
 }
 
 async function keptOrRedeemed(
   code: JoinCode,
   { files, stem, needs }: { readonly files: FileStore; readonly stem: string; readonly needs: Needs },
-  { runtime, given, tell }: EnrollOptions,
+  { runtime, settings, print }: EnrollOptions,
 ): Promise<Chosen> {
   const name = `${stem}.json`;
   const keep = (record: JoinRecord): Promise<void> => files.put(name, utf8(JSON.stringify(record, null, 2)));
   const record = (await readRecord(files, name)) ?? { pair: await createKeyPair(runtime.crypto.web()) };
   if ("settings" in record) return record.settings;
   const place = {
-    ...(await placement(code.issuer, given, runtime)),
+    ...(await placement(code.issuer, settings, runtime)),
     ...(record.node !== undefined && { node_name: record.node }),
   };
   await keep({ pair: record.pair, node: place.node_name });
-  const node = String(given.get("node_name") ?? place.node_name ?? "").trim() || runtime.host.hostname();
-  const grant = await redeem({ ...code, ...needs, pair: record.pair, node }, runtime, tell);
+  const node = String(settings.get("node_name") ?? place.node_name ?? "").trim() || runtime.host.hostname();
+  const grant = await redeem({ ...code, ...needs, pair: record.pair, node }, runtime, print);
   if (grant.tls !== undefined) await files.put(`${stem}-ca.pem`, utf8(grant.tls.authorities));
-  const settings = { ...place, ...settingsOf(grant, code), ...securitySettings(grant, needs, node) };
-  await keep({ settings });
-  tell(`The join code admits this agent to the datacenter "${grant.datacenter}"`);
-  return settings;
+  const chosen = { ...place, ...settingsOf(grant, code), ...securitySettings(grant, needs, node) };
+  await keep({ settings: chosen });
+  print(`The join code admits this agent to the datacenter "${grant.datacenter}"`);
+  return chosen;
 }
 
 function settingsOf(grant: Grant, { issuer }: JoinCode): Chosen {

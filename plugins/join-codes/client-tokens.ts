@@ -1,21 +1,20 @@
 /** `acl.issue_agent_tokens`: a server makes the tokens of the clients that redeem a join code. */
-import { type AgentIdentity, agentTokenAccessor, newAgentToken } from "../../acl/tokens.ts";
-import type { Member } from "../../api/cluster.ts";
-import type { Consistency, StoreApi } from "../../api/store.ts";
-import type { AclCommand, TokenRecord } from "../../catalog/acl-records.ts";
-import type { Catalog } from "../../catalog/catalog.ts";
-import type { AgentConfig } from "../../config/config.ts";
-import { refused } from "../../endpoints/method.ts";
-import type { JoinCodeUse } from "../../catalog/join-code-records.ts";
-import type { Clock, Crypto } from "../../ports/mod.ts";
+import {
+  type AclCommand,
+  type AgentIdentity,
+  agentTokenAccessor,
+  type JoinCodeUse,
+  newAgentToken,
+  refused,
+  type ServerContext,
+  type TokenRecord,
+} from "../../core/agent/extension.ts";
+import type { AgentConfig, Clock, Crypto } from "../../core/plugin/mod.ts";
 
-interface ClientTokensOptions {
+interface ClientTokensOptions extends Pick<ServerContext, "catalog" | "store" | "members"> {
   readonly clock: Clock;
   readonly crypto: Crypto;
-  readonly catalog: Pick<Catalog, "evaluate">;
   readonly config: Pick<AgentConfig, "datacenter">;
-  readonly store: Pick<StoreApi, "write"> & { fresh(consistency: Consistency): Promise<void> };
-  readonly members: { members(pool: "lan"): readonly Member[] };
 }
 
 export class ClientTokens {

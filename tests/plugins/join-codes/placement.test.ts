@@ -1,6 +1,6 @@
 /** The address, ports and name that a joining agent chooses, on a machine that exists only here. */
-import { placement } from "../../../core/agent/newcomer/placement.ts";
-import type { EnrollRuntime } from "../../../core/agent/newcomer/redeem.ts";
+import { placement } from "../../../plugins/join-codes/placement.ts";
+import type { EnrollRuntime } from "../../../plugins/join-codes/redeem.ts";
 import type { Issuer } from "../../../core/acl/join-code.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -1,73 +1,69 @@
 /** A server as the issuer of join codes. The log decides who gets the last use. */
-import { permissionsTo } from "../../acl/operations.ts";
-import type { AclApi } from "../../api/acl.ts";
-import { demandAll } from "../../api/admit.ts";
-import type { InvitesApi, Sender } from "../../api/invites.ts";
-import type { Catalog } from "../../catalog/catalog.ts";
-import type { JoinCodeCommand } from "../../catalog/commands.ts";
-import type { AgentConfig } from "../../config/config.ts";
-import type { Redeemer } from "../../endpoints/invites.ts";
 import {
   createCode,
+  demandAll,
+  type Denial,
   derive,
   type Grant,
   grantedServersMax,
   isHostName,
-  openRequest,
-  type ProvenRequest,
-  type RedeemAnswer,
-  type RedeemRequest,
-} from "../../acl/join-code-exchange.ts";
-import {
-  defaultTerms,
-  type Denial,
   type JoinCodeRecord,
   type JoinCodeTerms,
   type JoinCodeUse,
   listed,
   type ListedJoinCode,
   type Obstacle,
+  openRequest,
+  type ProvenRequest,
+  type RedeemAnswer,
+  type RedeemRequest,
+  type ServerContext,
+  serverOf,
   termsFault,
   withUse,
-} from "../../catalog/join-code-records.ts";
-import { type Address, type Clock, type Crypto, formatAddress, type Logger } from "../../ports/mod.ts";
-import type { AgentTls } from "../../tls/tls.ts";
-import { AgentError } from "../../types/errors.ts";
+} from "../../core/agent/extension.ts";
+import {
+  type AclApi,
+  type Address,
+  type AgentApi,
+  AgentError,
+  type Clock,
+  type Crypto,
+  formatAddress,
+  type JoinCodeCommand,
+  type Logger,
+} from "../../core/plugin/mod.ts";
 import { ClientTokens } from "./client-tokens.ts";
-import type { Members } from "../members/members.ts";
-import { serverOf } from "../members/servers.ts";
-import type { ServerStore } from "./store.ts";
 
-interface InvitesOptions {
-  readonly config: AgentConfig;
-  readonly currentConfig: () => AgentConfig;
+interface ServerIssuerOptions {
+  readonly agent: Pick<AgentApi, "config" | "addresses">;
   readonly acl: AclApi;
-  readonly tls: Pick<AgentTls, "authorities">;
+  readonly server: ServerContext;
   readonly clock: Clock;
-  readonly sockets: boolean;
   readonly crypto: Crypto;
   readonly logger: Logger;
-  readonly catalog: Catalog;
-  readonly store: ServerStore;
-  readonly members: Members;
 }
 
-export class Invites implements InvitesApi, Redeemer {
-  readonly #options: InvitesOptions;
+/** The code cannot be shown again. */
+export type CreatedJoinCode = { readonly ID: string; readonly Code: string; readonly Encrypted: boolean };
 
-  constructor(options: InvitesOptions) {
+/** With `acl.issue_agent_tokens`, a join code also makes tokens. */
+const permissionsToIssueTokens = [{ resource: "acl", action: "write" }] as const;
+
+export class ServerIssuer {
+  readonly #options: ServerIssuerOptions;
+
+  constructor(options: ServerIssuerOptions) {
     this.#options = options;
   }
 
-  async create(
-    { ttl = defaultTerms.ttl, usesMax = defaultTerms.usesMax }: Partial<JoinCodeTerms> = {},
-    { token }: Sender = {},
-  ): ReturnType<InvitesApi["create"]> {
-    const { sockets, crypto, logger, store, members, config, acl } = this.#options;
-    const { issuesAgentTokens } = config.acl;
-    if (issuesAgentTokens) await demandAll(acl, token, permissionsTo.inviteWithToken);
-    const terms = { ttl, usesMax };
-    const fault = sockets ? termsFault(terms) : "An agent without sockets cannot be joined";
+  /** Rejects with `bad-request` for terms that are out of range. */
+  async create(terms: JoinCodeTerms, token: string): Promise<CreatedJoinCode> {
+    const { agent, crypto, logger, acl } = this.#options;
+    const { store, members } = this.#options.server;
+    const { issuesAgentTokens } = agent.config.acl;
+    if (issuesAgentTokens) await demandAll(acl, token, permissionsToIssueTokens);
+    const fault = agent.addresses("server").length > 0 ? termsFault(terms) : "An agent without sockets cannot be joined";
     if (fault !== undefined) throw new AgentError("bad-request", { message: fault });
     const { code, keys } = await createCode(crypto.web(), { kind: "server", address: members.serverAddress() });
     await this.#write({
@@ -76,12 +72,12 @@ export class Invites implements InvitesApi, Redeemer {
       terms,
       now: store.now(),
     });
-    logger.log("info", "Join code created", { id: keys.id, uses: usesMax });
-    return { id: keys.id, code, isEncrypted: members.gossipKey() !== "" };
+    logger.log("info", "Join code created", { id: keys.id, uses: terms.usesMax });
+    return { ID: keys.id, Code: code, Encrypted: members.gossipKey() !== "" };
   }
 
   async list(): Promise<readonly ListedJoinCode[]> {
-    return (await this.#current()).map((invite) => listed(invite, this.#options.store.now()));
+    return (await this.#current()).map((record) => listed(record, this.#options.server.store.now()));
   }
 
   async revoke(id: string): Promise<void> {
@@ -106,23 +102,24 @@ export class Invites implements InvitesApi, Redeemer {
   }
 
   async #admit(id: string, request: ProvenRequest): Promise<Partial<Grant> | Denial | Obstacle> {
-    const { crypto, store, currentConfig } = this.#options;
-    const agentTokens = new ClientTokens(this.#options);
-    const { acl, tls, autoEncrypt } = currentConfig();
+    const { agent, clock, crypto, server } = this.#options;
+    const { catalog, store, members } = server;
+    const agentTokens = new ClientTokens({ clock, crypto, catalog, store, members, config: agent.config });
+    const { acl, tls, autoEncrypt } = agent.config;
     const grant = this.#grant();
-    const invite = await this.#find(id);
-    const issues = request.wantsToken && acl.issuesAgentTokens && invite?.grantsToken === true;
+    const record = await this.#find(id);
+    const issues = request.wantsToken && acl.issuesAgentTokens && record?.grantsToken === true;
     // With the name in it, one use cannot fetch tokens for several names.
     const granted = id + grant.gossipKey + (issues ? `/${request.use.node}` : "");
     const use = { ...request.use, fingerprint: await derive(crypto.web(), granted, "fingerprint") };
     // A spent code or a recorded request must not let its holder write to the log, or try names.
-    const expected = withUse(invite, use, store.now());
+    const expected = withUse(record, use, store.now());
     if (typeof expected === "string") return expected;
     const getsCertificate = autoEncrypt.allowTls && (issues || !request.wantsToken || !acl.isEnabled);
     if (request.wantsCertificate && tls.rpc.verifyIncoming && !getsCertificate) return "needs-tls";
     if (issues && !request.isNameExact) return "name-invalid";
-    if (expected !== invite) {
-      // The token comes first. A counted use without one then means that an operator has deleted it.
+    if (expected !== record) {
+      // The token comes first. A counted use without one then means that an operator deleted it.
       if (issues && !(await agentTokens.issue(use))) return "name-taken";
       const denial = await this.#count(id, use);
       if (denial !== undefined && issues) await agentTokens.withdraw(use);
@@ -133,17 +130,17 @@ export class Invites implements InvitesApi, Redeemer {
   }
 
   async #count(id: string, use: JoinCodeUse): Promise<Denial | undefined> {
-    const { store } = this.#options;
+    const { store } = this.#options.server;
     if (await this.#write({ kind: "inviteUse", id, use, now: store.now() })) return undefined;
     const outcome = withUse(await this.#find(id), use, store.now());
-    // If the invite looks open here, the leader's clock is ahead of this server's.
+    // If the code looks open here, the leader's clock is ahead of this server's.
     return typeof outcome === "string" ? outcome : "expired";
   }
 
   #security(agentToken: string): Pick<Grant, "acl" | "tls"> {
-    const { acl, tls, autoEncrypt, domain } = this.#options.currentConfig();
+    const { acl, tls, autoEncrypt, domain } = this.#options.agent.config;
     const { primaryDatacenter, defaultPolicy, issuesAgentTokens } = acl;
-    const authorities = this.#options.tls.authorities.join("");
+    const authorities = this.#options.server.tls.authorities.join("");
     return {
       ...(acl.isEnabled && { acl: { primaryDatacenter, defaultPolicy, issuesAgentTokens, agentToken } }),
       ...(tls.rpc.verifyIncoming && {
@@ -153,7 +150,8 @@ export class Invites implements InvitesApi, Redeemer {
   }
 
   #grant(): Pick<Grant, "datacenter" | "gossipKey" | "servers" | "hostNames"> {
-    const { members, config } = this.#options;
+    const { members } = this.#options.server;
+    const { config } = this.#options.agent;
     const servers = members
       .members("lan")
       .filter((member) => member.status === "alive" && serverOf(member, config.datacenter) !== undefined)
@@ -164,16 +162,16 @@ export class Invites implements InvitesApi, Redeemer {
   }
 
   async #find(id: string): Promise<JoinCodeRecord | undefined> {
-    return (await this.#current()).find((invite) => invite.id === id);
+    return (await this.#current()).find((record) => record.id === id);
   }
 
   async #current(): Promise<readonly JoinCodeRecord[]> {
-    await this.#options.store.fresh("consistent");
-    return this.#options.catalog.joinCodes;
+    await this.#options.server.store.fresh("consistent");
+    return this.#options.server.catalog.joinCodes;
   }
 
   async #write(command: JoinCodeCommand): Promise<boolean> {
-    const result = await this.#options.store.write(command);
+    const result = await this.#options.server.store.write(command);
     if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
     return result.kind === "took" && result.effect;
   }

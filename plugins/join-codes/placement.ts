@@ -1,16 +1,20 @@
 /**
- * Chooses a newcomer's bind address. On the issuer's own machine, where people try things out, it
+ * Chooses a new agent's bind address. On the issuer's own machine, where people try things out, it
  * also chooses ports and a name that the agents there do not have.
  */
-import type { Settings } from "../../config/decode.ts";
-import { defaultSettings } from "../../config/defaults.ts";
-import { parseHttpUrl } from "../../go/http-url.ts";
-import { inNetworks, parseUnmappedIp, specialNetworks } from "../../go/ip.ts";
-import { type Issuer, isOnLoopback } from "../../acl/join-code.ts";
-import type { Address, Host, Streams } from "../../ports/mod.ts";
-import { toHex } from "../../types/bytes.ts";
-import { AgentError } from "../../types/errors.ts";
-import type { Millis } from "../../types/ids.ts";
+import { defaultSettings, isOnLoopback, type Issuer, type Settings } from "../../core/agent/extension.ts";
+import {
+  type Address,
+  AgentError,
+  type Host,
+  inNetworks,
+  type Millis,
+  parseHttpUrl,
+  parseUnmappedIp,
+  specialNetworks,
+  type Streams,
+  toHex,
+} from "../../core/plugin/mod.ts";
 import type { EnrollRuntime } from "./redeem.ts";
 
 const portKeys = ["ports.http", "ports.dns", "ports.server", "ports.serf_lan", "ports.serf_wan"];
@@ -24,7 +28,7 @@ const loopback = "127.0.0.1";
 /** Returns values by their keys in the configuration. */
 export async function placement(
   issuer: Issuer,
-  given: Settings,
+  settings: Settings,
   runtime: EnrollRuntime,
 ): Promise<Record<string, string | number>> {
   const { host, streams, crypto } = runtime;
@@ -35,10 +39,10 @@ export async function placement(
     // The way to a rendezvous may lead through the internet, where gossip does not belong.
     const isFit = address !== undefined && (issuer.kind === "server" || isPrivate(address));
     // With an advertised address, Consul's default of all interfaces is sure to include it.
-    return isFit && !given.has("advertise_addr") ? { bind_addr: address } : {};
+    return isFit && !settings.has("advertise_addr") ? { bind_addr: address } : {};
   }
   const address = isOwnAddress(target.host, host) ? target.host : loopback;
-  const keys = portKeys.filter((key) => !given.has(key));
+  const keys = portKeys.filter((key) => !settings.has(key));
   // A server here is an agent, and is likely to have the default ports and name.
   for (let shift = issuer.kind === "server" ? shiftStep : 0; shift <= shiftMax; shift += shiftStep) {
     const ports = Object.fromEntries(keys.map((key) => [key, Number(defaultSettings.get(key)) + shift]));
@@ -62,7 +66,7 @@ function isPrivate(address: string): boolean {
   return ip !== undefined && inNetworks(ip, specialNetworks);
 }
 
-/** The address from which this machine reaches `target`. Undefined if it does not, or only by a proxy. */
+/** The address from which this machine reaches `target`. Undefined without a direct route. */
 async function addressTowards(target: Address, streams: Streams): Promise<string | undefined> {
   const stream = await streams.connect(target, { timeout: routeTimeout }).catch(() => undefined);
   const address = stream?.local.host;

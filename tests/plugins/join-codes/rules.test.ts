@@ -1,6 +1,6 @@
 /** Join codes without a network: their text, the exchange, and the catalog's count. */
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import { redeem } from "../../../core/agent/newcomer/redeem.ts";
+import { redeem } from "../../../plugins/join-codes/redeem.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/commands.ts";
 import { createCode, createKeyPair, openAnswer, openRequest, seal, sealRequest } from "../../../core/acl/join-code-exchange.ts";
@@ -38,41 +38,43 @@ describe("the exchange", () => {
   const grant = { datacenter: "east", gossipKey: "key", servers: ["10.0.0.1:8301"], infrastructure: "", token: "" };
   async function begin(issuer: Issuer) {
     const { secret, keys } = await createCode(web, issuer);
-    const newcomer = { issuer, secret, pair: await createKeyPair(web), node: "new\n" };
-    const request = await openRequest(web, keys, (await sealRequest(web, newcomer)).Sealed);
+    const enrollment = { issuer, secret, pair: await createKeyPair(web), node: "new\n" };
+    const request = await openRequest(web, keys, (await sealRequest(web, enrollment)).Sealed);
     if (request === undefined) throw new Error("the request was refused");
-    return { keys, newcomer, request };
+    return { keys, enrollment, request };
   }
 
   it("keeps the grant from an eavesdropper who also has the code", async () => {
-    const { newcomer, request } = await begin(server);
+    const { enrollment, request } = await begin(server);
     const answer = await request.answer(grant);
     assert.equal(request.use.node, "new?");
-    assert.deepEqual(await openAnswer(web, newcomer, answer), grant);
-    const pair = { ...(await createKeyPair(web)), publicKey: newcomer.pair.publicKey };
-    assert.equal(await openAnswer(web, { ...newcomer, pair }, answer), undefined);
+    assert.deepEqual(await openAnswer(web, enrollment, answer), grant);
+    const pair = { ...(await createKeyPair(web)), publicKey: enrollment.pair.publicKey };
+    assert.equal(await openAnswer(web, { ...enrollment, pair }, answer), undefined);
   });
 
   it("refuses a request made from the issuer's records, or from another secret", async () => {
-    const { keys, newcomer } = await begin(server);
-    const forged = ["", ...Object.values(keys)].map((proof) => seal(web, keys.requestKey, { proof, ...newcomer.pair, node: "" }));
-    const other = await sealRequest(web, { ...newcomer, secret: new Uint8Array(16) });
-    const offCurve = await sealRequest(web, { ...newcomer, pair: { privateKey: "", publicKey: `04${"01".repeat(64)}` } });
+    const { keys, enrollment } = await begin(server);
+    const forged = ["", ...Object.values(keys)].map((proof) =>
+      seal(web, keys.requestKey, { proof, ...enrollment.pair, node: "" }),
+    );
+    const other = await sealRequest(web, { ...enrollment, secret: new Uint8Array(16) });
+    const offCurve = await sealRequest(web, { ...enrollment, pair: { privateKey: "", publicKey: `04${"01".repeat(64)}` } });
     for (const sealed of [...(await Promise.all(forged)), other.Sealed, offCurve.Sealed, "", "zz"])
       assert.equal(await openRequest(web, keys, sealed), undefined);
   });
 
   it("lets no issuer write to the joining agent's terminal", async () => {
-    const { newcomer, request } = await begin(server);
+    const { enrollment, request } = await begin(server);
     const evil = "a\n\x1b[2J".repeat(200);
-    assert.equal(await openAnswer(web, newcomer, await request.answer({ ...grant, datacenter: evil.slice(0, 6) })), undefined);
+    assert.equal(await openAnswer(web, enrollment, await request.answer({ ...grant, datacenter: evil.slice(0, 6) })), undefined);
     const runtime = {
       crypto: createCrypto(),
       clock: { after: (_delay: number, then: () => void) => then() },
       httpClient: { request: () => Promise.reject(new Error(evil)) },
     };
-    const tell = (sentence: string): void => assert.match(sentence, /^[ -~]{1,1100}$/);
-    await assert.rejects(redeem({ ...newcomer, issuer: rendezvous }, runtime as never, tell), { code: "config-invalid" });
+    const print = (sentence: string): void => assert.match(sentence, /^[ -~]{1,1100}$/);
+    await assert.rejects(redeem({ ...enrollment, issuer: rendezvous }, runtime as never, print), { code: "config-invalid" });
   });
 
   it("lets no server name a provider, and no rendezvous server choose the gossip key", async () => {
@@ -80,8 +82,8 @@ describe("the exchange", () => {
       [server, ["provider=exec command=evil"]],
       [rendezvous, []],
     ] as const) {
-      const { newcomer, request } = await begin(issuer);
-      assert.equal(await openAnswer(web, newcomer, await request.answer({ ...grant, servers })), undefined);
+      const { enrollment, request } = await begin(issuer);
+      assert.equal(await openAnswer(web, enrollment, await request.answer({ ...grant, servers })), undefined);
     }
   });
 });

@@ -1,24 +1,34 @@
-/** Carries a newcomer's request to the issuer: by RPC to a server, by HTTP to a rendezvous. */
-import { refuse } from "../../config/values.ts";
-import { redeemCall } from "../../endpoints/invites.ts";
-import { describeIssuer, isOnLoopback } from "../../acl/join-code.ts";
+/** Carries a new agent's request to the issuer: by RPC to a server, by HTTP to a rendezvous. */
 import {
-  type Grant,
+  callOnce,
+  type Denial,
+  describeIssuer,
   type Enrollment,
+  firstByte,
+  type Grant,
+  isOnLoopback,
+  type Obstacle,
   openAnswer,
-  type RedeemRequest,
   redeemPath,
+  type RedeemRequest,
+  refuse,
+  RpcClient,
   sealRequest,
-} from "../../acl/join-code-exchange.ts";
-import type { Denial, Obstacle } from "../../catalog/join-code-records.ts";
-import type { Address, Runtime } from "../../ports/mod.ts";
-import { callOnce, RpcClient } from "../../rpc/client.ts";
-import { firstByte } from "../../rpc/first-byte.ts";
-import { text, utf8 } from "../../types/bytes.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
-import type { Millis } from "../../types/ids.ts";
-import { isObject, type Json, type JsonObject } from "../../types/json.ts";
-import { oneLine } from "../../types/one-line.ts";
+} from "../../core/agent/extension.ts";
+import {
+  type Address,
+  AgentError,
+  isObject,
+  type Json,
+  type JsonObject,
+  messageOf,
+  type Millis,
+  oneLine,
+  type Runtime,
+  text,
+  utf8,
+} from "../../core/plugin/mod.ts";
+import { redeemCall } from "./wire.ts";
 
 export type EnrollRuntime = Required<Pick<Runtime, "clock" | "crypto" | "host" | "streams" | "httpClient" | "openStorage">> &
   Pick<Runtime, "tls">;
@@ -35,14 +45,14 @@ const denials: Readonly<Record<Denial, string>> = {
   "used-up": "is used up",
 };
 
-interface Applicant extends Enrollment {
+interface TlsEnrollment extends Enrollment {
   /** Unless a grant brings TLS, a server with `verify_incoming` would not serve this agent. */
   readonly lacksTls?: boolean;
   /** The reason why no grant can bring this agent TLS, with the remedy. */
   readonly tlsFault?: string | undefined;
 }
 
-function explain(reason: Denial | Obstacle, { issuer, node, tlsFault }: Applicant): string {
+function explain(reason: Denial | Obstacle, { issuer, node, tlsFault }: TlsEnrollment): string {
   const again = "Then start it again with the same code";
   switch (reason) {
     case "needs-tls": {
@@ -65,11 +75,15 @@ function explain(reason: Denial | Obstacle, { issuer, node, tlsFault }: Applican
 }
 
 /** Rejects with `config-invalid` if the issuer denies the code, demands TLS, or never answers. */
-export async function redeem(newcomer: Applicant, runtime: EnrollRuntime, tell: (sentence: string) => void): Promise<Grant> {
-  const { issuer } = newcomer;
+export async function redeem(
+  enrollment: TlsEnrollment,
+  runtime: EnrollRuntime,
+  print: (sentence: string) => void,
+): Promise<Grant> {
+  const { issuer } = enrollment;
   for (let attempt = 0; ; attempt++) {
-    const outcome = await ask(newcomer, runtime).catch((error: unknown) => ({ problem: messageOf(error) }));
-    if (typeof outcome === "string") throw refuse(explain(outcome, newcomer));
+    const outcome = await ask(enrollment, runtime).catch((error: unknown) => ({ problem: messageOf(error) }));
+    if (typeof outcome === "string") throw refuse(explain(outcome, enrollment));
     if (!("problem" in outcome)) return outcome;
     const failure = oneLine(`Cannot redeem the join code with ${describeIssuer(issuer)}: ${outcome.problem}`, failureLengthMax);
     const pause = pauses[attempt];
@@ -79,30 +93,30 @@ export async function redeem(newcomer: Applicant, runtime: EnrollRuntime, tell: 
         : "Check that it runs and that this machine can reach it, then start the agent again";
       throw refuse(`${failure}. ${remedy}`);
     }
-    tell(`${failure}. Trying again`);
+    print(`${failure}. Trying again`);
     await new Promise<void>((resolve) => runtime.clock.after(pause, resolve));
   }
 }
 
-async function ask(newcomer: Applicant, runtime: EnrollRuntime): Promise<Grant | Denial | Obstacle> {
-  const { issuer } = newcomer;
+async function ask(enrollment: TlsEnrollment, runtime: EnrollRuntime): Promise<Grant | Denial | Obstacle> {
+  const { issuer } = enrollment;
   const web = runtime.crypto.web();
-  const request = await sealRequest(web, newcomer);
+  const request = await sealRequest(web, enrollment);
   const { answer, demandsTls } =
     issuer.kind === "server"
-      ? await askServer(issuer.address, request, runtime, newcomer)
+      ? await askServer(issuer.address, request, runtime, enrollment)
       : { answer: await askRendezvous(issuer.url, request, runtime), demandsTls: false };
-  const outcome = await openAnswer(web, newcomer, answer);
+  const outcome = await openAnswer(web, enrollment, answer);
   if (outcome === undefined) throw refuse("the answer does not come from the code's issuer");
   // A server of an earlier release brings no TLS. The key pair may ask again at no cost.
-  return typeof outcome !== "string" && demandsTls && newcomer.lacksTls && outcome.tls === undefined ? "needs-tls" : outcome;
+  return typeof outcome !== "string" && demandsTls && enrollment.lacksTls && outcome.tls === undefined ? "needs-tls" : outcome;
 }
 
 async function askServer(
   address: Address,
   request: RedeemRequest,
   runtime: EnrollRuntime,
-  { tlsFault }: Applicant,
+  { tlsFault }: TlsEnrollment,
 ): Promise<{ readonly answer: JsonObject; readonly demandsTls: boolean }> {
   const client = new RpcClient(runtime);
   const { method, args, result } = redeemCall(request);

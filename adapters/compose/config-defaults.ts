@@ -1,0 +1,30 @@
+/** Lets plugins supply defaults while the configuration is loaded (`Plugin.configDefaults`). */
+import type { Settings } from "../../core/config/decode.ts";
+import type { ConfigSources } from "../../core/config/load.ts";
+import { mergeSettings } from "../../core/config/merge.ts";
+import type { AnyPlugin } from "../../core/plugin/host.ts";
+import type { ConfigDefaultsContext } from "../../core/plugin/plugin.ts";
+import { requirePlugin } from "./required-plugins.ts";
+
+interface PluginDefaultsOptions extends Pick<ConfigDefaultsContext, "runtime" | "print"> {
+  readonly plugins: readonly AnyPlugin[];
+  /** Counts if no source sets `join_code`. */
+  readonly joinCode: string | undefined;
+}
+
+/** The first load of the returned sources asks the plugins. Reloads reuse their answers. */
+export function withPluginDefaults(sources: ConfigSources, options: PluginDefaultsOptions): ConfigSources {
+  const { plugins, joinCode, runtime, print } = options;
+  const ask = async (settings: Settings): Promise<Settings> => {
+    // Otherwise the agent would start outside its cluster, without the code's ACLs and TLS.
+    if (settings.get("join_code") || sources.scalars.has("join_code")) requirePlugin("join-codes", "join_code", plugins);
+    const answers: Settings[] = [];
+    for (const plugin of plugins)
+      if (plugin.configDefaults !== undefined) answers.push(await plugin.configDefaults({ runtime, sources, settings, print }));
+    return mergeSettings(answers);
+  };
+  let defaults: Promise<Settings> | undefined;
+  // Every other source overrides `lists`.
+  const lists = joinCode ? new Map(sources.lists).set("join_code", joinCode) : sources.lists;
+  return { ...sources, lists, defaultsFor: (settings) => (defaults ??= ask(settings)) };
+}

@@ -1,0 +1,82 @@
+/**
+ * Join codes (docs/join-codes.md): a server issues them, and a new agent enrolls with one.
+ *
+ *   /v1/operator/invites ──────────────► wire.ts ──► issuer.ts ──► the catalog, client-tokens.ts
+ *   a new agent: enroll.ts ──► redeem.ts ───┘
+ *
+ * core/catalog/join-code-records.ts has the invariants.
+ */
+import { admit, defaultTerms, type JoinCodeTerms, permissionsTo, rpcMethods, termsFault } from "../../core/agent/extension.ts";
+import { AgentError, parseDuration, type Permission, type Plugin, type PluginContext } from "../../core/plugin/mod.ts";
+import {
+  emptyReply,
+  type HttpRequest,
+  httpRoutes,
+  isPretty,
+  jsonReply,
+  Refusal,
+  type Route,
+  writeOptions,
+} from "../http/extension.ts";
+import { enroll } from "./enroll.ts";
+import { ServerIssuer } from "./issuer.ts";
+import { createCall, joinCodeMethods, listCall, permissionsToCreate, revokeCall } from "./wire.ts";
+
+export const joinCodesPlugin: Plugin = {
+  name: "join-codes",
+  configDefaults: enroll,
+  setup(context) {
+    const { agent, rpc, server, runtime, logger, extend } = context;
+    const { clock, crypto } = runtime;
+    const issuer = server && new ServerIssuer({ agent, acl: rpc.acl, server, clock, crypto, logger });
+    if (issuer !== undefined) for (const method of joinCodeMethods(issuer)) extend(rpcMethods, method);
+    for (const route of joinCodeRoutes(context)) extend(httpRoutes, route);
+  },
+};
+
+/** Consul does not have these routes. */
+function joinCodeRoutes({ agent, rpc }: PluginContext<undefined>): readonly Route[] {
+  const refuseOtherDatacenter = ({ query }: HttpRequest): void => {
+    if (!["", agent.config.datacenter].includes(query.get("dc")))
+      throw new Refusal(400, "Only the agents of a datacenter manage its join codes. Ask one of them");
+  };
+  const admitted = (request: HttpRequest, permissions: readonly Permission[]) =>
+    admit(agent, { token: writeOptions(request, agent).token ?? "" }, permissions);
+  const create = async (request: HttpRequest) => {
+    const terms = readTerms(request);
+    const options = await admitted(request, permissionsToCreate);
+    // The server checks too, but its error would reach a client agent without a code.
+    const fault = termsFault(terms);
+    if (fault !== undefined) throw new AgentError("bad-request", { message: fault });
+    return rpc.call(createCall(terms), options);
+  };
+  const list = async (request: HttpRequest) => rpc.call(listCall, await admitted(request, permissionsTo.inspect));
+  return [
+    {
+      path: "/v1/operator/invites",
+      methods: ["GET", "PUT"],
+      needs: "inside",
+      async handle(request) {
+        refuseOtherDatacenter(request);
+        const answer = await (request.method === "PUT" ? create : list)(request);
+        return jsonReply(JSON.stringify(answer), isPretty(request, agent));
+      },
+    },
+    {
+      path: "/v1/operator/invites/",
+      methods: ["DELETE"],
+      needs: "inside",
+      async handle(request) {
+        refuseOtherDatacenter(request);
+        await rpc.call(revokeCall(request.rest), await admitted(request, permissionsTo.operate));
+        return emptyReply();
+      },
+    },
+  ];
+}
+
+function readTerms({ query }: HttpRequest): JoinCodeTerms {
+  const ttl = parseDuration(query.get("ttl") || `${defaultTerms.ttl}ms`);
+  if (ttl.kind === "invalid") throw new Refusal(400, `Invalid ttl: ${ttl.problem}`);
+  return { ttl: ttl.millis, usesMax: Number(query.get("uses") || defaultTerms.usesMax) };
+}
