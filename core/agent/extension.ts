@@ -107,10 +107,8 @@ export type { Field, FieldTable } from "../catalog/filter-fields.ts";
 export { compileFilter, type Predicate, serverPrefix } from "../catalog/filter.ts";
 export { idFault, idLookupFault } from "../catalog/uuid.ts";
 export { topics, type Unwatch } from "../catalog/watch.ts";
-// Permissions of operations outside the store.
+// Permissions of operations outside the store, and what the configuration allows.
 export { permissionsTo } from "../acl/operations.ts";
-
-// Replication from the primary datacenter.
 export { type AclConfig, defaultIntentionAction } from "../config/acl.ts";
 export { requireWritable } from "../config/snapshot-copy.ts";
 
@@ -184,7 +182,7 @@ export { entryIndexes } from "../catalog/intentions.ts";
 export { type ConfigEntryRecord, type IntentionRecord, type RoutingCommand, unlessHidden } from "../catalog/routing-records.ts";
 export { laterIntention, tenancy } from "../definitions/later-fields.ts";
 
-// Blocking reads over RPC, and the wire form of times, maps and the records of the CA.
+// The CA and discovery chains in RPC.
 export { caRoots, decodeCaConfiguration, decodeRoots, writeRoots } from "../endpoints/connect-ca.ts";
 export { discoveryChain } from "../endpoints/discovery-chain.ts";
 export { encodeJsonObject } from "../endpoints/wire-values.ts";

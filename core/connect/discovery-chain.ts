@@ -7,7 +7,7 @@
  * empty field is absent. discovery-chain-compiler.ts makes it.
  */
 import type { ConfigEntry, EntryKind, Route } from "./config-entries.ts";
-import { routeShape, shapes } from "./entry-schema.ts";
+import { routeShape, type StructShape, shapes } from "./entry-schema.ts";
 
 export type DiscoveryChain = {
   readonly ServiceName: string;
@@ -100,7 +100,7 @@ const targetShape = struct({
   Name: text,
 });
 
-export const chainShape = struct({
+export const chainShape: StructShape = struct({
   ServiceName: text,
   Namespace: text,
   Datacenter: text,
@@ -111,7 +111,7 @@ export const chainShape = struct({
   Targets: map(targetShape),
 });
 
-export const overridesShape = struct({
+export const overridesShape: StructShape = struct({
   OverrideMeshGateway: struct({ Mode: text }),
   OverrideProtocol: text,
   OverrideConnectTimeout: duration,

@@ -56,7 +56,7 @@ const httpMatch = optional({
   Methods: list(text),
 });
 
-export const routeShape = struct({
+export const routeShape: StructShape = struct({
   Match: optional({ HTTP: httpMatch }),
   Destination: optional({
     RequestTimeout: duration,
@@ -104,7 +104,7 @@ const headerRule = struct({
   IgnoreCase: flag,
 });
 const requestRule = struct({ PathExact: text, PathPrefix: text, PathRegex: text, Header: list(headerRule), Methods: list(text) });
-export const permissionsShape = struct({ Permissions: list(struct({ Action: text, HTTP: requestRule })) });
+export const permissionsShape: StructShape = struct({ Permissions: list(struct({ Action: text, HTTP: requestRule })) });
 const intentionSource = struct({
   Name: text,
   Namespace: text,
@@ -120,13 +120,13 @@ const intentionSource = struct({
 });
 
 /** This kind is a view of another table: see service-intentions.ts. */
-export const serviceIntentionsShape = struct({ ...head, Sources: list(intentionSource), ...meta });
+export const serviceIntentionsShape: StructShape = struct({ ...head, Sources: list(intentionSource), ...meta });
 
 /** The fields that entries of all kinds have. */
-export const commonShape = struct({ ...head, ...meta });
+export const commonShape: StructShape = struct({ ...head, ...meta });
 
 /** The shape of `ServiceConfig` in service-config.ts. */
-export const serviceConfigShape = struct({
+export const serviceConfigShape: StructShape = struct({
   ProxyConfig: freeForm,
   ...defaults,
   UpstreamIDConfigs: list(struct({ Upstream: struct({ ID: text }), Config: freeForm })),

@@ -87,7 +87,7 @@ export function intentionText(intention: Intention): string {
 }
 
 /** The ends under Consul's names, as JSON and the wire have them. */
-export function endFields({ source, destination }: Ends) {
+export function endFields({ source, destination }: Ends): Readonly<Record<string, string>> {
   return {
     SourceNS: source.namespace,
     SourceName: source.name,

@@ -61,7 +61,7 @@ export { translation } from "./routes/translate.ts";
 export { checkJson, nodeJson, nodeServiceJson } from "./shapes.ts";
 export { effectiveConsistency, joined, metaHeaders, unknownMeta } from "./shared.ts";
 // Request bodies, decoded as Go decodes them.
-export { type Decoded, type GoFields, type GoType } from "../../core/go/json-decode.ts";
+export type { Decoded, GoFields, GoType } from "../../core/go/json-decode.ts";
 export { decodeOrRefuse, fields, flag, jsonBodyBytesMax, list, number, text, texts } from "./bodies.ts";
 
 // The caller and the parameters of a request; Go's JSON and the headers of replies.

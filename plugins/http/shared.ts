@@ -126,7 +126,10 @@ export function* renderedObject<Item>(
 export type RenderLong<Item> = (items: Iterable<Item | undefined>, meta: () => ReadMeta, pretty: boolean) => Steps<RenderedBody>;
 
 /** Renders short answers with the same steps as long ones. */
-export function renderers<Item>(renderLong: RenderLong<Item>) {
+export function renderers<Item>(renderLong: RenderLong<Item>): {
+  readonly renderLong: RenderLong<Item>;
+  readonly render: (items: readonly Item[], meta: ReadMeta, pretty: boolean) => RenderedBody;
+} {
   return {
     renderLong,
     render: (items: readonly Item[], meta: ReadMeta, pretty: boolean) => finish(renderLong(items, () => meta, pretty)),
