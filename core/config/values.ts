@@ -60,7 +60,7 @@ export class Values {
   }
 
   /** One IP address, with templates filled in. Undefined when there is none. */
-  ip(key: string, given = this.text(key)): string | undefined {
+  ip(key: string, given: string = this.text(key)): string | undefined {
     return given === "" ? undefined : expandIp(key, given, this.#host, this.problems);
   }
 
@@ -75,7 +75,7 @@ export class Values {
   }
 
   /** A text with an address in it, such as a URL, with templates filled in. */
-  readonly filled = (key: string, given = this.text(key)): string => expandWithin(key, given, this.#host, this.problems);
+  readonly filled = (key: string, given: string = this.text(key)): string => expandWithin(key, given, this.#host, this.problems);
 
   refuseProblems(): void {
     if (this.problems.length > 0) throw refuse(errorList(this.problems));
