@@ -19,7 +19,7 @@ import { isDeletion } from "../../core/catalog/kv-history.ts";
 import type { CheckSince, KvRecord } from "../../core/catalog/records.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { type Address, type Clock, formatAddress, type Host, type Runtime } from "../../core/ports/mod.ts";
-import { inTime } from "../../core/time/in-time.ts";
+import { withTimeout } from "../../core/time/in-time.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { DiscoveryProvider } from "../../plugins/auto-join/extension.ts";
@@ -123,7 +123,7 @@ export interface AgentHandle {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-export interface EmbeddedParts {
+export interface Preset {
   readonly createRuntime: (options: {
     logSink: (line: string) => void;
     logLevel: "error" | "info";
@@ -146,26 +146,26 @@ export interface EmbeddedParts {
  * others waits for them for a while; a server with `bootstrap_expect` does not, because its program
  * may start the others next. If this rejects, nothing is left running.
  */
-export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateAgentOptions = {}): Promise<AgentHandle> {
+export async function createEmbeddedAgent(preset: Preset, options: CreateAgentOptions = {}): Promise<AgentHandle> {
   refuseUnknownOptions("createAgent", options, ["config", "listen", "dataDir", "joinCode", "plugins", "log", "overrides"]);
   const listen = listenOf(options);
-  const ports = parts.createRuntime({
+  const ports = preset.createRuntime({
     logSink: options.log ?? (() => {}),
     logLevel: options.log === undefined ? "error" : "info",
   });
   const composition = new Composition(ports, [
-    ...(parts.overrides ?? []),
+    ...(preset.overrides ?? []),
     ...(options.overrides ?? []),
     override(tokens.port("httpServer"), (server) => captureHttp(listen === "none" ? undefined : server)),
   ]);
   const runtime = composition.runtime as Runtime & { readonly host: Host; readonly httpServer: CapturedHttp };
-  const listed = listedPlugins(parts, options);
-  const { config, others } = await configure(parts, options, listen, runtime, composition.replaced(listed));
+  const listed = listedPlugins(preset, options);
+  const { config, others } = await configure(preset, options, listen, runtime, composition.replaced(listed));
   if (options.log !== undefined) ports.logger.setLevel(config.logLevel);
-  const plugins = composition.plugins(await withLoadedPlugins(parts, options, config, runtime, listed), parts.socketPlugins);
+  const plugins = composition.plugins(await withLoadedPlugins(preset, options, config, runtime, listed), preset.socketPlugins);
   let fatal: AgentError | undefined;
   const agent = await composition.createAgent(config, plugins, {
-    network: listen === "none" ? undefined : parts.network,
+    network: listen === "none" ? undefined : preset.network,
     onEnd: (code) => {
       if (code !== 0)
         fatal = new AgentError("storage-failed", { message: "The agent stopped: its log can no longer be written" });
@@ -217,31 +217,31 @@ export async function createEmbeddedAgent(parts: EmbeddedParts, options: CreateA
 }
 
 /** Ours, then those of the options. */
-function listedPlugins(parts: EmbeddedParts, options: CreateAgentOptions): readonly AnyPlugin[] {
+function listedPlugins(preset: Preset, options: CreateAgentOptions): readonly AnyPlugin[] {
   return [
-    ...parts.plugins,
-    ...(options.listen === "none" ? [] : [...(parts.socketPlugins ?? []), twoGroupsWarning(options.log !== undefined)]),
+    ...preset.plugins,
+    ...(options.listen === "none" ? [] : [...(preset.socketPlugins ?? []), twoGroupsWarning(options.log !== undefined)]),
     ...(options.plugins ?? []).map(asPlugin),
   ];
 }
 
 /** Adds the modules that the configuration names to the `others`. */
 async function withLoadedPlugins(
-  parts: EmbeddedParts,
+  preset: Preset,
   options: CreateAgentOptions,
   config: AgentConfig,
   runtime: Runtime,
   others: readonly AnyPlugin[],
 ): Promise<readonly AnyPlugin[]> {
   if (config.plugins.length === 0) return others;
-  if (parts.loadPlugins === undefined) {
+  if (preset.loadPlugins === undefined) {
     const message = 'Cannot load plugins from files here. Import them, and pass them in the option "plugins"';
     throw new AgentError("config-invalid", { message });
   }
   // Without a log, a plugin that is left out would go unnoticed.
   const logSink = (line: string) => runtime.host?.stderr(`${line}\n`);
-  const { logger } = options.log === undefined ? parts.createRuntime({ logSink, logLevel: "error" }) : runtime;
-  return parts.loadPlugins(config.plugins, { ...runtime, logger }, others);
+  const { logger } = options.log === undefined ? preset.createRuntime({ logSink, logLevel: "error" }) : runtime;
+  return preset.loadPlugins(config.plugins, { ...runtime, logger }, others);
 }
 
 function changesOf(agent: AgentApi, options: ChangesOptions = {}): ReturnType<AgentApi["changes"]> {
@@ -277,7 +277,7 @@ function listenOf({ listen = "random" }: CreateAgentOptions): Listen {
 
 /** A server that depends on no others begins a cluster of its own. */
 async function configure(
-  { settings = {} }: EmbeddedParts,
+  { settings = {} }: Preset,
   options: CreateAgentOptions,
   listen: Listen,
   runtime: Runtime & { readonly host: Host },
@@ -331,7 +331,7 @@ async function readyWithOthers(agent: Agent, clock: Clock): Promise<void> {
       await new Promise<void>((resolve) => void clock.after(othersPause, resolve));
     }
   };
-  await inTime(clock, othersMax, ready()).catch(() => undefined); // the agent goes on looking
+  await withTimeout(clock, othersMax, ready()).catch(() => undefined); // the agent goes on looking
   waiting = false;
 }
 

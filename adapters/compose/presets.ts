@@ -10,7 +10,7 @@ import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { telemetryPlugin } from "../../plugins/telemetry/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { watchesPlugin } from "../../plugins/watches/plugin.ts";
-import type { EmbeddedParts } from "./embed.ts";
+import type { Preset } from "./embed.ts";
 import { features } from "./features.ts";
 import { network } from "../../core/agent/network.ts";
 
@@ -30,7 +30,7 @@ export const full: readonly AnyPlugin[] = [
 const needsSockets = ({ name }: AnyPlugin): boolean => ["telemetry", "dns", "auto-join"].includes(name);
 
 /** `createAgent`. */
-export const embedded: Omit<EmbeddedParts, "createRuntime"> = {
+export const embedded: Omit<Preset, "createRuntime"> = {
   network,
   plugins: full.filter((plugin) => !needsSockets(plugin)),
   socketPlugins: full.filter(needsSockets),

@@ -7,7 +7,7 @@ import type { Millis } from "../../core/types/ids.ts";
 /** Signs of life within the watchdog's time, so that one may be lost and the next be late. */
 const signsPerPeriod = 3;
 
-type ManagedHost = Pick<Host, "tellServiceManager" | "env" | "pid">;
+type ManagedHost = Pick<Host, "notifyServiceManager" | "env" | "pid">;
 
 /**
  * Tells systemd how far the agent is, for units with `Type=notify`. Such a unit has started when
@@ -35,7 +35,7 @@ export class ServiceStates {
     const period = watchdogPeriod(this.#host);
     if (period === undefined) return;
     const feed = (): void => {
-      this.#tell("alive");
+      this.#notify("alive");
       clock.after(period / signsPerPeriod, feed);
     };
     feed();
@@ -53,7 +53,7 @@ export class ServiceStates {
   }
 
   async during(reload: Promise<void>): Promise<void> {
-    this.#tell("reloading");
+    this.#notify("reloading");
     try {
       await reload;
     } finally {
@@ -62,16 +62,16 @@ export class ServiceStates {
   }
 
   stopping(): void {
-    this.#tell("stopping");
+    this.#notify("stopping");
   }
 
   #readyIfComplete(): void {
-    if (this.#runs && this.#hasJoined) this.#tell("ready");
+    if (this.#runs && this.#hasJoined) this.#notify("ready");
   }
 
-  #tell(state: ServiceState): void {
+  #notify(state: ServiceState): void {
     try {
-      this.#host.tellServiceManager(state);
+      this.#host.notifyServiceManager(state);
     } catch (error) {
       this.#log.log("warn", "Cannot tell the service manager", { state, error: messageOf(error) });
     }

@@ -27,13 +27,13 @@ const trialPause: Millis = 10;
 
 export function lastingListeners(clock: Clock): OpenListener {
   return async (at, make, accept) => {
-    const listener = new LastingListener(clock, make, accept);
+    const listener = new RestartingListener(clock, make, accept);
     await listener.open(at);
     return { local: listener.local, close: () => listener.close() };
   };
 }
 
-class LastingListener {
+class RestartingListener {
   readonly #clock: Clock;
   readonly #make: MakeServer;
   readonly #accept: (socket: Socket) => void;

@@ -23,8 +23,8 @@ import { createRuntime } from "../web/runtime.ts";
 import { uncompressed } from "../web/uncompressed.ts";
 import type { ObjectState } from "./platform.ts";
 import { agentDefaults, configOf, type ConsulVariables, tokenOf } from "./settings.ts";
-import { Sleeper } from "./sleeper.ts";
-import { SqlAgenda } from "./sql-agenda.ts";
+import { OnDemandAgent } from "./sleeper.ts";
+import { SqlAlarms } from "./sql-agenda.ts";
 import { sqlCells } from "./sql-cells.ts";
 
 export type { ConsulVariables } from "./settings.ts";
@@ -52,25 +52,25 @@ export async function forward(request: Request, object: { fetch(request: Request
 export class Consul {
   readonly #state: ObjectState;
   readonly #variables: ConsulVariables;
-  readonly #sleeper: Sleeper;
+  readonly #agent: OnDemandAgent;
   #rendezvous: Promise<Rendezvous> | undefined;
 
   constructor(state: ObjectState, variables: ConsulVariables, { plugins = [], idleTime = 30_000 }: ConsulOptions = {}) {
     this.#state = state;
     this.#variables = variables;
-    const agenda = new SqlAgenda(state.storage);
+    const alarms = new SqlAlarms(state.storage);
     const openCells = async () => sqlCells(state.storage);
     const start = () =>
       createEmbeddedAgent(
         {
           createRuntime: (logging) => createRuntime({ ...logging, openCells }),
-          overrides: [override(tokens.port("agenda"), () => agenda)],
+          overrides: [override(tokens.port("alarms"), () => alarms)],
           settings: agentDefaults,
           plugins: [httpPlugin],
         },
         { listen: "none", dataDir: "durable-object", config: configOf(variables), plugins, log: (line) => console.log(line) },
       ).then(uncompressed);
-    this.#sleeper = new Sleeper({ clock: createClock(), agenda, idleTime, start });
+    this.#agent = new OnDemandAgent({ clock: createClock(), alarms, idleTime, start });
   }
 
   /** Answers 403 without the token, and 500 with the reason if the agent cannot start. */
@@ -80,7 +80,7 @@ export class Consul {
       const url = new URL(request.url);
       if (url.pathname.startsWith(`${rendezvousPath}/`)) return await this.#meet(request, token);
       const given = readToken({ query: url.searchParams, header: (name) => request.headers.get(name) ?? undefined });
-      if (await matchesHash(given ?? "", await hashOf(token))) return await this.#sleeper.fetch(request);
+      if (await matchesHash(given ?? "", await hashOf(token))) return await this.#agent.fetch(request);
       return new Response("Permission denied: send this Consul's token as X-Consul-Token", { status: 403 });
     } catch (error) {
       if (!(error instanceof AgentError)) throw error;
@@ -90,7 +90,7 @@ export class Consul {
 
   /** The platform calls this when something is due, and again if it rejects. */
   alarm(): Promise<void> {
-    return this.#sleeper.onAlarm();
+    return this.#agent.onAlarm();
   }
 
   async #meet(request: Request, adminToken: string): Promise<Response> {

@@ -5,11 +5,11 @@
  *   asleep ──request or alarm──► starts, and does all that is overdue ──► awake ──idle──► asleep
  */
 import type { Clock, Timer } from "../../core/ports/clock.ts";
-import { inTime } from "../../core/time/in-time.ts";
+import { withTimeout } from "../../core/time/in-time.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { AgentHandle } from "../compose/embed.ts";
-import type { SqlAgenda } from "./sql-agenda.ts";
+import type { SqlAlarms } from "./sql-agenda.ts";
 
 /** How long the agent may take for all that is overdue, and the polling interval. */
 const catchUpMax: Millis = 10_000;
@@ -17,12 +17,12 @@ const catchUpPause: Millis = 2;
 
 export interface SleeperOptions {
   readonly clock: Clock;
-  readonly agenda: SqlAgenda;
+  readonly alarms: SqlAlarms;
   readonly idleTime: Millis;
   readonly start: () => Promise<AgentHandle>;
 }
 
-export class Sleeper {
+export class OnDemandAgent {
   readonly #options: SleeperOptions;
   #agent: Promise<AgentHandle> | undefined;
   /** Resolves when the last agent has let go of the storage. */
@@ -42,22 +42,22 @@ export class Sleeper {
       // notices a lost client at the next write, and a quiet stream has none.
       const { readable, writable } = new TransformStream();
       const release = this.#hold();
-      inTime(this.#options.clock, agent.config.maxQueryTime, response.body.pipeTo(writable)).then(release, release);
+      withTimeout(this.#options.clock, agent.config.maxQueryTime, response.body.pipeTo(writable)).then(release, release);
       return new Response(readable, response);
     });
   }
 
   async onAlarm(): Promise<void> {
-    const { agenda, clock } = this.#options;
-    if (agenda.firstDue <= clock.wall()) await this.#use(async () => {});
-    agenda.setAlarm();
+    const { alarms, clock } = this.#options;
+    if (alarms.firstDue <= clock.wall()) await this.#use(async () => {});
+    alarms.setAlarm();
   }
 
   /** After a failure, the next use starts a new agent from the storage. */
   async #use<Result>(act: (agent: AgentHandle) => Promise<Result>): Promise<Result> {
-    const { agenda, start } = this.#options;
+    const { alarms, start } = this.#options;
     const release = this.#hold();
-    this.#agent ??= this.#stopped.then(() => agenda.droppingUnclaimed(start));
+    this.#agent ??= this.#stopped.then(() => alarms.droppingUnclaimed(start));
     const starting = this.#agent;
     try {
       const agent = await starting;
@@ -73,10 +73,10 @@ export class Sleeper {
 
   /** An alarm may come late. No client may see a lock or a healthy service whose time is over. */
   async #catchUp(agent: AgentHandle): Promise<void> {
-    const { agenda, clock } = this.#options;
+    const { alarms, clock } = this.#options;
     const begun = clock.wall();
-    if (agenda.firstDue > begun) return;
-    while (agenda.firstDue <= begun) {
+    if (alarms.firstDue > begun) return;
+    while (alarms.firstDue <= begun) {
       if (clock.wall() - begun > catchUpMax)
         throw new AgentError("timeout", { message: "The agent is still ending overdue sessions and checks. Try again" });
       await new Promise<void>((resolve) => void clock.after(catchUpPause, resolve));

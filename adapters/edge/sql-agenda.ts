@@ -1,4 +1,4 @@
-import type { Agenda, AgendaItem } from "../../core/ports/agenda.ts";
+import type { Alarms, Alarm } from "../../core/ports/agenda.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
 import type { SqlStorage } from "./platform.ts";
 
@@ -6,7 +6,7 @@ import type { SqlStorage } from "./platform.ts";
  * The persistent alarms in a Durable Object's SQLite. The alarm is never later than the first item.
  * It may be earlier, because moving it at each renewal would cost a write.
  */
-export class SqlAgenda implements Agenda {
+export class SqlAlarms implements Alarms {
   readonly #storage: SqlStorage;
   readonly #sql: SqlStorage["sql"];
   /** The alarm that this object has set. One from before an eviction is not known. */
@@ -25,13 +25,13 @@ export class SqlAgenda implements Agenda {
     return this.#sql.exec<{ due: number | null }>("SELECT min(due) AS due FROM agenda").toArray()[0]?.due ?? Infinity;
   }
 
-  get<Note>(name: string): AgendaItem<Note> | undefined {
+  get<Note>(name: string): Alarm<Note> | undefined {
     this.#unclaimed.delete(name);
     const [row] = this.#sql.exec<{ item: string }>("SELECT item FROM agenda WHERE name = ?", name).toArray();
     return row && JSON.parse(row.item);
   }
 
-  set<Note>(name: string, item: AgendaItem<Note>): void {
+  set<Note>(name: string, item: Alarm<Note>): void {
     this.#unclaimed.delete(name);
     const query = "INSERT INTO agenda VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET due = ?2, item = ?3 WHERE item <> ?3";
     this.#sql.exec(query, name, item.due ?? null, JSON.stringify(item));

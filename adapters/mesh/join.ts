@@ -2,7 +2,7 @@
 import type { AgentLink } from "../../core/connect/mesh/link.ts";
 import { leafPath, Mesh } from "../../core/connect/mesh/mesh.ts";
 import { abortWith, CancelSource } from "../../core/time/cancel-source.ts";
-import { inTime } from "../../core/time/in-time.ts";
+import { withTimeout } from "../../core/time/in-time.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { ConsulError } from "../client/errors.ts";
 import { createTransport, pathTo, type Transport } from "../client/transport.ts";
@@ -31,7 +31,7 @@ export async function join(service: string, { consul = {} }: AgentOption): Promi
   try {
     // A watch would outlive a wrong address or token, and the caller would not learn the reason.
     await link.ask({ method: "GET", path: leafPath(service) });
-    const mesh = await inTime(runtime.clock, transport.timeout, Mesh.join({ ...runtime, link }, service, leaving));
+    const mesh = await withTimeout(runtime.clock, transport.timeout, Mesh.join({ ...runtime, link }, service, leaving));
     return { mesh, runtime, transport, leaving };
   } catch (error) {
     leaving.abort();

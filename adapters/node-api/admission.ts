@@ -1,4 +1,4 @@
-import { Places } from "../../core/types/places.ts";
+import { FairSemaphore } from "../../core/types/places.ts";
 import type { Shortages } from "./shortage.ts";
 
 /**
@@ -16,11 +16,11 @@ const keptBackMax = 1024;
  */
 export class Admission {
   readonly #descriptorsMax: () => number | undefined;
-  readonly #shortages: Pick<Shortages, "tell">;
-  #places: Places | undefined;
+  readonly #shortages: Pick<Shortages, "log">;
+  #places: FairSemaphore | undefined;
   #placesMax: number | undefined;
 
-  constructor(descriptorsMax: () => number | undefined, shortages: Pick<Shortages, "tell">) {
+  constructor(descriptorsMax: () => number | undefined, shortages: Pick<Shortages, "log">) {
     this.#descriptorsMax = descriptorsMax;
     this.#shortages = shortages;
   }
@@ -30,9 +30,9 @@ export class Admission {
    * Otherwise `leave` must follow when it has ended.
    */
   take(client: string): boolean {
-    this.#places ??= new Places(this.placesMax);
+    this.#places ??= new FairSemaphore(this.placesMax);
     if (this.#places.take(client)) return true;
-    this.#shortages.tell(
+    this.#shortages.log(
       "Closing connections, because too few file descriptors are left for their client. A higher limit may help (ulimit -n)",
       { client },
     );

@@ -2,13 +2,13 @@
  * Standard output and standard error of a process that must go on, whatever the readers do: a
  * terminal after Ctrl-S, a stuck log driver, a full disk.
  *
- *   text ──► WaitingLines (bounded) ──► as much as the outlet takes now ──► try again a little later
+ *   text ──► LineQueue (bounded) ──► as much as the outlet takes now ──► try again a little later
  */
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import { RateLimit } from "../../core/time/rate-limit.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { type TakenLines, WaitingLines } from "../shared/waiting-lines.ts";
+import { type TakenLines, LineQueue } from "../shared/waiting-lines.ts";
 
 /** Where output goes. */
 export interface Outlet {
@@ -39,7 +39,7 @@ const stuckAfter: Millis = 1_000;
 export class BackgroundOutput {
   readonly #clock: Clock;
   readonly #outlet: Outlet;
-  readonly #waiting: WaitingLines;
+  readonly #waiting: LineQueue;
   readonly #atOnce: RateLimit;
   #gathering: Timer | undefined;
   /** The text that is being written, and its bytes that the outlet has not taken yet. */
@@ -55,7 +55,7 @@ export class BackgroundOutput {
     this.#clock = clock;
     this.#outlet = outlet;
     this.#atOnce = new RateLimit(atOncePerSecondMax, clock.monotonic());
-    this.#waiting = new WaitingLines(waitingCharactersMax, missing);
+    this.#waiting = new LineQueue(waitingCharactersMax, missing);
   }
 
   /** Takes whole lines, with their line breaks. Returns at once. Never throws. */

@@ -16,17 +16,17 @@ import { isGranted } from "./permissions.ts";
 const pathBytesMax = 100;
 const namePattern = /^proconsul\.[0-9a-f]{16}\.alive$/;
 
-export interface Beacon {
+export interface LivenessSocket {
   /** Name of the socket in its directory. Undefined if none could be created. */
   readonly name: string | undefined;
   close(): Promise<void>;
 }
 
 /** Creates a beacon. Never rejects. */
-export async function lightBeacon(directory: string, fileSystem: FileSystem): Promise<Beacon> {
+export async function openLivenessSocket(directory: string, fileSystem: FileSystem): Promise<LivenessSocket> {
   const name = `proconsul.${randomBytes(8).toString("hex")}.alive`;
   const path = join(directory, name);
-  const none: Beacon = { name: undefined, close: async () => {} };
+  const none: LivenessSocket = { name: undefined, close: async () => {} };
   if (process.platform === "win32" || Buffer.byteLength(path) > pathBytesMax || !isGranted({ name: "net" })) return none;
   const server = createServer((socket) => socket.destroy());
   const listens = await new Promise<boolean>((resolve) => {

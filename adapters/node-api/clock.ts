@@ -1,5 +1,5 @@
 import type { Clock } from "../../core/ports/clock.ts";
-import { ListeningClock } from "../../core/time/listening-clock.ts";
+import { PauseAwareClock } from "../../core/time/listening-clock.ts";
 import type { TimeZone } from "../../core/types/time-zone.ts";
 import { PlatformTimer } from "../shared/platform-timer.ts";
 import { localZone } from "./local-zone.ts";
@@ -18,7 +18,7 @@ export function createClock(): Clock {
       return zone;
     },
     get listening(): Clock {
-      listening ??= new ListeningClock(clock);
+      listening ??= new PauseAwareClock(clock);
       return listening;
     },
     after: (delay, fire) => new PlatformTimer(delay, fire),

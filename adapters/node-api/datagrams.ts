@@ -7,7 +7,7 @@ import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { Batches, type BatchMember } from "../shared/batches.ts";
-import { addressesOf, type NameGround } from "../shared/dial.ts";
+import { addressesOf, type LookupOptions } from "../shared/dial.ts";
 import { builtin } from "./builtin.ts";
 import { datagramsOver, type Reuse } from "./every-address.ts";
 import { bindErrorCode, errnoOf, goText, isShortage } from "./go-errors.ts";
@@ -91,7 +91,7 @@ export async function joinGroup(
 
 /** {@link Datagrams.ask}. Only a connected socket hears that nobody listens. */
 export async function ask(
-  { clock, resolve }: NameGround,
+  { clock, resolve }: LookupOptions,
   to: Address,
   payload: Bytes,
   { timeout, cancel }: { readonly timeout: Millis; readonly cancel?: Cancel },

@@ -24,7 +24,7 @@ import { directoryInUse } from "../../core/ports/storage.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { utf8 } from "../../core/types/bytes.ts";
-import { canSee, clearBeacon, isLit, lightBeacon } from "./beacon.ts";
+import { canSee, clearBeacon, isLit, openLivenessSocket } from "./beacon.ts";
 import { closing, type FileSystem, openFile, storageFailed } from "./file-system.ts";
 import { errnoOf } from "./go-errors.ts";
 import { ifReadable, isGranted, optionalText } from "./permissions.ts";
@@ -64,7 +64,7 @@ export interface LockOptions {
 
 /** Rejects with `storage-failed` if another process, or this one, is using the directory. */
 export async function lockDirectory(path: string, { clock, fileSystem, onTakenOver }: LockOptions): Promise<DirectoryLock> {
-  const beacon = await lightBeacon(dirname(path), fileSystem);
+  const beacon = await openLivenessSocket(dirname(path), fileSystem);
   const self = `${process.pid} ${startOf(process.pid) ?? "-"} ${namespace() ?? "-"} ${beacon.name ?? "-"}\n`;
   try {
     await take(path, self, { clock, fileSystem, onTakenOver });

@@ -61,7 +61,7 @@ async function bindEverywhere(
   await probe.close();
   for (let attempt = 1; ; attempt++) {
     try {
-      return await new EverySocket(clock, open, receive).start({ host: at.host, port });
+      return await new WildcardSocket(clock, open, receive).start({ host: at.host, port });
     } catch (error) {
       // Deno sometimes reports that the probe is closed while it still has the port.
       if (!(error instanceof AgentError && error.code === "address-in-use") || attempt === rebindAttemptsMax) throw error;
@@ -88,7 +88,7 @@ class Asker implements Address {
   }
 }
 
-class EverySocket implements DatagramSocket {
+class WildcardSocket implements DatagramSocket {
   readonly #clock: Clock;
   readonly #open: OpenSocket;
   readonly #receive: (packet: Packet) => void;

@@ -15,17 +15,17 @@ export type FileHandle = Awaited<ReturnType<FileSystem["open"]>>;
 export const nodeFileSystem: FileSystem = fs;
 
 /** The same calls, but they wait for a shortage of file descriptors or memory to pass. */
-export function patientFileSystem(fileSystem: FileSystem, shortages: Shortages): FileSystem {
-  const patient = <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) => {
+export function retryingFileSystem(fileSystem: FileSystem, shortages: Shortages): FileSystem {
+  const retrying = <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) => {
     return (...args: Args) => shortages.outlast(() => call.apply(fileSystem, args));
   };
   return {
-    link: patient(fileSystem.link),
-    mkdir: patient(fileSystem.mkdir) as FileSystem["mkdir"],
-    open: patient(fileSystem.open),
-    readdir: patient(fileSystem.readdir) as unknown as FileSystem["readdir"],
-    rename: patient(fileSystem.rename),
-    unlink: patient(fileSystem.unlink),
+    link: retrying(fileSystem.link),
+    mkdir: retrying(fileSystem.mkdir) as FileSystem["mkdir"],
+    open: retrying(fileSystem.open),
+    readdir: retrying(fileSystem.readdir) as unknown as FileSystem["readdir"],
+    rename: retrying(fileSystem.rename),
+    unlink: retrying(fileSystem.unlink),
   };
 }
 

@@ -9,15 +9,15 @@ import { errnoOf, goText } from "./go-errors.ts";
 import { interfaces } from "./interfaces.ts";
 import { grantedEnvironment, optionalText } from "./permissions.ts";
 import { writeToSyslog } from "./syslog.ts";
-import { tellServiceManager } from "./service-manager.ts";
-import { openOutlet, type OutletParts, type OutputDescriptor } from "./outlet.ts";
+import { notifyServiceManager } from "./service-manager.ts";
+import { openOutlet, type OutletOptions, type OutputDescriptor } from "./outlet.ts";
 import type { Shortages } from "./shortage.ts";
 
 const fs = builtin<typeof import("node:fs")>("node:fs");
 const os = builtin<typeof import("node:os")>("node:os");
 
 /** `Host` over node:fs, node:os and process. */
-export function createHost(clock: Clock, shortages: Shortages, parts: OutletParts = {}): Host {
+export function createHost(clock: Clock, shortages: Shortages, options: OutletOptions = {}): Host {
   let background: Record<OutputDescriptor, BackgroundOutput> | undefined;
   let fault: Error | undefined; // why output of this process was lost
   const write = (descriptor: OutputDescriptor, written: string | Bytes): void => {
@@ -61,7 +61,7 @@ export function createHost(clock: Clock, shortages: Shortages, parts: OutletPart
     outputInBackground(missing) {
       if (background !== undefined) return;
       const open = (descriptor: OutputDescriptor): BackgroundOutput =>
-        new BackgroundOutput(clock, openOutlet(descriptor, parts), missing);
+        new BackgroundOutput(clock, openOutlet(descriptor, options), missing);
       const outputs = { 1: open(1), 2: open(2) };
       background = outputs;
       process.once("exit", () => {
@@ -72,12 +72,12 @@ export function createHost(clock: Clock, shortages: Shortages, parts: OutletPart
       await Promise.all(Object.values(background ?? {}).map((output) => output.written()));
     },
     stdin,
-    tellServiceManager,
+    notifyServiceManager,
     syslog: (line) => writeToSyslog(clock, line),
     onSignal,
     exit(code) {
       const stuck = background !== undefined && (background[1].isStuck || background[2].isStuck);
-      if (stuck && parts.exitWaitsForThreads === true) process.kill(process.pid, "SIGKILL");
+      if (stuck && options.exitWaitsForThreads === true) process.kill(process.pid, "SIGKILL");
       return process.exit(code === 0 && fault !== undefined ? codeOfLostOutput(clock, fault) : code);
     },
     endBy,

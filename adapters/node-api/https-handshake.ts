@@ -4,10 +4,10 @@ import type { ByteStream, TlsOptions } from "../../core/ports/streams.ts";
 import { meteredHandshake } from "../../core/time/metered-handshake.ts";
 import {
   handshakeCost,
-  placesWithin,
+  slotsWithin,
   publicShare,
-  StrangerPlaces,
-  strangerShare,
+  UnauthenticatedSlots,
+  unauthenticatedShare,
   TimeBudget,
 } from "../../core/time/strangers.ts";
 import { utf8 } from "../../core/types/bytes.ts";
@@ -25,14 +25,14 @@ const handshakesMax = 4096;
 /** The handshakes of one listener, within the budgets of unauthenticated callers. */
 export class HttpsHandshakes {
   readonly #clock: Clock;
-  readonly #places: StrangerPlaces;
+  readonly #places: UnauthenticatedSlots;
   /** For handshakes that ask for a certificate, and for those that do not. A reload may switch. */
   readonly #time: Readonly<Record<"verified" | "public", TimeBudget>>;
 
   constructor(clock: Clock, descriptorsMax: number) {
     this.#clock = clock;
-    this.#places = new StrangerPlaces(placesWithin(descriptorsMax, handshakesMax));
-    this.#time = { verified: new TimeBudget(clock, strangerShare), public: new TimeBudget(clock, publicShare) };
+    this.#places = new UnauthenticatedSlots(slotsWithin(descriptorsMax, handshakesMax));
+    this.#time = { verified: new TimeBudget(clock, unauthenticatedShare), public: new TimeBudget(clock, publicShare) };
   }
 
   /** Starts TLS on an accepted connection, in bounded time. Resolves with a paused socket. */

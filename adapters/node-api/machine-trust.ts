@@ -53,7 +53,7 @@ interface Sources {
   readonly extra: readonly string[];
 }
 
-export class MachineTrust {
+export class SystemRoots {
   readonly #clock: Clock;
   readonly #sources: Sources;
   #checkedAt: Millis = Number.NEGATIVE_INFINITY;

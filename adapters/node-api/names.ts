@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { Names, type NamesGround } from "../../core/dns/names.ts";
+import { Names, type NamesOptions } from "../../core/dns/names.ts";
 import type { Host } from "../../core/ports/host.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { builtin } from "./builtin.ts";
@@ -16,17 +16,18 @@ const systemsWithOtherSources: readonly string[] = ["darwin", "win32"];
 const systemLookupsMax = 2;
 const resolverFile = "/etc/resolv.conf";
 
-export function createNames(ground: Omit<NamesGround, "readText" | "askSystem"> & { readonly host: Host }): Names {
+export function createNames(dependencies: Omit<NamesOptions, "readText" | "askSystem"> & { readonly host: Host }): Names {
   const readText = async (path: string): Promise<string | undefined> =>
     isGranted({ name: "read", path }) ? readFile(path, "utf8").catch(() => undefined) : undefined;
   // The system's resolver needs no permission to read its files.
-  const asksSystem = systemsWithOtherSources.includes(ground.host.platform) || !isGranted({ name: "read", path: resolverFile });
+  const asksSystem =
+    systemsWithOtherSources.includes(dependencies.host.platform) || !isGranted({ name: "read", path: resolverFile });
   // These two only give the default search domain and the order of addresses.
   const host = {
-    hostname: () => (isGranted({ name: "sys", kind: "hostname" }) ? ground.host.hostname() : ""),
-    interfaces: () => (isGranted({ name: "sys", kind: "networkInterfaces" }) ? ground.host.interfaces() : []),
+    hostname: () => (isGranted({ name: "sys", kind: "hostname" }) ? dependencies.host.hostname() : ""),
+    interfaces: () => (isGranted({ name: "sys", kind: "networkInterfaces" }) ? dependencies.host.interfaces() : []),
   };
-  return new Names({ ...ground, host, readText, ...(asksSystem ? { askSystem: new SystemResolver().resolve } : {}) });
+  return new Names({ ...dependencies, host, readText, ...(asksSystem ? { askSystem: new SystemResolver().resolve } : {}) });
 }
 
 /** Lets the system look up a few names at a time. The others wait in line. */

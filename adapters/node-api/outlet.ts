@@ -13,7 +13,7 @@ export type OutputDescriptor = 1 | 2;
 const wholeBytesMax = 4096;
 
 /** The parts that differ between the runtimes. */
-export interface OutletParts {
+export interface OutletOptions {
   /** Writes in a thread. Default: fs.write. */
   write?(descriptor: OutputDescriptor, bytes: Bytes): Promise<number>;
   /**
@@ -35,8 +35,8 @@ export interface OutletParts {
  *   file                                 a thread, because the system waits for a slow disk in any case
  *   terminal, with `hidesPartialWrites`  a thread, because a part would be written twice
  */
-export function openOutlet(descriptor: OutputDescriptor, parts: OutletParts): Outlet {
-  const { write = writeInThread, unblock, hidesPartialWrites = false } = parts;
+export function openOutlet(descriptor: OutputDescriptor, options: OutletOptions): Outlet {
+  const { write = writeInThread, unblock, hidesPartialWrites = false } = options;
   const inThread: Outlet = { write: (bytes) => write(descriptor, bytes) };
   const stats = statsOf(descriptor);
   if (stats?.isFile() === true || (hidesPartialWrites && stats?.isFIFO() !== true)) return inThread;

@@ -31,13 +31,13 @@ const strayQuietMillis = 1_000;
  */
 export function createProcesses(clock: Clock, shortages: Shortages): ProcessRunner {
   return {
-    run: (command, cancel) => runPatiently(clock, shortages, command, cancel),
+    run: (command, cancel) => runWithRetries(clock, shortages, command, cancel),
     start: (command) => start(clock, command),
   };
 }
 
 /** If the system cannot start another process at the moment, tries again until the timeout. */
-async function runPatiently(
+async function runWithRetries(
   clock: Clock,
   shortages: Shortages,
   command: Command,

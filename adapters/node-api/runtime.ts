@@ -35,7 +35,7 @@ import { createHttpServer } from "./http-server.ts";
 import { createHost } from "./host.ts";
 import { createV8Memory } from "./memory.ts";
 import { createNames } from "./names.ts";
-import type { OutletParts } from "./outlet.ts";
+import type { OutletOptions } from "./outlet.ts";
 import type { OpenListener } from "./listener.ts";
 import { createProcesses } from "./processes.ts";
 import { Shortages } from "./shortage.ts";
@@ -44,7 +44,7 @@ import { connectSocket, createStreams } from "./streams.ts";
 import { createTls } from "./tls.ts";
 
 /** How long a shortage may delay a datagram socket. DNS clients soon ask again. */
-const bindPatience: Millis = 1_000;
+const bindTimeout: Millis = 1_000;
 
 export interface RuntimeOptions {
   /** Receives the log lines. Default: standard output, indented by four spaces as in Consul. */
@@ -76,10 +76,10 @@ export interface FullRuntime extends Runtime {
 }
 
 /** The parts that each runtime has for itself. */
-export interface RuntimeParts {
+export interface RuntimeDependencies {
   readonly name: string;
   /** How standard output is written without waiting. */
-  readonly outlet?: OutletParts;
+  readonly outlet?: OutletOptions;
   /** AES-GCM for keys of 24 bytes. Default: node:crypto. */
   readonly aes192?: Pick<Crypto, "seal" | "open">;
   /** Default: node:dgram. */
@@ -88,7 +88,7 @@ export interface RuntimeParts {
   createListeners?(clock: Clock): OpenListener;
 }
 
-export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOptions): FullRuntime {
+export function createNodeApiRuntime(parts: RuntimeDependencies, options: RuntimeOptions): FullRuntime {
   const clock = createClock();
   const crypto = createCrypto(parts.aes192);
   const shortages = new Shortages(clock, { log: (level, message, fields) => logger.log(level, message, fields) });
@@ -104,7 +104,7 @@ export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOption
   const tls = createTls(clock);
   const sockets = parts.createDatagrams?.(clock) ?? createDatagrams(clock);
   const datagrams: Datagrams = {
-    bind: (at, receive, options) => shortages.outlast(() => sockets.bind(at, receive, options), bindPatience),
+    bind: (at, receive, options) => shortages.outlast(() => sockets.bind(at, receive, options), bindTimeout),
     joinGroup: (group, via, receive) => joinGroup(clock, group, via, receive),
     ask: (to, payload, options) =>
       shortages.outlast(
@@ -144,7 +144,7 @@ export function createNodeApiRuntime(parts: RuntimeParts, options: RuntimeOption
       tls,
       proxies: proxiesOf(host.env),
       connect: async (to, options) =>
-        new SocketStream(await shortages.outlast(() => connectSocket(clock, names, to, options), options.patience)),
+        new SocketStream(await shortages.outlast(() => connectSocket(clock, names, to, options), options.waitMax)),
     }),
     async openStorage(dataDirectory) {
       const { openStorage } = await import("./storage.ts");

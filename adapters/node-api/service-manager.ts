@@ -13,7 +13,7 @@ const messages: Readonly<Record<ServiceState, () => string>> = {
  * (sd_notify). systemd listens only to the main process of a unit, so no other program can do it.
  * Does nothing if no service manager waits for it. Throws if it cannot be told.
  */
-export function tellServiceManager(state: ServiceState): void {
+export function notifyServiceManager(state: ServiceState): void {
   const path = process.env["NOTIFY_SOCKET"] ?? "";
   if (path !== "") sendToSocket(path, messages[state]());
 }

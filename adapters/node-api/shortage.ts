@@ -10,9 +10,9 @@ const fs = builtin<typeof import("node:fs")>("node:fs");
 const firstPause: Millis = 10;
 const longestPause: Millis = 500;
 /** Most time that something waits for a shortage to pass. */
-const patience: Millis = 60_000;
+const retryTimeout: Millis = 60_000;
 /** At most this often, the log tells of the same kind of shortage. */
-const tellInterval: Millis = 60_000;
+const logInterval: Millis = 60_000;
 
 /** Whether this process can open no further file at the moment. */
 export function lacksDescriptor(): boolean {
@@ -29,7 +29,7 @@ export class Shortages {
   readonly #clock: Clock;
   readonly #logger: Pick<Logger, "log">;
   /** When each message was last logged. */
-  readonly #toldAt = new Map<string, Millis>();
+  readonly #loggedAt = new Map<string, Millis>();
 
   constructor(clock: Clock, logger: Pick<Logger, "log">) {
     this.#clock = clock;
@@ -40,25 +40,25 @@ export class Shortages {
    * Does `act`, and repeats it while it fails for a shortage, for up to `timeout` or a minute.
    * `act` receives what is left of `timeout`. Rejects with its last error.
    */
-  async outlast<Result>(act: (left: Millis) => Promise<Result>, timeout: Millis = patience): Promise<Result> {
+  async outlast<Result>(act: (left: Millis) => Promise<Result>, timeout: Millis = retryTimeout): Promise<Result> {
     const began = this.#clock.monotonic();
-    const deadline = began + Math.min(timeout, patience);
+    const deadline = began + Math.min(timeout, retryTimeout);
     for (let pause = firstPause; ; pause = Math.min(pause * 2, longestPause)) {
       try {
         return await act(Math.max(began + timeout - this.#clock.monotonic(), 0));
       } catch (error) {
         if (!isShortage(error) || this.#clock.monotonic() + pause >= deadline) throw error;
-        this.tell("The system is out of resources; waiting until some are free", { error: goText(error) });
+        this.log("The system is out of resources; waiting until some are free", { error: goText(error) });
       }
       await new Promise<void>((resolve) => void this.#clock.after(pause, resolve));
     }
   }
 
   /** Logs a message, unless it was logged within the last minute. */
-  tell(message: string, fields: Readonly<Record<string, unknown>>): void {
+  log(message: string, fields: Readonly<Record<string, unknown>>): void {
     const now = this.#clock.monotonic();
-    if (now < (this.#toldAt.get(message) ?? Number.NEGATIVE_INFINITY) + tellInterval) return;
-    this.#toldAt.set(message, now);
+    if (now < (this.#loggedAt.get(message) ?? Number.NEGATIVE_INFINITY) + logInterval) return;
+    this.#loggedAt.set(message, now);
     this.#logger.log("warn", message, fields);
   }
 }

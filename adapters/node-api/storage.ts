@@ -20,7 +20,7 @@ import { WalRaftStore } from "../shared/raft-store.ts";
 import { SnapshotFiles } from "../shared/snapshot-files.ts";
 import { NodeDirectory } from "./directory.ts";
 import { lockDirectory } from "./directory-lock.ts";
-import { type FileSystem, makeDirectory, nodeFileSystem, patientFileSystem, storageFailed } from "./file-system.ts";
+import { type FileSystem, makeDirectory, nodeFileSystem, retryingFileSystem, storageFailed } from "./file-system.ts";
 import { NodeFileStore } from "./files.ts";
 import { Shortages } from "./shortage.ts";
 
@@ -42,7 +42,7 @@ export interface OpenStorageOptions {
  */
 export async function openStorage(options: OpenStorageOptions): Promise<Storage> {
   const { dataDirectory, clock, crypto, logger } = options;
-  const fileSystem = patientFileSystem(options.fileSystem ?? nodeFileSystem, new Shortages(clock, logger));
+  const fileSystem = retryingFileSystem(options.fileSystem ?? nodeFileSystem, new Shortages(clock, logger));
   if (dataDirectory === undefined) return memoryStorage();
   const root = resolve(dataDirectory);
   try {

@@ -1,6 +1,6 @@
 import type { Server, Socket, TcpNetConnectOpts } from "node:net";
 import type { Names } from "../../core/dns/names.ts";
-import { type Clock, listeningClock } from "../../core/ports/clock.ts";
+import { type Clock, pauseAwareClock } from "../../core/ports/clock.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../../core/ports/streams.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
@@ -27,7 +27,7 @@ export type Target = Address | { readonly path: string };
 export const keepAliveDelay: Millis = 15_000;
 
 /** `Streams` over node:net, on Node, Bun and Deno. */
-export function createStreams({ clock, names, admission, shortages, open = openListener }: StreamsGround): Streams {
+export function createStreams({ clock, names, admission, shortages, open = openListener }: StreamsOptions): Streams {
   return {
     connect: async (to, options) =>
       new SocketStream(
@@ -39,7 +39,7 @@ export function createStreams({ clock, names, admission, shortages, open = openL
   };
 }
 
-interface StreamsGround {
+interface StreamsOptions {
   readonly clock: Clock;
   /** Called when there is a name for the first time. */
   readonly names: () => Names;
@@ -57,18 +57,18 @@ export interface SocketOptions extends DialOptions {
 /** Connects a socket, which is paused at first. Rejects as described at `Streams.connect`. */
 export function connectSocket(time: Clock, names: () => Names, to: Target, options: SocketOptions): Promise<Socket> {
   // After a long turn, the timer would fire before the runtime reports a connection that is there.
-  const clock = listeningClock(time);
+  const clock = pauseAwareClock(time);
   const { from, cancel, timeout, allowsHalfOpen = false } = options;
   // Most connections need no name, and no command should load a resolver needlessly.
   if ("path" in to || net().isIP(to.host) !== 0) return connectTo(clock, to, { from, allowsHalfOpen, cancel, timeout });
-  const ground = {
+  const dependencies = {
     clock,
     resolve: (name: string, cancel: Cancel) => names().resolve(name, cancel),
     connect: (address: Address, limits: { readonly timeout?: Millis; readonly cancel: Cancel }) =>
       connectTo(clock, address, { from, allowsHalfOpen, ...limits }),
     discard: (socket: Socket) => void socket.destroy(),
   };
-  return dial(ground, to, options);
+  return dial(dependencies, to, options);
 }
 
 /** Connects to one place. */
@@ -112,7 +112,7 @@ function connectTo(
     };
     const onError = (error: Error): void =>
       fail(
-        new AgentError(isOutOfPlaces(error, to, options.from) ? "exhausted" : connectionErrorCode(error), {
+        new AgentError(isOutOfSlots(error, to, options.from) ? "exhausted" : connectionErrorCode(error), {
           message: `${dialing}connect: ${goText(error)}`,
           cause: error,
         }),
@@ -131,7 +131,7 @@ function connectTo(
 /**
  * True if a connection failed only because this machine has no port or file descriptor left for it.
  */
-function isOutOfPlaces(error: Error, to: Target, from: string | undefined): boolean {
+function isOutOfSlots(error: Error, to: Target, from: string | undefined): boolean {
   const errno = errnoOf(error);
   // All ports for connections to this address are in use; Deno says EINVAL. With IPv6, it usually
   // means that this machine has no IPv6, which does not pass. An address that cannot be reached

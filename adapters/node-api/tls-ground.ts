@@ -40,6 +40,6 @@ export function duplexOver(stream: ByteStream, above: () => TLSSocket | undefine
 }
 
 /** Lets `socket.end()` end the transport's writing side, without TLS's closing alert. */
-export function endWithoutAlert(socket: TLSSocket, ground: Duplex): void {
-  socket._final = (done) => void ground.end(done);
+export function endWithoutAlert(socket: TLSSocket, dependencies: Duplex): void {
+  socket._final = (done) => void dependencies.end(done);
 }

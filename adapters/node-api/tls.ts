@@ -2,12 +2,12 @@ import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { ByteStream, PeerCertificate, Tls, TlsOptions } from "../../core/ports/streams.ts";
-import { inTime } from "../../core/time/in-time.ts";
+import { withTimeout } from "../../core/time/in-time.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { builtin } from "./builtin.ts";
 import { goText } from "./go-errors.ts";
-import { type Authorities, MachineTrust } from "./machine-trust.ts";
+import { type Authorities, SystemRoots } from "./machine-trust.ts";
 import { inspection, peerOf, unverifiedPeer } from "./peer-certificate.ts";
 import { grantedEnvironment } from "./permissions.ts";
 import { SocketStream } from "./socket-stream.ts";
@@ -35,7 +35,7 @@ const handsSocketsOver = !("Deno" in globalThis);
 
 /** `Tls` over node:tls. Starts TLS on a connection that is already open. */
 export function createTls(clock: Clock, env = grantedEnvironment()): Tls {
-  const trust = new MachineTrust(clock, env);
+  const trust = new SystemRoots(clock, env);
   return {
     ...inspection,
     async wrap(stream, side, options) {
@@ -61,26 +61,26 @@ export async function handshake(
   trusted?: Authorities,
 ): Promise<{ readonly socket: TLSSocket; readonly peer: PeerCertificate }> {
   let secured: TLSSocket | undefined;
-  const ground =
+  const dependencies =
     stream instanceof SocketStream && handsSocketsOver && !options.endsWithoutAlert
       ? stream.takeSocket(() => secured)
       : duplexOver(stream, () => secured);
   // A peer that closes its side during the handshake has given up. After the handshake it may do
   // so.
-  ground.allowHalfOpen = false;
+  dependencies.allowHalfOpen = false;
   try {
-    const socket = await inTime(
+    const socket = await withTimeout(
       clock,
       handshakeTimeoutOf(options),
-      side === "client" ? clientHandshake(ground, options, trusted) : serverHandshake(ground, options),
+      side === "client" ? clientHandshake(dependencies, options, trusted) : serverHandshake(dependencies, options),
       "i/o timeout",
     );
-    ground.allowHalfOpen = true;
+    dependencies.allowHalfOpen = true;
     socket.allowHalfOpen = true;
     socket.pause();
     secured = socket;
-    socket.once("close", () => ground.destroy());
-    if (options.endsWithoutAlert) endWithoutAlert(socket, ground);
+    socket.once("close", () => dependencies.destroy());
+    if (options.endsWithoutAlert) endWithoutAlert(socket, dependencies);
     demandSuite(socket, options);
     const peer = await verifiedPeer(clock, socket, options, trusted);
     const refusal = options.verifyPeer ? options.refusal?.(peer) : undefined;
@@ -89,7 +89,7 @@ export async function handshake(
     return { socket, peer };
   } catch (error) {
     secured?.destroy();
-    ground.destroy();
+    dependencies.destroy();
     const code = error instanceof AgentError ? error.code : "connection-closed";
     // All three runtimes read plain text as a record of an unknown version.
     const reason = /wrong.version.number/i.test(goText(error)) ? "the other side does not speak TLS" : goText(error);
@@ -126,12 +126,12 @@ function offerOf({ protocols = [] }: TlsOptions): { readonly ALPNProtocols?: str
   return protocols.length === 0 ? {} : { ALPNProtocols: [...protocols] };
 }
 
-function clientHandshake(ground: Duplex, options: TlsOptions, trusted: Authorities | undefined): Promise<TLSSocket> {
+function clientHandshake(dependencies: Duplex, options: TlsOptions, trusted: Authorities | undefined): Promise<TLSSocket> {
   const { serverName, verifyPeer } = options;
   return new Promise((resolve, reject) => {
     const socket = tls().connect({
       secureContext: contextFor("client", trusted === undefined ? options : { ...options, caPem: trusted.given }),
-      socket: ground,
+      socket: dependencies,
       rejectUnauthorized: verifyPeer,
       ...offerOf(options),
       // An address is compared with the certificate, but TLS has no place to name it to the server.
@@ -151,7 +151,7 @@ function clientHandshake(ground: Duplex, options: TlsOptions, trusted: Authoriti
  * Gives the connection to a server that never listens. Only tls.Server checks a client's
  * certificate.
  */
-function serverHandshake(ground: Duplex, options: TlsOptions): Promise<TLSSocket> {
+function serverHandshake(dependencies: Duplex, options: TlsOptions): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
     if (options.certificatePem === undefined) return reject(new Error("no certificates configured"));
     const server = tls().createServer({
@@ -166,7 +166,7 @@ function serverHandshake(ground: Duplex, options: TlsOptions): Promise<TLSSocket
     // An error must find a listener while the peer is checked.
     server.once("secureConnection", (socket) => resolve(socket.on("error", reject)));
     server.on("tlsClientError", reject);
-    ground.once("close", () => reject(new Error("EOF")));
-    server.emit("connection", ground);
+    dependencies.once("close", () => reject(new Error("EOF")));
+    server.emit("connection", dependencies);
   });
 }

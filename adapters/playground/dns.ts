@@ -1,7 +1,7 @@
 /** The real DNS plugin, on a socket that exists only in the page. */
 import type { Plugin } from "../../core/plugin/plugin.ts";
 import type { Address, Clock, Datagrams, Packet, Streams } from "../../core/ports/mod.ts";
-import { inTime } from "../../core/time/in-time.ts";
+import { withTimeout } from "../../core/time/in-time.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { dnsPlugin } from "../../plugins/dns/plugin.ts";
@@ -34,7 +34,7 @@ export function dnsInPage(clock: Clock): { readonly plugin: Plugin; readonly ask
       const from = { host: "127.0.0.1", port: 0 };
       const answer = new Promise<Bytes>((resolve) => askers.set(from, resolve));
       server?.({ from, payload, receivedAt: clock.monotonic() });
-      return inTime(clock, answerTimeMax, answer, "connection timed out; no servers could be reached");
+      return withTimeout(clock, answerTimeMax, answer, "connection timed out; no servers could be reached");
     },
   };
 }

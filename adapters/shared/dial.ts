@@ -12,13 +12,13 @@ import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 
-export interface NameGround {
+export interface LookupOptions {
   readonly clock: Clock;
   /** See Names.resolve. */
   resolve(name: string, cancel: Cancel): Promise<readonly string[]>;
 }
 
-export interface DialGround<Connection> extends NameGround {
+export interface DialerOptions<Connection> extends LookupOptions {
   /** Connects to one IP address. Rejects with `timeout` or `cancelled` when told so. */
   connect(to: Address, options: { readonly timeout?: Millis; readonly cancel: Cancel }): Promise<Connection>;
   /** Closes a connection that came too late. */
@@ -32,7 +32,7 @@ export interface DialOptions {
    * How long the caller will wait, if it ends the attempt by itself. The addresses share this time,
    * if it is shorter than `timeout`.
    */
-  readonly patience?: Millis | undefined;
+  readonly waitMax?: Millis | undefined;
   readonly cancel?: Cancel | undefined;
 }
 
@@ -41,15 +41,19 @@ const familyDelay: Millis = 300;
 /** The least time for an address, if that much is left. The same as in Go. */
 const shareMin: Millis = 2_000;
 
-export async function dial<Connection>(ground: DialGround<Connection>, to: Address, options: DialOptions): Promise<Connection> {
+export async function dial<Connection>(
+  dependencies: DialerOptions<Connection>,
+  to: Address,
+  options: DialOptions,
+): Promise<Connection> {
   const stop = new CancelSource();
   const onCancel = (): void => stop.abort(options.cancel?.reason);
   options.cancel?.addEventListener("abort", onCancel);
   if (options.cancel?.aborted === true) onCancel();
-  const begun = ground.clock.monotonic();
-  const attempt = new Attempt(ground, to.port, begun + options.timeout, begun + (options.patience ?? Infinity), stop);
+  const begun = dependencies.clock.monotonic();
+  const attempt = new Attempt(dependencies, to.port, begun + options.timeout, begun + (options.waitMax ?? Infinity), stop);
   try {
-    return await attempt.connect(await addressesOf(ground, "tcp", to, { timeout: options.timeout, cancel: stop }));
+    return await attempt.connect(await addressesOf(dependencies, "tcp", to, { timeout: options.timeout, cancel: stop }));
   } finally {
     options.cancel?.removeEventListener("abort", onCancel);
     // Ends the attempts that were slower.
@@ -59,7 +63,7 @@ export async function dial<Connection>(ground: DialGround<Connection>, to: Addre
 
 /** The addresses of the host of `to`, which is a name. Rejects in time, with Go's words. */
 export async function addressesOf(
-  { clock, resolve }: NameGround,
+  { clock, resolve }: LookupOptions,
   network: "tcp" | "udp",
   to: Address,
   { timeout, cancel }: Pick<DialOptions, "timeout" | "cancel">,
@@ -86,18 +90,18 @@ export async function addressesOf(
 }
 
 class Attempt<Connection> {
-  readonly #ground: DialGround<Connection>;
+  readonly #dependencies: DialerOptions<Connection>;
   readonly #port: number;
   /** When the attempt fails, and when the caller will have timed out. */
   readonly #failsAt: Millis;
   readonly #sharedUntil: Millis;
   readonly #stop: Cancel;
 
-  constructor(ground: DialGround<Connection>, port: number, failsAt: Millis, patientUntil: Millis, stop: Cancel) {
-    this.#ground = ground;
+  constructor(dependencies: DialerOptions<Connection>, port: number, failsAt: Millis, retryUntil: Millis, stop: Cancel) {
+    this.#dependencies = dependencies;
     this.#port = port;
     this.#failsAt = failsAt;
-    this.#sharedUntil = Math.min(failsAt, patientUntil);
+    this.#sharedUntil = Math.min(failsAt, retryUntil);
     this.#stop = stop;
   }
 
@@ -114,7 +118,7 @@ class Attempt<Connection> {
       let timer: Timer | undefined;
       const won = (connection: Connection): void => {
         timer?.cancel();
-        if (settled) this.#ground.discard(connection);
+        if (settled) this.#dependencies.discard(connection);
         settled = true;
         resolve(connection);
       };
@@ -130,7 +134,7 @@ class Attempt<Connection> {
         timer = undefined;
         if (!settled) this.#inTurn(others).then(won, (error: unknown) => lost(error, false));
       };
-      timer = this.#ground.clock.after(familyDelay, startOthers);
+      timer = this.#dependencies.clock.after(familyDelay, startOthers);
       this.#inTurn(first).then(won, (error: unknown) => lost(error, true));
     });
   }
@@ -139,9 +143,9 @@ class Attempt<Connection> {
     let failure: unknown;
     for (let left = addresses.length; left > 0; left--) {
       const to = { host: addresses[addresses.length - left] as string, port: this.#port };
-      const timeout = left === 1 ? this.#failsAt - this.#ground.clock.monotonic() : this.#share(left);
+      const timeout = left === 1 ? this.#failsAt - this.#dependencies.clock.monotonic() : this.#share(left);
       try {
-        return await this.#ground.connect(to, { ...(timeout === Infinity ? {} : { timeout }), cancel: this.#stop });
+        return await this.#dependencies.connect(to, { ...(timeout === Infinity ? {} : { timeout }), cancel: this.#stop });
       } catch (error) {
         failure ??= error;
         if (this.#stop.aborted) break;
@@ -152,7 +156,7 @@ class Attempt<Connection> {
 
   /** The time for the next of `left` addresses. */
   #share(left: number): Millis {
-    const time = this.#sharedUntil - this.#ground.clock.monotonic();
+    const time = this.#sharedUntil - this.#dependencies.clock.monotonic();
     return Math.max(time / left, Math.min(time, shareMin));
   }
 }

@@ -8,7 +8,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ConnectionPool, type PooledConnection } from "./http-pool.ts";
 import { readResponseBody, readResponseHead } from "./http-message.ts";
-import { type HttpClientGround, isForProxy, openRoute, proxyAuthorization, type Route, routeOf } from "./http-route.ts";
+import { type HttpClientOptions, isForProxy, openRoute, proxyAuthorization, type Route, routeOf } from "./http-route.ts";
 
 /** A caller with `receive` expects no body in memory, and so names no limit for a refusal. */
 const refusalBytesMax = 65_536;
@@ -23,22 +23,26 @@ const refusalBytesMax = 65_536;
  *
  * A deadline or the caller's cancel aborts the connection, which ends the exchange at any point.
  */
-export function createHttpClient(ground: HttpClientGround, pool = new ConnectionPool(ground.clock)): HttpClient {
-  return { request: (request) => follow(ground, pool, request) };
+export function createHttpClient(dependencies: HttpClientOptions, pool = new ConnectionPool(dependencies.clock)): HttpClient {
+  return { request: (request) => follow(dependencies, pool, request) };
 }
 
-async function follow(ground: HttpClientGround, pool: ConnectionPool, request: HttpClientRequest): Promise<HttpClientResponse> {
+async function follow(
+  dependencies: HttpClientOptions,
+  pool: ConnectionPool,
+  request: HttpClientRequest,
+): Promise<HttpClientResponse> {
   const ending = new CancelSource();
   const abort = (error: AgentError): void => ending.abort(error);
   const onCancel = (): void => abort(new AgentError("cancelled", { message: "context canceled", cause: request.cancel?.reason }));
-  const timer = request.timeout === undefined ? undefined : ground.clock.after(request.timeout, () => abort(timedOut()));
-  const endsAt = ground.clock.monotonic() + (request.timeout ?? Infinity);
+  const timer = request.timeout === undefined ? undefined : dependencies.clock.after(request.timeout, () => abort(timedOut()));
+  const endsAt = dependencies.clock.monotonic() + (request.timeout ?? Infinity);
   request.cancel?.addEventListener("abort", onCancel);
   if (request.cancel?.aborted === true) onCancel();
   let current = request;
   try {
     for (let redirects = 0; ; redirects++) {
-      const response = await exchangeOrRetry(ground, pool, current, endsAt, ending);
+      const response = await exchangeOrRetry(dependencies, pool, current, endsAt, ending);
       const next = request.redirectsMax === undefined || request.redirectsMax === 0 ? undefined : redirected(current, response);
       if (next === undefined) return response;
       current = next;
@@ -96,13 +100,13 @@ function redirected(request: HttpClientRequest, response: HttpClientResponse): H
  * is safe to repeat is then repeated once, on a new connection.
  */
 async function exchangeOrRetry(
-  ground: HttpClientGround,
+  dependencies: HttpClientOptions,
   pool: ConnectionPool,
   request: HttpClientRequest,
   endsAt: Millis,
   cancel: Cancel,
 ): Promise<HttpClientResponse> {
-  const route = routeOf(request, ground.proxies);
+  const route = routeOf(request, dependencies.proxies);
   const kept = route.url.secure ? undefined : pool.take(route.key);
   if (kept !== undefined) {
     try {
@@ -112,7 +116,7 @@ async function exchangeOrRetry(
       if (!repeatable || cancel.aborted) throw error;
     }
   }
-  const opened = await openRoute(ground, route, request.tls, endsAt - ground.clock.monotonic(), cancel);
+  const opened = await openRoute(dependencies, route, request.tls, endsAt - dependencies.clock.monotonic(), cancel);
   return exchange(pool, request, route, { stream: opened, reader: new ByteReader(opened), bytesReadBefore: 0 }, cancel);
 }
 

@@ -101,15 +101,15 @@ export async function readResponseBody(reader: ByteReader, head: ResponseHead, o
 }
 
 /** Returns whether the body has an end of its own, and not only that of the connection. */
-async function readParts(reader: ByteReader, head: ResponseHead, parts: BodyParts): Promise<boolean> {
+async function readParts(reader: ByteReader, head: ResponseHead, options: BodyParts): Promise<boolean> {
   const length = head.headers["content-length"];
-  if ((head.headers["transfer-encoding"] ?? "").toLowerCase().endsWith("chunked")) await readChunked(reader, parts);
-  else if (length !== undefined) await readSized(reader, parts, lengthIn(length));
+  if ((head.headers["transfer-encoding"] ?? "").toLowerCase().endsWith("chunked")) await readChunked(reader, options);
+  else if (length !== undefined) await readSized(reader, options, lengthIn(length));
   else {
-    while (!parts.full) {
+    while (!options.full) {
       const part = await reader.some(partBytesMax);
       if (part === undefined) break;
-      await parts.add(part);
+      await options.add(part);
     }
     return false;
   }
@@ -130,17 +130,17 @@ function lengthIn(header: string): number {
   return Number(length);
 }
 
-async function readSized(reader: ByteReader, parts: BodyParts, length: number): Promise<void> {
-  for (let missing = length; missing > 0 && !parts.full; ) {
+async function readSized(reader: ByteReader, options: BodyParts, length: number): Promise<void> {
+  for (let missing = length; missing > 0 && !options.full; ) {
     const part = await reader.some(Math.min(missing, partBytesMax));
     if (part === undefined) throw new AgentError("connection-closed", { message: "unexpected EOF" });
-    await parts.add(part);
+    await options.add(part);
     missing -= part.length;
   }
 }
 
-async function readChunked(reader: ByteReader, parts: BodyParts): Promise<void> {
-  while (!parts.full) {
+async function readChunked(reader: ByteReader, options: BodyParts): Promise<void> {
+  while (!options.full) {
     const line = await reader.line(chunkLineBytesMax);
     const size = /^([0-9a-fA-F]{1,12})[ \t]*(?:;.*)?$/.exec(line)?.[1];
     if (size === undefined) throw broken("invalid byte in chunk length");
@@ -149,8 +149,8 @@ async function readChunked(reader: ByteReader, parts: BodyParts): Promise<void> 
       await readHeaders(reader);
       return;
     }
-    await readSized(reader, parts, length);
-    if (parts.full) return;
+    await readSized(reader, options, length);
+    if (options.full) return;
     if ((await reader.line(chunkLineBytesMax)) !== "") throw broken("malformed chunked encoding");
   }
 }

@@ -13,7 +13,7 @@ import { readResponseHead } from "./http-message.ts";
 import { askSocksProxy } from "./socks.ts";
 
 /** The parts of the platform that the client needs. */
-export interface HttpClientGround {
+export interface HttpClientOptions {
   readonly clock: Clock;
   readonly tls: Pick<Tls, "wrap">;
   readonly proxies: ProxyChoice;
@@ -23,7 +23,7 @@ export interface HttpClientGround {
    */
   connect(
     to: Address | { readonly path: string },
-    options: { readonly timeout: Millis; readonly patience: Millis; readonly cancel: Cancel },
+    options: { readonly timeout: Millis; readonly waitMax: Millis; readonly cancel: Cancel },
   ): Promise<ByteStream>;
 }
 
@@ -64,25 +64,26 @@ export function proxyAuthorization(proxy: HttpProxy | undefined): string {
  * Connects to the server, through a proxy if there is one, and starts TLS if the URL asks for it.
  */
 export async function openRoute(
-  ground: HttpClientGround,
+  dependencies: HttpClientOptions,
   route: Route,
   tls: HttpClientRequest["tls"],
-  patience: Millis,
+  waitMax: Millis,
   cancel: Cancel,
 ): Promise<ByteStream> {
   if (cancel.aborted) throw cancel.reason;
   const { url, proxy } = route;
-  const connecting = ground.connect(route.to, { timeout: dialTimeout, patience, cancel });
+  const connecting = dependencies.connect(route.to, { timeout: dialTimeout, waitMax, cancel });
   let stream = proxy === undefined ? await connecting : await connecting.catch(proxyFailed);
   const onAbort = (): void => stream.abort(cancel.reason as Error);
   cancel.addEventListener("abort", onAbort);
   try {
-    if (proxy?.kind === "https") stream = await ground.tls.wrap(stream, "client", { serverName: proxy.host, verifyPeer: true });
+    if (proxy?.kind === "https")
+      stream = await dependencies.tls.wrap(stream, "client", { serverName: proxy.host, verifyPeer: true });
     if (proxy?.kind === "socks5") await askSocksProxy(stream, url, proxy.credentials);
     else if (proxy !== undefined && url.secure) await askForTunnel(stream, url, proxy);
     if (!url.secure) return stream;
     const { skipVerify, ...options } = tls ?? {};
-    return await ground.tls.wrap(stream, "client", { serverName: url.host, ...options, verifyPeer: skipVerify !== true });
+    return await dependencies.tls.wrap(stream, "client", { serverName: url.host, ...options, verifyPeer: skipVerify !== true });
   } catch (error) {
     stream.abort(error instanceof Error ? error : new Error(messageOf(error)));
     throw error;

@@ -17,7 +17,7 @@ import type { Host } from "../../core/ports/host.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { WaitingLines } from "./waiting-lines.ts";
+import { LineQueue } from "./waiting-lines.ts";
 
 export interface LogFileOptions {
   /** The value of `log_file`: the name of a file, or a directory with a slash at its end. */
@@ -55,7 +55,7 @@ export class LogFile {
   #lastStamp = "";
   #begunAt: Millis = 0;
   #bytes = 0;
-  readonly #waiting: WaitingLines;
+  readonly #waiting: LineQueue;
   #writing: Promise<void> | undefined;
   #broken = false;
   /** Whether the file may end within a line, because a full disk took only a part. */
@@ -64,7 +64,7 @@ export class LogFile {
   /** Call {@link begin} before the first line is written. */
   constructor(options: LogFileOptions) {
     this.#options = options;
-    this.#waiting = new WaitingLines(waitingCharactersMax, options.missing);
+    this.#waiting = new LineQueue(waitingCharactersMax, options.missing);
     const slash = options.path.lastIndexOf("/") + 1;
     this.#directory = options.path.slice(0, slash);
     const name = options.path.slice(slash) || defaultName;

@@ -12,7 +12,7 @@ export interface TakenLines {
  * Lines that wait, up to a limit of characters. Further ones are dropped and counted. A line in
  * their place tells how many are missing.
  */
-export class WaitingLines {
+export class LineQueue {
   readonly #charactersMax: number;
   readonly #missing: (lines: number) => string;
   #lines: string[] = [];
@@ -31,7 +31,7 @@ export class WaitingLines {
       this.#dropped++;
       return;
     }
-    this.#tellDropped();
+    this.#logDropped();
     this.#lines.push(line);
     this.#characters += line.length;
     this.#count++;
@@ -39,7 +39,7 @@ export class WaitingLines {
 
   /** All lines so far, in order. Undefined if there are none. */
   take(): TakenLines | undefined {
-    this.#tellDropped();
+    this.#logDropped();
     if (this.#lines.length === 0) return undefined;
     const taken = { lines: this.#lines, count: this.#count };
     this.#lines = [];
@@ -53,7 +53,7 @@ export class WaitingLines {
     this.#dropped += count;
   }
 
-  #tellDropped(): void {
+  #logDropped(): void {
     if (this.#dropped === 0) return;
     this.#lines.push(this.#missing(this.#dropped));
     this.#count += this.#dropped;

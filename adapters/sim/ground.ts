@@ -4,7 +4,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import type { Event } from "./event-queue.ts";
 
 /** The world, as its parts see it. */
-export interface Ground {
+export interface SimContext {
   readonly now: Millis;
   readonly random: Random;
   readonly hosts: readonly Machine[];

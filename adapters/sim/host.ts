@@ -13,7 +13,7 @@ import { createFileWatch } from "../shared/file-watch.ts";
 import { createHttpClient } from "../shared/http-client.ts";
 import { createTelemetry, type LogSink, type MetricsReader, type RootLogger } from "../shared/telemetry.ts";
 import { SimDisk } from "./disk.ts";
-import type { Ground, Machine } from "./ground.ts";
+import type { SimContext, Machine } from "./ground.ts";
 import type { Network } from "./network.ts";
 import { createSimCrypto } from "./crypto.ts";
 
@@ -35,14 +35,14 @@ export class SimHost implements Machine {
   readonly disk: SimDisk;
   /** The configuration files on the machine, by path. Tests may change them. */
   readonly files: Record<string, string> = {};
-  readonly #world: Ground;
+  readonly #world: SimContext;
   readonly #network: Network;
   readonly #options: HostOptions;
   #lives = 1;
   #up = true;
   #runtime: SimRuntime;
 
-  constructor(world: Ground, network: Network, name: string, address: string, options: HostOptions) {
+  constructor(world: SimContext, network: Network, name: string, address: string, options: HostOptions) {
     this.#world = world;
     this.#network = network;
     this.name = name;

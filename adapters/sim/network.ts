@@ -4,7 +4,7 @@ import { below, between, type Random } from "../../core/ports/random.ts";
 import type { StreamListener, Streams } from "../../core/ports/streams.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { Ground, Machine } from "./ground.ts";
+import type { SimContext, Machine } from "./ground.ts";
 import { connectPair, type SimStream } from "./stream.ts";
 
 /** Fault parameters, drawn at random for each seed. Rates are per mille of packets. */
@@ -24,7 +24,7 @@ export interface NetworkFaults {
   cut: (from: string, to: string) => boolean;
 }
 
-type NetworkGround = Pick<Ground, "random" | "hosts"> & { at(delay: Millis, act: () => void): unknown };
+type NetworkContext = Pick<SimContext, "random" | "hosts"> & { at(delay: Millis, act: () => void): unknown };
 
 interface Listener {
   readonly host: Machine;
@@ -45,16 +45,16 @@ export class Network {
     delayMax: 1,
     cut: () => false,
   };
-  readonly #ground: NetworkGround;
+  readonly #context: NetworkContext;
   readonly #random: Random;
   readonly #sockets = new Map<string, { readonly host: Machine; readonly receive: (packet: Packet) => void }>();
   readonly #listeners = new Map<string, Listener>();
   readonly #streams = new Set<SimStream>();
   #nextPort = ephemeralPortFirst;
 
-  constructor(ground: NetworkGround) {
-    this.#ground = ground;
-    this.#random = ground.random.fork("network");
+  constructor(context: NetworkContext) {
+    this.#context = context;
+    this.#random = context.random.fork("network");
   }
 
   /** How long the next thing takes on its way. */
@@ -147,7 +147,7 @@ export class Network {
         const at = below(this.#random, bytes.length);
         bytes[at] = (bytes[at] as number) ^ (1 << below(this.#random, 8));
       }
-      this.#ground.at(this.delay(), () => {
+      this.#context.at(this.delay(), () => {
         const target = this.#sockets.get(formatAddress(to));
         if (target === undefined || !target.host.up || this.isCut(from, target.host)) return;
         target.receive({ from: local, payload: bytes, receivedAt: target.host.monotonic() });
@@ -173,7 +173,7 @@ export class Network {
       options.cancel?.addEventListener("abort", onCancel);
       if (options.cancel?.aborted === true) onCancel();
       const target = to.host === "127.0.0.1" ? { host: host.address, port: to.port } : to;
-      const machine = this.#ground.hosts.find((other) => other.address === target.host);
+      const machine = this.#context.hosts.find((other) => other.address === target.host);
       // A machine that is not there, or behind a cut, says nothing: the timeout decides.
       host.plan(this.delay() + this.delay(), () => {
         if (!open || machine?.up !== true || this.isCut(host, machine) || this.isCut(machine, host)) return;

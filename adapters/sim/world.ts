@@ -14,11 +14,11 @@ import type { Random } from "../../core/ports/random.ts";
 import { createRandom, seedOf } from "../shared/random.ts";
 import { type Event, EventQueue } from "./event-queue.ts";
 import { type HostOptions, SimHost } from "./host.ts";
-import type { Ground } from "./ground.ts";
+import type { SimContext } from "./ground.ts";
 import { Network } from "./network.ts";
 import { takeTurns } from "./turns.ts";
 
-export class World implements Ground {
+export class World implements SimContext {
   readonly seed: number | string;
   readonly random: Random;
   readonly network: Network;

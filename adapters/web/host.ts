@@ -44,7 +44,7 @@ export const webHost: Host = {
   async outputWritten() {},
   stdin: async () => emptyBytes,
   onSignal() {},
-  tellServiceManager() {},
+  notifyServiceManager() {},
   syslog: () => lacks("log daemon", "write to syslog"),
   exit: () => lacks("processes", "exit"),
   endBy: () => lacks("processes", "exit"),

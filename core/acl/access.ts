@@ -44,13 +44,13 @@ export interface Decision {
   readonly isAllowed: boolean;
   /**
    * Undefined if the default policy decided. The rule does not name its policy, because tokens with
-   * different policies share an `Access`. The caller's grants tell where it came from.
+   * different policies share an `Authorizer`. The caller's grants tell where it came from.
    */
   readonly rule: Rule | undefined;
 }
 
-/** Merged rules and a default policy. Immutable: other permissions are another `Access`. */
-export interface Access {
+/** Merged rules and a default policy. Immutable: other permissions are another `Authorizer`. */
+export interface Authorizer {
   /** A digest of the rules and the default policy, the same at every agent; "" without ACLs. */
   readonly id: string;
   /** The exact rule decides, else the longest prefix, else the default. Fit for each row. */
@@ -64,7 +64,7 @@ export interface Access {
 }
 
 /** Allows everything, unlike the default policy "allow", which leaves out "acl". */
-export const unrestricted: Access = {
+export const unrestricted: Authorizer = {
   id: "",
   allows: () => true,
   allowsAll: () => true,

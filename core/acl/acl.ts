@@ -9,7 +9,7 @@
  *
  * Invariants
  * - Nothing is allowed that could not be checked, unless `down_policy` is "allow".
- * - Two `Access` with the same `id` decide alike, so their callers may share answers.
+ * - Two `Authorizer` with the same `id` decide alike, so their callers may share answers.
  * - Errors, logs and metrics name a token by its accessor, never by its secret.
  *
  *   access.ts   permissions and decisions      denial.ts   the errors      secrets.ts   hashing
@@ -20,19 +20,19 @@
  *   denials.ts  the latest denials, for `consul acl suggest`
  */
 import type { Grants } from "../catalog/acl-records.ts";
-import { type Access, unrestricted } from "./access.ts";
+import { type Authorizer, unrestricted } from "./access.ts";
 
 /** The sender of a request, after its secret was resolved. It holds for that request only. */
 export interface Caller {
   /** The public ID of the token; "" without ACLs. */
   readonly accessor: string;
-  readonly access: Access;
+  readonly authorizer: Authorizer;
   /** Undefined if the permissions come from the configuration instead of a token in the catalog. */
   readonly grants: Grants | undefined;
 }
 
 /** Every caller while ACLs are off. */
-export const anybody: Caller = { accessor: "", access: unrestricted, grants: undefined };
+export const anybody: Caller = { accessor: "", authorizer: unrestricted, grants: undefined };
 
 /** The token of requests that have no other. */
 export const anonymous = { accessor: "00000000-0000-0000-0000-000000000002", secret: "anonymous" } as const;

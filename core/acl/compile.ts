@@ -1,9 +1,9 @@
-/** Merges rules into an `Access`. */
+/** Merges rules into an `Authorizer`. */
 import type { Crypto } from "../ports/crypto.ts";
 import { toHex, utf8 } from "../types/bytes.ts";
 import { rowsBetweenPauses, type Steps, sorted, visitAll } from "../types/steps.ts";
 import {
-  type Access,
+  type Authorizer,
   type Action,
   type Decision,
   hasNames,
@@ -19,7 +19,7 @@ export function* accessOf(
   crypto: Pick<Crypto, "sha256">,
   rules: readonly Rule[],
   defaultPolicy: "allow" | "deny",
-): Steps<Access> {
+): Steps<Authorizer> {
   const merged = yield* mergeRules(rules);
   const hash = crypto.sha256().update(utf8(defaultPolicy));
   for (let at = 0; at < merged.length; at += rowsBetweenPauses) {
@@ -35,7 +35,7 @@ export function* accessOf(
     if (resource === "service" || resource === "node") bans[resource] = yield* foldedBans(own);
     yield;
   }
-  return new MergedAccess(toHex(hash.digest()), indexes, bans, defaultPolicy === "allow");
+  return new MergedAuthorizer(toHex(hash.digest()), indexes, bans, defaultPolicy === "allow");
 }
 
 const precedence = { read: 0, list: 1, write: 2, deny: 3 } as const;
@@ -90,7 +90,7 @@ function* foldedBans(rules: readonly Rule[]): Steps<RuleIndex> {
 
 type Indexes = Record<Resource, RuleIndex>;
 
-class MergedAccess implements Access {
+class MergedAuthorizer implements Authorizer {
   readonly id: string;
   readonly #indexes: Indexes;
   readonly #bans: Partial<Indexes>;

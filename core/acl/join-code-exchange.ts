@@ -13,7 +13,13 @@ import type { WebCrypto } from "../ports/web-crypto.ts";
 import { type Bytes, emptyBytes, fromHex, text, toHex, utf8 } from "../types/bytes.ts";
 import { isObject, type Json, type JsonObject } from "../types/json.ts";
 import { formatCode, type Issuer, type JoinCode, secretBytes } from "./join-code.ts";
-import { type Denial, type JoinCodeKeys, type Obstacle, obstacles, type JoinCodeUse } from "../catalog/join-code-records.ts";
+import {
+  type Denial,
+  type JoinCodeKeys,
+  type EnrollmentRejection,
+  obstacles,
+  type JoinCodeUse,
+} from "../catalog/join-code-records.ts";
 
 /** All that a new agent needs to join. Texts that do not apply are empty. */
 export interface Grant {
@@ -51,7 +57,9 @@ interface Wants {
 }
 
 export type RedeemRequest = { readonly ID: string; readonly Sealed: string };
-export type RedeemAnswer = { readonly Denied: Denial | Obstacle } | { readonly PublicKey: string; readonly Sealed: string };
+export type RedeemAnswer =
+  | { readonly Denied: Denial | EnrollmentRejection }
+  | { readonly PublicKey: string; readonly Sealed: string };
 
 /** A request of somebody who knows the code. */
 export interface ProvenRequest extends Wants {
@@ -137,7 +145,7 @@ export async function openAnswer(
   web: WebCrypto,
   { issuer, secret, pair }: Enrollment,
   answer: JsonObject,
-): Promise<Grant | Denial | Obstacle | undefined> {
+): Promise<Grant | Denial | EnrollmentRejection | undefined> {
   const { Denied, PublicKey, Sealed } = answer;
   if (Denied === "unknown" || Denied === "expired" || Denied === "used-up") return Denied;
   const obstacle = obstacles.find((known) => known === Denied);

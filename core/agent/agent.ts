@@ -16,8 +16,8 @@
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.
  */
-import { listeningClock } from "../ports/clock.ts";
-import { inTime } from "../time/in-time.ts";
+import { pauseAwareClock } from "../ports/clock.ts";
+import { withTimeout } from "../time/in-time.ts";
 import type { StringMap } from "../types/json.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import { keyOfField, planReload } from "../config/reload.ts";
@@ -52,7 +52,7 @@ import { AgentStore } from "./store.ts";
 import { LocalState } from "./local/local.ts";
 import { createPersisted, type Persisted } from "./local/persisted.ts";
 import { Registrations } from "./local/registrations.ts";
-import { guardedOperations } from "./operations.ts";
+import { authorizedOperations } from "./operations.ts";
 import type { AddressSource, Discovered } from "../api/discovery.ts";
 import { addressSources, type ExtensionPoint, metricSinks } from "../plugin/plugin.ts";
 import { memberCallHandlers } from "../plugin/server.ts";
@@ -153,7 +153,7 @@ export class Agent implements AgentApi {
     const events = this.#createEvents();
     this.#role = this.#createRole(events);
     const { cluster } = this.#role;
-    const { autopilot, snapshots, keyring } = guardedOperations(this, this.#role);
+    const { autopilot, snapshots, keyring } = authorizedOperations(this, this.#role);
     // The servers of a client may have ACLs although the client has not.
     const tokens = config.acl.isEnabled || !config.server ? this.tokens : undefined;
     const store = new AgentStore({ store: this.#role.store, clock, limits: () => this.#config.limits, metrics, tokens });
@@ -188,7 +188,7 @@ export class Agent implements AgentApi {
       onExhausted: () => dependencies.onEnd?.(1),
       onJoined: () => dependencies.onJoined?.(),
     });
-    this.#metrics = new AgentMetrics({ ...given, host, version: this.version, look: () => this.#tellMetrics() });
+    this.#metrics = new AgentMetrics({ ...given, host, version: this.version, look: () => this.#emitMetrics() });
     const { rpc, server, client } = this.#role;
     const { sections } = config;
     this.#plugins = new PluginHost({ ...dependencies, logger, agent: this, hooks: this.hooks, sections, rpc, server, client });
@@ -432,7 +432,7 @@ export class Agent implements AgentApi {
       onCall: (request, callerAddress) => this.#onCall(request, callerAddress),
       extensions: (point) => this.extensions(point),
       onLeaderChanged: (leader) => this.hooks.notify("leaderChanged", { leader }),
-      onCatalogDoubtful: () => this.#antiEntropy.syncFull(),
+      onFullSyncNeeded: () => this.#antiEntropy.syncFull(),
       onEnd: (code) => onEnd?.(code),
     };
     if (config.server) return new Server(options, network?.createListener);
@@ -460,7 +460,7 @@ export class Agent implements AgentApi {
     });
     const driver = new ChecksDriver({
       ...runtime,
-      clock: listeningClock(clock),
+      clock: pauseAwareClock(clock),
       random: random.fork("checks"),
       logger,
       agentTls: () => this.tls.forChecks(),
@@ -481,9 +481,9 @@ export class Agent implements AgentApi {
     return registrations;
   }
 
-  #tellMetrics(): void {
-    this.#role.tellMetrics();
-    this.tls.expiry.tell();
+  #emitMetrics(): void {
+    this.#role.emitMetrics();
+    this.tls.expiry.emitMetrics();
   }
 
   #configureMetrics(sinks: readonly MetricTap[]): void {
@@ -524,5 +524,5 @@ export class Agent implements AgentApi {
 
 function endsBy(clock: Clock, deadline: Millis, ending: Promise<void>, what: string): Promise<void> {
   const message = `Gave up ${what}: the disk has not answered for ${storageStopMax / 1000} s`;
-  return inTime(clock, Math.max(0, deadline - clock.monotonic()), ending, message);
+  return withTimeout(clock, Math.max(0, deadline - clock.monotonic()), ending, message);
 }

@@ -27,7 +27,7 @@ export { keepFront } from "./checks/output.ts";
 
 // The token of a request that is no matter of the store.
 export { admit } from "../api/admit.ts";
-export { tokenForElsewhere } from "../api/elsewhere.ts";
+export { tokenForRemote } from "../api/elsewhere.ts";
 
 // The structs that RPC methods share.
 export { encodeList } from "../codec/msgpack.ts";
@@ -90,12 +90,19 @@ export { bootstrapFault } from "../catalog/acl.ts";
 export { isPrimary, keepsTokens } from "../config/acl.ts";
 
 // Copying records from the primary datacenter.
-export { type Asking, changeOf, type Copy, Replication, type ReplicationOptions, writeAll } from "./leader/replication.ts";
+export {
+  type ReplicationReadOptions,
+  changeOf,
+  type ReplicationRound,
+  Replication,
+  type ReplicationOptions,
+  writeAll,
+} from "./leader/replication.ts";
 
 // Handlers that read, and fields that many methods share.
 export type { Encodable } from "../codec/msgpack.ts";
 export { findBlock } from "../codec/pem.ts";
-export { type NamedHandler, refused, refusing, type Served } from "../endpoints/method.ts";
+export { type NamedHandler, refused, refusing, type HandlerContext } from "../endpoints/method.ts";
 export { readHandler, readHandlers } from "../endpoints/read-method.ts";
 export { encodeMap, encodeTime, indexField, structs, timeField } from "../endpoints/wire-values.ts";
 
@@ -121,7 +128,7 @@ export {
   intentionPut,
   intentionsReplace,
   notDeleted,
-  type Stamping,
+  type IdAndTimeSource,
 } from "../api/intentions.ts";
 export {
   type CaConfiguration,
@@ -179,7 +186,7 @@ export { rootName, rootsOf } from "../catalog/connect-ca.ts";
 export { selectorsOf } from "../catalog/entry-fields.ts";
 export { checkMatchedNames } from "../catalog/evaluate-intentions.ts";
 export { entryIndexes } from "../catalog/intentions.ts";
-export { type ConfigEntryRecord, type IntentionRecord, type RoutingCommand, unlessHidden } from "../catalog/routing-records.ts";
+export { type ConfigEntryRecord, type IntentionRecord, type ConnectCommand, unlessHidden } from "../catalog/routing-records.ts";
 export { laterIntention, tenancy } from "../definitions/later-fields.ts";
 
 // The CA and discovery chains in RPC.
@@ -227,7 +234,7 @@ export {
   type JoinCodeUse,
   listed,
   type ListedJoinCode,
-  type Obstacle,
+  type EnrollmentRejection,
   termsFault,
   withUse,
 } from "../catalog/join-code-records.ts";

@@ -32,7 +32,7 @@ export class AgentMetrics {
   }
 
   start(): void {
-    this.#tell();
+    this.#emit();
     this.#timer = this.#options.clock.after(interval, () => this.start());
   }
 
@@ -40,7 +40,7 @@ export class AgentMetrics {
     this.#timer?.cancel();
   }
 
-  #tell(): void {
+  #emit(): void {
     const { host, look } = this.#options;
     if (host !== undefined) {
       const { heapUsedBytes, residentBytes } = host.memory();

@@ -5,7 +5,7 @@ import type { Role } from "./role.ts";
 
 type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring">;
 
-export function guardedOperations(agent: Admitter, { autopilot, snapshots, keyring }: Operations): Operations {
+export function authorizedOperations(agent: Admitter, { autopilot, snapshots, keyring }: Operations): Operations {
   const { inspect, operate, archive, useKeyring } = permissionsTo;
   return {
     autopilot: {

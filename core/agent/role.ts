@@ -57,7 +57,7 @@ export interface Role {
   /** Called after the plugins have stopped. */
   stop(): Promise<void>;
   /** Updates the gauges of the metrics. Called once a second. */
-  tellMetrics(): void;
+  emitMetrics(): void;
   /** The groups of `consul info` that only this role has. */
   stats(): Readonly<Record<string, StringMap>>;
 }
@@ -88,7 +88,7 @@ export interface RoleOptions {
    * Called when the catalog may lack something that was registered with this agent. The agent then
    * compares both.
    */
-  readonly onCatalogDoubtful: () => void;
+  readonly onFullSyncNeeded: () => void;
   /**
    * Called when the agent cannot go on. The agent must stop, and the process must exit with this
    * code.

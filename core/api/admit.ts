@@ -1,7 +1,7 @@
 /** Admits a request for something that only servers do, and that is no matter of the store. */
 import type { Permission } from "../acl/access.ts";
 import type { AgentApi } from "./agent.ts";
-import { tokenForElsewhere } from "./elsewhere.ts";
+import { tokenForRemote } from "./elsewhere.ts";
 import type { WriteOptions } from "./store.ts";
 
 export type Admitter = Pick<AgentApi, "acl" | "tokens" | "config">;
@@ -19,7 +19,7 @@ export async function admit<Where extends WriteOptions>(
   const isHere = (where.datacenter || config.datacenter) === config.datacenter;
   if (config.server && isHere) await demandAll(acl, token, permissions);
   if (token === "") return where;
-  return { ...where, token: config.server && !isHere ? await tokenForElsewhere(acl, token) : token };
+  return { ...where, token: config.server && !isHere ? await tokenForRemote(acl, token) : token };
 }
 
 /** Rejects with `permission-denied` unless the secret has all the permissions. */

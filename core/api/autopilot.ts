@@ -14,10 +14,10 @@ export interface AutopilotApi {
   /** Returns false if `index` is given and is not the ModifyIndex of the current settings. */
   configure(settings: AutopilotSettings, options: WriteOptions & { readonly index?: LogIndex }): Promise<boolean>;
   /** Returns the leader's latest judgement. */
-  health(options: WriteOptions): Promise<GroupHealth>;
+  health(options: WriteOptions): Promise<ClusterHealth>;
 }
 
-export interface GroupHealth {
+export interface ClusterHealth {
   /** Whether all servers are healthy. */
   readonly healthy: boolean;
   /** The number of voters that can fail before the others lose their majority. */

@@ -3,7 +3,7 @@ import type { Answers, QueryKind, QueryOf } from "../catalog/queries.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Blocking, ReadMeta, ReadOptions, Shared, SharedRead } from "./store.ts";
 
-export interface Freshness {
+export interface CacheMeta {
   /** Whether the answer was there before the question. A read that has waited is no hit. */
   readonly isHit: boolean;
   /**
@@ -13,7 +13,7 @@ export interface Freshness {
   readonly age: Millis;
 }
 
-export type Cached<Rendered extends object> = Shared<Rendered> & Freshness;
+export type Cached<Rendered extends object> = Shared<Rendered> & CacheMeta;
 
 /** How far an answer of the store or of the cache may be behind the leader. */
 export function stalenessOf(found: { readonly meta: ReadMeta; readonly age?: Millis }): Millis {
@@ -25,7 +25,7 @@ export interface Answered<Kind extends QueryKind> {
   readonly answer: Answers[Kind];
 }
 
-export interface FetchTerms {
+export interface FetchOptions {
   readonly token?: string | undefined;
   /** A value of this age is loaded again, so 0 always loads. By default any age will do. */
   readonly maxAge?: Millis | undefined;
@@ -35,7 +35,7 @@ export interface FetchTerms {
    * Such a value is also the answer once loading has taken this long, and at once from then on
    * until a load succeeds. By default the caller waits for the outcome.
    */
-  readonly patience?: Millis | undefined;
+  readonly waitMax?: Millis | undefined;
 }
 
 /** Callers with different secrets never share what a server has answered. */
@@ -49,7 +49,7 @@ export interface CacheApi {
     query: QueryOf<Kind>,
     options: ReadOptions,
     blocking?: Blocking,
-  ): Promise<Answered<Kind> & Freshness>;
+  ): Promise<Answered<Kind> & CacheMeta>;
 
   /** Like `read`, but keeps a rendering. `bytes` is the memory that the rendering takes. */
   readShared<Kind extends QueryKind, Rendered extends { readonly bytes: number }>(
@@ -75,5 +75,5 @@ export interface CacheApi {
    * Keeps plain data that no watch can follow. Callers that ask at the same time share one `load`,
    * which therefore must not end with the request of one of them.
    */
-  fetch<Value>(key: string, terms: FetchTerms, load: () => Promise<Value>): Promise<{ readonly value: Value } & Freshness>;
+  fetch<Value>(key: string, terms: FetchOptions, load: () => Promise<Value>): Promise<{ readonly value: Value } & CacheMeta>;
 }

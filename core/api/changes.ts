@@ -110,10 +110,10 @@ export async function nextChanges<Rendered extends object>(
 export function iterateChanges(
   store: Pick<StoreApi, "readShared">,
   clock: Clock,
-  given: ChangesOptions,
+  options: ChangesOptions,
 ): AsyncIterableIterator<Change> {
-  const { kinds, prefix, service, node, last, withoutValues, withoutState } = given;
-  const { after, signal, consistency = "default", datacenter = "", token = "" } = given;
+  const { kinds, prefix, service, node, last, withoutValues, withoutState } = options;
+  const { after, signal, consistency = "default", datacenter = "", token = "" } = options;
   const selection = { kinds: kinds && requireKinds(kinds), prefix, service, node, last, withoutValues, withoutState };
   const start = parseStart(String(after ?? ""));
   const cancel = new CancelSource();

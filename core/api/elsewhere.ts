@@ -18,7 +18,7 @@ interface Resolving {
  * secret that is unknown here is passed on: it may be local there. Rejects if the token cannot be
  * checked.
  */
-export async function tokenForElsewhere(resolver: Resolving, secret = ""): Promise<string> {
+export async function tokenForRemote(resolver: Resolving, secret = ""): Promise<string> {
   if (secret === "") return "";
   try {
     const { grants } = resolver.resolveNow(secret, "stale") ?? (await resolver.resolve(secret, undefined, "stale"));

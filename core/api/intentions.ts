@@ -1,5 +1,5 @@
 /** Turns requests about intentions into commands, for the HTTP API and the server port alike. */
-import type { RoutingCommandOf } from "../catalog/routing-records.ts";
+import type { ConnectCommandOf } from "../catalog/routing-records.ts";
 import { idLookupFault } from "../catalog/uuid.ts";
 import { type IntentionDraft, intentionOf } from "../connect/intention-rules.ts";
 import type { Intention } from "../connect/intentions.ts";
@@ -11,7 +11,7 @@ import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 
 /** The sources of IDs and times. */
-export interface Stamping {
+export interface IdAndTimeSource {
   readonly clock: Clock;
   readonly crypto: Crypto;
 }
@@ -21,10 +21,10 @@ export const intentionNotFound = "Intention not found";
 
 /** Throws `rejected`, as all functions here do. */
 export function intentionPut(
-  { clock, crypto }: Stamping,
+  { clock, crypto }: IdAndTimeSource,
   mode: "create" | "update" | "upsert",
   draft: IntentionDraft,
-): RoutingCommandOf<"intentionPut"> {
+): ConnectCommandOf<"intentionPut"> {
   if (mode === "create" && draft.id !== "") throw rejected("ID must be empty when creating a new intention");
   if (mode === "update") checkId(draft.id);
   if (mode !== "upsert" && draft.permissions.length > 0)
@@ -33,7 +33,7 @@ export function intentionPut(
   return { kind: "intentionPut", mode, intention };
 }
 
-export function intentionDelete(id: string): RoutingCommandOf<"intentionDelete"> {
+export function intentionDelete(id: string): ConnectCommandOf<"intentionDelete"> {
   checkId(id);
   return { kind: "intentionDelete", id };
 }
@@ -45,10 +45,10 @@ export function notDeleted(id: string): AgentError {
 
 /** `index` is the ModifyIndex that the entry must have. */
 export async function intentionsReplace(
-  { clock, crypto }: Stamping,
+  { clock, crypto }: IdAndTimeSource,
   { destination, drafts }: DestinationDraft,
   index: LogIndex | undefined,
-): Promise<RoutingCommandOf<"intentionsReplace">> {
+): Promise<ConnectCommandOf<"intentionsReplace">> {
   const turns = new Turns(clock);
   const intentions: Intention[] = [];
   for (const draft of drafts) {

@@ -7,24 +7,24 @@ import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { AgentTokensApi } from "./acl.ts";
 
 /** Decides with which token a service or a check is sent to the catalog. */
-export interface Registrant {
+export interface RegistrationSource {
   /** A secret. "" stands for the agent's default token, or in a file for its registration token. */
   readonly token: string;
   readonly isFromFile: boolean;
 }
 
 /** The secret with which a service or a check is sent to the catalog. */
-export function tokenOf({ token, isFromFile }: Registrant, tokens: Pick<AgentTokensApi, "get">): string {
+export function tokenOf({ token, isFromFile }: RegistrationSource, tokens: Pick<AgentTokensApi, "get">): string {
   return token || tokens.get(isFromFile ? "registration" : "default");
 }
 
 /** A service that was registered with this agent, and what only the agent knows of it. */
-export interface LocalService extends Registrant {
+export interface LocalService extends RegistrationSource {
   readonly service: ServiceFields;
   readonly inSync: boolean;
 }
 
-export interface LocalCheck extends Registrant {
+export interface LocalCheck extends RegistrationSource {
   readonly check: CheckFields & { readonly serviceName: string; readonly serviceTags: readonly string[] };
   readonly inSync: boolean;
 }

@@ -10,7 +10,7 @@ import {
   type PreparedQuery,
   type PreparedQueryRecord,
   isNamed,
-  type RoutingCommand,
+  type ConnectCommand,
   unlessHidden,
 } from "../catalog/routing-records.ts";
 import { idLookupFault } from "../catalog/uuid.ts";
@@ -86,7 +86,7 @@ export async function changeQuery(
   return result.kind === "stored" ? result.id : query.id;
 }
 
-function commandFor(mode: string, query: PreparedQuery, crypto: Crypto): RoutingCommand {
+function commandFor(mode: string, query: PreparedQuery, crypto: Crypto): ConnectCommand {
   if (mode !== "create") checkId(query.id, "Prepared Query lookup failed: ");
   else if (query.id !== "") throw rejected("ID must be empty when creating a new prepared query");
   if (mode === "delete") return { kind: "preparedQueryDelete", id: query.id };

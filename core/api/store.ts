@@ -48,7 +48,7 @@ export interface ReadMeta {
   /** The time since this server last heard from the leader. 0 on the leader. */
   readonly lastContact: Millis;
   /** Set if rows were left out that the token may not read. */
-  readonly isNarrowed?: true;
+  readonly isFiltered?: true;
 }
 
 export interface StoreApi {
@@ -138,8 +138,8 @@ export interface Shared<Rendered extends object> {
   readonly rendered: Rendered;
 }
 
-export function narrowedIf(isNarrowed: boolean | undefined, meta: ReadMeta): ReadMeta {
-  return isNarrowed === true ? { ...meta, isNarrowed } : meta;
+export function filteredIf(isFiltered: boolean | undefined, meta: ReadMeta): ReadMeta {
+  return isFiltered === true ? { ...meta, isFiltered } : meta;
 }
 
 /** The time for which a read waits if it asks for `wait`, before any is added at random. */

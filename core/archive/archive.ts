@@ -124,7 +124,7 @@ export class Archives {
     try {
       const { meta, state } = await verify(crypto, archive(), kindOfState);
       const { index } = meta;
-      if (state.kind === "consul") this.#tellLeftBehind(state.survey, partial);
+      if (state.kind === "consul") this.#logLeftBehind(state.survey, partial);
       logger.log("info", "restoring a snapshot", { index, of: state.kind === "ours" ? "Proconsul" : "Consul" });
       await this.#replay(id, archive(), state);
       logger.log("info", "restored a snapshot", { index });
@@ -137,7 +137,7 @@ export class Archives {
     onRestored();
   }
 
-  #tellLeftBehind({ leftBehind }: ConsulStateSurvey, partial: boolean): void {
+  #logLeftBehind({ leftBehind }: ConsulStateSurvey, partial: boolean): void {
     if (leftBehind.size === 0) return;
     const what = [...leftBehind].map(([name, count]) => `${name} (${count})`).join(", ");
     if (!partial)

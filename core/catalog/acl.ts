@@ -9,7 +9,7 @@ import type { LogIndex } from "../types/ids.ts";
 import type { AclCommand, AclRow } from "./acl-records.ts";
 import { type AclTables, putAclRecord } from "./acl-tables.ts";
 import { successorOf } from "./plain-table.ts";
-import { Refusal } from "./refusal.ts";
+import { CommandRejected } from "./refusal.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
@@ -28,7 +28,7 @@ export function applyAcl(tables: Tables, index: LogIndex, command: AclCommand): 
       return true;
     case "aclBootstrap": {
       const last = tables.maxIndex(topics.aclBootstrap);
-      if (command.resetIndex !== last) throw new Refusal(bootstrapFault(command.resetIndex, last));
+      if (command.resetIndex !== last) throw new CommandRejected(bootstrapFault(command.resetIndex, last));
       if (!put(tables, index, { table: "tokens", record: command.token }, 0)) return false;
       tables.bump(topics.aclBootstrap, index);
       return true;
@@ -63,7 +63,7 @@ function put(tables: Tables, index: LogIndex, row: AclRow, expected: LogIndex | 
   const before = tables.acl[row.table].get(foldedKey(row.record.id));
   if (expected !== undefined && expected !== (before?.modifyIndex ?? 0)) return false;
   const conflict = conflictOf(tables.acl, row, expected === 0);
-  if (conflict !== undefined) throw new Refusal(conflict);
+  if (conflict !== undefined) throw new CommandRejected(conflict);
   const after = successorOf(before, row.record, index);
   if (after === undefined) return true;
   putAclRecord(tables.acl, row.table, after);

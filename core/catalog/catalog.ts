@@ -34,7 +34,7 @@ import { setAutopilot } from "./autopilot.ts";
 import type { Retention } from "./changes.ts";
 import type { Command, CommandResult, RestoreCommand } from "./commands.ts";
 import { updateCoordinates } from "./coordinates.ts";
-import type { Departures } from "./departures.ts";
+import type { RemovalLog } from "./departures.ts";
 import { evaluate, evaluateLong, isLong } from "./definitions.ts";
 import { refusalOf } from "./excess.ts";
 import { growsState } from "./growth.ts";
@@ -44,20 +44,20 @@ import { deregister, findNodeById, register } from "./nodes.ts";
 import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "./queries.ts";
 import type { CaRecord } from "./ca-records.ts";
 import type { AutopilotRecord, NodeRecord } from "./records.ts";
-import { Refusal } from "./refusal.ts";
-import { purgeHistory, remember, setHistory, takeOffice } from "./remember.ts";
-import { preludeTo } from "./prelude.ts";
-import { NotedRows, premisesHold } from "./premises.ts";
+import { CommandRejected } from "./refusal.ts";
+import { purgeHistory, recordChanges, setHistory, recordLeader } from "./remember.ts";
+import { splitCommand } from "./prelude.ts";
+import { RecordingRows, preconditionsHold } from "./premises.ts";
 import { createSession, endSession } from "./sessions.ts";
-import { Restoring } from "./restoring.ts";
+import { PendingRestore } from "./restoring.ts";
 import { type CatalogSnapshot, SnapshotReader, stateHash, takeSnapshot } from "./snapshot.ts";
 import { foldedKey } from "./table.ts";
 import { Tables } from "./tables.ts";
-import { runTxn, TreeRoom } from "./txn.ts";
+import { runTxn, TreeReadBudget } from "./txn.ts";
 import { appliedTreesMax } from "../types/work-limits.ts";
 import { topics, Watches } from "./watch.ts";
-import type { Sight } from "./sight.ts";
-import { applyRouting } from "./routing.ts";
+import type { ResultFilter } from "./sight.ts";
+import { applyConnect } from "./routing.ts";
 import type { Rows } from "./rows.ts";
 import { rowsOf } from "./table-rows.ts";
 
@@ -97,7 +97,7 @@ export class Catalog {
    * ModifyIndex could stand for new content.
    */
   #offset = 0;
-  #restoring: Restoring | undefined;
+  #restoring: PendingRestore | undefined;
   #snapshots = 0;
 
   /** Index of the last command applied, as clients see it. It is at least the log's. */
@@ -125,7 +125,7 @@ export class Catalog {
   }
 
   /** Undefined until the catalog has ACLs. */
-  get departures(): Departures | undefined {
+  get departures(): RemovalLog | undefined {
     return this.#tables.changes.departures;
   }
 
@@ -175,7 +175,7 @@ export class Catalog {
   refusalOf(command: Command): CommandResult | undefined {
     const refusal = refusalOf(this.#tables, command);
     // A refusal may depend on rows, so the ACL layer must first decide about them.
-    return refusal === undefined || premisesHold(command, this.rows) ? refusal : outdated;
+    return refusal === undefined || preconditionsHold(command, this.rows) ? refusal : outdated;
   }
 
   /** The memory that a restore of this state needs again, because sharing.ts cannot share it. */
@@ -195,11 +195,11 @@ export class Catalog {
    * The next commands that must be applied before `command`, because its effect would be too large
    * for one entry of the log. None when it may be applied itself.
    */
-  preludeTo(command: Command): readonly Command[] {
-    const parts = preludeTo(this.#tables, command);
+  splitCommand(command: Command): readonly Command[] {
+    const parts = splitCommand(this.#tables, command);
     if (command.premises === undefined || parts.length === 0) return parts;
-    const rows = new NotedRows(this.rows);
-    return premisesHold(command, rows) ? parts.map((part) => ({ ...part, premises: rows.premises })) : [];
+    const rows = new RecordingRows(this.rows);
+    return preconditionsHold(command, rows) ? parts.map((part) => ({ ...part, premises: rows.premises })) : [];
   }
 
   /**
@@ -214,14 +214,14 @@ export class Catalog {
     this.#tables.advance(this.lastIndex, "now" in command ? command.now : 0);
     this.#tables.kv.sweep(sweptPerCommand);
     try {
-      if (!premisesHold(command, this.rows)) return outdated;
+      if (!preconditionsHold(command, this.rows)) return outdated;
       return this.#apply(logIndex + this.#offset, command, isAwaited);
     } catch (error) {
       if (this.#tables.journal.open) this.#tables.journal.rollback();
-      if (error instanceof Refusal) return { kind: "rejected", message: error.message };
+      if (error instanceof CommandRejected) return { kind: "rejected", message: error.message };
       throw error;
     } finally {
-      remember(this.#tables, this.rows);
+      recordChanges(this.#tables, this.rows);
     }
   }
 
@@ -260,7 +260,7 @@ export class Catalog {
           index,
           command.ops,
           command.now,
-          new TreeRoom(isAwaited ? appliedTreesMax : { rows: 0, bytes: 0 }),
+          new TreeReadBudget(isAwaited ? appliedTreesMax : { rows: 0, bytes: 0 }),
         );
         if (outcome.errors.length > 0) tables.journal.rollback();
         else tables.commit();
@@ -292,10 +292,10 @@ export class Catalog {
       case "restoreDiscard":
         return this.#restore(command);
       case "barrier":
-        takeOffice(tables, command);
+        recordLeader(tables, command);
         return done;
       default:
-        return applyRouting(tables, index, command);
+        return applyConnect(tables, index, command);
     }
   }
 
@@ -305,24 +305,24 @@ export class Catalog {
    */
   #restore(command: RestoreCommand): CommandResult {
     if (command.kind === "restoreBegin") {
-      this.#restoring = new Restoring(command.id, new Tables(this.watches), this.#tables);
+      this.#restoring = new PendingRestore(command.id, new Tables(this.watches), this.#tables);
       return done;
     }
     const restoring = this.#restoring;
     if (restoring === undefined || restoring.id !== command.id) {
       if (command.kind === "restoreDiscard") return done;
-      throw new Refusal("The restore was given up or another was begun: start it again");
+      throw new CommandRejected("The restore was given up or another was begun: start it again");
     }
     if (command.kind === "restoreChunk") {
       const fault = restoring.push(command.at, command.bytes);
       if (fault === undefined) return done;
       this.#restoring = undefined;
-      throw new Refusal(fault);
+      throw new CommandRejected(fault);
     }
     this.#restoring = undefined;
     if (command.kind === "restoreDiscard") return done;
     const outcome = restoring.finish(command.length);
-    if ("fault" in outcome) throw new Refusal(outcome.fault);
+    if ("fault" in outcome) throw new CommandRejected(outcome.fault);
     this.#offset = Math.max(this.#offset, outcome.lastIndex - this.#logIndex);
     outcome.tables.lastIndex = this.lastIndex;
     outcome.tables.changes.beginAt(this.lastIndex, this.#tables.changes);
@@ -337,10 +337,13 @@ export class Catalog {
    * filter or session ID. The first overload infers the answer's type from the query. `sight`
    * narrows the lists of keys, nodes, services, checks, sessions, coordinates and changes.
    */
-  evaluate<Kind extends QueryKind>(query: { readonly kind: Kind } & QueryOf<Kind>, sight?: Sight): Evaluation<Answers[Kind]>;
-  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>, sight?: Sight): Evaluation<Answers[Kind]>;
-  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>, sight?: Sight): Evaluation<Answers[Kind]> {
-    return evaluate<Kind>(this.#tables, query, sight);
+  evaluate<Kind extends QueryKind>(
+    query: { readonly kind: Kind } & QueryOf<Kind>,
+    resultFilter?: ResultFilter,
+  ): Evaluation<Answers[Kind]>;
+  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>, resultFilter?: ResultFilter): Evaluation<Answers[Kind]>;
+  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>, resultFilter?: ResultFilter): Evaluation<Answers[Kind]> {
+    return evaluate<Kind>(this.#tables, query, resultFilter);
   }
 
   /**
@@ -355,8 +358,8 @@ export class Catalog {
    * Answers a query from the current state item by item, while commands are applied. Must be
    * released. Undefined when the answer is short or not a list. Throws as {@link evaluate} does.
    */
-  evaluateLong(query: Query, sight?: Sight): LongEvaluation | undefined {
-    return evaluateLong(this.#tables, query, sight);
+  evaluateLong(query: Query, resultFilter?: ResultFilter): LongEvaluation | undefined {
+    return evaluateLong(this.#tables, query, resultFilter);
   }
 
   /**
@@ -384,14 +387,14 @@ export class Catalog {
   restore(): { push(chunk: Uint8Array): void; finish(): void } {
     const restored = new Tables(this.watches);
     const reader = new SnapshotReader(restored, "trusted", this.#tables);
-    let restoring: Restoring | undefined;
+    let restoring: PendingRestore | undefined;
     return {
       push: (chunk) => {
         reader.push(chunk);
-        restoring = Restoring.resume(
+        restoring = PendingRestore.resume(
           restoring,
           reader.takeRestoring(),
-          (id) => new Restoring(id, new Tables(this.watches), restored),
+          (id) => new PendingRestore(id, new Tables(this.watches), restored),
         );
       },
       finish: () => {

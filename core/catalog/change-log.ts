@@ -15,7 +15,7 @@ import {
   type Retention,
   serviceNameOf,
 } from "./changes.ts";
-import { Departures, type SavedDepartures } from "./departures.ts";
+import { RemovalLog, type SavedRemovals } from "./departures.ts";
 import type { Topic } from "./queries.ts";
 import type { LeaderTime } from "./records.ts";
 import { sizeOf } from "./size.ts";
@@ -37,7 +37,7 @@ export interface ChangeLogHead {
   readonly lastTime: LeaderTime;
   /** In the order of `loggedKinds`. */
   readonly horizons: readonly (readonly [index: LogIndex, time: LeaderTime])[];
-  readonly departures?: SavedDepartures;
+  readonly departures?: SavedRemovals;
 }
 
 interface Track {
@@ -60,7 +60,7 @@ export class ChangeLog {
   firstTime: LeaderTime = 0;
   lastTime: LeaderTime = 0;
   /** These outlast the changes, whatever the retention. */
-  departures: Departures | undefined;
+  departures: RemovalLog | undefined;
   readonly tracks: Readonly<Record<LoggedKind, Track>>;
   readonly #queues: readonly ChangeQueue[];
   readonly #watches: Watches;
@@ -154,7 +154,7 @@ export class ChangeLog {
   }
 
   restoreHead({ retention, leader, firstTime, lastTime, horizons, departures }: ChangeLogHead): void {
-    this.departures = departures && new Departures(departures);
+    this.departures = departures && new RemovalLog(departures);
     this.retention = retention;
     this.leader = leader;
     this.firstTime = firstTime;

@@ -3,7 +3,7 @@ import type { LogIndex } from "../types/ids.ts";
 import type { CheckFields, CheckRecord, LeaderTime } from "./records.ts";
 import { sameCheck } from "./equal.ts";
 import { markCheck } from "./marks.ts";
-import { missingNode, missingService, Refusal } from "./refusal.ts";
+import { missingNode, missingService, CommandRejected } from "./refusal.ts";
 import { endSessionsOfCheck } from "./sessions.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
@@ -13,11 +13,11 @@ import type { Tables } from "./tables.ts";
  * of the service shows only when the check is registered again (as in Consul 1.8).
  */
 export function putCheck(tables: Tables, index: LogIndex, node: string, fields: CheckFields, now: LeaderTime): void {
-  if (tables.nodes.get(foldedKey(node)) === undefined) throw new Refusal(missingNode);
+  if (tables.nodes.get(foldedKey(node)) === undefined) throw new CommandRejected(missingNode);
   const service = fields.serviceId === "" ? undefined : tables.services.get(foldedKey(node, fields.serviceId));
-  if (fields.serviceId !== "" && service === undefined) throw new Refusal(missingService);
+  if (fields.serviceId !== "" && service === undefined) throw new CommandRejected(missingService);
 
-  if (fields.checkId === "") throw new Refusal("failed inserting check: object missing primary index");
+  if (fields.checkId === "") throw new CommandRejected("failed inserting check: object missing primary index");
   const before = tables.checks.get(foldedKey(node, fields.checkId));
   const status = fields.status === "" ? "critical" : fields.status;
   const check: CheckRecord = {

@@ -10,7 +10,7 @@ import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { AclCommand } from "./acl-records.ts";
 import type { Leader, Retention } from "./changes.ts";
-import type { Premises } from "./rows.ts";
+import type { Preconditions } from "./rows.ts";
 import type {
   AutopilotSettings,
   CheckFields,
@@ -23,7 +23,7 @@ import type {
   SessionRecord,
 } from "./records.ts";
 import type { Coordinate } from "../types/coordinate.ts";
-import type { RoutingCommand } from "./routing-records.ts";
+import type { ConnectCommand } from "./routing-records.ts";
 import type { StringMap } from "../types/json.ts";
 
 /**
@@ -33,7 +33,7 @@ import type { StringMap } from "../types/json.ts";
 export const commandDepthMax = 64;
 
 /** A command whose `premises` no longer hold is `rejected` as outdated. The ACL layer sets them. */
-export type Command = BareCommand & { readonly premises?: Premises };
+export type Command = BareCommand & { readonly premises?: Preconditions };
 
 type BareCommand =
   | RegisterCommand
@@ -57,7 +57,7 @@ type BareCommand =
   | { readonly kind: "kvHistorySet"; readonly prefix: string; readonly isEnabled: boolean }
   | AutopilotCommand
   | JoinCodeCommand
-  | RoutingCommand
+  | ConnectCommand
   | AclCommand
   | RestoreCommand
   | BarrierCommand;

@@ -12,8 +12,8 @@ import { selectorsOf } from "./entry-fields.ts";
 import { compileFilter } from "./filter.ts";
 import { successorOf, underTopic } from "./plain-table.ts";
 import type { Answers, Evaluation, QueryOf, Selecting } from "./queries.ts";
-import type { ConfigEntryRecord, RoutingCommandOf } from "./routing-records.ts";
-import type { Sight } from "./sight.ts";
+import type { ConfigEntryRecord, ConnectCommandOf } from "./routing-records.ts";
+import type { ResultFilter } from "./sight.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
@@ -22,7 +22,7 @@ import { topics } from "./watch.ts";
 const shortListLengthMax = 32 * 1024;
 
 /** False if the entry has another index than expected. */
-export function putConfigEntry(tables: Tables, index: LogIndex, command: RoutingCommandOf<"configEntryPut">): boolean {
+export function putConfigEntry(tables: Tables, index: LogIndex, command: ConnectCommandOf<"configEntryPut">): boolean {
   const { entry } = command;
   const before = tables.configEntries.get(foldedKey(entry.Kind, entry.Name));
   if (command.index !== undefined && command.index !== (before?.modifyIndex ?? 0)) return false;
@@ -34,7 +34,7 @@ export function putConfigEntry(tables: Tables, index: LogIndex, command: Routing
 }
 
 /** False if the entry is missing, or has another index than expected. */
-export function deleteConfigEntry(tables: Tables, index: LogIndex, command: RoutingCommandOf<"configEntryDelete">): boolean {
+export function deleteConfigEntry(tables: Tables, index: LogIndex, command: ConnectCommandOf<"configEntryDelete">): boolean {
   const key = foldedKey(command.entryKind, command.name);
   const before = tables.configEntries.get(key);
   if (before === undefined || (command.index !== undefined && command.index !== before.modifyIndex)) return false;
@@ -53,19 +53,26 @@ function afterChange(tables: Tables, index: LogIndex, change: EntryChange, isCop
   }
 }
 
-export function configEntry(tables: Tables, query: QueryOf<"configEntry">, sight?: Sight): Evaluation<Answers["configEntry"]> {
+export function configEntry(
+  tables: Tables,
+  query: QueryOf<"configEntry">,
+  resultFilter?: ResultFilter,
+): Evaluation<Answers["configEntry"]> {
   const found = tables.configEntries.get(foldedKey(query.entryKind, query.name));
-  return underNames(tables, [query.name], found && sight?.configEntry(found) === false ? "hidden" : found);
+  return underNames(tables, [query.name], found && resultFilter?.configEntry(found) === false ? "hidden" : found);
 }
 
 export function configEntries(
   tables: Tables,
   { entryKind, filter = "" }: QueryOf<"configEntries">,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Selecting<Answers["configEntries"]> {
   const selectors = selectorsOf(entryKind === "" ? commonShape : entryShapes[entryKind]);
   const matches = compileFilter(filter, selectors, filterBudget(tables.isFrozen));
-  const shown = filtered(rowsOf(tables, entryKind), (row) => sight?.configEntry(row) !== false && matches?.(row.entry) !== false);
+  const shown = filtered(
+    rowsOf(tables, entryKind),
+    (row) => resultFilter?.configEntry(row) !== false && matches?.(row.entry) !== false,
+  );
   return underTopic(tables, topics.configEntries, shown);
 }
 
@@ -82,9 +89,9 @@ export function areEntriesLong(tables: Tables, { entryKind }: QueryOf<"configEnt
 export function serviceConfig(
   tables: Tables,
   query: QueryOf<"serviceConfig">,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Evaluation<Answers["serviceConfig"]> {
-  const find = entryFinder(tables, sight);
+  const find = entryFinder(tables, resultFilter);
   const [global, own] = [find("proxy-defaults", "global"), find("service-defaults", query.name)];
   const upstreams = new Map(query.upstreams.map((name) => [name, find("service-defaults", name)]));
   const answer = resolveServiceConfig({ global, own, upstreams });

@@ -29,15 +29,15 @@ import { areLinksLong, gatewayServices } from "./gateways.ts";
 import { finished } from "./plain-table.ts";
 import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf, Selecting } from "./queries.ts";
 import type { AclListKind, AclQuery } from "./acl-records.ts";
-import { Refusal } from "./refusal.ts";
-import type { Sight } from "./sight.ts";
+import { CommandRejected } from "./refusal.ts";
+import type { ResultFilter } from "./sight.ts";
 import { checksSince, underlying } from "./since.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { isLongTxn, readLongTxn, readTxn } from "./txn-read.ts";
 import { usage } from "./usage.ts";
 
-type Reader<Kind extends QueryKind, Result> = (tables: Tables, query: QueryOf<Kind>, sight?: Sight) => Result;
+type Reader<Kind extends QueryKind, Result> = (tables: Tables, query: QueryOf<Kind>, resultFilter?: ResultFilter) => Result;
 
 interface QueryDefinition<Kind extends QueryKind> {
   readonly evaluate: Reader<Kind, Evaluation<Answers[Kind]>>;
@@ -100,7 +100,7 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
   ),
   nodeDump: ofDump(),
   serviceDump: ofDump(),
-  byAddress: short((tables, { address }, sight) => byAddress(tables, address, sight)),
+  byAddress: short((tables, { address }, resultFilter) => byAddress(tables, address, resultFilter)),
   usage: short(usage),
 
   session: short(session),
@@ -109,10 +109,10 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
   coordinate: short(coordinate),
   coordinates: atOnce(coordinates, (tables) => tables.coordinates.size > shortRowsMax),
 
-  preparedQuery: short((tables, { id }, sight) => preparedQuery(tables, id, sight)),
-  preparedLookup: short((tables, { idOrName }, sight) => preparedLookup(tables, idOrName, sight)),
+  preparedQuery: short((tables, { id }, resultFilter) => preparedQuery(tables, id, resultFilter)),
+  preparedLookup: short((tables, { idOrName }, resultFilter) => preparedLookup(tables, idOrName, resultFilter)),
   preparedQueries: inSteps(
-    (tables, _query, sight) => preparedQueries(tables, sight),
+    (tables, _query, resultFilter) => preparedQueries(tables, resultFilter),
     (tables) => tables.preparedQueries.size * queryCharactersMax > shortBytesMax,
   ),
   preparedInstances: inSteps<"preparedInstances">(preparedInstances, areInstancesLong),
@@ -122,14 +122,14 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
   discoveryChain: short(discoveryChain),
   serviceConfig: short(serviceConfig),
   gatewayServices: inSteps(
-    (tables, { gateway }, sight) => gatewayServices(tables, gateway, sight),
+    (tables, { gateway }, resultFilter) => gatewayServices(tables, gateway, resultFilter),
     (tables, { gateway }) => areLinksLong(tables, gateway, false),
   ),
   gatewayDump: inSteps(
-    (tables, { gateway }, sight) => gatewayDump(tables, gateway, sight),
+    (tables, { gateway }, resultFilter) => gatewayDump(tables, gateway, resultFilter),
     (tables, { gateway }) => areLinksLong(tables, gateway, true),
   ),
-  intention: short((tables, { id }, sight) => intention(tables, id, sight)),
+  intention: short((tables, { id }, resultFilter) => intention(tables, id, resultFilter)),
   intentions: inSteps<"intentions">(intentions, areIntentionsLong),
   intentionMatch: inSteps<"intentionMatch">(intentionMatch, areIntentionsLong),
   intentionCheck: short(intentionCheck),
@@ -153,11 +153,15 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
 const definitionOf = (query: Query) => definitions[query.kind] as unknown as QueryDefinition<QueryKind>;
 
 /** Throws `rejected` with Consul's text for an invalid filter or session ID. */
-export function evaluate<Kind extends QueryKind>(tables: Tables, query: QueryOf<Kind>, sight?: Sight): Evaluation<Answers[Kind]> {
+export function evaluate<Kind extends QueryKind>(
+  tables: Tables,
+  query: QueryOf<Kind>,
+  resultFilter?: ResultFilter,
+): Evaluation<Answers[Kind]> {
   try {
-    return definitionOf(query).evaluate(tables, query, sight) as Evaluation<Answers[Kind]>;
+    return definitionOf(query).evaluate(tables, query, resultFilter) as Evaluation<Answers[Kind]>;
   } catch (error) {
-    if (error instanceof Refusal) throw new AgentError("rejected", { message: error.message, cause: error });
+    if (error instanceof CommandRejected) throw new AgentError("rejected", { message: error.message, cause: error });
     throw error;
   }
 }
@@ -170,9 +174,9 @@ export function isLong(tables: Tables, query: Query): boolean {
 }
 
 /** Undefined if the answer is short. */
-export function evaluateLong(tables: Tables, query: Query, sight?: Sight): LongEvaluation | undefined {
+export function evaluateLong(tables: Tables, query: Query, resultFilter?: ResultFilter): LongEvaluation | undefined {
   const { long } = definitionOf(query);
-  return long !== "never" && isLong(tables, query) ? long.evaluate(tables, query, sight) : undefined;
+  return long !== "never" && isLong(tables, query) ? long.evaluate(tables, query, resultFilter) : undefined;
 }
 
 function short<Kind extends QueryKind>(read: QueryDefinition<Kind>["evaluate"]): QueryDefinition<Kind> {
@@ -185,8 +189,8 @@ function inSteps<Kind extends QueryKind>(
   applies: Reader<Kind, boolean>,
 ): QueryDefinition<Kind> {
   return {
-    evaluate: (tables, query, sight) => finished(select(tables, query, sight)),
-    long: { applies, evaluate: (tables, query, sight) => itemByItem(select(tables.frozen(), query, sight)) },
+    evaluate: (tables, query, resultFilter) => finished(select(tables, query, resultFilter)),
+    long: { applies, evaluate: (tables, query, resultFilter) => itemByItem(select(tables.frozen(), query, resultFilter)) },
   };
 }
 
@@ -199,8 +203,8 @@ function atOnce<Kind extends QueryKind>(
     yield;
     return answer;
   }
-  const evaluateItems: Reader<Kind, LongEvaluation> = (tables, query, sight) => {
-    const evaluation = read(tables, query, sight);
+  const evaluateItems: Reader<Kind, LongEvaluation> = (tables, query, resultFilter) => {
+    const evaluation = read(tables, query, resultFilter);
     return itemByItem({ ...evaluation, answer: known(evaluation.answer) });
   };
   return { evaluate: read, long: { applies, evaluate: evaluateItems } };
@@ -226,11 +230,11 @@ const silentRowsMax = 256;
 
 function ofDump<Kind extends "nodeDump" | "serviceDump">(): QueryDefinition<Kind> {
   return {
-    evaluate: (tables, query, sight) => wholeDump(tables, query, sight) as Evaluation<Answers[Kind]>,
+    evaluate: (tables, query, resultFilter) => wholeDump(tables, query, resultFilter) as Evaluation<Answers[Kind]>,
     long: {
       applies: (tables) => tables.nodes.size + tables.services.size + tables.checks.size > shortRowsMax,
-      evaluate(tables, query, sight) {
-        const { index, wakes, items } = dump(tables, query, true, sight);
+      evaluate(tables, query, resultFilter) {
+        const { index, wakes, items } = dump(tables, query, true, resultFilter);
         function* visible(): Generator<unknown, number> {
           let silent = 0;
           for (const item of items) if (item !== undefined || ++silent % silentRowsMax === 0) yield item;

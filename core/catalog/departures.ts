@@ -16,12 +16,12 @@ export const departuresMax = 1024;
 const namesLengthMax = 512;
 
 const kinds = ["key", "tree", "node", "service", "check", "session"] as const;
-export type DepartureKind = (typeof kinds)[number];
+export type RemovalKind = (typeof kinds)[number];
 
 /** `name` is a key, a prefix or a node. `service` is "" if the row belongs to none. */
 type Departure = readonly [name: string, service: string, index: LogIndex];
 /** In the order of `kinds`. */
-export type SavedDepartures = readonly (readonly [forgotten: LogIndex, kept: readonly Departure[]])[];
+export type SavedRemovals = readonly (readonly [forgotten: LogIndex, kept: readonly Departure[]])[];
 
 interface Track {
   /** Removals up to this index may be forgotten. */
@@ -30,15 +30,15 @@ interface Track {
   readonly kept: Map<string, Departure>;
 }
 
-export class Departures {
-  readonly #tracks: Readonly<Record<DepartureKind, Track>>;
+export class RemovalLog {
+  readonly #tracks: Readonly<Record<RemovalKind, Track>>;
 
   /** Knows of no removal up to `index`. */
-  static after(index: LogIndex): Departures {
-    return new Departures(kinds.map(() => [index, []]));
+  static after(index: LogIndex): RemovalLog {
+    return new RemovalLog(kinds.map(() => [index, []]));
   }
 
-  constructor(saved: SavedDepartures) {
+  constructor(saved: SavedRemovals) {
     const tracks = saved.map(([forgotten, kept], at) => [
       kinds[at],
       { forgotten, kept: new Map(kept.map((departure) => [keyOf(departure), departure])) },
@@ -46,12 +46,12 @@ export class Departures {
     this.#tracks = Object.fromEntries(tracks);
   }
 
-  save(): SavedDepartures {
+  save(): SavedRemovals {
     return kinds.map((kind) => [this.#tracks[kind].forgotten, [...this.#tracks[kind].kept.values()]]);
   }
 
   /** The index of the latest removal that `counts` or is forgotten, but at least `min`. */
-  latest(kind: DepartureKind, min: LogIndex, counts: (name: string, service: string) => boolean): LogIndex {
+  latest(kind: RemovalKind, min: LogIndex, counts: (name: string, service: string) => boolean): LogIndex {
     const { forgotten, kept } = this.#tracks[kind];
     const floor = Math.max(min, forgotten);
     const found = [...kept.values()].findLast(([name, service, index]) => index <= floor || counts(name, service));
@@ -73,7 +73,7 @@ export class Departures {
     if (ofNode !== before.node || ofService !== service) this.#add(kind, [ofNode, ofService, index]);
   }
 
-  #add(kind: DepartureKind, departure: Departure): void {
+  #add(kind: RemovalKind, departure: Departure): void {
     const track = this.#tracks[kind];
     const key = keyOf(departure);
     track.kept.delete(key);

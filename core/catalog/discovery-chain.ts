@@ -5,7 +5,7 @@ import { compileChain } from "../connect/discovery-chain-compiler.ts";
 import { trustDomainOf } from "./connect-ca.ts";
 import { underTopic } from "./plain-table.ts";
 import type { Evaluation, QueryOf, Topic } from "./queries.ts";
-import type { Sight } from "./sight.ts";
+import type { ResultFilter } from "./sight.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
@@ -23,11 +23,11 @@ export function discoveryChain(tables: Tables, query: QueryOf<"discoveryChain">)
 }
 
 /** Names match in exact case, as in ACL rules: access to "DB" must not show or route "db". */
-export function entryFinder(tables: Tables, sight?: Sight): FindEntry {
+export function entryFinder(tables: Tables, resultFilter?: ResultFilter): FindEntry {
   return <Kind extends EntryKind>(kind: Kind, name: string) => {
     const row = tables.configEntries.get(foldedKey(kind, name));
     if (row?.entry.Name !== name) return undefined;
-    sight?.shapedBy(row);
+    resultFilter?.shapedBy(row);
     return row.entry as ConfigEntry<Kind>;
   };
 }

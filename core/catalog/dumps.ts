@@ -17,7 +17,7 @@ import type { CheckedInstance, CheckRecord, NodeInfo, NodeRecord } from "./recor
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
-import type { Sight } from "./sight.ts";
+import type { ResultFilter } from "./sight.ts";
 
 type DumpQuery = QueryOf<"nodeDump"> | QueryOf<"serviceDump">;
 
@@ -31,36 +31,50 @@ export interface Dump {
 const shown: readonly Topic[] = [topics.nodes, topics.services, topics.checks];
 
 /** Throws `rejected` for an invalid filter. */
-export function dump(tables: Tables, query: DumpQuery, isInTurns: boolean, sight?: Sight): Dump {
+export function dump(tables: Tables, query: DumpQuery, isInTurns: boolean, resultFilter?: ResultFilter): Dump {
   const budget = filterBudget(isInTurns);
   const nodes = frozenNodes(tables);
   const items =
     query.kind === "nodeDump"
-      ? filtered<NodeInfo>(nodes, query.filter, nodeInfoFields, budget, sight && ((node) => sight.wholeNode(node as WholeNode)))
+      ? filtered<NodeInfo>(
+          nodes,
+          query.filter,
+          nodeInfoFields,
+          budget,
+          resultFilter && ((node) => resultFilter.wholeNode(node as WholeNode)),
+        )
       : filtered(
           instancesOf(nodes, query.serviceKind),
           query.filter,
           checkedInstanceFields,
           budget,
-          sight && ((row) => (sight.instance(row) ? row : undefined)),
+          resultFilter && ((row) => (resultFilter.instance(row) ? row : undefined)),
         );
   return { index: atLeastOne(tables.maxIndex(...shown)), wakes: shown, items };
 }
 
 /** A dump that is made at once. */
-export function wholeDump(tables: Tables, query: DumpQuery, sight?: Sight): Evaluation<Answers["nodeDump" | "serviceDump"]> {
-  const { index, wakes, items } = dump(tables, query, false, sight);
+export function wholeDump(
+  tables: Tables,
+  query: DumpQuery,
+  resultFilter?: ResultFilter,
+): Evaluation<Answers["nodeDump" | "serviceDump"]> {
+  const { index, wakes, items } = dump(tables, query, false, resultFilter);
   const answer = [...items].filter((item) => item !== undefined) as Answers["nodeDump"] | Answers["serviceDump"];
   return { index, answer, wakes, stales: [] };
 }
 
-export function nodeInfo(tables: Tables, { node: name }: QueryOf<"nodeInfo">, sight?: Sight): Evaluation<Answers["nodeInfo"]> {
+export function nodeInfo(
+  tables: Tables,
+  { node: name }: QueryOf<"nodeInfo">,
+  resultFilter?: ResultFilter,
+): Evaluation<Answers["nodeInfo"]> {
   const key = foldedKey(name);
   const node = tables.nodes.get(key);
   const whole = node && { node, services: tables.services.rows(key), checks: tables.checks.rows(key) };
   return {
     index: atLeastOne(tables.maxIndex(...shown)),
-    answer: whole && sight ? sight.wholeNode(whole) : whole,
+    answer: whole && resultFilter ? resultFilter.wholeNode(whole) : whole,
     wakes: [topics.node(name), topics.nodeServices(name), topics.nodeChecks(name)],
     stales: shown,
   };

@@ -8,7 +8,7 @@ import { AgentError } from "../types/errors.ts";
 import { sameData } from "../types/same.ts";
 import { entryCheckStepsMax } from "../types/work-limits.ts";
 import { entryFinder } from "./discovery-chain.ts";
-import { Refusal } from "./refusal.ts";
+import { CommandRejected } from "./refusal.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 
@@ -49,7 +49,7 @@ class EntryCheck {
     const { Kind, Name } = entry;
     const other = Kind === "ingress-gateway" ? "terminating-gateway" : "ingress-gateway";
     if (this.#tables.configEntries.get(foldedKey(other, Name)) !== undefined)
-      throw new Refusal(
+      throw new CommandRejected(
         `cannot create a "${Kind}" config entry with name ${goQuote(Name)}, a "${other}" config entry with that name already exists`,
       );
     if (Kind === "ingress-gateway") this.#listeners(entry, "exactly");
@@ -82,7 +82,7 @@ class EntryCheck {
       const isCarried = matching === "or-as-tcp" && Protocol === "tcp" && chain.Nodes[chain.StartNode]?.Type === "resolver";
       if (chain.Protocol === Protocol || isCarried) continue;
       const found = `service ${goQuote(Service.Name)} has protocol ${goQuote(chain.Protocol)}`;
-      throw new Refusal(`${found}, which does not match defined listener protocol ${goQuote(Protocol)}`);
+      throw new CommandRejected(`${found}, which does not match defined listener protocol ${goQuote(Protocol)}`);
     }
   }
 
@@ -97,13 +97,15 @@ class EntryCheck {
       this.#chains.set(service, chain);
       return chain;
     } catch (error) {
-      throw error instanceof AgentError ? new Refusal(error.message) : error;
+      throw error instanceof AgentError ? new CommandRejected(error.message) : error;
     }
   }
 
   #spend(steps: number): void {
     this.#steps += steps;
     if (this.#steps > entryCheckStepsMax)
-      throw new Refusal("the change affects too many discovery chains to be checked at once; change the services one by one");
+      throw new CommandRejected(
+        "the change affects too many discovery chains to be checked at once; change the services one by one",
+      );
   }
 }

@@ -12,17 +12,17 @@ import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { idPrefixKey } from "./uuid.ts";
 import { topics } from "./watch.ts";
-import type { Sight } from "./sight.ts";
+import type { ResultFilter } from "./sight.ts";
 
 const nodeRows: Selectable<NodeRecord> = {
   fields: nodeFields,
   nodeOf: (node) => node.node,
-  isShown: (node, sight) => sight.node(node),
+  isShown: (node, resultFilter) => resultFilter.node(node),
 };
 const checkRows: Selectable<CheckRecord> = {
   fields: checkFields,
   nodeOf: (check) => check.node,
-  isShown: (check, sight) => sight.check(check),
+  isShown: (check, resultFilter) => resultFilter.check(check),
 };
 
 const nodesOnly: readonly Topic[] = [topics.nodes];
@@ -36,33 +36,37 @@ const coordinatesToo: readonly Topic[] = [topics.coordinates];
 /** The shortest beginning of a node ID by which Consul finds nodes. */
 const idPrefixLengthMin = 2;
 
-export function nodes(tables: Tables, query: QueryOf<"nodes">, sight?: Sight): Selecting<Answers["nodes"]> {
-  const answer = select(tables, tables.nodes.rows(), query, nodeRows, sight);
+export function nodes(tables: Tables, query: QueryOf<"nodes">, resultFilter?: ResultFilter): Selecting<Answers["nodes"]> {
+  const answer = select(tables, tables.nodes.rows(), query, nodeRows, resultFilter);
   return { index: atLeastOne(tables.maxIndex(topics.nodes)), answer, wakes: nodesOnly, stales: nearTopics(query.near) };
 }
 
-export function services(tables: Tables, query: QueryOf<"services">, sight?: Sight): Selecting<Answers["services"]> {
-  const isWhole = (query.filter ?? "") === "" && !isNarrowed(query.nodeMeta);
+export function services(
+  tables: Tables,
+  query: QueryOf<"services">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["services"]> {
+  const isWhole = (query.filter ?? "") === "" && !isFiltered(query.nodeMeta);
   const wakes = isWhole ? servicesOnly : nodesAndServices;
-  return { index: atLeastOne(tables.maxIndex(...wakes)), answer: tagsByService(tables, query, sight), wakes, stales: [] };
+  return { index: atLeastOne(tables.maxIndex(...wakes)), answer: tagsByService(tables, query, resultFilter), wakes, stales: [] };
 }
 
 function* tagsByService(
   tables: Tables,
   { filter = "", nodeMeta: wanted = {} }: QueryOf<"services">,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Steps<Answers["services"]> {
   const matches = compileFilter(filter, instanceFields, filterBudget(tables.isFrozen));
   const tagsOf = new Map<string, Set<string>>();
   const pairs = Object.entries(wanted);
-  const narrowed = matches !== undefined || isNarrowed(wanted);
+  const narrowed = matches !== undefined || isFiltered(wanted);
   let seen = 0;
   for (const service of tables.services.rows()) {
     if (matches !== undefined || ++seen % rowsBetweenPauses === 0) yield;
-    if (sight?.service(service) === false) continue;
+    if (resultFilter?.service(service) === false) continue;
     if (narrowed) {
       const node = tables.nodes.get(foldedKey(service.node));
-      if (node === undefined || sight?.node(node) === false) continue;
+      if (node === undefined || resultFilter?.node(node) === false) continue;
       if (!hasMeta(node, pairs) || matches?.({ node, service }) === false) continue;
     }
     let tags = tagsOf.get(service.service);
@@ -87,7 +91,11 @@ export function findNode(tables: Tables, text: string): { readonly node: NodeRec
   return { node: byId ? nodeByIdPrefix(tables, text) : named, byId };
 }
 
-export function nodeServices(tables: Tables, query: QueryOf<"nodeServices">, sight?: Sight): Selecting<Answers["nodeServices"]> {
+export function nodeServices(
+  tables: Tables,
+  query: QueryOf<"nodeServices">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["nodeServices"]> {
   const { node, byId } = findNode(tables, query.node);
   // A search by ID waits for all nodes, because any node may come to match. A search by name waits
   // for that node only.
@@ -95,11 +103,11 @@ export function nodeServices(tables: Tables, query: QueryOf<"nodeServices">, sig
   if (node === undefined) {
     // Consul 1.8 answers 1 here, so that readers that wait for a node are not told of its end.
     const index = atLeastOne(tables.maxIndex(topics.nodeExtinctions));
-    return { index, answer: servicesOn(tables, undefined, query, sight), wakes: [awaited], stales: lostNodes };
+    return { index, answer: servicesOn(tables, undefined, query, resultFilter), wakes: [awaited], stales: lostNodes };
   }
   return {
     index: atLeastOne(tables.maxIndex(...nodesAndServices)),
-    answer: servicesOn(tables, node, query, sight),
+    answer: servicesOn(tables, node, query, resultFilter),
     wakes: [awaited, topics.nodeServices(node.node)],
     stales: nodesAndServices,
   };
@@ -110,12 +118,12 @@ function* servicesOn(
   tables: Tables,
   node: NodeRecord | undefined,
   { filter = "" }: QueryOf<"nodeServices">,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Steps<Answers["nodeServices"]> {
   const matches = compileFilter(filter, serviceFields, filterBudget(tables.isFrozen));
-  if (node === undefined || sight?.node(node) === false) return undefined;
+  if (node === undefined || resultFilter?.node(node) === false) return undefined;
   const all = tables.services.rows(foldedKey(node.node));
-  const services = sight === undefined ? all : yield* filtered(all, (service) => sight.service(service));
+  const services = resultFilter === undefined ? all : yield* filtered(all, (service) => resultFilter.service(service));
   return { node, services: matches === undefined ? services : yield* filtered(services, matches) };
 }
 
@@ -131,8 +139,12 @@ function nodeByIdPrefix(tables: Tables, text: string): NodeRecord | undefined {
   return found.length === 1 ? found[0] : undefined;
 }
 
-export function nodeChecks(tables: Tables, query: QueryOf<"nodeChecks">, sight?: Sight): Selecting<Answers["nodeChecks"]> {
-  const answer = select(tables, tables.checks.rows(foldedKey(query.node)), query, checkRows, sight);
+export function nodeChecks(
+  tables: Tables,
+  query: QueryOf<"nodeChecks">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["nodeChecks"]> {
+  const answer = select(tables, tables.checks.rows(foldedKey(query.node)), query, checkRows, resultFilter);
   return {
     index: atLeastOne(tables.maxIndex(topics.checks)),
     answer,
@@ -144,11 +156,11 @@ export function nodeChecks(tables: Tables, query: QueryOf<"nodeChecks">, sight?:
 export function serviceChecks(
   tables: Tables,
   query: QueryOf<"serviceChecks">,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Selecting<Answers["serviceChecks"]> {
-  const answer = select(tables, tables.checks.by("service", foldedKey(query.service)), query, checkRows, sight);
+  const answer = select(tables, tables.checks.by("service", foldedKey(query.service)), query, checkRows, resultFilter);
   const own = topics.serviceChecks(query.service);
-  if (isNarrowed(query.nodeMeta)) {
+  if (isFiltered(query.nodeMeta)) {
     const index = tables.indexOf(topics.service(query.service)) ?? tables.maxIndex(topics.nodes, topics.services, topics.checks);
     const stales = [topics.services, topics.checks, topics.service(query.service), ...nearTopics(query.near)];
     return { index: atLeastOne(index), answer, wakes: [own, topics.nodes], stales };
@@ -164,20 +176,20 @@ export function serviceChecks(
 export function checksInState(
   tables: Tables,
   query: QueryOf<"checksInState">,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Selecting<Answers["checksInState"]> {
   const any = query.state === "any";
   const rows = any ? tables.checks.rows() : tables.checks.by("status", query.state);
-  const answer = select(tables, rows, query, checkRows, sight);
+  const answer = select(tables, rows, query, checkRows, resultFilter);
   const own = any ? topics.checks : topics.checksInState(query.state);
   const stales = [...checksOnly, ...nearTopics(query.near)];
-  if (isNarrowed(query.nodeMeta)) {
+  if (isFiltered(query.nodeMeta)) {
     return { index: atLeastOne(tables.maxIndex(...nodesAndChecks)), answer, wakes: [own, topics.nodes], stales };
   }
   return { index: atLeastOne(tables.maxIndex(topics.checks)), answer, wakes: [own], stales };
 }
 
-function isNarrowed(nodeMeta: object | undefined): boolean {
+function isFiltered(nodeMeta: object | undefined): boolean {
   return nodeMeta !== undefined && Object.keys(nodeMeta).length > 0;
 }
 

@@ -29,7 +29,7 @@ import { serfHealth } from "./check-ids.ts";
 import type { Answers, Evaluation, ItemOf, LongEvaluation, QueryOf, Topic } from "./queries.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
-import type { Sight } from "./sight.ts";
+import type { ResultFilter } from "./sight.ts";
 
 type Asked = QueryOf<"changes">;
 
@@ -53,8 +53,8 @@ export function areChangesLong(tables: Tables, query: Asked): boolean {
   return left < 0;
 }
 
-export function changes(tables: Tables, query: Asked, sight?: Sight): Evaluation<Answers["changes"]> {
-  const { wakes, stales, items, release } = longChanges(tables, query, sight);
+export function changes(tables: Tables, query: Asked, resultFilter?: ResultFilter): Evaluation<Answers["changes"]> {
+  const { wakes, stales, items, release } = longChanges(tables, query, resultFilter);
   const answer: ItemOf<"changes">[] = [];
   const all = items();
   let next = all.next();
@@ -63,15 +63,15 @@ export function changes(tables: Tables, query: Asked, sight?: Sight): Evaluation
   return { index: next.value, answer, wakes, stales };
 }
 
-export function longChanges(tables: Tables, query: Asked, sight?: Sight): LongEvaluation {
+export function longChanges(tables: Tables, query: Asked, resultFilter?: ResultFilter): LongEvaluation {
   const { after, withoutValues } = query;
   const kinds = kindsOf(query);
   const tracks = kinds.map((kind) => tables.changes.tracks[kind]);
   const latest = atLeastOne(tables.lastIndex);
   const time = Math.max(tables.changes.firstTime, ...tracks.map(({ queue }) => queue.horizonTime));
   const source = needsReset(tables, query, kinds)
-    ? state(tables, query, kinds, latest, sight)
-    : logged(tables, query, kinds, sight);
+    ? state(tables, query, kinds, latest, resultFilter)
+    : logged(tables, query, kinds, resultFilter);
   const waits = after !== undefined && after.position === undefined && tracks.every(({ milestone }) => milestone <= after.index);
   return {
     wakes: [...tracks.map((track) => track.milestoneTopic), ...topicsOf(query, kinds)],
@@ -107,7 +107,7 @@ function needsReset(tables: Tables, { after, resets }: Asked, kinds: readonly Lo
   return kinds.some((kind) => tables.changes.tracks[kind].queue.horizon > complete);
 }
 
-function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[], sight?: Sight): Source {
+function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[], resultFilter?: ResultFilter): Source {
   const last = query.after === undefined ? query.last : undefined;
   const queues = last === 0 ? [] : kinds.map((kind) => tables.changes.tracks[kind].queue.freeze(query.after));
   const current = kinds.includes("key") && last !== 0 ? tables.kv.freeze() : undefined;
@@ -121,7 +121,7 @@ function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[], sigh
         source.pageEnd = told;
         return;
       }
-      const effect = sight === undefined ? whole : sight.effect(whole);
+      const effect = resultFilter === undefined ? whole : resultFilter.effect(whole);
       if (effect !== undefined && matches(effect)) {
         room -= bytes;
         told = index;
@@ -190,7 +190,7 @@ function* newest(all: Iterable<Change | undefined>, count: number): Generator<Ch
   yield* found.slice(Math.max(0, found.length - count));
 }
 
-function state(tables: Tables, query: Asked, kinds: readonly LoggedKind[], index: LogIndex, sight?: Sight): Source {
+function state(tables: Tables, query: Asked, kinds: readonly LoggedKind[], index: LogIndex, resultFilter?: ResultFilter): Source {
   const { leader, lastTime: time } = tables.changes;
   const mark = { index, time, isState: false, before: undefined, after: undefined };
   if (query.withoutState === true) return { changes: [{ id: String(index), kind: "reset", ...mark }], release: () => {} };
@@ -211,7 +211,7 @@ function state(tables: Tables, query: Asked, kinds: readonly LoggedKind[], index
     for (const kind of kinds) {
       for (const after of records[kind]) {
         const effect = { kind, before: undefined, after } as Effect;
-        if (matches(effect) && (sight === undefined || sight.effect(effect) !== undefined))
+        if (matches(effect) && (resultFilter === undefined || resultFilter.effect(effect) !== undefined))
           yield { id: "state", index, time, isState: true, ...effect };
         else if (++silent % rowsBetweenPauses === 0) yield undefined;
       }

@@ -13,24 +13,24 @@ import { hasTags, select } from "./select.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
-import type { Sight } from "./sight.ts";
+import type { ResultFilter } from "./sight.ts";
 
 const nodesAndServices: readonly Topic[] = [topics.nodes, topics.services];
 const nodesServicesAndChecks: readonly Topic[] = [topics.nodes, topics.services, topics.checks];
 const gatewayKindOf = { connect: "terminating-gateway", ingress: "ingress-gateway" } as const;
 const nodeOf = (instance: ServiceInstance): string => instance.service.node;
-const isShown = (instance: ServiceInstance, sight: Sight): boolean => sight.instance(instance);
+const isShown = (instance: ServiceInstance, resultFilter: ResultFilter): boolean => resultFilter.instance(instance);
 
 export function serviceInstances(
   tables: Tables,
   query: QueryOf<"serviceInstances">,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Selecting<Answers["serviceInstances"]> {
-  const found = find(tables, query, sight);
+  const found = find(tables, query, resultFilter);
   const { index, stales } = indexOf(tables, found, nodesAndServices);
   return {
     index,
-    answer: instancesOf(tables, found.rows, query, sight),
+    answer: instancesOf(tables, found.rows, query, resultFilter),
     wakes: [...found.awaited, ...found.names.map(topics.instances)],
     // Checks raise the index of a service, but do not show in this answer.
     stales: [...found.names.map(topics.service), ...stales, ...nearTopics(query.near)],
@@ -40,13 +40,13 @@ export function serviceInstances(
 export function checkedInstances(
   tables: Tables,
   query: QueryOf<"checkedInstances">,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Selecting<Answers["checkedInstances"]> {
-  const found = find(tables, query, sight);
+  const found = find(tables, query, resultFilter);
   const { index, stales } = indexOf(tables, found, nodesServicesAndChecks);
   return {
     index,
-    answer: checkedInstancesOf(tables, found.rows, query, sight),
+    answer: checkedInstancesOf(tables, found.rows, query, resultFilter),
     wakes: [...found.awaited, ...found.names.map(topics.service)],
     stales: [...stales, ...nearTopics(query.near)],
   };
@@ -58,11 +58,11 @@ export function areInstancesLong(tables: Tables, query: ServiceSelection): boole
 }
 
 /** The instances of the services behind a gateway, once for each link. */
-export function gatewayDump(tables: Tables, gateway: string, sight?: Sight): Selecting<Answers["gatewayDump"]> {
-  const { index, answer, wakes, stales } = gatewayServices(tables, gateway, sight);
+export function gatewayDump(tables: Tables, gateway: string, resultFilter?: ResultFilter): Selecting<Answers["gatewayDump"]> {
+  const { index, answer, wakes, stales } = gatewayServices(tables, gateway, resultFilter);
   return {
     index: Math.max(index, tables.maxIndex(...nodesServicesAndChecks)),
-    answer: linkedInstances(tables, answer, sight),
+    answer: linkedInstances(tables, answer, resultFilter),
     wakes: [...new Set([...wakes, ...nodesServicesAndChecks])],
     stales,
   };
@@ -71,12 +71,12 @@ export function gatewayDump(tables: Tables, gateway: string, sight?: Sight): Sel
 function* linkedInstances(
   tables: Tables,
   links: Steps<readonly GatewayLinkRecord[]>,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Steps<readonly GatewayInstance[]> {
   const dump: GatewayInstance[] = [];
   for (const record of yield* links) {
     const query = { kind: "checkedInstances", service: record.link.Service.Name, passingOnly: false } as const;
-    const instances = yield* checkedInstances(tables, query, sight).answer;
+    const instances = yield* checkedInstances(tables, query, resultFilter).answer;
     if (instances.length === 0) dump.push(record);
     for (const instance of instances) dump.push({ ...record, instance });
     yield;
@@ -88,41 +88,41 @@ function* instancesOf(
   tables: Tables,
   rows: readonly ServiceRecord[],
   query: QueryOf<"serviceInstances">,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Steps<readonly ServiceInstance[]> {
   const instances: ServiceInstance[] = [];
-  for (const [at, service] of tagged(tables, rows, query, sight).entries()) {
+  for (const [at, service] of tagged(tables, rows, query, resultFilter).entries()) {
     if (at % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
     const instance = withNode(tables, service);
     if (instance !== undefined) instances.push(instance);
   }
-  return yield* select(tables, instances, query, { fields: instanceFields, nodeOf, isShown }, sight);
+  return yield* select(tables, instances, query, { fields: instanceFields, nodeOf, isShown }, resultFilter);
 }
 
 function* checkedInstancesOf(
   tables: Tables,
   rows: readonly ServiceRecord[],
   query: QueryOf<"checkedInstances">,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Steps<readonly CheckedInstance[]> {
   // An invalid filter is refused even without rows.
   if (rows.length === 0 && !query.filter) return [];
   const instances: CheckedInstance[] = [];
-  for (const [at, service] of tagged(tables, rows, query, sight).entries()) {
+  for (const [at, service] of tagged(tables, rows, query, resultFilter).entries()) {
     if (at % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
     const instance = withNode(tables, service);
     if (instance !== undefined) instances.push(withChecks(tables, instance));
   }
-  const selected = yield* select(tables, instances, query, { fields: checkedInstanceFields, nodeOf, isShown }, sight);
+  const selected = yield* select(tables, instances, query, { fields: checkedInstanceFields, nodeOf, isShown }, resultFilter);
   return query.passingOnly ? passingInstances(selected) : selected;
 }
 
-export function byAddress(tables: Tables, address: string, sight?: Sight): Evaluation<Answers["byAddress"]> {
-  const nodes = tables.nodes.by("address", address).filter((node) => sight?.node(node) !== false);
+export function byAddress(tables: Tables, address: string, resultFilter?: ResultFilter): Evaluation<Answers["byAddress"]> {
+  const nodes = tables.nodes.by("address", address).filter((node) => resultFilter?.node(node) !== false);
   const services = tables.services
     .by("address", address)
     .flatMap((service) => withNode(tables, service) ?? [])
-    .filter((instance) => sight?.instance(instance) !== false);
+    .filter((instance) => resultFilter?.instance(instance) !== false);
   return {
     index: atLeastOne(tables.maxIndex(...nodesAndServices)),
     answer: { nodes, services },
@@ -144,13 +144,13 @@ interface Found {
   readonly gateways?: Gateways;
 }
 
-function find(tables: Tables, { service, through }: ServiceSelection, sight?: Sight): Found {
+function find(tables: Tables, { service, through }: ServiceSelection, resultFilter?: ResultFilter): Found {
   if (through === undefined) return { rows: tables.services.by("name", foldedKey(service)), names: [service], awaited: [] };
   const gateways = gatewaysOf(tables, service, gatewayKindOf[through]);
-  if (sight?.visibility.shows("service", service) === true) sight.indexMin = tables.maxIndex(...gateways.indexed);
+  if (resultFilter?.visibility.shows("service", service) === true) resultFilter.indexMin = tables.maxIndex(...gateways.indexed);
   const ofGateways = gateways.entries.flatMap((row) => {
     // Hidden instances are dropped later. The entry counts, because it shapes the answer.
-    sight?.configEntry(row);
+    resultFilter?.configEntry(row);
     return tables.services.by("name", foldedKey(row.entry.Name));
   });
   if (through === "ingress") return { rows: ofGateways, names: namesOf(ofGateways), awaited: gateways.wakes, gateways };
@@ -202,14 +202,14 @@ function tagged(
   tables: Tables,
   rows: readonly ServiceRecord[],
   query: ServiceSelection,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): readonly ServiceRecord[] {
   const { tags } = query;
   if (tags === undefined || tags.length === 0) return rows;
   return rows.filter((row) => {
     if (hasTags(row.tags, tags)) return true;
-    const instance = sight && withNode(tables, row);
-    return instance !== undefined && sight?.instance(instance) === false;
+    const instance = resultFilter && withNode(tables, row);
+    return instance !== undefined && resultFilter?.instance(instance) === false;
   });
 }
 

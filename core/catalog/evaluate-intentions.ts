@@ -10,24 +10,31 @@ import { exceedsAt, findIntention, intentionBetween, intentionsAt } from "./inte
 import { underTopic } from "./plain-table.ts";
 import type { Answers, Evaluation, QueryOf, Selecting } from "./queries.ts";
 import type { IntentionRecord } from "./routing-records.ts";
-import type { Sight } from "./sight.ts";
+import type { ResultFilter } from "./sight.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
 
 /** An intention takes several times longer to render than most rows. */
 const shortIntentionsMax = shortRowsMax / 4;
 
-export function intention(tables: Tables, id: string, sight?: Sight): Evaluation<Answers["intention"]> {
+export function intention(tables: Tables, id: string, resultFilter?: ResultFilter): Evaluation<Answers["intention"]> {
   const found = findIntention(tables, id);
-  return underTopic(tables, topics.intentions, found && sight?.intention(found) === false ? "hidden" : found);
+  return underTopic(tables, topics.intentions, found && resultFilter?.intention(found) === false ? "hidden" : found);
 }
 
-export function intentions(tables: Tables, query: QueryOf<"intentions">, sight?: Sight): Selecting<Answers["intentions"]> {
+export function intentions(
+  tables: Tables,
+  query: QueryOf<"intentions">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["intentions"]> {
   const { between, filter = "", isForEntries } = query;
   function* select(): Steps<Answers["intentions"]> {
     const matches = compileFilter(filter, intentionFields, filterBudget(tables.isFrozen));
     const rows = between === undefined ? tables.intentions.rows() : [intentionBetween(tables, between) ?? []].flat();
-    const shown = yield* filtered(rows, (row) => sight?.intention(row, isForEntries) !== false && matches?.(row) !== false);
+    const shown = yield* filtered(
+      rows,
+      (row) => resultFilter?.intention(row, isForEntries) !== false && matches?.(row) !== false,
+    );
     return yield* sorted(shown, byPrecedence);
   }
   return underTopic(tables, topics.intentions, select());

@@ -7,7 +7,7 @@ import { atLeastOne } from "./at-least-one.ts";
 import type { FrozenKv } from "./kv-table.ts";
 import type { Evaluation, LongEvaluation, QueryOf, Topic } from "./queries.ts";
 import type { KvRecord } from "./records.ts";
-import type { Sight } from "./sight.ts";
+import type { ResultFilter } from "./sight.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
 
@@ -26,23 +26,31 @@ export function kvGet(tables: Tables, key: string): Evaluation<KvRecord | undefi
   return { index: answer.modifyIndex, answer, wakes, stales: none };
 }
 
-export function kvList(tables: Tables, { prefix }: QueryOf<"kvList">, sight?: Sight): Evaluation<readonly KvRecord[]> {
+export function kvList(
+  tables: Tables,
+  { prefix }: QueryOf<"kvList">,
+  resultFilter?: ResultFilter,
+): Evaluation<readonly KvRecord[]> {
   const answer: KvRecord[] = [];
   let latest = 0;
   tables.kv.scan(prefix, (record) => {
-    if (sight?.key(record.key, record.modifyIndex) !== false) answer.push(record);
+    if (resultFilter?.key(record.key, record.modifyIndex) !== false) answer.push(record);
     if (record.modifyIndex > latest) latest = record.modifyIndex;
   });
   return kvListing(tables, prefix, latest, answer);
 }
 
-export function kvKeys(tables: Tables, { prefix, separator }: QueryOf<"kvKeys">, sight?: Sight): Evaluation<readonly string[]> {
+export function kvKeys(
+  tables: Tables,
+  { prefix, separator }: QueryOf<"kvKeys">,
+  resultFilter?: ResultFilter,
+): Evaluation<readonly string[]> {
   const answer: string[] = [];
   let latest = 0;
   const shownFor = keyGroups(prefix, separator);
   tables.kv.scanKeys(prefix, (key, modifyIndex) => {
     if (modifyIndex > latest) latest = modifyIndex;
-    const shown = sight?.key(key, modifyIndex) === false ? undefined : shownFor(key);
+    const shown = resultFilter?.key(key, modifyIndex) === false ? undefined : shownFor(key);
     if (shown !== undefined) answer.push(shown);
   });
   return kvListing(tables, prefix, latest, answer);
@@ -74,12 +82,12 @@ function kvListing<Answer>(tables: Tables, prefix: string, latest: LogIndex, ans
   return { index: latest, answer, wakes, stales: anyTombstone };
 }
 
-export function longKvList(tables: Tables, { prefix }: QueryOf<"kvList">, sight?: Sight): LongEvaluation {
-  return listing(tables, prefix, (frozen) => records(frozen, prefix, sight));
+export function longKvList(tables: Tables, { prefix }: QueryOf<"kvList">, resultFilter?: ResultFilter): LongEvaluation {
+  return listing(tables, prefix, (frozen) => records(frozen, prefix, resultFilter));
 }
 
-export function longKvKeys(tables: Tables, query: QueryOf<"kvKeys">, sight?: Sight): LongEvaluation {
-  return listing(tables, query.prefix, (frozen) => keys(frozen, query, sight));
+export function longKvKeys(tables: Tables, query: QueryOf<"kvKeys">, resultFilter?: ResultFilter): LongEvaluation {
+  return listing(tables, query.prefix, (frozen) => keys(frozen, query, resultFilter));
 }
 
 /** `read` yields the items, and returns the latest ModifyIndex among them. */
@@ -97,22 +105,26 @@ function listing(tables: Tables, prefix: string, read: (frozen: FrozenKv) => Gen
   };
 }
 
-function* records(frozen: FrozenKv, prefix: string, sight?: Sight): Generator<unknown, LogIndex> {
+function* records(frozen: FrozenKv, prefix: string, resultFilter?: ResultFilter): Generator<unknown, LogIndex> {
   let latest = 0;
   for (const record of frozen.records(prefix)) {
     if (record.modifyIndex > latest) latest = record.modifyIndex;
-    yield sight?.key(record.key, record.modifyIndex) === false ? undefined : record;
+    yield resultFilter?.key(record.key, record.modifyIndex) === false ? undefined : record;
   }
   return latest;
 }
 
-function* keys(frozen: FrozenKv, { prefix, separator }: QueryOf<"kvKeys">, sight?: Sight): Generator<unknown, LogIndex> {
+function* keys(
+  frozen: FrozenKv,
+  { prefix, separator }: QueryOf<"kvKeys">,
+  resultFilter?: ResultFilter,
+): Generator<unknown, LogIndex> {
   let latest = 0;
   let silent = 0;
   const shownFor = keyGroups(prefix, separator);
   for (const [key, modifyIndex] of frozen.keys(prefix)) {
     if (modifyIndex > latest) latest = modifyIndex;
-    const shown = sight?.key(key, modifyIndex) === false ? undefined : shownFor(key);
+    const shown = resultFilter?.key(key, modifyIndex) === false ? undefined : shownFor(key);
     if (shown === undefined && ++silent % silentRowsMax !== 0) continue;
     yield shown;
   }

@@ -10,35 +10,43 @@ import type { Answers, Evaluation, QueryOf, Selecting } from "./queries.ts";
 import type { CheckedInstance } from "./records.ts";
 import type { PreparedQueryRecord, RankedInstance, ServiceQuery } from "./routing-records.ts";
 import { distancesFrom, hasMeta } from "./select.ts";
-import type { Sight } from "./sight.ts";
+import type { ResultFilter } from "./sight.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { idFault, idKey } from "./uuid.ts";
 import { topics } from "./watch.ts";
 
-export function preparedQuery(tables: Tables, id: string, sight?: Sight): Evaluation<Answers["preparedQuery"]> {
+export function preparedQuery(tables: Tables, id: string, resultFilter?: ResultFilter): Evaluation<Answers["preparedQuery"]> {
   const found = tables.preparedQueries.get(idKey(id));
-  return underTopic(tables, topics.preparedQueries, found && sight ? (sight.preparedQuery(found, "by-id") ?? "hidden") : found);
+  return underTopic(
+    tables,
+    topics.preparedQueries,
+    found && resultFilter ? (resultFilter.preparedQuery(found, "by-id") ?? "hidden") : found,
+  );
 }
 
-export function preparedQueries(tables: Tables, sight?: Sight): Selecting<Answers["preparedQueries"]> {
-  return underTopic(tables, topics.preparedQueries, shownQueries(tables.preparedQueries.rows(), sight));
+export function preparedQueries(tables: Tables, resultFilter?: ResultFilter): Selecting<Answers["preparedQueries"]> {
+  return underTopic(tables, topics.preparedQueries, shownQueries(tables.preparedQueries.rows(), resultFilter));
 }
 
-function* shownQueries(rows: readonly PreparedQueryRecord[], sight?: Sight): Steps<readonly PreparedQueryRecord[]> {
-  if (sight === undefined) return rows;
+function* shownQueries(rows: readonly PreparedQueryRecord[], resultFilter?: ResultFilter): Steps<readonly PreparedQueryRecord[]> {
+  if (resultFilter === undefined) return rows;
   const shown: PreparedQueryRecord[] = [];
   yield* visitAll(rows, (row) => {
-    const visible = sight.preparedQuery(row, "listed");
+    const visible = resultFilter.preparedQuery(row, "listed");
     if (visible !== undefined) shown.push(visible);
   });
   return shown;
 }
 
 /** Throws `rejected`. */
-export function preparedLookup(tables: Tables, idOrName: string, sight?: Sight): Evaluation<Answers["preparedLookup"]> {
+export function preparedLookup(
+  tables: Tables,
+  idOrName: string,
+  resultFilter?: ResultFilter,
+): Evaluation<Answers["preparedLookup"]> {
   const found = lookUp(tables, idOrName);
-  const shown = found && sight ? sight.preparedQuery(found, "listed") : found;
+  const shown = found && resultFilter ? resultFilter.preparedQuery(found, "listed") : found;
   return underTopic(tables, topics.preparedQueries, found && (shown ? filledIn(shown, idOrName) : "hidden"));
 }
 
@@ -60,22 +68,22 @@ function lookUp(tables: Tables, idOrName: string): PreparedQueryRecord | undefin
 export function preparedInstances(
   tables: Tables,
   query: QueryOf<"preparedInstances">,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Selecting<Answers["preparedInstances"]> {
-  const all = checkedInstances(tables, { ...query, kind: "checkedInstances", near: "", passingOnly: false }, sight);
+  const all = checkedInstances(tables, { ...query, kind: "checkedInstances", near: "", passingOnly: false }, resultFilter);
   const stales = query.near === "" ? all.stales : [...all.stales, topics.coordinates, topics.nodes];
-  return { ...all, stales, answer: ranked(tables, all.answer, query, sight) };
+  return { ...all, stales, answer: ranked(tables, all.answer, query, resultFilter) };
 }
 
 function* ranked(
   tables: Tables,
   all: Steps<readonly CheckedInstance[]>,
   { criteria, near, sourceIp }: QueryOf<"preparedInstances">,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Steps<readonly RankedInstance[]> {
   const instances = yield* filtered(yield* all, matcherOf(criteria));
   const origin = near === "_ip" ? (tables.nodes.by("address", sourceIp)[0]?.node ?? "") : near;
-  const distances = yield* distancesFrom(tables, origin, instances, ({ node }) => node.node, sight);
+  const distances = yield* distancesFrom(tables, origin, instances, ({ node }) => node.node, resultFilter);
   const own = foldedKey(origin);
   const found: RankedInstance[] = [];
   yield* visitAll(instances, (instance) => {

@@ -2,7 +2,7 @@
 import { atLeastOne } from "./at-least-one.ts";
 import { findSession } from "./kv.ts";
 import type { Answers, Evaluation, QueryOf, Topic } from "./queries.ts";
-import type { Sight } from "./sight.ts";
+import type { ResultFilter } from "./sight.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { idKey } from "./uuid.ts";
@@ -12,18 +12,22 @@ const none: readonly Topic[] = [];
 const anySession: readonly Topic[] = [topics.sessions];
 const anyCoordinate: readonly Topic[] = [topics.coordinates];
 
-export function session(tables: Tables, { id }: QueryOf<"session">, sight?: Sight): Evaluation<Answers["session"]> {
+export function session(tables: Tables, { id }: QueryOf<"session">, resultFilter?: ResultFilter): Evaluation<Answers["session"]> {
   const found = findSession(tables, id);
-  const answer = found && sight?.session(found) !== false ? found : undefined;
+  const answer = found && resultFilter?.session(found) !== false ? found : undefined;
   const index = atLeastOne(tables.maxIndex(topics.sessions));
   return { index, answer, wakes: [topics.session(idKey(id))], stales: anySession };
 }
 
-export function sessions(tables: Tables, _query: QueryOf<"sessions">, sight?: Sight): Evaluation<Answers["sessions"]> {
+export function sessions(
+  tables: Tables,
+  _query: QueryOf<"sessions">,
+  resultFilter?: ResultFilter,
+): Evaluation<Answers["sessions"]> {
   const index = atLeastOne(tables.maxIndex(topics.sessions));
   return {
     index,
-    answer: tables.sessions.rows().filter((row) => sight?.session(row) !== false),
+    answer: tables.sessions.rows().filter((row) => resultFilter?.session(row) !== false),
     wakes: anySession,
     stales: none,
   };
@@ -32,25 +36,33 @@ export function sessions(tables: Tables, _query: QueryOf<"sessions">, sight?: Si
 export function nodeSessions(
   tables: Tables,
   { node }: QueryOf<"nodeSessions">,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Evaluation<Answers["nodeSessions"]> {
-  const answer = tables.sessions.by("node", foldedKey(node)).filter((row) => sight?.session(row) !== false);
+  const answer = tables.sessions.by("node", foldedKey(node)).filter((row) => resultFilter?.session(row) !== false);
   const index = atLeastOne(tables.maxIndex(topics.sessions));
   return { index, answer, wakes: [topics.nodeSessions(node)], stales: anySession };
 }
 
-export function coordinates(tables: Tables, _query: QueryOf<"coordinates">, sight?: Sight): Evaluation<Answers["coordinates"]> {
+export function coordinates(
+  tables: Tables,
+  _query: QueryOf<"coordinates">,
+  resultFilter?: ResultFilter,
+): Evaluation<Answers["coordinates"]> {
   const index = atLeastOne(tables.maxIndex(topics.coordinates));
   return {
     index,
-    answer: tables.coordinates.rows().filter((row) => sight?.coordinate(row) !== false),
+    answer: tables.coordinates.rows().filter((row) => resultFilter?.coordinate(row) !== false),
     wakes: anyCoordinate,
     stales: none,
   };
 }
 
-export function coordinate(tables: Tables, { node }: QueryOf<"coordinate">, sight?: Sight): Evaluation<Answers["coordinate"]> {
-  const answer = tables.coordinates.rows(foldedKey(node)).filter((row) => sight?.coordinate(row) !== false);
+export function coordinate(
+  tables: Tables,
+  { node }: QueryOf<"coordinate">,
+  resultFilter?: ResultFilter,
+): Evaluation<Answers["coordinate"]> {
+  const answer = tables.coordinates.rows(foldedKey(node)).filter((row) => resultFilter?.coordinate(row) !== false);
   const index = atLeastOne(tables.maxIndex(topics.coordinates));
   return { index, answer, wakes: [topics.coordinate(node)], stales: anyCoordinate };
 }

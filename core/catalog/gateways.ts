@@ -13,21 +13,25 @@ import { entryFinder } from "./discovery-chain.ts";
 import type { Selecting, Topic } from "./queries.ts";
 import type { ServiceRecord } from "./records.ts";
 import type { ConfigEntryRecord, GatewayLinkRecord } from "./routing-records.ts";
-import type { Sight } from "./sight.ts";
+import type { ResultFilter } from "./sight.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
 import type { ConfigEntry } from "../connect/config-entries.ts";
 
 /** Ordered by service and port. */
-export function gatewayServices(tables: Tables, gateway: string, sight?: Sight): Selecting<readonly GatewayLinkRecord[]> {
+export function gatewayServices(
+  tables: Tables,
+  gateway: string,
+  resultFilter?: ResultFilter,
+): Selecting<readonly GatewayLinkRecord[]> {
   const row = gatewayEntry(tables, gateway);
-  const stated = row === undefined || sight?.configEntry(row) === false ? [] : statedLinks(row.entry);
+  const stated = row === undefined || resultFilter?.configEntry(row) === false ? [] : statedLinks(row.entry);
   const wider = stated.some(isWildcard) ? [topics.services, topics.configEntries] : [];
   const index = row?.modifyIndex ?? 0;
   return {
     index: atLeastOne(Math.max(index, tables.maxIndex(topics.gateways, ...wider))),
-    answer: linkRecords(tables, stated, index, sight),
+    answer: linkRecords(tables, stated, index, resultFilter),
     wakes: [topics.entriesOf(gateway), ...wider],
     stales: [topics.gateways],
   };
@@ -77,7 +81,7 @@ function* linkRecords(
   tables: Tables,
   stated: readonly GatewayLink[],
   index: LogIndex,
-  sight?: Sight,
+  resultFilter?: ResultFilter,
 ): Steps<readonly GatewayLinkRecord[]> {
   const keyOf = ({ Service, Port = 0 }: GatewayLink): string => foldedKey(Service.Name, String(Port).padStart(5));
   const links = new Map<string, GatewayLinkRecord>();
@@ -89,7 +93,7 @@ function* linkRecords(
   const ordered = yield* sorted([...links], ([left], [right]) => compareAsUtf8(left, right));
   return yield* filtered(
     ordered.map(([, record]) => record),
-    (record) => sight?.gatewayLink(record) !== false,
+    (record) => resultFilter?.gatewayLink(record) !== false,
   );
 }
 

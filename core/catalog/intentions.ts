@@ -17,8 +17,8 @@ import type { LogIndex } from "../types/ids.ts";
 import { intentionsPerDestinationMax } from "../types/work-limits.ts";
 import { successorOf } from "./plain-table.ts";
 import type { Indexed } from "./records.ts";
-import { nonExistent, Refusal } from "./refusal.ts";
-import type { IntentionRecord, RoutingCommandOf } from "./routing-records.ts";
+import { nonExistent, CommandRejected } from "./refusal.ts";
+import type { IntentionRecord, ConnectCommandOf } from "./routing-records.ts";
 import { intentionKey } from "./routing-tables.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
@@ -58,9 +58,9 @@ export function entryIndexes(rows: readonly Indexed[]): Indexed {
 }
 
 /** Returns the ID. */
-export function putIntention(tables: Tables, index: LogIndex, { mode, intention }: RoutingCommandOf<"intentionPut">): string {
+export function putIntention(tables: Tables, index: LogIndex, { mode, intention }: ConnectCommandOf<"intentionPut">): string {
   const before = mode === "upsert" ? intentionBetween(tables, intention) : findIntention(tables, intention.id);
-  if (mode === "update" && before === undefined) throw new Refusal(nonExistent("intention", intention.id));
+  if (mode === "update" && before === undefined) throw new CommandRejected(nonExistent("intention", intention.id));
   if (mode === "copy") copy(tables, index, before, intention);
   else write(tables, index, mode === "create" ? undefined : before, intention);
   if (before !== undefined && sameEnd(before.destination, intention.destination)) return before.id;
@@ -78,7 +78,7 @@ export function deleteIntention(tables: Tables, index: LogIndex, row: IntentionR
 }
 
 /** An intention whose source stays keeps its ID. False if the entry has another index. */
-export function replaceIntentions(tables: Tables, index: LogIndex, command: RoutingCommandOf<"intentionsReplace">): boolean {
+export function replaceIntentions(tables: Tables, index: LogIndex, command: ConnectCommandOf<"intentionsReplace">): boolean {
   const { destination } = command;
   const before = intentionsAt(tables, "destination", destination);
   if (command.index !== undefined && command.index !== entryIndexes(before).modifyIndex) return false;
@@ -88,7 +88,7 @@ export function replaceIntentions(tables: Tables, index: LogIndex, command: Rout
   for (const given of command.intentions) {
     const intention = { ...given, destination };
     const key = intentionKey(intention);
-    if (wanted.has(key)) throw new Refusal(`Sources defines ${goQuote(given.source.name)} more than once`);
+    if (wanted.has(key)) throw new CommandRejected(`Sources defines ${goQuote(given.source.name)} more than once`);
     wanted.set(key, intention);
   }
   const gone = before.filter((row) => {
@@ -104,9 +104,9 @@ export function replaceIntentions(tables: Tables, index: LogIndex, command: Rout
 
 function write(tables: Tables, index: LogIndex, before: IntentionRecord | undefined, intention: Intention): void {
   const { id, created, updated } = before ?? intention;
-  if (before === undefined && findIntention(tables, id)) throw new Refusal(`intention ${id} exists`);
+  if (before === undefined && findIntention(tables, id)) throw new CommandRejected(`intention ${id} exists`);
   const holder = tables.intentions.get(intentionKey(intention));
-  if (holder !== undefined && holder !== before) throw new Refusal(`duplicate intention found: ${intentionText(holder)}`);
+  if (holder !== undefined && holder !== before) throw new CommandRejected(`duplicate intention found: ${intentionText(holder)}`);
   const after = successorOf(before, { ...intention, id, created, updated }, index);
   if (after !== undefined) exchange(tables, index, before, { ...after, updated: intention.updated });
 }
@@ -119,7 +119,7 @@ function copy(tables: Tables, index: LogIndex, before: IntentionRecord | undefin
 }
 
 function checkRoom(tables: Tables, destination: IntentionEnd): void {
-  if (exceedsAt(tables, "destination", destination, intentionsPerDestinationMax)) throw new Refusal(tooManySources);
+  if (exceedsAt(tables, "destination", destination, intentionsPerDestinationMax)) throw new CommandRejected(tooManySources);
 }
 
 /** One remaining row takes the index of a removal, or `?cas` on the entry could undo it. */

@@ -71,7 +71,7 @@ export function termsFault({ ttl, usesMax }: JoinCodeTerms): string | undefined 
 export type Denial = "unknown" | "expired" | "used-up";
 /** The reasons for which a server refuses the holder of an open code. They cost no use. */
 export const obstacles = ["needs-tls", "name-taken", "name-invalid"] as const;
-export type Obstacle = (typeof obstacles)[number];
+export type EnrollmentRejection = (typeof obstacles)[number];
 
 export function statusOf(record: JoinCodeRecord, now: EpochMillis): "open" | "expired" | "used-up" {
   if (now >= record.expires) return "expired";

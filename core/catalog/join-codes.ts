@@ -5,7 +5,7 @@
 import { joinCodesMax, statusOf, tooManyJoinCodes, withUse } from "./join-code-records.ts";
 import { unreachable } from "../types/errors.ts";
 import type { JoinCodeCommand } from "./commands.ts";
-import { Refusal } from "./refusal.ts";
+import { CommandRejected } from "./refusal.ts";
 import type { Tables } from "./tables.ts";
 
 /** False if a use is denied, or if there is nothing to revoke. */
@@ -14,7 +14,7 @@ export function applyJoinCode({ joinCodes }: Tables, command: JoinCodeCommand): 
     case "inviteCreate": {
       const { keys, terms, now } = command;
       for (const old of joinCodes.rows()) if (statusOf(old, now) === "expired") joinCodes.delete(old.id);
-      if (joinCodes.size >= joinCodesMax) throw new Refusal(tooManyJoinCodes);
+      if (joinCodes.size >= joinCodesMax) throw new CommandRejected(tooManyJoinCodes);
       joinCodes.put({ ...keys, expires: now + terms.ttl, usesMax: terms.usesMax, uses: [] });
       return true;
     }

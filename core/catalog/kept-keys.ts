@@ -13,7 +13,7 @@ export interface FrozenKeys {
   release(): void;
 }
 
-export class KeptKeys {
+export class RetainedKeys {
   readonly #rows = new PackedRows();
   readonly #authors = new Authors();
   readonly #keys: string[] = [];

@@ -11,7 +11,7 @@ import type { RowId } from "../structures/packed-rows.ts";
 import { emptyBytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { Retention } from "./changes.ts";
-import { KeptKeys } from "./kept-keys.ts";
+import { RetainedKeys } from "./kept-keys.ts";
 import type { KvRecord, LeaderTime } from "./records.ts";
 
 /**
@@ -67,7 +67,7 @@ interface Chain {
 export class KvHistory {
   /** The longest prefix first. The list is replaced, never changed. */
   rules: readonly HistoryRule[] = [];
-  readonly #kept = new KeptKeys();
+  readonly #kept = new RetainedKeys();
   /** No chain is empty. */
   readonly #byKey = new Map<string, Chain>();
   /** By row: its chain, and the next version in it. */

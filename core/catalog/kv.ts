@@ -15,7 +15,7 @@ import type { LogIndex } from "../types/ids.ts";
 import { goQuote } from "../go/text.ts";
 import type { KvOp } from "./commands.ts";
 import type { KvRecord, LeaderTime, SessionRecord } from "./records.ts";
-import { Refusal } from "./refusal.ts";
+import { CommandRejected } from "./refusal.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
 import { idKey, idLookupFault } from "./uuid.ts";
@@ -28,7 +28,7 @@ export type KvWrite = { readonly key: string; readonly value: Bytes; readonly fl
  * changed.
  */
 export function applyKv(tables: Tables, index: LogIndex, op: KvOp, now: LeaderTime): boolean {
-  if (op.op !== "deleteTree" && op.key === "") throw new Refusal("Must provide key");
+  if (op.op !== "deleteTree" && op.key === "") throw new CommandRejected("Must provide key");
   switch (op.op) {
     case "set":
       setKey(tables, index, op);
@@ -84,7 +84,7 @@ export function lockKey(tables: Tables, index: LogIndex, write: KvWrite, session
 
 /** Unlocks a key. False when the key does not exist, or when `session` does not hold it. */
 export function unlockKey(tables: Tables, index: LogIndex, write: KvWrite, session: string): boolean {
-  if (session === "") throw new Refusal("missing session");
+  if (session === "") throw new CommandRejected("missing session");
   const before = tables.kv.get(write.key);
   if (before?.session === undefined || idKey(before.session) !== idKey(session)) return false;
   store(tables, index, before, write, undefined, before.lockIndex);
@@ -137,10 +137,10 @@ export function deleteTree(tables: Tables, index: LogIndex, prefix: string): voi
 
 /** Notes each key of a tree that is about to be deleted, as long as the command has room. */
 function noteTree(tables: Tables, prefix: string): void {
-  const room = tables.roomForTrees;
+  const room = tables.treeReadBudget;
   if (tables.kv.exceeds(prefix, room)) {
     tables.note({ kind: "tree", before: { prefix }, after: undefined });
-    tables.roomForTrees = { rows: 0, bytes: 0 };
+    tables.treeReadBudget = { rows: 0, bytes: 0 };
     return;
   }
   let { rows, bytes } = room;
@@ -149,20 +149,20 @@ function noteTree(tables: Tables, prefix: string): void {
     bytes -= before.value.length;
     tables.note({ kind: "key", before, after: undefined });
   });
-  tables.roomForTrees = { rows, bytes };
+  tables.treeReadBudget = { rows, bytes };
 }
 
 /** Finds a session by its ID, however that is spelled. */
 export function findSession(tables: Tables, id: string): SessionRecord | undefined {
   const fault = idLookupFault(id);
-  if (fault !== undefined) throw new Refusal(`failed session lookup: index error: ${fault}`);
+  if (fault !== undefined) throw new CommandRejected(`failed session lookup: index error: ${fault}`);
   return tables.sessions.get(idKey(id));
 }
 
 function existingSession(tables: Tables, id: string): SessionRecord {
-  if (id === "") throw new Refusal("missing session");
+  if (id === "") throw new CommandRejected("missing session");
   const session = findSession(tables, id);
-  if (session === undefined || session.isEnding === true) throw new Refusal(`invalid session ${goQuote(id)}`);
+  if (session === undefined || session.isEnding === true) throw new CommandRejected(`invalid session ${goQuote(id)}`);
   return session;
 }
 

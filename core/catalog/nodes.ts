@@ -14,7 +14,7 @@ import type { DeregisterCommand, RegisterCommand } from "./commands.ts";
 import { sameNode } from "./equal.ts";
 import { markNode } from "./marks.ts";
 import type { LeaderTime, NodeRecord, ServiceFields } from "./records.ts";
-import { Refusal, refusingWith } from "./refusal.ts";
+import { CommandRejected, refusingWith } from "./refusal.ts";
 import { deleteService, putService } from "./services.ts";
 import { endSessionsOfNode } from "./sessions.ts";
 import { foldedKey } from "./table.ts";
@@ -29,7 +29,7 @@ export type NodeFields = Omit<NodeRecord, "createIndex" | "modifyIndex">;
 export function register(tables: Tables, index: LogIndex, command: RegisterCommand): void {
   checkNodeFields(command.node, command.id);
   if (command.address === "" && !command.skipNodeUpdate) {
-    throw new Refusal("Must provide address if SkipNodeUpdate is not set");
+    throw new CommandRejected("Must provide address if SkipNodeUpdate is not set");
   }
   const service = command.service === undefined ? undefined : withServiceId(command.service);
 
@@ -49,7 +49,8 @@ export function register(tables: Tables, index: LogIndex, command: RegisterComma
   }
   for (const check of command.checks) {
     const owner = check.node ?? command.node;
-    if (owner !== command.node) throw new Refusal(`check node ${goQuote(owner)} does not match node ${goQuote(command.node)}`);
+    if (owner !== command.node)
+      throw new CommandRejected(`check node ${goQuote(owner)} does not match node ${goQuote(command.node)}`);
     const checkId = check.checkId === "" ? check.name : check.checkId;
     refusingWith(
       (text) => `failed inserting check: ${text} on node ${goQuote(owner)}`,
@@ -64,7 +65,7 @@ export function nodeOf({ id, node, address, datacenter, taggedAddresses, nodeMet
 }
 
 export function deregister(tables: Tables, index: LogIndex, command: DeregisterCommand): void {
-  if (command.node === "") throw new Refusal("Must provide node");
+  if (command.node === "") throw new CommandRejected("Must provide node");
   const { node, serviceId, checkId, now } = command;
   if (serviceId !== undefined && serviceId !== "") deleteService(tables, index, node, serviceId, now);
   else if (checkId !== undefined && checkId !== "") deleteCheck(tables, index, node, checkId, now);
@@ -78,13 +79,14 @@ export function putNode(tables: Tables, index: LogIndex, node: NodeFields, now: 
     const owner = findNodeById(tables, node.id);
     if (owner !== undefined && owner.node !== node.node) {
       const taken = nameTaken(tables, node, false);
-      if (taken !== undefined) throw new Refusal(`Error while renaming Node ID: ${goQuote(node.id)} (${node.address}): ${taken}`);
+      if (taken !== undefined)
+        throw new CommandRejected(`Error while renaming Node ID: ${goQuote(node.id)} (${node.address}): ${taken}`);
       deleteNode(tables, index, owner.node, now);
       before = owner;
     } else if (owner !== undefined) before = owner;
     else {
       const taken = nameTaken(tables, node, true);
-      if (taken !== undefined) throw new Refusal(`Error while renaming Node ID: ${goQuote(node.id)}: ${taken}`);
+      if (taken !== undefined) throw new CommandRejected(`Error while renaming Node ID: ${goQuote(node.id)}: ${taken}`);
     }
   }
   if (before !== undefined && sameNode(before, node) && tables.nodes.get(foldedKey(node.node)) !== undefined) return;
@@ -122,9 +124,9 @@ export function findNodeById(tables: Tables, id: string): NodeRecord | undefined
 
 /** Throws Consul's refusals that do not depend on the catalog's content. */
 export function checkNodeFields(name: string, id: string): void {
-  if (name === "") throw new Refusal("Must provide node");
+  if (name === "") throw new CommandRejected("Must provide node");
   const fault = id === "" ? undefined : idFault(id);
-  if (fault !== undefined) throw new Refusal(`Bad node ID: ${fault}`);
+  if (fault !== undefined) throw new CommandRejected(`Bad node ID: ${fault}`);
 }
 
 /**
@@ -133,7 +135,7 @@ export function checkNodeFields(name: string, id: string): void {
  */
 export function withServiceId<Fields extends ServiceFields>(service: Fields): Fields {
   const fault = serviceFault(service);
-  if (fault !== undefined) throw new Refusal(fault);
+  if (fault !== undefined) throw new CommandRejected(fault);
   return service.id === "" ? { ...service, id: service.service } : service;
 }
 

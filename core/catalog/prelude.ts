@@ -26,7 +26,7 @@ const commandsMax = 256;
  * The next commands that must be applied before `command`; none when it may follow itself. They
  * depend on the state, so the caller asks again after they were applied.
  */
-export function preludeTo(tables: Tables, command: Command): readonly Command[] {
+export function splitCommand(tables: Tables, command: Command): readonly Command[] {
   switch (command.kind) {
     case "sessionDestroy": {
       const session = tables.sessions.get(idKey(command.id));

@@ -8,7 +8,7 @@
  */
 import type { Command, RegisterCommand } from "./commands.ts";
 import { isNamed } from "./routing-records.ts";
-import type { Premise, Rows } from "./rows.ts";
+import type { Precondition, Rows } from "./rows.ts";
 
 type Row = ReturnType<Rows[keyof Rows]>;
 
@@ -16,8 +16,8 @@ type Row = ReturnType<Rows[keyof Rows]>;
 const comparedMax = 8;
 
 /** Looks rows up, and notes a precondition for each. */
-export class NotedRows implements Rows {
-  readonly premises: Premise[] = [];
+export class RecordingRows implements Rows {
+  readonly premises: Precondition[] = [];
   readonly #rows: Rows;
 
   constructor(rows: Rows) {
@@ -55,7 +55,7 @@ export class NotedRows implements Rows {
   #note<Found extends Row>(lookUp: keyof Rows, node: string, id: string, row: Found): Found {
     const { premises } = this;
     for (let at = Math.max(0, premises.length - comparedMax); at < premises.length; at++) {
-      const noted = premises[at] as Premise;
+      const noted = premises[at] as Precondition;
       if (noted[0] === lookUp && noted[1] === node && noted[2] === id) return row;
     }
     premises.push([lookUp, node, id, namesOf(row)]);
@@ -63,7 +63,7 @@ export class NotedRows implements Rows {
   }
 }
 
-export function premisesHold(command: Command, rows: Rows): boolean {
+export function preconditionsHold(command: Command, rows: Rows): boolean {
   const { premises } = command;
   if (premises === "own") return command.kind === "register" && replacesOnlyOwn(command, rows);
   return premises === undefined || premises.every(([lookUp, node, id, names]) => namesOf(rows[lookUp](node, id)) === names);

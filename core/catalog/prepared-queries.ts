@@ -3,26 +3,28 @@ import { goQuote } from "../go/text.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { queriesPerSessionMax } from "../types/work-limits.ts";
 import { successorOf } from "./plain-table.ts";
-import { nonExistent, Refusal } from "./refusal.ts";
-import { isNamed, type PreparedQuery, type PreparedQueryRecord, type RoutingCommandOf } from "./routing-records.ts";
+import { nonExistent, CommandRejected } from "./refusal.ts";
+import { isNamed, type PreparedQuery, type PreparedQueryRecord, type ConnectCommandOf } from "./routing-records.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { idKey, idLookupFault } from "./uuid.ts";
 import { topics } from "./watch.ts";
 
 /** Returns the ID. */
-export function putPreparedQuery(tables: Tables, index: LogIndex, { mode, query }: RoutingCommandOf<"preparedQueryPut">): string {
+export function putPreparedQuery(tables: Tables, index: LogIndex, { mode, query }: ConnectCommandOf<"preparedQueryPut">): string {
   const { id } = query;
   const before = tables.preparedQueries.get(idKey(id));
-  if (mode === "update" && before === undefined) throw new Refusal(nonExistent("prepared query", id));
-  if (mode === "create" && before !== undefined) throw new Refusal(`prepared query ${id} exists`);
+  if (mode === "update" && before === undefined) throw new CommandRejected(nonExistent("prepared query", id));
+  if (mode === "create" && before !== undefined) throw new CommandRejected(`prepared query ${id} exists`);
   const conflict = conflictOfQuery(tables, query);
-  if (conflict !== undefined) throw new Refusal(conflict);
+  if (conflict !== undefined) throw new CommandRejected(conflict);
   const after = successorOf(before, query, index);
   if (after === undefined) return id;
   tables.preparedQueries.put(after);
   if (query.session !== "" && tables.preparedQueries.exceeds(queriesPerSessionMax, "session", idKey(query.session)))
-    throw new Refusal(`A session can hold at most ${queriesPerSessionMax} prepared queries: delete one, or use a template`);
+    throw new CommandRejected(
+      `A session can hold at most ${queriesPerSessionMax} prepared queries: delete one, or use a template`,
+    );
   tables.bump(topics.preparedQueries, index);
   return id;
 }

@@ -22,7 +22,7 @@ import type {
   SessionRecord,
 } from "./records.ts";
 import type { Coordinate } from "../types/coordinate.ts";
-import type { GatewayInstance, GatewayLinkRecord, RoutingAnswers, RoutingQuery } from "./routing-records.ts";
+import type { GatewayInstance, GatewayLinkRecord, ConnectAnswers, ConnectQuery } from "./routing-records.ts";
 import type { StringMap } from "../types/json.ts";
 
 /** Options of all reads of nodes, services and checks. */
@@ -43,7 +43,7 @@ export interface Selection {
 
 export type Query =
   | AclQuery
-  | RoutingQuery
+  | ConnectQuery
   | { readonly kind: "kvGet"; readonly key: string }
   | { readonly kind: "kvList"; readonly prefix: string }
   /** With `separator` "", the answer lists whole keys. */
@@ -105,7 +105,7 @@ export interface CoordinateEntry {
   readonly coordinate: Coordinate;
 }
 
-export interface Answers extends AclAnswers, RoutingAnswers {
+export interface Answers extends AclAnswers, ConnectAnswers {
   readonly kvGet: KvRecord | undefined;
   readonly kvList: readonly KvRecord[];
   readonly kvKeys: readonly string[];
@@ -190,7 +190,7 @@ export interface Evaluation<Answer> {
   readonly index: LogIndex;
   readonly answer: Answer;
   /** True if the reader is told that rows were hidden from it. */
-  readonly isNarrowed?: boolean;
+  readonly isFiltered?: boolean;
   /** Topics whose change may raise `index`. It wakes waiting readers. */
   readonly wakes: readonly Topic[];
   /**
@@ -212,6 +212,6 @@ export interface LongEvaluation {
    */
   items(): Generator<unknown, LogIndex>;
   /** See {@link Evaluation}. Known after the last item. */
-  isNarrowed?(): boolean;
+  isFiltered?(): boolean;
   release(): void;
 }

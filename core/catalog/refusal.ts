@@ -2,7 +2,7 @@
  * Thrown within the state machine to refuse a command. {@link Catalog.apply} undoes the command and
  * answers with the text.
  */
-export class Refusal extends Error {}
+export class CommandRejected extends Error {}
 
 /** Consul's text when a service, check or session names a node that is not registered. */
 export const missingNode = "Missing node registration";
@@ -19,7 +19,7 @@ export function refusingWith<Result>(wrap: (text: string) => string, act: () => 
   try {
     return act();
   } catch (error) {
-    if (error instanceof Refusal) throw new Refusal(wrap(error.message));
+    if (error instanceof CommandRejected) throw new CommandRejected(wrap(error.message));
     throw error;
   }
 }

@@ -5,19 +5,19 @@ import { sameData } from "../types/same.ts";
 import { forgottenPerEntryMax, historyPrefixesMax, historyPrefixLengthMax } from "../types/work-limits.ts";
 import type { Effect } from "./changes.ts";
 import type { BarrierCommand } from "./commands.ts";
-import { Departures } from "./departures.ts";
+import { RemovalLog } from "./departures.ts";
 import { deletion, type HistoryRule, isEnabledBy, longestFirst, versionsMaxOf } from "./kv-history.ts";
 import type { KvRecord } from "./records.ts";
-import { Refusal } from "./refusal.ts";
+import { CommandRejected } from "./refusal.ts";
 import type { Rows } from "./rows.ts";
 import type { Tables } from "./tables.ts";
 import { signed } from "./authors.ts";
 import { topics } from "./watch.ts";
 
 /** Called after each command. A command that was undone has left no effects. */
-export function remember(tables: Tables, rows: Rows): void {
+export function recordChanges(tables: Tables, rows: Rows): void {
   const { effects, changes, history, lastIndex, now } = tables;
-  if (changes.departures === undefined && tables.acl.policies.size > 0) changes.departures = Departures.after(lastIndex);
+  if (changes.departures === undefined && tables.acl.policies.size > 0) changes.departures = RemovalLog.after(lastIndex);
   if (effects.length === 0) return;
   for (let position = 0; position < effects.length; position++) {
     const effect = effects[position] as Effect;
@@ -52,7 +52,7 @@ function keepVersion(tables: Tables, { before, after }: Effect<"key">, versionsM
 }
 
 /** Notes the leader, and how much history it wants to be kept. */
-export function takeOffice(tables: Tables, { office }: BarrierCommand): void {
+export function recordLeader(tables: Tables, { office }: BarrierCommand): void {
   if (office === undefined) return;
   const { changes } = tables;
   const hasNewLimits = !sameData(changes.retention, office.retention);
@@ -70,13 +70,13 @@ export function takeOffice(tables: Tables, { office }: BarrierCommand): void {
  */
 export function setHistory(tables: Tables, index: LogIndex, { prefix, isEnabled }: HistoryRule): void {
   if (prefix.length > historyPrefixLengthMax)
-    throw new Refusal(`Cannot switch the history: a prefix has at most ${historyPrefixLengthMax} characters`);
+    throw new CommandRejected(`Cannot switch the history: a prefix has at most ${historyPrefixLengthMax} characters`);
   const { history, changes } = tables;
   const others = history.rules.filter((rule) => (isEnabled ? rule.prefix !== prefix : !rule.prefix.startsWith(prefix)));
   const needsRule = isEnabled || (isEnabledBy(others, prefix) ?? changes.retention.isOnByDefault) === true;
   const rules = needsRule ? longestFirst([...others, { prefix, isEnabled }]) : others;
   if (rules.length > historyPrefixesMax)
-    throw new Refusal(
+    throw new CommandRejected(
       `Cannot switch the history of ${goQuote(prefix)}: there are ${historyPrefixesMax} prefixes already. Switch another one off`,
     );
   if (sameData(rules, history.rules)) return;

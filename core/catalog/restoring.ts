@@ -25,7 +25,7 @@ export const restoreBytesMax = 1024 * 1024 * 1024;
 export const restoreChunkBytesMax = 256 * 1024;
 const idLengthMax = 128;
 
-export class Restoring {
+export class PendingRestore {
   readonly id: string;
   readonly #reader: SnapshotReader;
   readonly #chunks: Bytes[] = [];
@@ -41,10 +41,10 @@ export class Restoring {
    * result for the earlier ones.
    */
   static resume(
-    before: Restoring | undefined,
+    before: PendingRestore | undefined,
     rows: readonly RestoringRow[],
-    begin: (id: string) => Restoring,
-  ): Restoring | undefined {
+    begin: (id: string) => PendingRestore,
+  ): PendingRestore | undefined {
     let restoring = before;
     for (const [id, bytes] of rows) {
       if (restoring === undefined) restoring = begin(id);

@@ -73,7 +73,7 @@ interface EntryTerms {
 
 export interface IntentionRecord extends Intention, Indexed {}
 
-export type RoutingCommand =
+export type ConnectCommand =
   | { readonly kind: "preparedQueryPut"; readonly mode: "create" | "update"; readonly query: PreparedQuery }
   | { readonly kind: "preparedQueryDelete"; readonly id: string }
   | ({ readonly kind: "configEntryPut"; readonly entry: ConfigEntry } & EntryTerms)
@@ -93,9 +93,9 @@ export type RoutingCommand =
   /** `index` is the ModifyIndex that the record must have. */
   | { readonly kind: "caReplace"; readonly ca: CaFields; readonly index: LogIndex };
 
-export type RoutingCommandOf<Kind extends RoutingCommand["kind"]> = Extract<RoutingCommand, { readonly kind: Kind }>;
+export type ConnectCommandOf<Kind extends ConnectCommand["kind"]> = Extract<ConnectCommand, { readonly kind: Kind }>;
 
-export type RoutingQuery =
+export type ConnectQuery =
   | { readonly kind: "preparedQuery"; readonly id: string }
   | { readonly kind: "preparedQueries" }
   /** The query that would be executed, with its template filled in. */
@@ -122,7 +122,7 @@ export type RoutingQuery =
   | { readonly kind: "caRoots" };
 
 /** "hidden" stands for a record that the reader may not see. Consul denies such a request. */
-export interface RoutingAnswers {
+export interface ConnectAnswers {
   readonly preparedQuery: PreparedQueryRecord | "hidden" | undefined;
   readonly preparedQueries: readonly PreparedQueryRecord[];
   readonly preparedLookup: PreparedQueryRecord | "hidden" | undefined;

@@ -10,18 +10,18 @@ import { deleteConfigEntry, putConfigEntry } from "./config-entries.ts";
 import { createCa, replaceCa } from "./connect-ca.ts";
 import { deleteIntention, findIntention, intentionBetween, putIntention, replaceIntentions } from "./intentions.ts";
 import { deletePreparedQuery, putPreparedQuery } from "./prepared-queries.ts";
-import type { RoutingCommand } from "./routing-records.ts";
+import type { ConnectCommand } from "./routing-records.ts";
 import type { Tables } from "./tables.ts";
 
 /** Opens the journal, so a command may write first and be refused afterwards. */
-export function applyRouting(tables: Tables, index: LogIndex, command: RoutingCommand): CommandResult {
+export function applyConnect(tables: Tables, index: LogIndex, command: ConnectCommand): CommandResult {
   tables.journal.begin();
   const result = apply(tables, index, command);
   tables.commit();
   return result;
 }
 
-function apply(tables: Tables, index: LogIndex, command: RoutingCommand): CommandResult {
+function apply(tables: Tables, index: LogIndex, command: ConnectCommand): CommandResult {
   switch (command.kind) {
     case "preparedQueryPut":
       return { kind: "stored", id: putPreparedQuery(tables, index, command) };

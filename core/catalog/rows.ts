@@ -16,7 +16,7 @@ export interface Rows {
 }
 
 /** A lookup in {@link Rows}, and the names that it found. Null if it found no row. */
-export type Premise = readonly [lookUp: keyof Rows, node: string, id: string, names: string | null];
+export type Precondition = readonly [lookUp: keyof Rows, node: string, id: string, names: string | null];
 
 /** "own" is the short form for the usual registration: `replacesOnlyOwn` (premises.ts) holds. */
-export type Premises = readonly Premise[] | "own";
+export type Preconditions = readonly Precondition[] | "own";

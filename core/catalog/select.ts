@@ -10,12 +10,12 @@ import type { Selection } from "./queries.ts";
 import type { NodeRecord } from "./records.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
-import type { Sight } from "./sight.ts";
+import type { ResultFilter } from "./sight.ts";
 
 export interface Selectable<Row> {
   readonly fields: FieldTable<Row>;
   readonly nodeOf: (row: Row) => string;
-  readonly isShown: (row: Row, sight: Sight) => boolean;
+  readonly isShown: (row: Row, resultFilter: ResultFilter) => boolean;
 }
 
 /**
@@ -27,19 +27,19 @@ export function* select<Row>(
   rows: readonly Row[],
   selection: Selection,
   { fields, nodeOf, isShown }: Selectable<Row>,
-  sight: Sight | undefined,
+  resultFilter: ResultFilter | undefined,
 ): Steps<readonly Row[]> {
   const matches = compileFilter(selection.filter ?? "", fields, filterBudget(tables.isFrozen));
-  let selected = sight === undefined ? rows : yield* filtered(rows, (row) => isShown(row, sight));
+  let selected = resultFilter === undefined ? rows : yield* filtered(rows, (row) => isShown(row, resultFilter));
   const nodeMeta = Object.entries(selection.nodeMeta ?? {});
   if (nodeMeta.length > 0) {
     selected = yield* filtered(selected, (row) => {
       const node = tables.nodes.get(foldedKey(nodeOf(row)));
-      return node !== undefined && sight?.node(node) !== false && hasMeta(node, nodeMeta);
+      return node !== undefined && resultFilter?.node(node) !== false && hasMeta(node, nodeMeta);
     });
   }
   if (matches !== undefined) selected = yield* filtered(selected, matches);
-  const away = yield* distancesFrom(tables, selection.near ?? "", selected, nodeOf, sight);
+  const away = yield* distancesFrom(tables, selection.near ?? "", selected, nodeOf, resultFilter);
   if (away === undefined) return selected;
   const key = (row: Row): number => away.get(foldedKey(nodeOf(row))) as number;
   return yield* sorted(selected, (left, right) => {
@@ -69,11 +69,11 @@ export function* distancesFrom<Row>(
   origin: string,
   rows: readonly Row[],
   nodeOf: (row: Row) => string,
-  sight: Sight | undefined,
+  resultFilter: ResultFilter | undefined,
 ): Steps<ReadonlyMap<string, number> | undefined> {
   if (origin === "") return undefined;
   // An order by distance would tell where a hidden node is.
-  if (sight?.visibility.shows("node", tables.nodes.get(foldedKey(origin))?.node ?? origin) === false) return undefined;
+  if (resultFilter?.visibility.shows("node", tables.nodes.get(foldedKey(origin))?.node ?? origin) === false) return undefined;
   const from = tables.coordinates.rows(foldedKey(origin));
   if (from.length === 0) return undefined;
   const away = new Map<string, number>();

@@ -4,7 +4,7 @@ import { deleteCheck } from "./checks.ts";
 import { sameService } from "./equal.ts";
 import { markService } from "./marks.ts";
 import type { LeaderTime, ServiceFields, ServiceRecord } from "./records.ts";
-import { missingNode, Refusal } from "./refusal.ts";
+import { missingNode, CommandRejected } from "./refusal.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { metaFault } from "./validate-service.ts";
@@ -12,11 +12,12 @@ import { topics } from "./watch.ts";
 
 /** Registers or updates a service. The same registration again changes nothing. */
 export function putService(tables: Tables, index: LogIndex, node: string, fields: ServiceFields): void {
-  if (tables.nodes.get(foldedKey(node)) === undefined) throw new Refusal(missingNode);
+  if (tables.nodes.get(foldedKey(node)) === undefined) throw new CommandRejected(missingNode);
   const fault = metaFault(fields.meta);
-  if (fault !== undefined) throw new Refusal(`Invalid Service Meta for node ${node} and serviceID ${fields.id}: ${fault}`);
+  if (fault !== undefined)
+    throw new CommandRejected(`Invalid Service Meta for node ${node} and serviceID ${fields.id}: ${fault}`);
   // The checks of a service without an ID would be those of its node, and would go with it.
-  if (fields.id === "") throw new Refusal("failed inserting service: object missing primary index");
+  if (fields.id === "") throw new CommandRejected("failed inserting service: object missing primary index");
   const before = tables.services.get(foldedKey(node, fields.id));
   if (before !== undefined && before.node === node && sameService(before, fields)) return;
   const service: ServiceRecord = {

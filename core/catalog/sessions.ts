@@ -15,7 +15,7 @@ import { lockDelayMax } from "./lock-delays.ts";
 import { markCheck } from "./marks.ts";
 import { deletePreparedQuery } from "./prepared-queries.ts";
 import type { CheckRecord, CheckStatus, LeaderTime, SessionRecord } from "./records.ts";
-import { missingNode, Refusal } from "./refusal.ts";
+import { missingNode, CommandRejected } from "./refusal.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { idKey, idLookupFault } from "./uuid.ts";
@@ -23,18 +23,18 @@ import { topics } from "./watch.ts";
 
 export function createSession(tables: Tables, index: LogIndex, fields: NewSession): SessionRecord {
   const fault = idLookupFault(fields.id);
-  if (fault !== undefined) throw new Refusal(`failed inserting session: index error: ${fault}`);
-  if (tables.sessions.get(idKey(fields.id)) !== undefined) throw new Refusal(`session ${fields.id} exists`);
+  if (fault !== undefined) throw new CommandRejected(`failed inserting session: index error: ${fault}`);
+  if (tables.sessions.get(idKey(fields.id)) !== undefined) throw new CommandRejected(`session ${fields.id} exists`);
   if (fields.behavior !== "release" && fields.behavior !== "delete") {
-    throw new Refusal(`Invalid session behavior: ${String(fields.behavior)}`);
+    throw new CommandRejected(`Invalid session behavior: ${String(fields.behavior)}`);
   }
-  if (tables.nodes.get(foldedKey(fields.node)) === undefined) throw new Refusal(missingNode);
+  if (tables.nodes.get(foldedKey(fields.node)) === undefined) throw new CommandRejected(missingNode);
   const checkIds = checksOf(fields);
   for (const checkId of checkIds) {
     const check = tables.checks.get(foldedKey(fields.node, checkId));
-    if (check === undefined) throw new Refusal(`Missing check '${checkId}' registration`);
+    if (check === undefined) throw new CommandRejected(`Missing check '${checkId}' registration`);
     if (check.status === "critical" && check.type !== sessionType)
-      throw new Refusal(`Check '${checkId}' is in ${check.status} state`);
+      throw new CommandRejected(`Check '${checkId}' is in ${check.status} state`);
   }
   const session: SessionRecord = { ...fields, createIndex: index, modifyIndex: index };
   tables.sessions.put(session);

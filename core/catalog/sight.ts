@@ -29,10 +29,10 @@ export interface Visibility {
 }
 
 /** The methods for rows return true if the row is shown, and count it. */
-export class Sight {
+export class ResultFilter {
   readonly visibility: Visibility;
   /** True once a row was hidden. */
-  isNarrowed = false;
+  isFiltered = false;
   /** Rows may have come or gone up to this index, without a ModifyIndex or removal that tells. */
   indexMin = 0;
   #rows = 0;
@@ -175,7 +175,7 @@ export class Sight {
 
   #shows(subject: Subject, name: string): boolean {
     const isShown = this.visibility.shows(subject, name);
-    if (!isShown) this.isNarrowed = true;
+    if (!isShown) this.isFiltered = true;
     return isShown;
   }
 

@@ -6,7 +6,7 @@ import type { Answers, QueryOf, Selecting } from "./queries.ts";
 import type { CheckedInstance, CheckRecord } from "./records.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
-import type { Sight } from "./sight.ts";
+import type { ResultFilter } from "./sight.ts";
 
 /** The query that reads the rows. */
 export function underlying({
@@ -17,11 +17,15 @@ export function underlying({
   return node === "" ? { kind: "checksInState", state: "any" } : { kind: "nodeChecks", node };
 }
 
-export function checksSince(tables: Tables, query: QueryOf<"checksSince">, sight?: Sight): Selecting<Answers["checksSince"]> {
+export function checksSince(
+  tables: Tables,
+  query: QueryOf<"checksSince">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["checksSince"]> {
   const rows = underlying(query);
-  if (rows.kind === "checksInState") return checksInState(tables, rows, sight);
-  if (rows.kind === "nodeChecks") return nodeChecks(tables, rows, sight);
-  const found = checkedInstances(tables, rows, sight);
+  if (rows.kind === "checksInState") return checksInState(tables, rows, resultFilter);
+  if (rows.kind === "nodeChecks") return nodeChecks(tables, rows, resultFilter);
+  const found = checkedInstances(tables, rows, resultFilter);
   return { ...found, answer: checksOf(found.answer, query.node) };
 }
 

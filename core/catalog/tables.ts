@@ -88,7 +88,7 @@ export class Tables {
   /** The records that the command has changed so far. */
   effects: Effect[] = [];
   /** How many more keys of deleted trees the command may list among its effects. */
-  roomForTrees: TreeLimits = listedTreesMax;
+  treeReadBudget: TreeLimits = listedTreesMax;
   #indexes = new OrderedMap<LogIndex>();
   /**
    * Index of the topic "kv". It is kept apart from the others because every write of a key raises
@@ -108,7 +108,7 @@ export class Tables {
     this.lastIndex = index;
     this.now = now;
     this.author = undefined;
-    this.roomForTrees = listedTreesMax;
+    this.treeReadBudget = listedTreesMax;
     this.#watches.touch(topics.applied);
   }
 

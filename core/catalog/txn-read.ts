@@ -9,24 +9,24 @@ import type { TxnOp, TxnResult } from "./commands.ts";
 import type { FrozenKv } from "./kv-table.ts";
 import { readTreesMax, shortBytesMax, shortRowsMax } from "../types/work-limits.ts";
 import type { Answers, Evaluation, LongEvaluation, Topic } from "./queries.ts";
-import { Refusal } from "./refusal.ts";
+import { CommandRejected } from "./refusal.ts";
 import type { Tables } from "./tables.ts";
-import { isReadOnly, isTreeRead, runOp, runTxn, TreeRoom, type TxnOutcome } from "./txn.ts";
+import { isReadOnly, isTreeRead, runOp, runTxn, TreeReadBudget, type TxnOutcome } from "./txn.ts";
 import { topics } from "./watch.ts";
 
 const everything: readonly Topic[] = [topics.kv, topics.nodes, topics.services, topics.checks];
 
 export function readTxn(tables: Tables, ops: readonly TxnOp[]): Evaluation<Answers["txnRead"]> {
-  if (!isReadOnly(ops)) throw new Refusal("the transaction writes and must go through the log");
+  if (!isReadOnly(ops)) throw new CommandRejected("the transaction writes and must go through the log");
   const failed = ops.some(isTreeRead) ? failureOf(tables, ops) : undefined;
-  const answer = failed ?? runTxn(tables, 0, ops, 0, new TreeRoom(readTreesMax));
+  const answer = failed ?? runTxn(tables, 0, ops, 0, new TreeReadBudget(readTreesMax));
   if (answer.isCut === true) throw tooLarge();
   return { index: indexOf(tables), answer, wakes: everything, stales: [] };
 }
 
 /** True when the trees that are read are no short answer. Counts no further than that. */
 export function isLongTxn(tables: Tables, ops: readonly TxnOp[]): boolean {
-  const room = new TreeRoom({ rows: shortRowsMax, bytes: shortBytesMax });
+  const room = new TreeReadBudget({ rows: shortRowsMax, bytes: shortBytesMax });
   for (const op of ops) if (isTreeRead(op) && !room.isExceeded) tables.kv.scanLengths(op.key, (length) => room.take(length));
   return room.isExceeded && failureOf(tables, ops) === undefined;
 }
@@ -41,7 +41,7 @@ export function readLongTxn(tables: Tables, ops: readonly TxnOp[]): LongEvaluati
     wakes: everything,
     stales: [],
     *items() {
-      const room = new TreeRoom(readTreesMax);
+      const room = new TreeReadBudget(readTreesMax);
       for (const [at, op] of ops.entries()) {
         yield* others[at] as readonly TxnResult[];
         if (isTreeRead(op)) yield* treeOf(frozen, op.key, room);
@@ -52,7 +52,7 @@ export function readLongTxn(tables: Tables, ops: readonly TxnOp[]): LongEvaluati
   };
 }
 
-function* treeOf(frozen: FrozenKv, prefix: string, room: TreeRoom): Generator<TxnResult> {
+function* treeOf(frozen: FrozenKv, prefix: string, room: TreeReadBudget): Generator<TxnResult> {
   for (const record of frozen.records(prefix)) {
     if (!room.take(record.value.length)) throw tooLarge();
     yield { on: "kv", record };
@@ -61,7 +61,7 @@ function* treeOf(frozen: FrozenKv, prefix: string, room: TreeRoom): Generator<Tx
 
 /** The outcome of a transaction with errors. Finds them without reading any tree. */
 function failureOf(tables: Tables, ops: readonly TxnOp[]): TxnOutcome | undefined {
-  const outcome = runTxn(tables, 0, ops, 0, new TreeRoom({ rows: -1, bytes: 0 }));
+  const outcome = runTxn(tables, 0, ops, 0, new TreeReadBudget({ rows: -1, bytes: 0 }));
   return outcome.errors.length > 0 ? outcome : undefined;
 }
 

@@ -14,7 +14,7 @@ import type { TxnOp, TxnResult } from "./commands.ts";
 import { deleteKey, deleteKeyIf, deleteTree, lockKey, setKey, setKeyIf, unlockKey } from "./kv.ts";
 import { checkNodeFields, deleteNode, findNodeById, putNode, withServiceId } from "./nodes.ts";
 import type { KvRecord, LeaderTime, NodeRecord } from "./records.ts";
-import { Refusal } from "./refusal.ts";
+import { CommandRejected } from "./refusal.ts";
 import { deleteService, putService } from "./services.ts";
 import { foldedKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
@@ -53,7 +53,13 @@ type CheckTxnOp = Extract<TxnOp, { readonly on: "check" }>;
  * The effect never depends on `trees`, the room for what `get-tree` returns: 64 operations could
  * return the whole table 64 times, and every server that replays the log would have to hold that.
  */
-export function runTxn(tables: Tables, index: LogIndex, ops: readonly TxnOp[], now: LeaderTime, trees: TreeRoom): TxnOutcome {
+export function runTxn(
+  tables: Tables,
+  index: LogIndex,
+  ops: readonly TxnOp[],
+  now: LeaderTime,
+  trees: TreeReadBudget,
+): TxnOutcome {
   const refused = collect(ops, (op) => {
     refuseBefore(tables, op, now);
     return [];
@@ -69,7 +75,7 @@ export function isTreeRead(op: TxnOp): op is KvTxnOp {
 }
 
 /** Room for the records of the trees that one transaction reads. */
-export class TreeRoom {
+export class TreeReadBudget {
   #rows: number;
   #bytes: number;
 
@@ -90,7 +96,7 @@ export class TreeRoom {
   }
 }
 
-function readTree(tables: Tables, prefix: string, room: TreeRoom): readonly TxnResult[] {
+function readTree(tables: Tables, prefix: string, room: TreeReadBudget): readonly TxnResult[] {
   const results: TxnResult[] = [];
   if (room.isExceeded) return results;
   tables.kv.scan(prefix, (record) => {
@@ -106,7 +112,7 @@ function readTree(tables: Tables, prefix: string, room: TreeRoom): readonly TxnR
  * other. The leader asks this before the transaction enters the log.
  */
 export function excessiveRead(tables: Tables, ops: readonly TxnOp[]): TxnError | undefined {
-  const room = new TreeRoom(appliedTreesMax);
+  const room = new TreeReadBudget(appliedTreesMax);
   for (const [opIndex, op] of ops.entries()) {
     if (isTreeRead(op)) tables.kv.scanLengths(op.key, (length) => room.take(length));
     if (room.isExceeded) return { opIndex, what: `cannot read tree ${goQuote(op.on === "kv" ? op.key : "")}: ${appliedExcess}` };
@@ -133,7 +139,7 @@ function collect(ops: readonly TxnOp[], run: (op: TxnOp) => readonly TxnResult[]
     try {
       for (const result of run(op)) results.push(result);
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
+      if (!(error instanceof CommandRejected)) throw error;
       errors.push({ opIndex, what: error.message });
     }
   });
@@ -144,9 +150,9 @@ function collect(ops: readonly TxnOp[], run: (op: TxnOp) => readonly TxnResult[]
 function refuseBefore(tables: Tables, op: TxnOp, now: LeaderTime): void {
   switch (op.on) {
     case "kv":
-      if (op.key === "" && op.verb !== "delete-tree") throw new Refusal("Must provide key");
+      if (op.key === "" && op.verb !== "delete-tree") throw new CommandRejected("Must provide key");
       if (op.verb === "lock" && tables.lockDelays.holds(op.key, now)) {
-        throw new Refusal(`failed to lock key ${goQuote(op.key)} due to lock delay`);
+        throw new CommandRejected(`failed to lock key ${goQuote(op.key)} due to lock delay`);
       }
       return;
     case "node":
@@ -154,7 +160,7 @@ function refuseBefore(tables: Tables, op: TxnOp, now: LeaderTime): void {
       return;
     case "service": {
       const fault = op.verb === "get" ? undefined : serviceFault(op.service);
-      if (fault !== undefined) throw new Refusal(fault);
+      if (fault !== undefined) throw new CommandRejected(fault);
       return;
     }
     case "check":
@@ -200,7 +206,7 @@ function runKv(tables: Tables, index: LogIndex, op: KvTxnOp): readonly TxnResult
       return withoutValue(tables.kv.get(key));
     case "get": {
       const record = tables.kv.get(key);
-      if (record === undefined) throw new Refusal(`key ${shown()} doesn't exist`);
+      if (record === undefined) throw new CommandRejected(`key ${shown()} doesn't exist`);
       return [{ on: "kv", record }];
     }
     case "get-or-empty":
@@ -208,7 +214,7 @@ function runKv(tables: Tables, index: LogIndex, op: KvTxnOp): readonly TxnResult
       return [{ on: "kv", record: tables.kv.get(key) ?? { ...neverWritten, key, flags: op.flags } }];
     case "check-index": {
       const record = tables.kv.get(key);
-      if (record === undefined) throw new Refusal(`failed to check index, key ${shown()} doesn't exist`);
+      if (record === undefined) throw new CommandRejected(`failed to check index, key ${shown()} doesn't exist`);
       refuseUnless(
         record.modifyIndex === op.index,
         () => `failed index check for key ${shown()}, current modify index ${record.modifyIndex} != ${op.index}`,
@@ -217,7 +223,7 @@ function runKv(tables: Tables, index: LogIndex, op: KvTxnOp): readonly TxnResult
     }
     case "check-session": {
       const record = tables.kv.get(key);
-      if (record === undefined) throw new Refusal(`failed to check session, key ${shown()} doesn't exist`);
+      if (record === undefined) throw new CommandRejected(`failed to check session, key ${shown()} doesn't exist`);
       const holder = record.session ?? "";
       refuseUnless(
         holder === op.session,
@@ -238,7 +244,7 @@ function runKv(tables: Tables, index: LogIndex, op: KvTxnOp): readonly TxnResult
       deleteTree(tables, index, key);
       return [];
     default:
-      throw new Refusal(`unknown KV verb ${goQuote(String(op.verb))}`);
+      throw new CommandRejected(`unknown KV verb ${goQuote(String(op.verb))}`);
   }
 }
 
@@ -247,7 +253,7 @@ function runNode(tables: Tables, index: LogIndex, op: NodeTxnOp, now: LeaderTime
   const found = (): NodeRecord | undefined => {
     if (node.id === "") return tables.nodes.get(foldedKey(node.node));
     const fault = idFault(node.id);
-    if (fault !== undefined) throw new Refusal(`node lookup by ID failed, wrong UUID: ${fault} for '${node.id}'`);
+    if (fault !== undefined) throw new CommandRejected(`node lookup by ID failed, wrong UUID: ${fault} for '${node.id}'`);
     return findNodeById(tables, node.id);
   };
   return runVerb(op, {
@@ -336,7 +342,7 @@ function runVerb({ verb, isHidden }: Pick<NodeTxnOp, "verb" | "isHidden">, subje
       subject.remove();
       return [];
     default:
-      throw new Refusal(`unknown ${kind} verb ${goQuote(String(verb))}`);
+      throw new CommandRejected(`unknown ${kind} verb ${goQuote(String(verb))}`);
   }
 }
 
@@ -354,5 +360,5 @@ function withoutValue(record: KvRecord | undefined): readonly TxnResult[] {
 }
 
 function refuseUnless(condition: boolean, text: () => string): void {
-  if (!condition) throw new Refusal(text());
+  if (!condition) throw new CommandRejected(text());
 }

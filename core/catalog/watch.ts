@@ -155,8 +155,8 @@ export class Watches {
    * Makes a follower, which can tell later whether one of `names` was touched since now. It costs
    * writes nothing. It must be closed.
    */
-  follow(names: readonly Topic[]): Follower {
-    return new Follower(
+  follow(names: readonly Topic[]): Subscription {
+    return new Subscription(
       names.map((name) => this.#hold(name)),
       this.#stamp,
       (topic) => this.#release(topic),
@@ -270,7 +270,7 @@ export class Watches {
 }
 
 /** See {@link Watches.follow}. */
-export class Follower {
+export class Subscription {
   readonly #followed: readonly TopicState[];
   readonly #since: number;
   readonly #release: (topic: TopicState) => void;

@@ -30,7 +30,7 @@ import {
 import { encodeQuery, recordTypes } from "./packets.ts";
 import { addressesAmong, type DnsMessage, readMessage } from "./read-message.ts";
 
-export interface NamesGround extends DnsPorts {
+export interface NamesOptions extends DnsPorts {
   /** Undefined if the file cannot be read. */
   readonly readText: (path: string) => Promise<string | undefined>;
   readonly host: Pick<Host, "hostname"> & { interfaces(): readonly { readonly address: string }[] };
@@ -48,7 +48,7 @@ const fileAge: Millis = 5_000;
  * Some servers never answer questions for IPv6 addresses. If there are IPv4 addresses, nobody waits
  * longer than this for the others.
  */
-const otherFamilyPatience: Millis = 300;
+const otherFamilyTimeout: Millis = 300;
 /** A server that did not answer is asked last for this time. */
 const silenceRemembered: Millis = 30_000;
 
@@ -58,7 +58,7 @@ interface Lookup {
 }
 
 export class Names {
-  readonly #ground: NamesGround;
+  readonly #dependencies: NamesOptions;
   readonly #hosts: MachineFile<Hosts>;
   readonly #settings: MachineFile<ResolverSettings>;
   readonly #services: MachineFile<Services>;
@@ -68,14 +68,14 @@ export class Names {
   readonly #silentSince = new Map<string, Millis>();
   #rotation = 0;
 
-  constructor(ground: NamesGround) {
-    this.#ground = ground;
-    this.#hosts = new MachineFile(ground, "/etc/hosts", parseHosts);
-    this.#settings = new MachineFile(ground, "/etc/resolv.conf", (text) => ({
-      ...parseResolverSettings(text, ground.host.hostname()),
-      ...ground.settings,
+  constructor(dependencies: NamesOptions) {
+    this.#dependencies = dependencies;
+    this.#hosts = new MachineFile(dependencies, "/etc/hosts", parseHosts);
+    this.#settings = new MachineFile(dependencies, "/etc/resolv.conf", (text) => ({
+      ...parseResolverSettings(text, dependencies.host.hostname()),
+      ...dependencies.settings,
     }));
-    this.#services = new MachineFile(ground, "/etc/services", parseServices);
+    this.#services = new MachineFile(dependencies, "/etc/services", parseServices);
   }
 
   /** The port of a service such as "http". Undefined if this machine knows none. */
@@ -123,7 +123,7 @@ export class Names {
         new AgentError("timeout", { message: `given up, because ${lookupsMax} other names wait for an answer` }),
       );
     const ending = new CancelSource();
-    const { askSystem } = this.#ground;
+    const { askSystem } = this.#dependencies;
     const found = (askSystem === undefined ? this.#lookUp(name, ending) : unlessCancelled(askSystem(name), ending)).finally(
       () => {
         if (this.#lookups.get(key)?.ending === ending) this.#lookups.delete(key);
@@ -172,7 +172,7 @@ export class Names {
           // A name without addresses is a weaker statement than a server that fails.
           if ("reason" in answer && !stop.aborted) failure ??= answer;
           if (found.every((addresses) => addresses !== undefined)) finish();
-          else if ((found[at]?.length ?? 0) > 0) timer = this.#ground.clock.after(otherFamilyPatience, finish);
+          else if ((found[at]?.length ?? 0) > 0) timer = this.#dependencies.clock.after(otherFamilyTimeout, finish);
         });
       });
       if (ending.aborted) onEnd();
@@ -190,10 +190,10 @@ export class Names {
       for (const server of servers) {
         if (cancel.aborted) return { server: undefined, reason: cancel.reason };
         const request = { to: server, query, questionEnd: query.length, transport: "either", timeout, cancel } as const;
-        const reply = await askServer(this.#ground, request).catch(() => undefined);
+        const reply = await askServer(this.#dependencies, request).catch(() => undefined);
         if (reply === undefined) {
           failure = { server, reason: cancel.aborted ? cancel.reason : new AgentError("timeout", { message: "i/o timeout" }) };
-          if (!cancel.aborted) this.#silentSince.set(server.host, this.#ground.clock.monotonic());
+          if (!cancel.aborted) this.#silentSince.set(server.host, this.#dependencies.clock.monotonic());
           continue;
         }
         this.#silentSince.delete(server.host);
@@ -210,7 +210,7 @@ export class Names {
   #inOrder({ servers, rotate }: ResolverSettings): readonly Address[] {
     const first = rotate ? this.#rotation++ % servers.length : 0;
     const rotated = [...servers.slice(first), ...servers.slice(0, first)];
-    const now = this.#ground.clock.monotonic();
+    const now = this.#dependencies.clock.monotonic();
     const isSilent = ({ host }: Address): boolean => now - (this.#silentSince.get(host) ?? -Infinity) < silenceRemembered;
     return [...rotated.filter((server) => !isSilent(server)), ...rotated.filter(isSilent)];
   }
@@ -221,7 +221,7 @@ export class Names {
    */
   #promisingFirst(addresses: readonly string[]): readonly string[] {
     if (addresses.every((address) => !address.includes(":"))) return addresses;
-    const kinds = new Set(this.#ground.host.interfaces().map(({ address }) => kindOf(address)));
+    const kinds = new Set(this.#dependencies.host.interfaces().map(({ address }) => kindOf(address)));
     const rank = (address: string): number => {
       const kind = kindOf(address);
       if (kind === "ipv4") return 1;
@@ -272,21 +272,21 @@ function kindOf(address: string): Kind {
 
 /** A file that is read again after `fileAge`, and parsed again when it has changed. */
 class MachineFile<Content> {
-  readonly #ground: NamesGround;
+  readonly #dependencies: NamesOptions;
   readonly #path: string;
   readonly #parse: (text: string) => Content;
   #known: { readonly text: string; readonly content: Content } | undefined;
   #readAt: Millis = Number.NEGATIVE_INFINITY;
   #reading: Promise<Content> | undefined;
 
-  constructor(ground: NamesGround, path: string, parse: (text: string) => Content) {
-    this.#ground = ground;
+  constructor(dependencies: NamesOptions, path: string, parse: (text: string) => Content) {
+    this.#dependencies = dependencies;
     this.#path = path;
     this.#parse = parse;
   }
 
   now(): Promise<Content> {
-    const now = this.#ground.clock.monotonic();
+    const now = this.#dependencies.clock.monotonic();
     if (this.#reading === undefined || now - this.#readAt >= fileAge) {
       this.#readAt = now;
       this.#reading = this.#read();
@@ -295,7 +295,7 @@ class MachineFile<Content> {
   }
 
   async #read(): Promise<Content> {
-    const text = (await this.#ground.readText(this.#path)) ?? "";
+    const text = (await this.#dependencies.readText(this.#path)) ?? "";
     if (text !== this.#known?.text) this.#known = { text, content: this.#parse(text) };
     return this.#known.content;
   }

@@ -5,7 +5,7 @@
 import type { AutopilotRecord, AutopilotSettings } from "../catalog/records.ts";
 import { Fields } from "../codec/fields.ts";
 import type { Encodable, Value } from "../codec/msgpack.ts";
-import type { AutopilotApi, GroupHealth, ServerHealth } from "../api/autopilot.ts";
+import type { AutopilotApi, ClusterHealth, ServerHealth } from "../api/autopilot.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall, writeCall } from "./method.ts";
 import { decodeQueryOptions, requestDatacenter } from "./query-options.ts";
@@ -35,7 +35,7 @@ export function autopilotHandlers(autopilot: AutopilotApi): readonly NamedHandle
     [
       "Operator.ServerHealth",
       async (args) =>
-        encodeGroupHealth(await autopilot.health({ datacenter: requestDatacenter(args), token: args.text("Token") })),
+        encodeClusterHealth(await autopilot.health({ datacenter: requestDatacenter(args), token: args.text("Token") })),
     ],
   ];
 }
@@ -53,7 +53,7 @@ export function configureAutopilotCall(settings: AutopilotSettings, index: LogIn
   return writeCall("Operator.AutopilotSetConfiguration", args, (reply) => index === undefined || reply === true);
 }
 
-export const groupHealthCall: Call<GroupHealth> = readCall("Operator.ServerHealth", {}, decodeGroupHealth);
+export const clusterHealthCall: Call<ClusterHealth> = readCall("Operator.ServerHealth", {}, decodeClusterHealth);
 
 // ---- autopilot.Config
 
@@ -93,7 +93,7 @@ export function decodeAutopilot(fields: Fields): AutopilotRecord {
 /** Serf's states of a member. The position in the list is the number on the wire. */
 const statuses: readonly ServerHealth["status"][] = ["none", "alive", "leaving", "left", "failed"];
 
-export function encodeGroupHealth({ healthy, failureTolerance, servers }: GroupHealth): Encodable {
+export function encodeClusterHealth({ healthy, failureTolerance, servers }: ClusterHealth): Encodable {
   return { FailureTolerance: failureTolerance, Healthy: healthy, Servers: servers?.map(encodeServerHealth) ?? null };
 }
 
@@ -116,7 +116,7 @@ function encodeServerHealth(health: ServerHealth): Encodable {
 }
 
 /** Throws `Malformed`. */
-export function decodeGroupHealth(value: Value): GroupHealth {
+export function decodeClusterHealth(value: Value): ClusterHealth {
   const fields = new Fields(value);
   return {
     healthy: fields.flag("Healthy"),

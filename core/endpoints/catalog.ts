@@ -7,7 +7,7 @@ import type { CheckFields, LeaderTime, ServiceRecord } from "../catalog/records.
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, encodeList } from "../codec/msgpack.ts";
 import { compareAsUtf8 } from "../types/bytes.ts";
-import { type Call, done, type NamedHandler, readCall, refused, type Served, write, writeCall } from "./method.ts";
+import { type Call, done, type NamedHandler, readCall, refused, type HandlerContext, write, writeCall } from "./method.ts";
 import { filteredList, listAnswers, type ReadMethod, readHandler, readHandlers } from "./read-method.ts";
 import { decodeFilter, decodeSelection, decodeServiceSelection, encodeSelection, encodeServiceSelection } from "./selection.ts";
 import {
@@ -24,7 +24,7 @@ import {
 } from "./wire-records.ts";
 import { encodeMap, listOrNil, pointer, stringMapField, type Struct, structs, textList } from "./wire-values.ts";
 
-export function catalogHandlers(served: Served, cluster: ClusterApi): readonly NamedHandler[] {
+export function catalogHandlers(served: HandlerContext, cluster: ClusterApi): readonly NamedHandler[] {
   const byService = readHandler(served, serviceInstances);
   const byAddress = readHandler(served, instancesByAddress);
   return [

@@ -4,7 +4,7 @@ import type { CommandResult } from "../catalog/commands.ts";
 import type { HistoryRule } from "../catalog/kv-history.ts";
 import type { KvRecord } from "../catalog/records.ts";
 import type { Fields } from "../codec/fields.ts";
-import { type Call, done, type NamedHandler, refused, type Served, write, writeCall } from "./method.ts";
+import { type Call, done, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./method.ts";
 import { listAnswers, type ReadMethod } from "./read-method.ts";
 import {
   decodeCheck,
@@ -73,7 +73,7 @@ export function setHistoryCall(rule: HistoryRule): Call<CommandResult> {
   return writeCall("KVS.HistorySet", encodeRule(rule), () => done);
 }
 
-export function setHistoryHandler(served: Served): NamedHandler {
+export function setHistoryHandler(served: HandlerContext): NamedHandler {
   return [
     "KVS.HistorySet",
     async (args, call) => {

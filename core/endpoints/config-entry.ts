@@ -8,7 +8,7 @@
  */
 import type { Command, CommandResult } from "../catalog/commands.ts";
 import type { QueryOf } from "../catalog/queries.ts";
-import { type ConfigEntryRecord, type RoutingCommandOf, unlessHidden } from "../catalog/routing-records.ts";
+import { type ConfigEntryRecord, type ConnectCommandOf, unlessHidden } from "../catalog/routing-records.ts";
 import { Fields, textOf } from "../codec/fields.ts";
 import { type Encodable, Encoded, encode, encodePieces, itemsOf, Malformed } from "../codec/msgpack.ts";
 import { type ConfigEntry, storedName } from "../connect/config-entries.ts";
@@ -19,11 +19,11 @@ import { packed } from "../rpc/packed.ts";
 import type { RpcCall } from "../rpc/server.ts";
 import { shortRowsMax } from "../types/work-limits.ts";
 import { decodeEntryRecord, decodeShaped, encodeEntryRecord, encodeShaped, requestedEntry } from "./entry-wire.ts";
-import { type Call, type NamedHandler, refused, type Served, write, writeCall } from "./method.ts";
+import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./method.ts";
 import { type ReadMethod, readHandlers } from "./read-method.ts";
 import { type Struct, structs } from "./wire-values.ts";
 
-export function configEntryHandlers(served: Served): readonly NamedHandler[] {
+export function configEntryHandlers(served: HandlerContext): readonly NamedHandler[] {
   const took = async (command: Command, args: Fields, call: RpcCall): Promise<boolean> => {
     const result = await write(served, command, args, call);
     return result.kind === "took" && result.effect;
@@ -36,12 +36,12 @@ export function configEntryHandlers(served: Served): readonly NamedHandler[] {
   ];
 }
 
-export function putEntryCall({ entry, index }: RoutingCommandOf<"configEntryPut">): Call<CommandResult> {
+export function putEntryCall({ entry, index }: ConnectCommandOf<"configEntryPut">): Call<CommandResult> {
   return entryCall("ConfigEntry.Apply", "upsert", entry, index);
 }
 
 /** Consul 1.8 would ignore the condition and delete, so a condition takes a method of our own. */
-export function deleteEntryCall({ entryKind, name, index }: RoutingCommandOf<"configEntryDelete">): Call<CommandResult> {
+export function deleteEntryCall({ entryKind, name, index }: ConnectCommandOf<"configEntryDelete">): Call<CommandResult> {
   const method = index === undefined ? "ConfigEntry.Delete" : "ConfigEntry.DeleteCAS";
   return entryCall(method, "delete", { Kind: entryKind, Name: name }, index);
 }

@@ -6,21 +6,21 @@ import type { CoordinateEntry } from "../catalog/queries.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { Encodable, Value } from "../codec/msgpack.ts";
 import type { CoordinateBatch } from "./coordinate-batch.ts";
-import { type Call, done, type NamedHandler, readCall, refused, type Served, write, writeCall } from "./method.ts";
+import { type Call, done, type NamedHandler, readCall, refused, type HandlerContext, write, writeCall } from "./method.ts";
 import { requestDatacenter } from "./query-options.ts";
 import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
 import { encodeSelection } from "./selection.ts";
 import { decodeCoordinate, decodeCoordinateEntry, encodeCoordinate, encodeCoordinateEntry } from "./wire-records.ts";
 import { structList, structs } from "./wire-values.ts";
 
-export interface CoordinateServer extends Served {
+export interface CoordinateServer extends HandlerContext {
   readonly cluster: ClusterApi;
   /** Collects the coordinates that agents of this datacenter send. */
   readonly coordinates: CoordinateBatch;
   /**
    * With ACLs: checks each coordinate, so that the batch can be written to a store without guard.
    */
-  readonly guard?: (Permits & Pick<Served, "store">) | undefined;
+  readonly aclStore?: (Permits & Pick<HandlerContext, "store">) | undefined;
 }
 
 export function coordinateHandlers(served: CoordinateServer): readonly NamedHandler[] {
@@ -34,7 +34,7 @@ export function coordinateHandlers(served: CoordinateServer): readonly NamedHand
         const update = decodeCoordinateUpdate(args);
         const command = { kind: "coordinates", updates: [update] } as const;
         if (datacenter === config().datacenter) {
-          await served.guard?.permit(command, { token: args.text("Token"), cancel: call.cancel });
+          await served.aclStore?.permit(command, { token: args.text("Token"), cancel: call.cancel });
           batch.add(update);
         } else await write(served, command, args, call);
         return {};

@@ -66,7 +66,11 @@ export interface RpcEndpoints {
 
 export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
   const { store, cluster, autopilot, keyring, clock, logger } = options;
-  const coordinates = new CoordinateBatch({ clock, logger, write: (command) => (options.guard?.store ?? store).write(command) });
+  const coordinates = new CoordinateBatch({
+    clock,
+    logger,
+    write: (command) => (options.aclStore?.store ?? store).write(command),
+  });
   const built: readonly NamedHandler[] = [
     ...catalogHandlers(options, cluster),
     ...configEntryHandlers(options),

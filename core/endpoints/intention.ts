@@ -7,11 +7,11 @@ import {
   intentionPut,
   intentionsReplace,
   notDeleted,
-  type Stamping,
+  type IdAndTimeSource,
 } from "../api/intentions.ts";
 import type { Command, CommandResult } from "../catalog/commands.ts";
 import { checkMatchedNames } from "../catalog/evaluate-intentions.ts";
-import { type IntentionRecord, type RoutingCommandOf, unlessHidden } from "../catalog/routing-records.ts";
+import { type IntentionRecord, type ConnectCommandOf, unlessHidden } from "../catalog/routing-records.ts";
 import { type Fields, textOf } from "../codec/fields.ts";
 import { encodeList, type Value } from "../codec/msgpack.ts";
 import { defaultIntentionAction } from "../config/acl.ts";
@@ -20,7 +20,7 @@ import { checkSourceCount } from "../connect/service-intentions.ts";
 import type { RpcCall, RpcHandler } from "../rpc/server.ts";
 import { unreachable } from "../types/errors.ts";
 import { decodeDraft, decodeEnd, decodeEnds, decodeIntention, encodeEnd, encodeIntention } from "./intention-wire.ts";
-import { type Call, type NamedHandler, refused, type Served, write, writeCall } from "./method.ts";
+import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./method.ts";
 import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
 import { decodeFilter } from "./selection.ts";
 import { indexField, listOrNil, pointer, structList, structs } from "./wire-values.ts";
@@ -103,7 +103,7 @@ const intentionCheck: ReadMethod<"intentionCheck"> = {
 
 export const intentionReadMethods = { intention, intentions, intentionMatch, intentionCheck };
 
-export function intentionHandlers(served: Served & Stamping): readonly NamedHandler[] {
+export function intentionHandlers(served: HandlerContext & IdAndTimeSource): readonly NamedHandler[] {
   const check: typeof intentionCheck = {
     ...intentionCheck,
     decode: (...given) => ({ ...intentionCheck.decode(...given), defaultAction: defaultIntentionAction(served.config().acl) }),
@@ -121,7 +121,7 @@ export function intentionHandlers(served: Served & Stamping): readonly NamedHand
   ];
 }
 
-type IntentionCommand = RoutingCommandOf<"intentionPut" | "intentionDelete" | "intentionDeleteBetween" | "intentionsReplace">;
+type IntentionCommand = ConnectCommandOf<"intentionPut" | "intentionDelete" | "intentionDeleteBetween" | "intentionsReplace">;
 
 export function intentionCall(command: IntentionCommand): Call<CommandResult> {
   const stored = (reply: Value): CommandResult => ({ kind: "stored", id: textOf(reply, "ID") });
@@ -147,7 +147,7 @@ export function intentionCall(command: IntentionCommand): Call<CommandResult> {
 }
 
 /** Returns the ID. */
-async function apply(served: Served & Stamping, args: Fields, call: RpcCall): Promise<string | boolean> {
+async function apply(served: HandlerContext & IdAndTimeSource, args: Fields, call: RpcCall): Promise<string | boolean> {
   const [op, draft] = [args.text("Op"), decodeDraft(args.fields("Intention"))];
   if (op === "create" || op === "update") return replyOf(await write(served, intentionPut(served, op, draft), args, call));
   if (op !== "delete") throw refused(`Invalid Intention operation: ${op}`);
@@ -155,7 +155,7 @@ async function apply(served: Served & Stamping, args: Fields, call: RpcCall): Pr
   return draft.id;
 }
 
-function decodeReplace(stamping: Stamping, args: Fields): Promise<Command> {
+function decodeReplace(stamping: IdAndTimeSource, args: Fields): Promise<Command> {
   checkSourceCount(args.list("Intentions").length);
   const given = { destination: decodeEnd(args.fields("Destination")), drafts: structs(args, "Intentions").map(decodeDraft) };
   return intentionsReplace(stamping, given, args.value("Index") === null ? undefined : indexField(args, "Index"));

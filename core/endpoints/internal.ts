@@ -6,7 +6,7 @@ import type { Fields } from "../codec/fields.ts";
 import { encodeList } from "../codec/msgpack.ts";
 import type { Steps } from "../types/steps.ts";
 import type { Bytes } from "../types/bytes.ts";
-import { type Call, type NamedHandler, readCall, type Served } from "./method.ts";
+import { type Call, type NamedHandler, readCall, type HandlerContext } from "./method.ts";
 import { encodeQueryMeta, requestDatacenter } from "./query-options.ts";
 import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
 import { decodeFilter, encodeSelection, encodeSource } from "./selection.ts";
@@ -20,7 +20,7 @@ import {
 } from "./wire-records.ts";
 import { encodeMap, listOrNil, stringMapField, type Struct, structs } from "./wire-values.ts";
 
-export interface InternalServer extends Served {
+export interface InternalServer extends HandlerContext {
   /**
    * Gossips a user event. `name` is without prefix, and `payload` is encoded for agents. If absent,
    * Internal.EventFire is refused.

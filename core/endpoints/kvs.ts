@@ -5,7 +5,7 @@ import { type Fields, textOf } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
 import { emptyBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
-import { type Call, type NamedHandler, refused, type Served, write, writeCall } from "./method.ts";
+import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./method.ts";
 import { requestDatacenter } from "./query-options.ts";
 import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
 import { decodeKv, encodeKv } from "./wire-records.ts";
@@ -39,7 +39,7 @@ export const kvKeys: ReadMethod<"kvKeys"> = {
   list: { field: "Keys", encodeItem: (key) => key, decodeItem: (key) => textOf(key, "Keys") },
 };
 
-export function kvHandlers(served: Served): readonly NamedHandler[] {
+export function kvHandlers(served: HandlerContext): readonly NamedHandler[] {
   return [
     ...readHandlers(served, kvGet, kvList, kvKeys),
     [

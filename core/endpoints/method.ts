@@ -14,7 +14,7 @@ import type { Struct } from "./wire-values.ts";
 export type NamedHandler = readonly [method: string, handler: RpcHandler];
 
 /** The parts of a server that handlers use. */
-export interface Served {
+export interface HandlerContext {
   /** Here and in `store`, a call without a token is anonymous, whatever tokens the server has. */
   readonly acl: AclApi;
   readonly store: StoreApi;
@@ -70,7 +70,7 @@ export const done: CommandResult = { kind: "done" };
  * Writes a command to the datacenter that `args` names. Rejects as `store.write` does, and with
  * `rejected` if the catalog refuses the command.
  */
-export async function write({ store }: Served, command: Command, args: Fields, call: RpcCall): Promise<CommandResult> {
+export async function write({ store }: HandlerContext, command: Command, args: Fields, call: RpcCall): Promise<CommandResult> {
   const datacenter = requestDatacenter(args);
   const result = await store.write(command, { datacenter, token: args.text("Token"), cancel: call.cancel });
   if (result.kind === "rejected") throw refused(result.message);

@@ -2,11 +2,11 @@
 import { changeQuery, foundQuery, queryById } from "../api/prepared-queries.ts";
 import type { CommandResult } from "../catalog/commands.ts";
 import { listedDatacenters, queryFields, queryFrom } from "../catalog/prepared-query-fields.ts";
-import type { PreparedQuery, PreparedQueryRecord, RoutingCommandOf } from "../catalog/routing-records.ts";
+import type { PreparedQuery, PreparedQueryRecord, ConnectCommandOf } from "../catalog/routing-records.ts";
 import { type Fields, textOf } from "../codec/fields.ts";
 import type { Crypto } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
-import { type Call, type NamedHandler, type Served, writeCall } from "./method.ts";
+import { type Call, type NamedHandler, type HandlerContext, writeCall } from "./method.ts";
 import { requestDatacenter } from "./query-options.ts";
 import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
 import { decodeJson, indexField, type Struct, structs } from "./wire-values.ts";
@@ -40,7 +40,7 @@ const preparedLookup: ReadMethod<"preparedLookup"> = {
 
 export const preparedReadMethods = { preparedQuery, preparedQueries, preparedLookup };
 
-export function preparedQueryHandlers(served: Served & { readonly crypto: Crypto }): readonly NamedHandler[] {
+export function preparedQueryHandlers(served: HandlerContext & { readonly crypto: Crypto }): readonly NamedHandler[] {
   const apply: RpcHandler = async (args, { cancel }) => {
     const options = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel };
     return changeQuery(served, args.text("Op"), decodeQuery(args.fields("Query")), options);
@@ -48,7 +48,7 @@ export function preparedQueryHandlers(served: Served & { readonly crypto: Crypto
   return [...readHandlers(served, preparedQuery, preparedQueries, preparedLookup), ["PreparedQuery.Apply", apply]];
 }
 
-export function preparedQueryCall(command: RoutingCommandOf<"preparedQueryPut" | "preparedQueryDelete">): Call<CommandResult> {
+export function preparedQueryCall(command: ConnectCommandOf<"preparedQueryPut" | "preparedQueryDelete">): Call<CommandResult> {
   if (command.kind === "preparedQueryDelete")
     return writeCall("PreparedQuery.Apply", { Op: "delete", Query: { ID: command.id } }, () => ({ kind: "took", effect: true }));
   const { mode, query } = command;

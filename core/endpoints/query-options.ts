@@ -52,7 +52,7 @@ export function encodeQueryMeta(meta: ReadMeta): Struct {
     Index: meta.index,
     KnownLeader: meta.knownLeader,
     LastContact: nanoseconds(meta.lastContact),
-    ...(meta.isNarrowed && { ResultsFilteredByACLs: true }),
+    ...(meta.isFiltered && { ResultsFilteredByACLs: true }),
   };
 }
 
@@ -61,7 +61,7 @@ export function decodeQueryMeta(fields: Fields): ReadMeta {
     index: indexField(fields, "Index"),
     knownLeader: fields.flag("KnownLeader"),
     lastContact: Math.floor(millisField(fields, "LastContact")),
-    ...(fields.flag("ResultsFilteredByACLs") && { isNarrowed: true }),
+    ...(fields.flag("ResultsFilteredByACLs") && { isFiltered: true }),
   };
 }
 

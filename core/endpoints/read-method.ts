@@ -15,7 +15,7 @@ import type { Unpacker } from "../rpc/packed.ts";
 import type { RpcCall, RpcHandler } from "../rpc/server.ts";
 import { assert } from "../types/errors.ts";
 import type { Steps } from "../types/steps.ts";
-import type { NamedHandler, Served } from "./method.ts";
+import type { NamedHandler, HandlerContext } from "./method.ts";
 import { decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "./query-options.ts";
 import { listOrNil, type Struct, structs } from "./wire-values.ts";
 
@@ -86,11 +86,11 @@ export function filteredList(items: readonly Encodable[], query: Filtered): Enco
 
 type AnyReadMethod = { readonly [Kind in QueryKind]: ReadMethod<Kind> }[QueryKind];
 
-export function readHandlers(served: Served, ...methods: readonly AnyReadMethod[]): readonly NamedHandler[] {
+export function readHandlers(served: HandlerContext, ...methods: readonly AnyReadMethod[]): readonly NamedHandler[] {
   return methods.map((method) => [method.method, readHandler(served, method)]);
 }
 
-export function readHandler(served: Served, method: AnyReadMethod): RpcHandler {
+export function readHandler(served: HandlerContext, method: AnyReadMethod): RpcHandler {
   return (args, call) => answerRead(served, method as unknown as ReadMethod, args, call);
 }
 
@@ -104,7 +104,12 @@ interface EncodedReply {
  * Answers a read. The store shares the encoded reply: it is made once per change, however many
  * agents ask for it or wait for it.
  */
-async function answerRead({ store, config }: Served, method: ReadMethod, args: Fields, call: RpcCall): Promise<Encodable> {
+async function answerRead(
+  { store, config }: HandlerContext,
+  method: ReadMethod,
+  args: Fields,
+  call: RpcCall,
+): Promise<Encodable> {
   const { consistency, token, minIndex, wait } = decodeQueryOptions(args);
   const options: ReadOptions = { consistency, datacenter: requestDatacenter(args), token };
   const query = method.decode(args, config().datacenter);

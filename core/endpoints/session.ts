@@ -4,7 +4,7 @@ import { sessionFault } from "../catalog/validate-session.ts";
 import { Fields, textOf } from "../codec/fields.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
 import type { RpcCall } from "../rpc/server.ts";
-import { type Call, done, type NamedHandler, readCall, refused, type Served, write, writeCall } from "./method.ts";
+import { type Call, done, type NamedHandler, readCall, refused, type HandlerContext, write, writeCall } from "./method.ts";
 import { encodeQueryMeta, requestDatacenter } from "./query-options.ts";
 import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
 import { decodeSession, encodeSession, withoutIndexes } from "./wire-records.ts";
@@ -44,7 +44,7 @@ export const nodeSessions: ReadMethod<"nodeSessions"> = {
   ...listAnswers("Sessions", encodeSession, decodeSession),
 };
 
-export interface SessionServer extends Served {
+export interface SessionServer extends HandlerContext {
   /** Creates the IDs of new sessions. */
   readonly crypto: Crypto;
 }

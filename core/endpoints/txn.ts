@@ -7,7 +7,7 @@ import type { Command, CommandResult, TxnKvVerb, TxnOp, TxnResult, TxnVerb } fro
 import type { KvRecord, LeaderTime } from "../catalog/records.ts";
 import { cutMessage, type TxnOutcome, txnOpsMax } from "../catalog/txn.ts";
 import { AgentError, unreachable } from "../types/errors.ts";
-import { type Call, type NamedHandler, refused, type Served, write, writeCall } from "./method.ts";
+import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./method.ts";
 import { type ReadMethod, readHandlers } from "./read-method.ts";
 import {
   decodeCheck,
@@ -22,7 +22,7 @@ import {
 } from "./wire-records.ts";
 import { listOrNil, pointer, type Struct, structs } from "./wire-values.ts";
 
-export function txnHandlers(served: Served): readonly NamedHandler[] {
+export function txnHandlers(served: HandlerContext): readonly NamedHandler[] {
   return [
     ...readHandlers(served, txnRead),
     ["Txn.Apply", async (args, call) => encodeTxnResult(await write(served, decodeTxn(args, served.store.now()), args, call))],

@@ -122,16 +122,16 @@ export function* textPieces<Item>(
 }
 
 /** One object, encoded in pieces. Yields after each. */
-export function* jsonObjectPieces(parts: JsonParts, pretty: boolean): Generator<undefined, Bytes[], undefined> {
+export function* jsonObjectPieces(options: JsonParts, pretty: boolean): Generator<undefined, Bytes[], undefined> {
   const pieces = new Pieces();
-  yield* addParts(pieces, parts, pretty, 0);
+  yield* addParts(pieces, options, pretty, 0);
   if (pretty) pieces.add("\n");
   return pieces.finish();
 }
 
-function* addParts(pieces: Pieces, parts: JsonParts, pretty: boolean, level: number): Generator<undefined, void, undefined> {
+function* addParts(pieces: Pieces, options: JsonParts, pretty: boolean, level: number): Generator<undefined, void, undefined> {
   let partLevel = level;
-  for (const part of parts) {
+  for (const part of options) {
     if (pieces.add(pretty ? indentJson(part, "    ", partLevel) : part)) yield;
     // The next part begins with an item of a list that is a field of the object.
     partLevel = level + 2;

@@ -33,11 +33,11 @@ export interface Hello {
   /** The data format of the sender's release. Releases of format 1 leave it out. */
   readonly format?: number | undefined;
   /** Earlier releases leave it out. */
-  readonly report?: Report | undefined;
+  readonly report?: ServerStatus | undefined;
 }
 
 /** A server's own report about itself, which overrides gossip. Handshakes and pongs carry it. */
-export interface Report {
+export interface ServerStatus {
   readonly name: string;
   /** The server port that it advertises, as "ip:port". */
   readonly address: string;
@@ -77,16 +77,16 @@ export function decodeHello(bytes: Bytes): Hello | undefined {
   return { version: versionNumber, datacenter, from, to, life, format: checkedInteger(format), report: reportOf(report) };
 }
 
-export function encodePong(report: Report): Bytes {
+export function encodePong(report: ServerStatus): Bytes {
   return encodeFrame(frameType.pong, encode(report));
 }
 
 /** Returns undefined for the empty pong of an earlier release. */
-export function decodePong(body: Bytes): Report | undefined {
+export function decodePong(body: Bytes): ServerStatus | undefined {
   return body.length === 0 ? undefined : reportOf(tryDecode(body)?.value);
 }
 
-function reportOf(value: unknown): Report | undefined {
+function reportOf(value: unknown): ServerStatus | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   const fields = value as Readonly<Record<string, unknown>>;
   const { name, address, isLoaded, isLeaving } = fields;

@@ -21,7 +21,7 @@ import type { Bytes } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis, NodeId } from "../types/ids.ts";
 import { encodeFrame, FrameReader, frameType, Outbox, takeNumber } from "./frames.ts";
-import { decodeFailure, decodePong, greet, type Hello, type Report, sendBytesMax } from "./greeting.ts";
+import { decodeFailure, decodePong, greet, type Hello, type ServerStatus, sendBytesMax } from "./greeting.ts";
 
 const dialTimeout: Millis = 10_000;
 /** How long {@link Link.ping} waits. It is shorter than the time that a handshake may take. */
@@ -48,7 +48,7 @@ export interface LinkOptions {
   /** Returns why the process that answered at that address is not accepted as the server. */
   readonly refusal: (at: Address, hello: Hello) => string | undefined;
   /** Called with each report of the process at the other end. */
-  readonly onReport: (report: Report, life: string) => void;
+  readonly onReport: (report: ServerStatus, life: string) => void;
   /** Called when the process at the other end has ended. */
   readonly onGone: () => void;
   /** Called when a connection was lost or made. Messages that were sent before may be lost. */
@@ -76,7 +76,7 @@ export class Link {
   /** The `life` of the process that the link was last connected to. */
   #life: string | undefined;
   #format: number | undefined;
-  #report: Report | undefined;
+  #report: ServerStatus | undefined;
   /** Ends the attempt to connect. */
   #dialing = new CancelSource();
   #pong: { readonly ended: Promise<void>; readonly end: () => void } | undefined;
@@ -106,7 +106,7 @@ export class Link {
   }
 
   /** The latest report of that process. Undefined unless the link is open. */
-  get report(): Report | undefined {
+  get report(): ServerStatus | undefined {
     return this.isOpen ? this.#report : undefined;
   }
 
@@ -230,7 +230,7 @@ export class Link {
     }
   }
 
-  #onReport(report: Report | undefined): void {
+  #onReport(report: ServerStatus | undefined): void {
     this.#report = report;
     if (report !== undefined) this.#options.onReport(report, this.#life as string);
   }

@@ -20,7 +20,7 @@ import type { ByteStream } from "../ports/streams.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { FrameReader } from "./frames.ts";
-import { greet, type Hello, type Report } from "./greeting.ts";
+import { greet, type Hello, type ServerStatus } from "./greeting.ts";
 import { Link, type LinkOptions } from "./link.ts";
 
 const probeTimeout: Millis = 5000;
@@ -138,7 +138,7 @@ export class Locator {
     for (const stream of this.#probes.values()) stream?.abort(probeEnded());
   }
 
-  #onReport(report: Report, life: string): void {
+  #onReport(report: ServerStatus, life: string): void {
     const { knownIndex, logger, to } = this.#options;
     const wasWarned = this.#reported === life;
     this.#rivals.delete(life);

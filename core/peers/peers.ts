@@ -35,7 +35,7 @@ import {
   type Hello,
   helloBytesMax,
   protocolVersion,
-  type Report,
+  type ServerStatus,
   sendBytesMax,
 } from "./greeting.ts";
 import { type Link, pingInterval } from "./link.ts";
@@ -75,7 +75,7 @@ export interface PeerEvents {
   /** Messages to that server may have been lost. */
   readonly onUnreachable: (peer: NodeId) => void;
   /** Describes this server. */
-  readonly report: () => Report;
+  readonly report: () => ServerStatus;
   /** The last committed entry that the other server is known to have acknowledged. */
   readonly knownIndexOf: (peer: NodeId) => LogIndex;
 }
@@ -131,7 +131,7 @@ export class Peers {
   }
 
   /** Undefined unless that server is connected, and of a release that reports. */
-  reportOf(peer: NodeId): Report | undefined {
+  reportOf(peer: NodeId): ServerStatus | undefined {
     return this.#link(peer)?.report;
   }
 
@@ -273,7 +273,7 @@ export class Peers {
         this.#locators.get(hello.from)?.onGreeting(hello);
         return hello;
       }
-      this.#tellRefusal(stream.remote, refusal ?? "");
+      this.#logRefusal(stream.remote, refusal ?? "");
       stream.write(encodeFrame(frameType.failure, encodeFailure(new AgentError("rejected", { message: refusal ?? "" }))));
       await stream.closeWrite();
       return undefined;
@@ -295,7 +295,7 @@ export class Peers {
   }
 
   /** Writes one line in a while, because a server that is rejected keeps trying. */
-  #tellRefusal(from: Address, reason: string): void {
+  #logRefusal(from: Address, reason: string): void {
     const { clock, logger } = this.#options;
     const now = clock.monotonic();
     const again = reason === this.#refusal.reason && now < this.#refusal.quietUntil;

@@ -8,14 +8,14 @@ import type { EpochMillis } from "../types/ids.ts";
  * A change is durable before the next answer leaves the agent. An item that the agent neither gets
  * nor sets while it starts has no owner, and is dropped.
  */
-export interface Agenda {
-  get<Note>(name: string): AgendaItem<Note> | undefined;
-  set<Note>(name: string, item: AgendaItem<Note>): void;
+export interface Alarms {
+  get<Note>(name: string): Alarm<Note> | undefined;
+  set<Note>(name: string, item: Alarm<Note>): void;
   /** Harmless when there is no such item. */
   delete(name: string): void;
 }
 
-export interface AgendaItem<Note> {
+export interface Alarm<Note> {
   /**
    * The platform runs the agent at this time, and holds requests back until the owner has moved or
    * deleted the item. It is wall time, because no other clock outlasts a process.

@@ -30,7 +30,7 @@ export interface Clock {
 }
 
 /** The clock by which a silence of others is judged. */
-export function listeningClock(clock: Clock): Clock {
+export function pauseAwareClock(clock: Clock): Clock {
   return clock.listening ?? clock;
 }
 

@@ -73,7 +73,7 @@ export interface Host {
    * Tells the service manager (systemd) that started this process what it does. Does nothing if
    * there is none. Throws if it cannot be told.
    */
-  tellServiceManager(state: ServiceState): void;
+  notifyServiceManager(state: ServiceState): void;
   /**
    * Writes a line to the machine's log daemon. `priority` is syslog's: eight times the facility,
    * plus the severity. Throws if no daemon takes it.

@@ -31,7 +31,7 @@ import {
 } from "./messages.ts";
 import { RaftMetrics } from "./metrics.ts";
 import { RaftMachine, type RaftMachineOptions } from "./raft.ts";
-import type { Held, Recovered } from "./recovery.ts";
+import type { StoredState, Recovered } from "./recovery.ts";
 import { Requests, waitMax } from "./requests.ts";
 import { beginCapture, type SnapshotContent, SnapshotTransfer } from "./snapshot-transfer.ts";
 import { addressOf, type RaftStatus, statusOf } from "./status.ts";
@@ -106,7 +106,7 @@ export async function loadRaft(
      * Called with what the stores hold, before the machine is made. Returns what an operator has
      * decided since, see recovery.ts.
      */
-    readonly recover?: (held: Held) => Promise<Recovered | undefined>;
+    readonly recover?: (held: StoredState) => Promise<Recovered | undefined>;
   },
 ): Promise<{ readonly machine: RaftMachine; readonly snapshot: SnapshotMeta | undefined }> {
   const snapshot = await snapshots.latest();

@@ -150,7 +150,7 @@ export class RaftMachine implements Machine<RaftInput> {
     switch (input.kind) {
       case "wake":
         if (now >= quietSnapshotAt(raft)) requestSnapshot(raft);
-        if (now >= this.#dutyAt) this.#onTime();
+        if (now >= this.#leaderWorkAt) this.#onTime();
         break;
       case "clock":
         raft.wallLead = input.wall - now;
@@ -207,11 +207,11 @@ export class RaftMachine implements Machine<RaftInput> {
   }
 
   get wakeAt(): Millis {
-    return Math.min(this.#dutyAt, quietSnapshotAt(this.#raft));
+    return Math.min(this.#leaderWorkAt, quietSnapshotAt(this.#raft));
   }
 
   /** When the current role has something to do. */
-  get #dutyAt(): Millis {
+  get #leaderWorkAt(): Millis {
     const { leadership, electionDeadline, diskDeadline } = this.#raft;
     if (leadership === undefined) return electionDeadline;
     let at = diskDeadline;

@@ -139,8 +139,8 @@ export function majorityIsSilent(raft: RaftState): boolean {
   if (leadership === undefined) return false;
   const heard = majorityContact(raft);
   const stoodStill = now > leadership.nextHeartbeat + timing.heartbeat / roundsPerTimeout;
-  if (stoodStill && heard > leadership.stoodStillAt) leadership.stoodStillAt = now;
-  return now - Math.max(heard, leadership.stoodStillAt) > timing.lease;
+  if (stoodStill && heard > leadership.pausedAt) leadership.pausedAt = now;
+  return now - Math.max(heard, leadership.pausedAt) > timing.lease;
 }
 
 function advanceRound(raft: RaftState, leadership: Leadership): void {

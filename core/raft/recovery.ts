@@ -20,7 +20,7 @@ import { decodeConfiguration, encodeConfiguration, Membership, serversMax } from
 import type { Configuration, SnapshotPoint } from "./messages.ts";
 
 /** The content of the stores when the server started. */
-export interface Held {
+export interface StoredState {
   readonly hardState: HardState;
   readonly entries: readonly LogEntry[];
   readonly snapshot: SnapshotPoint | undefined;
@@ -43,7 +43,7 @@ export const recoveryTerms: Term = 2 ** 20;
  * The first term of the recovered group, which no server of the old group has reached. `before` is
  * the record of an earlier attempt, after which the server may have crashed.
  */
-export function recoveryTerm(held: Held, before: Recovered | undefined): Term {
+export function recoveryTerm(held: StoredState, before: Recovered | undefined): Term {
   const { hardState, entries, snapshot } = held;
   const term = Math.max(hardState.term, entries[entries.length - 1]?.term ?? 0, snapshot?.term ?? 0);
   // The earlier attempt's term is still unused.
@@ -52,17 +52,17 @@ export function recoveryTerm(held: Held, before: Recovered | undefined): Term {
 }
 
 /** True when nothing was ever stored here, so that there is no group to recover. */
-export function isUntouched({ hardState, entries, snapshot }: Held): boolean {
+export function isUntouched({ hardState, entries, snapshot }: StoredState): boolean {
   return hardState.term === 0 && entries.length === 0 && snapshot === undefined;
 }
 
 /** True when a later snapshot contains the new configuration. */
-export function isOutdated(recovered: Recovered, held: Held): boolean {
+export function isOutdated(recovered: Recovered, held: StoredState): boolean {
   return held.snapshot !== undefined && held.snapshot.term >= recovered.term;
 }
 
 /** The membership to resume with; undefined when the snapshot's configuration cannot be read. */
-export function restoredMembership(held: Held, recovered: Recovered | undefined): Membership | undefined {
+export function restoredMembership(held: StoredState, recovered: Recovered | undefined): Membership | undefined {
   const { snapshot } = held;
   const index = snapshot?.configurationIndex ?? 0;
   if (recovered !== undefined && !isOutdated(recovered, held))
@@ -72,7 +72,7 @@ export function restoredMembership(held: Held, recovered: Recovered | undefined)
 }
 
 /** The newest configuration in the stores, committed or not. */
-export function lastConfiguration(held: Held, recovered: Recovered | undefined): Configuration {
+export function lastConfiguration(held: StoredState, recovered: Recovered | undefined): Configuration {
   const membership = restoredMembership(held, recovered);
   membership?.appended(held.entries);
   return membership?.configuration ?? { servers: [] };

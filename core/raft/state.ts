@@ -48,7 +48,7 @@ export class Leadership {
    * When this leader last noticed that its own process had been paused, so that it had sent
    * no heartbeats. The silence of the others is measured from then on.
    */
-  stoodStillAt: Millis = Number.NEGATIVE_INFINITY;
+  pausedAt: Millis = Number.NEGATIVE_INFINITY;
   /** Number of the newest heartbeat round; 0 before the first. */
   round = 0;
   /**

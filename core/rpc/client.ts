@@ -7,7 +7,7 @@ import { ValueReader } from "../codec/value-stream.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
-import { inTime } from "../time/in-time.ts";
+import { withTimeout } from "../time/in-time.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, type ErrorCode, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
@@ -176,9 +176,9 @@ export class RpcClient {
   async #dial(to: Address, gone: () => void): Promise<Session> {
     const { streams, clock, dialTimeout = 10_000 } = this.#options;
     try {
-      const ground = await streams.connect(to, { timeout: dialTimeout });
-      ground.write(Uint8Array.of(firstByte.multiplexV2));
-      const mux = new YamuxSession(ground, { side: "client", clock });
+      const dependencies = await streams.connect(to, { timeout: dialTimeout });
+      dependencies.write(Uint8Array.of(firstByte.multiplexV2));
+      const mux = new YamuxSession(dependencies, { side: "client", clock });
       mux.closed.addEventListener("abort", gone);
       return new Session(mux, this.#options);
     } catch (error) {
@@ -201,7 +201,7 @@ export async function callOnce(
   const ended = new AgentError("connection-closed", { message: "rpc error making call: EOF" });
   try {
     stream.write(encodeRequest({ sequence: 1, method, args }));
-    const response = await inTime(clock, timeout, readResponse(new ValueReader(stream), readWhole), "i/o deadline reached");
+    const response = await withTimeout(clock, timeout, readResponse(new ValueReader(stream), readWhole), "i/o deadline reached");
     if (response === undefined) throw ended;
     if (response.error !== "") throw failure(response.error);
     return response.body;

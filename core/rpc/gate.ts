@@ -1,21 +1,21 @@
 /** The server port's questions to the agent's TLS (core/tls). */
 import type { ByteStream, PeerCertificate, SecureStream } from "../ports/streams.ts";
 
-export interface Entrant {
+export interface AcceptedConnection {
   /** The first byte, inside TLS if there is any. */
   readonly protocol: number;
   /** Undefined without TLS. */
   readonly peer: PeerCertificate | undefined;
 }
 
-export interface Gate {
+export interface TlsAcceptor {
   /**
    * Runs the server's side of a handshake, in bounded time. The surface "stranger" needs no
    * certificate. Returns undefined if this server has none itself.
    */
   secure(stream: ByteStream, surface: "rpc" | "stranger"): Promise<SecureStream> | undefined;
   /** The reason why a connection is not served, or undefined. */
-  refusal(entrant: Entrant): string | undefined;
+  refusal(entrant: AcceptedConnection): string | undefined;
   /** Calls `changed` whenever `refusal` may answer differently. */
   onChange(changed: () => void): void;
 }

@@ -19,15 +19,15 @@ import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { Places } from "../types/places.ts";
+import { FairSemaphore } from "../types/places.ts";
 import { CancelSource } from "../time/cancel-source.ts";
-import { inTime } from "../time/in-time.ts";
+import { withTimeout } from "../time/in-time.ts";
 import { meteredHandshake } from "../time/metered-handshake.ts";
-import { handshakeCost, placesWithin, StrangerPlaces, strangerShare, TimeBudget } from "../time/strangers.ts";
+import { handshakeCost, slotsWithin, UnauthenticatedSlots, unauthenticatedShare, TimeBudget } from "../time/strangers.ts";
 import { SharedTurns } from "../time/turns.ts";
 import { encodeResponse, type RpcRequest, readRequest } from "./codec.ts";
 import { firstByte, readFirstByte } from "./first-byte.ts";
-import type { Entrant, Gate } from "./gate.ts";
+import type { AcceptedConnection, TlsAcceptor } from "./gate.ts";
 import { YamuxSession } from "./yamux.ts";
 
 /**
@@ -55,9 +55,9 @@ export interface RpcServerOptions {
   readonly handlers: ReadonlyMap<string, RpcHandler>;
   readonly limits: RpcServerLimits;
   /** If undefined, connections that ask for TLS are refused. */
-  readonly gate?: Gate;
+  readonly acceptor?: TlsAcceptor;
   /** The methods that may be called without a certificate, after `firstByte.tlsInsecure`. */
-  readonly strangerMethods?: readonly string[];
+  readonly unverifiedMethods?: readonly string[];
   /**
    * Handlers that take over a connection by its first byte, such as `firstByte.ownRaft` and
    * `firstByte.snapshot`. Their stream begins after that byte, and is closed when they have ended.
@@ -103,11 +103,11 @@ const streamsPerClientMax = 16_384;
 /** One connection may use at most half of this, and less when many connections share it. */
 const requestBytesInFlightMaxDefault = 256 * 1024 * 1024;
 /** Connections that the gate has not let in. All clients of a datacenter may arrive at once. */
-const strangerConnectionsMax = 8192;
-/** An unauthenticated request is so small that decoding it takes less than `strangerCallCost`. */
-const strangerRequestBytesMax = 16 * 1024;
-const strangerCallCost: Millis = 2;
-const strangerTimeMax: Millis = 30_000;
+const unverifiedConnectionsMax = 8192;
+/** An unauthenticated request is so small that decoding it takes less than `unverifiedCallCost`. */
+const unverifiedRequestBytesMax = 16 * 1024;
+const unverifiedCallCost: Millis = 2;
+const unverifiedTimeMax: Millis = 30_000;
 
 type Opening = Awaited<ReturnType<typeof readFirstByte>>;
 type Handlers = RpcServerOptions["handlers"];
@@ -116,12 +116,12 @@ class Server implements RpcServer {
   readonly #options: RpcServerOptions;
   #listener: StreamListener | undefined;
   /** A connection has an `entrant` once the gate has accepted it. */
-  readonly #connections = new Map<ByteStream, Entrant | undefined>();
-  readonly #strangers: StrangerPlaces;
-  readonly #strangerTime: TimeBudget;
-  readonly #places: Places;
+  readonly #connections = new Map<ByteStream, AcceptedConnection | undefined>();
+  readonly #unauthenticated: UnauthenticatedSlots;
+  readonly #unauthenticatedTime: TimeBudget;
+  readonly #places: FairSemaphore;
   /** Streams of all yamux sessions. Each may hold a call that waits. */
-  readonly #streams = new Places(streamsMax, streamsPerClientMax);
+  readonly #streams = new FairSemaphore(streamsMax, streamsPerClientMax);
   readonly #budget: ByteBudget;
   readonly #turns: SharedTurns;
   #stopped = false;
@@ -135,9 +135,9 @@ class Server implements RpcServer {
     const { metrics = noMetrics, limits } = options;
     this.#budget = new ByteBudget(limits.requestBytesInFlightMax ?? requestBytesInFlightMaxDefault);
     this.#turns = new SharedTurns(options.clock);
-    this.#places = new Places(limits.connectionsMax ?? connectionsMaxDefault, limits.connectionsPerClientMax);
-    this.#strangers = new StrangerPlaces(placesWithin(limits.descriptorsMax, strangerConnectionsMax));
-    this.#strangerTime = new TimeBudget(options.clock, strangerShare);
+    this.#places = new FairSemaphore(limits.connectionsMax ?? connectionsMaxDefault, limits.connectionsPerClientMax);
+    this.#unauthenticated = new UnauthenticatedSlots(slotsWithin(limits.descriptorsMax, unverifiedConnectionsMax));
+    this.#unauthenticatedTime = new TimeBudget(options.clock, unauthenticatedShare);
     this.#accepted = metrics.counter("rpc.accept_conn");
     this.#requests = metrics.counter("rpc.request");
     this.#requestErrors = metrics.counter("rpc.request_error");
@@ -149,7 +149,7 @@ class Server implements RpcServer {
   }
 
   async start(): Promise<{ readonly port: number }> {
-    this.#options.gate?.onChange(() => void this.#askGateAgain());
+    this.#options.acceptor?.onChange(() => void this.#askGateAgain());
     this.#listener = await this.#options.streams.listen(this.#options.at, (stream) => void this.#accept(stream));
     return { port: this.#listener.local.port };
   }
@@ -171,7 +171,7 @@ class Server implements RpcServer {
     }
     this.#accepted.add(1);
     this.#connections.set(stream, undefined);
-    const leave = this.#strangers.take(client, () =>
+    const leave = this.#unauthenticated.take(client, () =>
       stream.abort(new AgentError("connection-closed", { message: "too many connections have not authenticated" })),
     );
     try {
@@ -189,7 +189,7 @@ class Server implements RpcServer {
   /** Resolves when the connection has ended. `onAdmitted` is called when the gate has let it in. */
   async #dispatch(stream: ByteStream, onAdmitted: () => void): Promise<void> {
     const first = await this.#firstByte(stream);
-    if (first.type === firstByte.tlsInsecure) return this.#serveStranger(stream, first.rest);
+    if (first.type === firstByte.tlsInsecure) return this.#serveUnverified(stream, first.rest);
     const admitted = first.type === firstByte.tls ? await this.#admitSecure(stream, first.rest) : this.#admit(stream, first);
     if (admitted === undefined) return;
     onAdmitted();
@@ -205,7 +205,9 @@ class Server implements RpcServer {
   #admit(stream: ByteStream, opening: Opening, peer?: PeerCertificate): Opening | undefined {
     const entrant = { protocol: opening.type, peer };
     const isTls = opening.type === firstByte.tls || opening.type === firstByte.tlsInsecure;
-    const refusal = isTls ? "TLS connection attempting to establish inner TLS connection" : this.#options.gate?.refusal(entrant);
+    const refusal = isTls
+      ? "TLS connection attempting to establish inner TLS connection"
+      : this.#options.acceptor?.refusal(entrant);
     if (refusal !== undefined) {
       this.#refuse(stream, refusal);
       return undefined;
@@ -216,7 +218,7 @@ class Server implements RpcServer {
 
   /** Like {@link #admit}, after a handshake. Only a handshake that leads nowhere costs budget. */
   #admitSecure(stream: ByteStream, rest: ByteStream): Promise<Opening | undefined> {
-    return this.#strangerTime.spend(stream.remote.host, handshakeCost, async (charge) => {
+    return this.#unauthenticatedTime.spend(stream.remote.host, handshakeCost, async (charge) => {
       const secure = await meteredHandshake(rest, charge, (metered) => this.#secure(stream, metered, "rpc"));
       const admitted = secure && this.#admit(stream, await this.#firstByte(secure), secure.peer);
       if (admitted !== undefined) charge.refund();
@@ -250,13 +252,13 @@ class Server implements RpcServer {
   /** A connection that stayed open after its handler would hold a descriptor outside all limits. */
   async #close(stream: ByteStream): Promise<void> {
     const { clock, limits } = this.#options;
-    await inTime(clock, limits.handshakeTimeout, finish(stream)).catch((error: Error) => stream.abort(error));
+    await withTimeout(clock, limits.handshakeTimeout, finish(stream)).catch((error: Error) => stream.abort(error));
   }
 
   /** Closes the connection and returns undefined if the handshake fails. */
   async #secure(stream: ByteStream, rest: ByteStream, surface: "rpc" | "stranger"): Promise<SecureStream | undefined> {
     try {
-      const handshake = this.#options.gate?.secure(rest, surface);
+      const handshake = this.#options.acceptor?.secure(rest, surface);
       if (handshake !== undefined) return await handshake;
       this.#refuse(stream, "TLS connection attempted, server not configured for TLS");
     } catch (error) {
@@ -265,18 +267,18 @@ class Server implements RpcServer {
     return undefined;
   }
 
-  async #serveStranger(plain: ByteStream, rest: ByteStream): Promise<void> {
-    const { clock, handlers, strangerMethods = [] } = this.#options;
+  async #serveUnverified(plain: ByteStream, rest: ByteStream): Promise<void> {
+    const { clock, handlers, unverifiedMethods = [] } = this.#options;
     const { host } = plain.remote;
-    const stream = await this.#strangerTime.spend(host, handshakeCost, () => this.#secure(plain, rest, "stranger"));
+    const stream = await this.#unauthenticatedTime.spend(host, handshakeCost, () => this.#secure(plain, rest, "stranger"));
     if (stream === undefined) return;
     const open = new Map<string, RpcHandler>();
     for (const [method, handler] of handlers)
-      if (strangerMethods.includes(method))
-        open.set(method, (args, call) => this.#strangerTime.spend(host, strangerCallCost, () => handler(args, call)));
-    const timer = clock.after(strangerTimeMax, () => stream.abort(new AgentError("timeout", { message: "i/o timeout" })));
+      if (unverifiedMethods.includes(method))
+        open.set(method, (args, call) => this.#unauthenticatedTime.spend(host, unverifiedCallCost, () => handler(args, call)));
+    const timer = clock.after(unverifiedTimeMax, () => stream.abort(new AgentError("timeout", { message: "i/o timeout" })));
     try {
-      await this.#serveCalls(stream, new CancelSource(), new ByteBudget(strangerRequestBytesMax), open);
+      await this.#serveCalls(stream, new CancelSource(), new ByteBudget(unverifiedRequestBytesMax), open);
       await finish(stream);
     } finally {
       timer.cancel();
@@ -286,7 +288,7 @@ class Server implements RpcServer {
   /** Connections last for months. One that would be refused now must not outlive the old rules. */
   async #askGateAgain(): Promise<void> {
     for (const [stream, entrant] of this.#connections) {
-      const refusal = entrant && this.#options.gate?.refusal(entrant);
+      const refusal = entrant && this.#options.acceptor?.refusal(entrant);
       if (refusal !== undefined) this.#refuse(stream, refusal);
       if (this.#turns.over) await this.#turns.next();
     }
@@ -297,10 +299,10 @@ class Server implements RpcServer {
     stream.abort(new AgentError("connection-closed", { message: reason }));
   }
 
-  #serveSession(ground: ByteStream): Promise<void> {
+  #serveSession(dependencies: ByteStream): Promise<void> {
     const allowance = this.#budget.share();
     return new Promise((resolve) => {
-      const session = new YamuxSession(ground, {
+      const session = new YamuxSession(dependencies, {
         side: "server",
         clock: this.#options.clock,
         turns: this.#turns,

@@ -70,7 +70,7 @@ export interface YamuxStream extends ByteStream {
 }
 
 export class YamuxSession {
-  readonly #ground: ByteStream;
+  readonly #dependencies: ByteStream;
   readonly #options: YamuxOptions;
   readonly #reader: ValueReader;
   readonly #turns: SharedTurns;
@@ -88,10 +88,10 @@ export class YamuxSession {
   #consumed: (() => void) | undefined;
 
   /** The session takes ownership of `ground`, the connection below it. */
-  constructor(ground: ByteStream, options: YamuxOptions) {
-    this.#ground = ground;
+  constructor(dependencies: ByteStream, options: YamuxOptions) {
+    this.#dependencies = dependencies;
     this.#options = options;
-    this.#reader = new ValueReader(ground);
+    this.#reader = new ValueReader(dependencies);
     this.#turns = options.turns ?? new SharedTurns(options.clock);
     this.#nextId = options.side === "client" ? 1 : 2;
     this.#armKeepAlive();
@@ -99,11 +99,11 @@ export class YamuxSession {
   }
 
   get local(): Address {
-    return this.#ground.local;
+    return this.#dependencies.local;
   }
 
   get remote(): Address {
-    return this.#ground.remote;
+    return this.#dependencies.remote;
   }
 
   get streamCount(): number {
@@ -146,7 +146,7 @@ export class YamuxSession {
     for (const stream of this.#streams.values()) stream.fail(reason);
     this.#streams.clear();
     this.#consumed?.();
-    this.#ground.abort(reason);
+    this.#dependencies.abort(reason);
   }
 
   async #run(): Promise<void> {
@@ -236,8 +236,8 @@ export class YamuxSession {
 
   #link(): Link {
     return {
-      local: this.#ground.local,
-      remote: this.#ground.remote,
+      local: this.#dependencies.local,
+      remote: this.#dependencies.remote,
       blocked: () => this.#blocked,
       data: (id, content) => this.#send(frame(frameType.data, 0, id, content.length, content), false),
       control: (flags, id, credit) => this.#control(frameType.windowUpdate, flags, id, credit),
@@ -266,17 +266,17 @@ export class YamuxSession {
 
   #send(bytes: Bytes, isControl: boolean): void {
     if (this.#closed.aborted) return;
-    const taken = this.#ground.write(bytes);
+    const taken = this.#dependencies.write(bytes);
     if (isControl && this.#blocked !== undefined) this.#controlBytes += bytes.length;
-    if (!taken && this.#blocked === undefined) this.#blocked = this.#waitForGround();
+    if (!taken && this.#blocked === undefined) this.#blocked = this.#waitForTransport();
   }
 
-  async #waitForGround(): Promise<void> {
+  async #waitForTransport(): Promise<void> {
     const timer = this.#options.clock.after(this.#options.writeTimeout ?? writeTimeoutDefault, () =>
       this.close(new AgentError("timeout", { message: "connection write timeout" })),
     );
     try {
-      await this.#ground.drained();
+      await this.#dependencies.drained();
     } catch (error) {
       this.close(error instanceof Error ? error : undefined);
     }

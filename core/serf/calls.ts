@@ -25,7 +25,7 @@ import { type Clock, type Crypto, type Timer, uuid } from "../ports/mod.ts";
 import { below, type Random } from "../ports/random.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
-import type { CallSlip } from "./inputs.ts";
+import type { CallFragment } from "./inputs.ts";
 
 /** The maximum number of bytes of a request, and of an answer. */
 export const callBytesMax = 32 * 1024;
@@ -52,7 +52,7 @@ export interface CallsOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly crypto: Crypto;
-  readonly send: (slip: CallSlip) => void;
+  readonly send: (fragment: CallFragment) => void;
   /** Undefined if this member takes no calls. */
   readonly serve: Serve | undefined;
 }
@@ -107,12 +107,12 @@ export class Calls {
     });
   }
 
-  receive(slip: CallSlip): void {
-    const content = decodeSlip(slip.payload);
-    const call = this.#calling.get(keyOf(slip));
-    if (slip.way === "ask" && content !== undefined) this.#onAsked(slip, content);
+  receive(fragment: CallFragment): void {
+    const content = decodeFragment(fragment.payload);
+    const call = this.#calling.get(keyOf(fragment));
+    if (fragment.way === "ask" && content !== undefined) this.#onAsked(fragment, content);
     else if (call === undefined) return;
-    else if (slip.way === "ack") this.#end(call, { kind: "foreign" });
+    else if (fragment.way === "ack") this.#end(call, { kind: "foreign" });
     else if (content !== undefined) this.#onAnswered(call, content);
   }
 
@@ -143,11 +143,11 @@ export class Calls {
     else if (isFirst || hasMoved) this.#ask(call);
   }
 
-  #onAsked(slip: CallSlip, content: Content): void {
+  #onAsked(fragment: CallFragment, content: Content): void {
     const { clock, serve } = this.#options;
     if (serve === undefined) return;
     const now = clock.monotonic();
-    const call = this.#called.get(keyOf(slip)) ?? (content.ticket === "" ? this.#admit(slip) : undefined);
+    const call = this.#called.get(keyOf(fragment)) ?? (content.ticket === "" ? this.#admit(fragment) : undefined);
     // After such a silence the caller has given up, and may have asked for the opposite since.
     if (call === undefined || now - call.heardAt > silenceMax) return;
     call.heardAt = now;
@@ -159,13 +159,13 @@ export class Calls {
   }
 
   /** Makes room by forgetting the oldest call that is not at work. Undefined if all of them are. */
-  #admit(slip: CallSlip): Called | undefined {
+  #admit(fragment: CallFragment): Called | undefined {
     if (this.#called.size >= callsMax) {
       const idle = [...this.#called.values()].find(({ stage }) => stage !== "working");
       if (idle === undefined) return undefined;
       this.#called.delete(keyOf(idle));
     }
-    const call: Called = { ...this.#open(slip), ticket: uuid(this.#options.crypto), stage: "receiving" };
+    const call: Called = { ...this.#open(fragment), ticket: uuid(this.#options.crypto), stage: "receiving" };
     this.#called.set(keyOf(call), call);
     return call;
   }
@@ -178,7 +178,7 @@ export class Calls {
   }
 
   #send(way: "ask" | "answer", end: End): void {
-    this.#options.send({ kind: "slip", way, partner: end.partner, id: end.id, payload: encodeSlip(end) });
+    this.#options.send({ kind: "slip", way, partner: end.partner, id: end.id, payload: encodeFragment(end) });
   }
 
   #giveUp(call: Calling): void {
@@ -220,12 +220,12 @@ function isComplete(end: End, { size }: Content): boolean {
   return size > 0 && end.incoming.length === size;
 }
 
-function encodeSlip({ ticket, outgoing, delivered, incoming }: End): Bytes {
+function encodeFragment({ ticket, outgoing, delivered, incoming }: End): Bytes {
   const piece = ticket === "" ? emptyBytes : outgoing.subarray(delivered, delivered + pieceBytesMax);
   return encode({ Ticket: ticket, Size: outgoing.length, At: delivered, Piece: piece, Received: incoming.length });
 }
 
-function decodeSlip(payload: Bytes): Content | undefined {
+function decodeFragment(payload: Bytes): Content | undefined {
   try {
     const fields = new Fields(decode(payload));
     const size = fields.unsigned("Size", callBytesMax);

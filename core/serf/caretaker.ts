@@ -6,7 +6,7 @@ import type { Millis } from "../types/ids.ts";
 import type { SerfConfig } from "./config.ts";
 import type { SerfMember, SerfMembers } from "./members.ts";
 
-export interface CaretakerParts {
+export interface ReaperOptions {
   readonly config: SerfConfig;
   readonly random: Random;
   readonly members: SerfMembers;
@@ -20,19 +20,19 @@ export interface CaretakerParts {
  * Regular maintenance of the member table: forgets members that have been gone for long, and tries
  * to reach failed ones.
  */
-export class Caretaker {
-  readonly #parts: CaretakerParts;
+export class Reaper {
+  readonly #options: ReaperOptions;
   #reapAt: Millis = Number.POSITIVE_INFINITY;
   #reconnectAt: Millis = Number.POSITIVE_INFINITY;
   #pruneAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(parts: CaretakerParts) {
-    this.#parts = parts;
+  constructor(options: ReaperOptions) {
+    this.#options = options;
   }
 
   start(now: Millis): void {
-    this.#reapAt = now + this.#parts.config.reapInterval;
-    this.#reconnectAt = now + this.#parts.config.reconnectInterval;
+    this.#reapAt = now + this.#options.config.reapInterval;
+    this.#reconnectAt = now + this.#options.config.reconnectInterval;
   }
 
   get wakeAt(): Millis {
@@ -40,7 +40,7 @@ export class Caretaker {
   }
 
   wake(now: Millis): void {
-    const { reapInterval, reconnectInterval } = this.#parts.config;
+    const { reapInterval, reconnectInterval } = this.#options.config;
     if (now >= this.#reapAt) {
       this.#reapAt = now + reapInterval;
       this.#reap(now);
@@ -53,10 +53,10 @@ export class Caretaker {
   }
 
   #reap(now: Millis): void {
-    const { reconnectTimeout, tombstoneTimeout, recentIntentTimeout } = this.#parts.config;
-    this.#parts.members.dropIntents(now - recentIntentTimeout);
+    const { reconnectTimeout, tombstoneTimeout, recentIntentTimeout } = this.#options.config;
+    this.#options.members.dropIntents(now - recentIntentTimeout);
     const due: string[] = [];
-    for (const { name, status, goneAt } of this.#parts.members.values()) {
+    for (const { name, status, goneAt } of this.#options.members.values()) {
       const timeout = status === "failed" ? reconnectTimeout : status === "left" ? tombstoneTimeout : Number.POSITIVE_INFINITY;
       if (now - goneAt > timeout) due.push(name);
     }
@@ -66,32 +66,32 @@ export class Caretaker {
   /** Forgets members whose pruning is due. Call this when one may have been marked. */
   prune(now: Millis): void {
     this.#pruneAt = Number.POSITIVE_INFINITY;
-    for (const member of [...this.#parts.members.values()]) {
+    for (const member of [...this.#options.members.values()]) {
       if (member.pruneAt <= now) this.#erase(member.name);
       else this.#pruneAt = Math.min(this.#pruneAt, member.pruneAt);
     }
   }
 
   #erase(name: string): void {
-    const member = this.#parts.members.get(name);
+    const member = this.#options.members.get(name);
     if (member === undefined) return;
-    this.#parts.members.forget(name);
-    this.#parts.forgotten(member);
+    this.#options.members.forget(name);
+    this.#options.forgotten(member);
   }
 
   /** Tries to reach one failed member now and then, because it may only have been cut off. */
   #reconnect(): void {
     const failed: Member[] = [];
-    for (const member of this.#parts.members.values()) if (member.status === "failed") failed.push(member);
+    for (const member of this.#options.members.values()) if (member.status === "failed") failed.push(member);
     if (failed.length === 0) return;
-    const alive = Math.max(1, this.#parts.members.size - failed.length - this.#parts.members.count("left"));
-    if (between(this.#parts.random, 0, 1) > failed.length / alive) {
-      this.#parts.log("debug", "serf: forgoing reconnect for random throttling");
+    const alive = Math.max(1, this.#options.members.size - failed.length - this.#options.members.count("left"));
+    if (between(this.#options.random, 0, 1) > failed.length / alive) {
+      this.#options.log("debug", "serf: forgoing reconnect for random throttling");
       return;
     }
-    const member = failed[below(this.#parts.random, failed.length)] as Member;
+    const member = failed[below(this.#options.random, failed.length)] as Member;
     const to: Address = { host: member.address, port: member.port };
-    this.#parts.log("info", `serf: attempting reconnect to ${member.name} ${to.host}:${to.port}`);
-    this.#parts.reconnect(to);
+    this.#options.log("info", `serf: attempting reconnect to ${member.name} ${to.host}:${to.port}`);
+    this.#options.reconnect(to);
   }
 }

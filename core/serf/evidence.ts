@@ -20,7 +20,7 @@ export interface Accusation {
   readonly incarnation: number;
   readonly at: EpochMillis;
   readonly by: string;
-  readonly grounds: AccusationGrounds;
+  readonly grounds: AccusationCause;
   /** Other members that accused it, too. Each of them shortened its time to refute. */
   readonly confirmations: readonly { readonly by: string; readonly at: EpochMillis }[];
   readonly outcome: "open" | "refuted" | "dead" | "left";
@@ -31,7 +31,7 @@ export interface Accusation {
   readonly returnedAt: EpochMillis | undefined;
 }
 
-export type AccusationGrounds =
+export type AccusationCause =
   /** This agent's own probe: a ping, then pings through helpers and over a stream. */
   | {
       readonly kind: "probe";

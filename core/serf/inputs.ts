@@ -6,7 +6,7 @@ import type { Millis } from "../types/ids.ts";
 import type { MemberEventKind } from "./members.ts";
 
 /** A datagram of a call (calls.ts). An input goes to `partner`; an event came from there. */
-export interface CallSlip {
+export interface CallFragment {
   readonly kind: "slip";
   /** Only members that do not know calls send "ack". */
   readonly way: "ask" | "answer" | "ack";
@@ -18,7 +18,7 @@ export interface CallSlip {
 /** The inputs of a Serf machine: those of SWIM, and some more. */
 export type SerfInput =
   | SwimInput
-  | CallSlip
+  | CallFragment
   /** Sends an event to everyone. The caller has checked its encoded size. */
   | { readonly kind: "userEvent"; readonly name: string; readonly payload: Bytes; readonly coalesce: boolean }
   /** Given after a join, so that nobody takes an older leave intent of this member for news. */
@@ -46,7 +46,7 @@ export type SerfInput =
 
 /** Reports from the machine to its owner, in the order in which things happened. */
 export type SerfEvent =
-  | CallSlip
+  | CallFragment
   | { readonly kind: MemberEventKind; readonly member: Member }
   | { readonly kind: "user"; readonly name: string; readonly payload: Bytes; readonly time: number; readonly coalesce: boolean }
   /** A query that Serf does not answer itself. */

@@ -19,7 +19,7 @@ import { type SwimMeasure, SwimMetrics } from "../swim/metrics.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { abreast } from "../time/abreast.ts";
+import { mapConcurrently } from "../time/abreast.ts";
 import { type CallOutcome, Calls } from "./calls.ts";
 import { consulVersion, serfDefaults, type SerfConfig } from "./config.ts";
 import { encodeKeyRequest, type KeyOperation, keyQueries, type KeySummary, summarise } from "./keys.ts";
@@ -136,7 +136,7 @@ export interface Pool {
    */
   coordinateOf(name: string): Coordinate | undefined;
   /** Updates the metrics that are measured at intervals. */
-  tellMetrics(): void;
+  emitMetrics(): void;
   /** The section serf_lan or serf_wan of `consul info`. */
   stats(): Readonly<Record<string, string>>;
   stop(): Promise<void>;
@@ -218,7 +218,7 @@ class GossipPool implements Pool {
     this.#calls = new Calls({
       ...options,
       random: options.random.fork(`calls ${options.kind}`),
-      send: (slip) => this.#feed(slip),
+      send: (fragment) => this.#feed(fragment),
       serve: onCall && ((request, caller) => onCall(request, this.#running().members.get(caller)?.address ?? "")),
     });
     this.#driver = new GossipDriver(
@@ -305,14 +305,14 @@ class GossipPool implements Pool {
     this.#running();
     if (this.#knownAtLeave !== undefined || this.#stopped)
       throw new AgentError("rejected", { message: "Serf can't Join after Leave or Shutdown" });
-    const found = await abreast(addresses, joinedAtOnceMax, async (given) => {
+    const found = await mapConcurrently(addresses, joinedAtOnceMax, async (given) => {
       const known = await this.#addressesOf(given);
       if (typeof known !== "string") return known;
       const failure = `Failed to resolve ${given}: ${known}`;
       this.#swimLogger.log(quiet ? "debug" : "warn", `memberlist: ${failure}`);
       return [failure];
     });
-    const outcomes = await abreast(found.flat(), joinedAtOnceMax, async (to) =>
+    const outcomes = await mapConcurrently(found.flat(), joinedAtOnceMax, async (to) =>
       typeof to === "string" ? to : this.#joinOne(to),
     );
     const failures = outcomes.filter((outcome) => outcome !== undefined);
@@ -455,7 +455,7 @@ class GossipPool implements Pool {
     return evidenceOf(this.#running().swim, node, this.#options.clock.wall() - this.#driver.now());
   }
 
-  tellMetrics(): void {
+  emitMetrics(): void {
     if (this.#machine === undefined) return;
     this.#serfMetrics.onQueues(this.#machine.queueLengths);
     this.#swimMetrics.onHealthScore(this.#machine.swim.healthScore);

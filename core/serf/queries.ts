@@ -21,7 +21,7 @@ import { type Bytes, emptyBytes, text } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
 import { callIdMin } from "./calls.ts";
 import type { SerfConfig } from "./config.ts";
-import type { CallSlip, SerfEvent, SerfInput } from "./inputs.ts";
+import type { CallFragment, SerfEvent, SerfInput } from "./inputs.ts";
 import { applyKeyRequest, encodeKeyResponse, type KeyOperation, type KeyResponse, keyQueries, refusedKeys } from "./keys.ts";
 import type { LamportClock } from "./lamport.ts";
 import type { SerfMembers } from "./members.ts";
@@ -48,7 +48,7 @@ const answersMin = 64;
 /** Protocol version from which members relay answers. */
 const relayProtocol = 5;
 
-export interface QueryParts {
+export interface QueriesOptions {
   readonly config: SerfConfig;
   /** The address for answers to this member's own queries. */
   readonly address: Bytes;
@@ -61,11 +61,11 @@ export interface QueryParts {
   readonly addressOf: (node: string) => Bytes | undefined;
   readonly broadcast: (content: Bytes) => void;
   readonly send: (to: Address, content: Bytes) => void;
-  readonly tell: (event: SerfEvent) => void;
+  readonly emit: (event: SerfEvent) => void;
 }
 
 export class Queries {
-  readonly #parts: QueryParts;
+  readonly #options: QueriesOptions;
   readonly #ring = new QueryRing();
   /** The token that the asker gave, for each query. */
   readonly #tokens = new Map<string, number>();
@@ -76,8 +76,8 @@ export class Queries {
   readonly #unstored = new Map<number, { readonly query: Query; readonly response: KeyResponse }>();
   #nextChange = 1;
 
-  constructor(parts: QueryParts) {
-    this.#parts = parts;
+  constructor(options: QueriesOptions) {
+    this.#options = options;
   }
 
   get wakeAt(): Millis {
@@ -93,7 +93,7 @@ export class Queries {
     for (const { time, id } of this.#ring.expire(now)) {
       const token = this.#tokens.get(`${time} ${id}`);
       this.#tokens.delete(`${time} ${id}`);
-      if (token !== undefined) this.#parts.tell({ kind: "answered", token });
+      if (token !== undefined) this.#options.emit({ kind: "answered", token });
     }
   }
 
@@ -101,18 +101,18 @@ export class Queries {
     const { token, name, payload, timeout = this.#timeout(), relayFactor = 0 } = question;
     const query: Query = {
       ...this.#origin(),
-      id: below(this.#parts.random, callIdMin - 1),
+      id: below(this.#options.random, callIdMin - 1),
       flags: 0,
       relayFactor,
       timeout: timeout * nanosPerMilli,
       name,
       payload,
     };
-    this.#parts.clock.increment();
+    this.#options.clock.increment();
     const content = encodeSerf(query);
     if (content.length > queryBytesMax || !this.#ring.asked(query, now + timeout)) {
       this.#log("error", `serf: query '${name}' cannot be asked: it is too large, or too many are open`);
-      this.#parts.tell({ kind: "answered", token });
+      this.#options.emit({ kind: "answered", token });
       return;
     }
     this.#tokens.set(`${query.time} ${query.id}`, token);
@@ -120,33 +120,36 @@ export class Queries {
   }
 
   /** Drops a fragment for a member that is not known. */
-  sendSlip({ way, partner, id, payload }: CallSlip): void {
-    const to = this.#parts.members.get(partner);
+  sendFragment({ way, partner, id, payload }: CallFragment): void {
+    const to = this.#options.members.get(partner);
     if (to === undefined) return;
     const flags = queryFlags.ack | queryFlags.noBroadcast;
     const query: Query = { ...this.#origin(), id, flags, relayFactor: 0, timeout: 0, name: callQuery, payload };
-    this.#parts.send({ host: to.address, port: to.port }, way === "ask" ? encodeSerf(query) : this.#response(query, payload, 0));
+    this.#options.send(
+      { host: to.address, port: to.port },
+      way === "ask" ? encodeSerf(query) : this.#response(query, payload, 0),
+    );
   }
 
   #origin(): Pick<Query, "kind" | "time" | "address" | "port" | "sourceNode" | "filters"> {
-    const { clock, address, port, config } = this.#parts;
+    const { clock, address, port, config } = this.#options;
     return { kind: "query", time: clock.time, address, port, sourceNode: config.name, filters: undefined };
   }
 
-  #onSlip(way: CallSlip["way"], partner: string, { id, payload = emptyBytes }: Query | QueryResponse): void {
-    if (this.#parts.members.get(partner) !== undefined) this.#parts.tell({ kind: "slip", way, partner, id, payload });
+  #onFragment(way: CallFragment["way"], partner: string, { id, payload = emptyBytes }: Query | QueryResponse): void {
+    if (this.#options.members.get(partner) !== undefined) this.#options.emit({ kind: "slip", way, partner, id, payload });
   }
 
   /** `content` is the query as it arrived. It is passed on unchanged. */
   receive(query: Query, content: Bytes): void {
     if (query.name === callQuery) {
-      this.#onSlip("ask", query.sourceNode, query);
+      this.#onFragment("ask", query.sourceNode, query);
       return;
     }
-    if (!this.#parts.clock.witness(query.time) || !this.#ring.admit(query, this.#parts.clock.time)) return;
-    if (!(query.flags & queryFlags.noBroadcast)) this.#parts.broadcast(content);
-    const { name } = this.#parts.config;
-    if (!passesFilters(query, name, this.#parts.members.get(name)?.tags ?? {})) return;
+    if (!this.#options.clock.witness(query.time) || !this.#ring.admit(query, this.#options.clock.time)) return;
+    if (!(query.flags & queryFlags.noBroadcast)) this.#options.broadcast(content);
+    const { name } = this.#options.config;
+    if (!passesFilters(query, name, this.#options.members.get(name)?.tags ?? {})) return;
     if (query.flags & queryFlags.ack) this.#respond(query, undefined, responseFlags.ack);
     if (query.name === "_serf_ping") return;
     if (query.name === "_serf_conflict") {
@@ -158,7 +161,7 @@ export class Queries {
       this.#changeKeys(operation, query);
       return;
     }
-    this.#parts.tell({
+    this.#options.emit({
       kind: "query",
       name: query.name,
       payload: query.payload ?? emptyBytes,
@@ -182,7 +185,7 @@ export class Queries {
     const { response, changed } =
       change && this.#unstored.size >= unstoredMax
         ? { response: refusedKeys("too many changes of the keyring are being stored"), changed: false }
-        : applyKeyRequest(operation, query.payload, this.#parts.keyring);
+        : applyKeyRequest(operation, query.payload, this.#options.keyring);
     this.#logKeys(operation, response);
     if (!changed) {
       this.#respondKeys(query, response);
@@ -190,11 +193,11 @@ export class Queries {
     }
     const token = this.#nextChange++;
     this.#unstored.set(token, { query, response });
-    this.#parts.tell({ kind: "keys", change: token });
+    this.#options.emit({ kind: "keys", change: token });
   }
 
   #logKeys(operation: KeyOperation, { result, message }: KeyResponse): void {
-    if (this.#parts.keyring.primary === undefined) {
+    if (this.#options.keyring.primary === undefined) {
       this.#log("error", `serf: ${message}`);
       return;
     }
@@ -213,12 +216,12 @@ export class Queries {
    */
   #answerConflict(query: Query): void {
     const node = text(query.payload ?? emptyBytes);
-    if (node === this.#parts.config.name) return;
-    this.#respond(query, encodeConflict(this.#parts.members.get(node), this.#parts.addressOf(node)), 0);
+    if (node === this.#options.config.name) return;
+    this.#respond(query, encodeConflict(this.#options.members.get(node), this.#options.addressOf(node)), 0);
   }
 
   #response(query: Query, payload: Bytes | undefined, flags: number): Bytes {
-    return encodeSerf({ kind: "queryResponse", time: query.time, id: query.id, from: this.#parts.config.name, flags, payload });
+    return encodeSerf({ kind: "queryResponse", time: query.time, id: query.id, from: this.#options.config.name, flags, payload });
   }
 
   #respond(query: Query, payload: Bytes | undefined, flags: number): void {
@@ -229,40 +232,40 @@ export class Queries {
       this.#log("error", `serf: response to '${query.name}' exceeds limit of ${queryBytesMax} bytes`);
       return;
     }
-    this.#parts.send({ host, port: query.port }, content);
+    this.#options.send({ host, port: query.port }, content);
     if (query.relayFactor > 0) this.#respondThroughOthers(query, content);
   }
 
   #respondThroughOthers(query: Query, inner: Bytes): void {
-    if (this.#parts.members.size < query.relayFactor + 1) return;
+    if (this.#options.members.size < query.relayFactor + 1) return;
     const content = encodeSerf({ kind: "relay", address: query.address, port: query.port, node: query.sourceNode, inner });
     if (content.length > queryBytesMax) return;
     const others: Member[] = [];
-    for (const member of this.#parts.members.values()) {
-      if (member.status === "alive" && member.protocolMax >= relayProtocol && member.name !== this.#parts.config.name)
+    for (const member of this.#options.members.values()) {
+      if (member.status === "alive" && member.protocolMax >= relayProtocol && member.name !== this.#options.config.name)
         others.push(member);
     }
-    for (const { address, port } of shuffle(this.#parts.random, others).slice(0, query.relayFactor)) {
-      this.#parts.send({ host: address, port }, content);
+    for (const { address, port } of shuffle(this.#options.random, others).slice(0, query.relayFactor)) {
+      this.#options.send({ host: address, port }, content);
     }
   }
 
   /** Passes an answer on, on behalf of another member. */
   relay(relay: Relay): void {
     const host = formatIp(relay.address);
-    if (host !== undefined && relay.inner.length <= queryBytesMax) this.#parts.send({ host, port: relay.port }, relay.inner);
+    if (host !== undefined && relay.inner.length <= queryBytesMax) this.#options.send({ host, port: relay.port }, relay.inner);
   }
 
   answered(response: QueryResponse): void {
     if (response.id >= callIdMin) {
-      this.#onSlip(response.flags & responseFlags.ack ? "ack" : "answer", response.from, response);
+      this.#onFragment(response.flags & responseFlags.ack ? "ack" : "answer", response.from, response);
       return;
     }
-    const asked = this.#ring.answered(response, answersMin + 2 * this.#parts.members.size);
+    const asked = this.#ring.answered(response, answersMin + 2 * this.#options.members.size);
     if (asked === undefined || response.flags & responseFlags.ack) return;
     const token = this.#tokens.get(`${asked.time} ${asked.id}`);
     if (token !== undefined)
-      this.#parts.tell({ kind: "answer", token, from: response.from, payload: response.payload ?? emptyBytes });
+      this.#options.emit({ kind: "answer", token, from: response.from, payload: response.payload ?? emptyBytes });
   }
 
   /**
@@ -270,11 +273,11 @@ export class Queries {
    * for the answers to come back.
    */
   #timeout(): Millis {
-    const { gossipInterval, queryTimeoutMult } = this.#parts.config;
-    return gossipInterval * queryTimeoutMult * ceilLog10(this.#parts.members.count("alive") + 1);
+    const { gossipInterval, queryTimeoutMult } = this.#options.config;
+    return gossipInterval * queryTimeoutMult * ceilLog10(this.#options.members.count("alive") + 1);
   }
 
   #log(level: LogLevel, message: string): void {
-    this.#parts.tell({ kind: "log", level, message });
+    this.#options.emit({ kind: "log", level, message });
   }
 }

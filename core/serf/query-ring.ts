@@ -11,7 +11,7 @@ const askedMax = 256;
 /** Longer patterns are not compiled, and the query is not answered then. */
 const expressionLengthMax = 1024;
 
-export interface Asked {
+export interface SeenQuery {
   readonly time: number;
   readonly id: number;
   readonly deadline: Millis;
@@ -24,7 +24,7 @@ export class QueryRing {
   readonly #slots: ({ readonly time: number; readonly ids: number[] } | undefined)[] = new Array(slotsMax).fill(undefined);
   #timeMin = 0;
   /** By time and ID. Each one is removed at its deadline. */
-  readonly #asked = new Map<string, Asked>();
+  readonly #asked = new Map<string, SeenQuery>();
 
   /** When the first of this member's own queries ends. */
   get wakeAt(): Millis {
@@ -73,7 +73,7 @@ export class QueryRing {
    * The query that `response` answers. Undefined when it is unknown, when the sender has answered
    * before, and when there are `answersMax` answers already.
    */
-  answered(response: QueryResponse, answersMax: number): Asked | undefined {
+  answered(response: QueryResponse, answersMax: number): SeenQuery | undefined {
     const asked = this.#asked.get(keyOf(response));
     if (asked === undefined) return undefined;
     const heard = response.flags & responseFlags.ack ? asked.acked : asked.answered;
@@ -83,8 +83,8 @@ export class QueryRing {
   }
 
   /** Removes and returns the queries whose time is up. */
-  expire(now: Millis): readonly Asked[] {
-    const over: Asked[] = [];
+  expire(now: Millis): readonly SeenQuery[] {
+    const over: SeenQuery[] = [];
     for (const [key, asked] of this.#asked) {
       if (asked.deadline > now) continue;
       over.push(asked);

@@ -32,7 +32,7 @@ import { type GossipMachine, type OutgoingPacket, type StreamRequest, SwimMachin
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { Caretaker } from "./caretaker.ts";
+import { Reaper } from "./caretaker.ts";
 import type { SerfConfig } from "./config.ts";
 import { CoordinateClient, distance } from "./coordinates.ts";
 import { EventRing } from "./events.ts";
@@ -67,7 +67,7 @@ export class SerfMachine implements GossipMachine {
   readonly #queryClock = new LamportClock();
   readonly #eventRing = new EventRing();
   readonly #queries: Queries;
-  readonly #caretaker: Caretaker;
+  readonly #reaper: Reaper;
   readonly #coordinates: CoordinateClient;
   readonly #intentQueue: GossipQueue;
   readonly #queryQueue: GossipQueue;
@@ -139,10 +139,10 @@ export class SerfMachine implements GossipMachine {
       addressOf: (node) => this.#swim.member(node)?.address,
       broadcast: (content) => this.#queryQueue.add({ content }),
       send: (to, content) => this.#swim.sendUser(to, content),
-      tell: (event) => this.#push(event),
+      emit: (event) => this.#push(event),
     });
     if (parts.resume !== undefined) this.#queries.ignoreBefore(parts.resume.queryClock + 1);
-    this.#caretaker = new Caretaker({
+    this.#reaper = new Reaper({
       config,
       random,
       members,
@@ -179,14 +179,14 @@ export class SerfMachine implements GossipMachine {
   }
 
   get wakeAt(): Millis {
-    return Math.min(this.#swim.wakeAt, this.#caretaker.wakeAt, this.#queries.wakeAt);
+    return Math.min(this.#swim.wakeAt, this.#reaper.wakeAt, this.#queries.wakeAt);
   }
 
   step(now: Millis, input: SerfInput): void {
     this.#now = now;
     switch (input.kind) {
       case "start":
-        this.#caretaker.start(now);
+        this.#reaper.start(now);
         this.#starting = true;
         this.#swim.step(now, input);
         this.#starting = false;
@@ -194,7 +194,7 @@ export class SerfMachine implements GossipMachine {
       case "wake":
         this.#swim.step(now, input);
         this.#queries.wake(now);
-        this.#caretaker.wake(now);
+        this.#reaper.wake(now);
         break;
       case "userEvent":
         this.#fire(input.name, input.payload, input.coalesce);
@@ -218,7 +218,7 @@ export class SerfMachine implements GossipMachine {
         this.#queries.ask(now, input);
         break;
       case "slip":
-        this.#queries.sendSlip(input);
+        this.#queries.sendFragment(input);
         break;
       case "keysStored":
         this.#queries.keysStored(input.change, input.problem);
@@ -274,7 +274,7 @@ export class SerfMachine implements GossipMachine {
       gone: (state) => this.#gone(state),
       updated: (state) => {
         const member = this.#members.updated(state, this.#ownPort);
-        if (member !== undefined) this.#tell("update", member.name);
+        if (member !== undefined) this.#emit("update", member.name);
       },
       conflicted: (member, other) => {
         const theirs = `${formatIp(other.address)}:${other.port}`;
@@ -306,7 +306,7 @@ export class SerfMachine implements GossipMachine {
     const member = this.#members.joined(state, this.#ownPort);
     if (this.#starting && state.name !== this.#config.name) return;
     this.#log("info", `serf: EventMemberJoin: ${member.name} ${member.address}`);
-    this.#tell("join", member.name);
+    this.#emit("join", member.name);
   }
 
   #gone(state: MemberState): void {
@@ -316,7 +316,7 @@ export class SerfMachine implements GossipMachine {
       "info",
       `serf: ${outcome.event === "leave" ? "EventMemberLeave" : "EventMemberFailed"}: ${state.name} ${outcome.member.address}`,
     );
-    this.#tell(outcome.event, state.name);
+    this.#emit(outcome.event, state.name);
   }
 
   #acked(member: MemberState, roundTrip: Millis, payload: Bytes | undefined): void {
@@ -387,9 +387,9 @@ export class SerfMachine implements GossipMachine {
     const outcome = this.#members.leaveIntent(this.#now, intent, broadcastTimeout + leavePropagateDelay);
     if (outcome.event === "leave" && member !== undefined) {
       this.#log("info", `serf: EventMemberLeave (forced): ${member.name} ${member.address}`);
-      this.#tell("leave", member.name);
+      this.#emit("leave", member.name);
     }
-    if (intent.prune && member !== undefined) this.#caretaker.prune(this.#now);
+    if (intent.prune && member !== undefined) this.#reaper.prune(this.#now);
     return outcome.rebroadcast;
   }
 
@@ -514,7 +514,7 @@ export class SerfMachine implements GossipMachine {
     this.#push({ kind: "reap", member: snapshotOf(member) });
   }
 
-  #tell(kind: MemberEventKind, name: string): void {
+  #emit(kind: MemberEventKind, name: string): void {
     const member = this.#members.get(name);
     if (member !== undefined) this.#push({ kind, member: snapshotOf(member) });
   }

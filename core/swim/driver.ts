@@ -10,12 +10,12 @@ import type { DatagramSocket, Datagrams, Packet } from "../ports/datagrams.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
-import { StrangerPlaces } from "../time/strangers.ts";
+import { UnauthenticatedSlots } from "../time/strangers.ts";
 import { inTurns, Turns } from "../time/turns.ts";
 import { emptyBytes } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { Places } from "../types/places.ts";
+import { FairSemaphore } from "../types/places.ts";
 import { encryptionOverhead, sendingKey } from "./encryption.ts";
 import type { Keyring } from "./keyring.ts";
 import { SwimMetrics } from "./metrics.ts";
@@ -80,8 +80,8 @@ export class GossipDriver {
   #now: Millis = 0;
   /** Streams that others opened, until both ends are closed, and how each gives its place back. */
   readonly #inbound = new Map<ByteStream, () => void>();
-  readonly #unproven = new StrangerPlaces(unprovenStreamsMax);
-  readonly #places = new Places(inboundStreamsMax);
+  readonly #unproven = new UnauthenticatedSlots(unprovenStreamsMax);
+  readonly #places = new FairSemaphore(inboundStreamsMax);
   readonly #inboundBytes = new ByteBudget(inboundBytesMax);
   #complainedAt: Millis = Number.NEGATIVE_INFINITY;
   /** The last complaint since then, and their number. Logged when the interval is over. */
@@ -414,17 +414,17 @@ export class GossipDriver {
       this.#kept.text = text;
       this.#kept.count++;
     } else if (wait > 0) {
-      this.#kept = { text, count: 1, timer: this.#ports.clock.after(wait, () => this.#tellKept()) };
-    } else this.#tell(text);
+      this.#kept = { text, count: 1, timer: this.#ports.clock.after(wait, () => this.#logKept()) };
+    } else this.#log(text);
   }
 
-  #tellKept(): void {
+  #logKept(): void {
     const kept = this.#kept;
     this.#kept = undefined;
-    if (kept !== undefined) this.#tell(kept.count === 1 ? kept.text : `${kept.text} (and ${kept.count - 1} more like it)`);
+    if (kept !== undefined) this.#log(kept.count === 1 ? kept.text : `${kept.text} (and ${kept.count - 1} more like it)`);
   }
 
-  #tell(complaint: string): void {
+  #log(complaint: string): void {
     this.#complainedAt = this.now();
     this.#ports.logger.log("error", complaint);
   }

@@ -11,14 +11,14 @@
 import type { Incarnation, Millis } from "../types/ids.ts";
 
 /** How a helper answered when it was asked to ping the target. */
-export interface HelperAnswer {
+export interface IndirectProbeResult {
   readonly via: string;
   /** "unasked": its protocol version has no nacks, so its silence means nothing. */
   readonly answer: "nack" | "silence" | "unasked";
 }
 
 /** The evidence for an accusation. */
-export type Grounds =
+export type SuspicionCause =
   /**
    * This member's own probe got no answer: not to the direct ping, not through helpers, and not
    * over a stream.
@@ -29,7 +29,7 @@ export type Grounds =
       /** How long this member waited for the direct ping, and for the whole probe. */
       readonly directTimeout: Millis;
       readonly timeout: Millis;
-      readonly helpers: readonly HelperAnswer[];
+      readonly helpers: readonly IndirectProbeResult[];
       readonly stream: "failed" | "silence" | "unasked";
       /** This member's health score when the probe failed: 0 is healthy. */
       readonly health: number;
@@ -50,7 +50,7 @@ export interface Accusation {
   readonly at: Millis;
   /** The accuser. After a push-pull exchange this is the local member itself, as in memberlist. */
   readonly by: string;
-  readonly grounds: Grounds;
+  readonly grounds: SuspicionCause;
   /** Independent accusers that shortened the time to refute, in order. */
   readonly confirmations: readonly { readonly by: string; readonly at: Millis }[];
   readonly outcome: AccusationOutcome;
@@ -97,7 +97,7 @@ export class EvidenceLog {
   accused(
     now: Millis,
     about: { readonly node: string; readonly incarnation: Incarnation; readonly from: string },
-    grounds: Grounds,
+    grounds: SuspicionCause,
   ): void {
     this.#open(now, about, grounds);
   }
@@ -139,7 +139,7 @@ export class EvidenceLog {
   #open(
     now: Millis,
     about: { readonly node: string; readonly incarnation: Incarnation; readonly from: string },
-    grounds: Grounds,
+    grounds: SuspicionCause,
   ): AccusationRecord {
     const accusation: AccusationRecord = {
       node: about.node,

@@ -31,10 +31,10 @@ export function protocolMax(member: MemberState): number {
 }
 
 /** The facts that a member announces about itself, besides its name. */
-export type Said = Omit<Alive, "kind" | "node">;
+export type MemberInfo = Omit<Alive, "kind" | "node">;
 
 /** True when `said` equals what is known about a member, apart from its incarnation. */
-function isSameAs(known: MemberState, said: Said): boolean {
+function isSameAs(known: MemberState, said: MemberInfo): boolean {
   return (
     known.port === said.port &&
     equalBytes(known.address, said.address) &&
@@ -108,7 +108,7 @@ export class MemberTable {
    * A state equal to `said` that this member or another one in this process holds already, if there
    * is one. Using it saves memory.
    */
-  agreed(name: string, said: Said): MemberState | undefined {
+  agreed(name: string, said: MemberInfo): MemberState | undefined {
     return this.#states.shared(name, (state) => state.incarnation === said.incarnation && isSameAs(state, said));
   }
 

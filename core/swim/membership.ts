@@ -22,10 +22,10 @@ import { unreachable } from "../types/errors.ts";
 import type { Awareness } from "./awareness.ts";
 import type { SwimConfig } from "./config.ts";
 import type { SwimDelegate } from "./delegate.ts";
-import { EvidenceLog, type Grounds } from "./evidence.ts";
+import { EvidenceLog, type SuspicionCause } from "./evidence.ts";
 import type { GossipQueue } from "./gossip-queue.ts";
 import { formatIp, isIpLength } from "../go/ip.ts";
-import { isGone, isSameMeta, type MemberState, type MemberTable, type Said } from "./members.ts";
+import { isGone, isSameMeta, type MemberState, type MemberTable, type MemberInfo } from "./members.ts";
 import type { Alive, Dead, MemberClaim, Suspect } from "./messages.ts";
 import { Suspicion } from "./suspicion.ts";
 import { encodeMessage } from "./wire.ts";
@@ -40,7 +40,7 @@ const incarnationStepMax = 256;
 /** Protocol and delegate protocol, three numbers each. */
 const versionLength = 6;
 
-export interface MembershipParts {
+export interface MembershipOptions {
   readonly config: SwimConfig;
   readonly table: MemberTable;
   readonly queue: GossipQueue;
@@ -50,7 +50,7 @@ export interface MembershipParts {
   readonly challenge: (member: MemberState, dead: Dead) => void;
 }
 
-const heard: Grounds = { kind: "gossip" };
+const heard: SuspicionCause = { kind: "gossip" };
 
 export class Membership {
   readonly evidence = new EvidenceLog();
@@ -60,7 +60,7 @@ export class Membership {
   readonly #awareness: Awareness;
   readonly #delegate: SwimDelegate;
   readonly #suspicions = new Map<string, Suspicion>();
-  readonly #challenge: MembershipParts["challenge"];
+  readonly #challenge: MembershipOptions["challenge"];
   /** By name, the claims of new addresses that wait for the old one to refute its leave. */
   readonly #takeovers = new Map<string, { readonly alive: Alive; readonly deadline: Millis }>();
   /** The earliest deadline of suspicions and takeovers; undefined until it is computed again. */
@@ -69,13 +69,13 @@ export class Membership {
   #leaving = false;
   #isNameDisputed = false;
 
-  constructor(parts: MembershipParts) {
-    this.#config = parts.config;
-    this.#table = parts.table;
-    this.#queue = parts.queue;
-    this.#awareness = parts.awareness;
-    this.#delegate = parts.delegate;
-    this.#challenge = parts.challenge;
+  constructor(options: MembershipOptions) {
+    this.#config = options.config;
+    this.#table = options.table;
+    this.#queue = options.queue;
+    this.#awareness = options.awareness;
+    this.#delegate = options.delegate;
+    this.#challenge = options.challenge;
   }
 
   get leaving(): boolean {
@@ -202,7 +202,7 @@ export class Membership {
     this.#dueBy(deadline);
   }
 
-  suspect(now: Millis, suspect: Suspect, grounds: Grounds = heard): void {
+  suspect(now: Millis, suspect: Suspect, grounds: SuspicionCause = heard): void {
     const member = this.#table.get(suspect.node);
     if (member === undefined || suspect.incarnation < member.incarnation) return;
     if (!isCredible(suspect.incarnation, member, this.#room(member))) return;
@@ -390,7 +390,7 @@ function isCredible(incarnation: Incarnation, known: MemberState | undefined, st
   return incarnation <= Math.max(incarnationMax, known?.incarnation ?? 0) + step;
 }
 
-function stateOf(name: string, said: Said): MemberState | undefined {
+function stateOf(name: string, said: MemberInfo): MemberState | undefined {
   const { address, port, incarnation, meta, version } = said;
   const host = formatIp(address);
   if (host === undefined) return undefined;

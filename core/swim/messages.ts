@@ -79,12 +79,12 @@ export interface User {
 }
 
 /** The other side could not take part in an exchange over a stream. `reason` is its own text. */
-export interface Refusal {
+export interface ErrorResponse {
   readonly kind: "refusal";
   readonly reason: string;
 }
 
-export type SwimMessage = Ping | IndirectPing | Ack | Nack | Suspect | Alive | Dead | User | Refusal;
+export type SwimMessage = Ping | IndirectPing | Ack | Nack | Suspect | Alive | Dead | User | ErrorResponse;
 
 /** The part of a push-pull exchange that is about one member. */
 export interface MemberClaim {

@@ -77,7 +77,7 @@ export interface OpenOptions {
  * once.
  */
 export function openPacket(payload: Bytes, options: OpenOptions): OpenedPacket {
-  const opened = new Opening();
+  const opened = new PacketDecoder();
   const plain = decrypted(payload, options);
   if (plain === undefined) return { messages: [], problems: [undecipherable] };
   let inner = plain;
@@ -115,7 +115,7 @@ function decrypted(payload: Bytes, options: OpenOptions): Bytes | undefined {
 }
 
 /** One datagram while it is being unpacked, with what is left of its limits. */
-class Opening {
+class PacketDecoder {
   readonly messages: SwimMessage[] = [];
   readonly problems: string[] = [];
   #piecesLeft = piecesMax;

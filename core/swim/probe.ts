@@ -16,7 +16,7 @@ import type { Millis } from "../types/ids.ts";
 import type { Awareness } from "./awareness.ts";
 import type { SwimConfig } from "./config.ts";
 import type { SwimDelegate } from "./delegate.ts";
-import type { Grounds, HelperAnswer } from "./evidence.ts";
+import type { SuspicionCause, IndirectProbeResult } from "./evidence.ts";
 import { formatIp } from "../go/ip.ts";
 import { addressOf, isGone, type MemberState, type MemberTable, protocolMax } from "./members.ts";
 import type { Ack, Dead, IndirectPing, Nack, Origin, Ping, Suspect, SwimMessage } from "./messages.ts";
@@ -46,14 +46,14 @@ export interface StreamPing {
 /** "refused": the member's machine answered that nothing listens on the port. */
 export type StreamOutcome = "reached" | "refused" | "failed";
 
-export interface ProbeParts {
+export interface ProbeOptions {
   readonly config: SwimConfig;
   readonly table: MemberTable;
   readonly awareness: Awareness;
   readonly delegate: SwimDelegate;
   readonly send: (to: Address, messages: readonly SwimMessage[], options?: { readonly checksum: boolean }) => void;
   readonly askStream: (ping: StreamPing) => void;
-  readonly suspect: (now: Millis, suspect: Suspect, grounds: Grounds) => void;
+  readonly suspect: (now: Millis, suspect: Suspect, grounds: SuspicionCause) => void;
   readonly dead: (now: Millis, dead: Dead) => void;
 }
 
@@ -96,7 +96,7 @@ interface Relay {
 }
 
 export class Probe {
-  readonly #parts: ProbeParts;
+  readonly #options: ProbeOptions;
   readonly #origin: Origin;
   #running: Running | undefined;
   #nextAt: Millis = Number.POSITIVE_INFINITY;
@@ -108,9 +108,9 @@ export class Probe {
    */
   readonly #relays = new Map<number, Relay>();
 
-  constructor(parts: ProbeParts) {
-    this.#parts = parts;
-    this.#origin = { address: parts.config.address, port: parts.config.port, node: parts.config.name };
+  constructor(options: ProbeOptions) {
+    this.#options = options;
+    this.#origin = { address: options.config.address, port: options.config.port, node: options.config.name };
   }
 
   start(at: Millis): void {
@@ -132,7 +132,7 @@ export class Probe {
     for (const [sequence, relay] of this.#relays) {
       if (relay.expiresAt > now) break;
       this.#relays.delete(sequence);
-      if (relay.nack) this.#parts.send(relay.to, [{ kind: "nack", sequence: relay.sequence }]);
+      if (relay.nack) this.#options.send(relay.to, [{ kind: "nack", sequence: relay.sequence }]);
     }
     const running = this.#running;
     if (running !== undefined && now >= running.deadline) this.#fail(now, running);
@@ -142,7 +142,7 @@ export class Probe {
 
   /** Probes a member before its turn: at once, or after the probe that is under way. */
   doubt(now: Millis, name: string): void {
-    const member = this.#parts.table.get(name);
+    const member = this.#options.table.get(name);
     if (member === undefined || !this.#mayBeProbed(member)) return;
     if (this.#running?.target.name === name) {
       this.#running.isDoubted = true;
@@ -165,10 +165,10 @@ export class Probe {
       to: replyAddress(request.origin, from),
       sequence: request.sequence,
       nack: request.nack,
-      expiresAt: now + this.#parts.config.probeTimeout,
+      expiresAt: now + this.#options.config.probeTimeout,
     });
-    const to = { host, port: request.port === 0 ? this.#parts.config.port : request.port };
-    this.#parts.send(to, [{ kind: "ping", sequence, node: request.node, origin: this.#origin }]);
+    const to = { host, port: request.port === 0 ? this.#options.config.port : request.port };
+    this.#options.send(to, [{ kind: "ping", sequence, node: request.node, origin: this.#origin }]);
   }
 
   /** `receivedAt` is when the packet arrived, which may be a little before `now`. */
@@ -176,7 +176,7 @@ export class Probe {
     const relay = this.#relays.get(ack.sequence);
     if (relay !== undefined) {
       this.#relays.delete(ack.sequence);
-      this.#parts.send(relay.to, [{ kind: "ack", sequence: relay.sequence, payload: undefined }]);
+      this.#options.send(relay.to, [{ kind: "ack", sequence: relay.sequence, payload: undefined }]);
       return;
     }
     const running = this.#running;
@@ -185,7 +185,7 @@ export class Probe {
     // way.
     if (running.timeoutAt !== Number.POSITIVE_INFINITY && !running.stalled) {
       const roundTrip = Math.max(0, receivedAt - running.sentAt);
-      this.#parts.delegate.acked(running.target, roundTrip, ack.payload);
+      this.#options.delegate.acked(running.target, roundTrip, ack.payload);
     }
     this.#succeed(now, running);
   }
@@ -215,7 +215,7 @@ export class Probe {
   }
 
   #probeNext(now: Millis): void {
-    const { config, table, awareness } = this.#parts;
+    const { config, table, awareness } = this.#options;
     const doubted = this.#nextDoubted();
     const target = doubted ?? table.nextToProbe(now - config.gossipToTheDead, (member) => this.#mayBeProbed(member));
     this.#nextAt = now + config.probeInterval;
@@ -229,7 +229,7 @@ export class Probe {
   }
 
   #ping(now: Millis, { target, isDoubted, endedSince }: Pick<Running, "target" | "isDoubted" | "endedSince">): void {
-    const { config, awareness, delegate, send } = this.#parts;
+    const { config, awareness, delegate, send } = this.#options;
     if (awareness.score > 0) delegate.measured?.("degradedProbe", 1);
     const ping: Ping = { kind: "ping", sequence: this.#nextSequence(), node: target.name, origin: this.#origin };
     this.#running = {
@@ -257,20 +257,20 @@ export class Probe {
   }
 
   #mayBeProbed(member: MemberState): boolean {
-    return member.name !== this.#parts.config.name && !isGone(member);
+    return member.name !== this.#options.config.name && !isGone(member);
   }
 
   #nextDoubted(): MemberState | undefined {
     for (const name of this.#doubted) {
       this.#doubted.delete(name);
-      const member = this.#parts.table.get(name);
+      const member = this.#options.table.get(name);
       if (member !== undefined && this.#mayBeProbed(member)) return member;
     }
     return undefined;
   }
 
   #probeIndirectly(now: Millis, running: Running): void {
-    const { config, table, send, askStream } = this.#parts;
+    const { config, table, send, askStream } = this.#options;
     const { target, ping } = running;
     running.timeoutAt = Number.POSITIVE_INFINITY;
     const helpers = table.sample(
@@ -305,13 +305,13 @@ export class Probe {
 
   #succeed(now: Millis, running: Running): void {
     this.#running = undefined;
-    this.#parts.delegate.measured?.("probe", now - running.sentAt);
-    this.#parts.awareness.apply(-1);
-    this.#nextAt = this.#doubted.size > 0 ? now : Math.max(now, running.sentAt + this.#parts.config.probeInterval);
+    this.#options.delegate.measured?.("probe", now - running.sentAt);
+    this.#options.awareness.apply(-1);
+    this.#nextAt = this.#doubted.size > 0 ? now : Math.max(now, running.sentAt + this.#options.config.probeInterval);
   }
 
   #fail(now: Millis, running: Running): void {
-    const { config, table, awareness, delegate, suspect } = this.#parts;
+    const { config, table, awareness, delegate, suspect } = this.#options;
     // The target may have left, or refuted an accusation, since it was pinged. Its silence then
     // means nothing.
     const target = table.get(running.target.name);
@@ -332,7 +332,7 @@ export class Probe {
     awareness.apply(running.nacksExpected > 0 ? Math.max(0, running.nacksExpected - running.nacks) : 1);
     if (target === undefined || isGone(target) || target.incarnation !== running.target.incarnation) return;
     if (running.endedSince === undefined) delegate.log("info", `memberlist: Suspect ${target.name} has failed, no acks received`);
-    const grounds: Grounds = {
+    const grounds: SuspicionCause = {
       kind: "probe",
       sentAt: running.sentAt,
       directTimeout: config.probeTimeout,
@@ -346,7 +346,7 @@ export class Probe {
   }
 
   #repeatOrDeclare(now: Millis, { target, sentAt, endedSince }: Running): void {
-    const { config, table, delegate, dead } = this.#parts;
+    const { config, table, delegate, dead } = this.#options;
     const silenceMin = config.probeInterval + suspicionMin(config, table.size);
     if (endedSince === undefined || now - endedSince < silenceMin / 2) {
       this.#ping(now, { target: { ...target, condition: "suspect" }, isDoubted: true, endedSince: endedSince ?? sentAt });
@@ -372,7 +372,7 @@ function showsEnd({ isDoubted, stream, helpers, stalled }: Running): boolean {
   return isDoubted && stream === "refused" && !stalled && helpers.length > 0 && helpers.every(({ nacked }) => nacked);
 }
 
-function answerOf({ name, nackExpected, nacked }: Helper): HelperAnswer {
+function answerOf({ name, nackExpected, nacked }: Helper): IndirectProbeResult {
   return { via: name, answer: nacked ? "nack" : nackExpected ? "silence" : "unasked" };
 }
 

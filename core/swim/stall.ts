@@ -18,7 +18,7 @@
 import type { Millis } from "../types/ids.ts";
 import type { SwimConfig } from "./config.ts";
 
-export interface Consequence {
+export interface StallAdjustment {
   readonly late: Millis;
   /** Added to the health score; a positive number makes it worse. */
   readonly awareness: number;
@@ -37,7 +37,7 @@ export function stallOf(of: {
   readonly dueAt: Millis;
   readonly now: Millis;
   readonly config: Pick<SwimConfig, "stallTolerance" | "probeInterval" | "probeTimeout">;
-}): Consequence | undefined {
+}): StallAdjustment | undefined {
   const late = of.now - of.dueAt;
   const { stallTolerance, probeInterval, probeTimeout } = of.config;
   if (!(late > stallTolerance)) return undefined;

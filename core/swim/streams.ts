@@ -11,7 +11,7 @@ import type { Turns } from "../time/turns.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
 import { encryptionOverhead, open, type Sealer, seal, sendingKey } from "./encryption.ts";
-import type { Ack, MemberClaim, Ping, PushPull, Refusal, User } from "./messages.ts";
+import type { Ack, MemberClaim, Ping, PushPull, ErrorResponse, User } from "./messages.ts";
 import { compressLayer, decompressed, undecipherable } from "./packets.ts";
 import { decodeClaim, decodePing, encodeClaim, encodeMessage, messageLimits, messageType } from "./wire.ts";
 
@@ -24,7 +24,7 @@ const streamBytesMax = 20 * 1024 * 1024;
 const smallValueBytesMax = 64 * 1024;
 const frameHeadLength = 5;
 
-export type StreamMessage = ({ readonly kind: "pushPull" } & PushPull) | Ping | Ack | User | Refusal;
+export type StreamMessage = ({ readonly kind: "pushPull" } & PushPull) | Ping | Ack | User | ErrorResponse;
 
 export interface StreamOptions {
   readonly sealer: Sealer;

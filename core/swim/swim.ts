@@ -34,7 +34,7 @@ import type { MemberClaim, Ping, PushPull, SwimMessage } from "./messages.ts";
 import { Probe, replyAddress, type StreamOutcome, type StreamPing } from "./probe.ts";
 import { Roster } from "./roster.ts";
 import { pushPullInterval, versionConflict } from "./push-pull.ts";
-import { type Consequence, stallOf } from "./stall.ts";
+import { type StallAdjustment, stallOf } from "./stall.ts";
 import { encodeMessage, messageType } from "./wire.ts";
 
 export type SwimInput =
@@ -335,7 +335,7 @@ export class SwimMachine implements GossipMachine {
     this.#pushPullAt = now + below(this.#random, Math.ceil(interval));
   }
 
-  #stalled(now: Millis, stall: Consequence): void {
+  #stalled(now: Millis, stall: StallAdjustment): void {
     this.#awareness.apply(stall.awareness);
     this.#probe.postpone(stall.postpone);
     this.#membership.postpone(stall.postpone);

@@ -2,7 +2,7 @@
  * Does `act` for every item, for at most `atOnceMax` of them at a time. The results are in the
  * order of the items. `act` must not reject.
  */
-export async function abreast<Item, Result>(
+export async function mapConcurrently<Item, Result>(
   items: readonly Item[],
   atOnceMax: number,
   act: (item: Item) => Promise<Result>,

@@ -7,7 +7,7 @@ import type { Millis } from "../types/ids.ts";
  * Settles as `work` does, or rejects with `timeout` and `message` after `limit`. It cannot end the
  * work, and ignores a later outcome.
  */
-export function inTime<Value>(
+export function withTimeout<Value>(
   clock: Pick<Clock, "after">,
   limit: Millis,
   work: Promise<Value>,

@@ -21,7 +21,7 @@ const stoodStillMin: Millis = 150;
 /** After a pause, what has arrived meanwhile has to be read and handled. */
 const readingTime: Millis = 500;
 
-export class ListeningClock implements Clock {
+export class PauseAwareClock implements Clock {
   readonly #clock: Clock;
   /** The time that does not count. */
   #deaf: Millis = 0;

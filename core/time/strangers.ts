@@ -3,7 +3,7 @@
  * caller can reach uses them, so that unauthenticated callers cannot take the connections or time
  * of members.
  *
- *   connection ──► StrangerPlaces ──► TimeBudget: wait ──► handshake, parsing ──► proved: place and time are given back
+ *   connection ──► UnauthenticatedSlots ──► TimeBudget: wait ──► handshake, parsing ──► proved: place and time are given back
  *                    │ full                                                  └──► not proved: the time stays spent
  *                    └─► the oldest connection of the source that has the most is closed
  *
@@ -14,7 +14,7 @@ import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 
 /** The share of the thread's time that unauthenticated callers get at one listener or method. */
-export const strangerShare = 0.2;
+export const unauthenticatedShare = 0.2;
 /** The share at a listener that asks for no certificate, where every client is unauthenticated. */
 export const publicShare = 0.4;
 /** The time of a TLS handshake, which cannot be measured. metered-handshake.ts adds to it. */
@@ -31,12 +31,12 @@ const provenMax = 16_384;
 const descriptorShare = 1 / 8;
 
 /** Caps a number of slots, so that unauthenticated callers cannot exhaust file descriptors. */
-export function placesWithin(descriptors: number | undefined, placesMax: number): number {
+export function slotsWithin(descriptors: number | undefined, placesMax: number): number {
   return Math.min(placesMax, Math.ceil((descriptors ?? Number.POSITIVE_INFINITY) * descriptorShare));
 }
 
 /** Connection slots that never reject a new caller, because it may be a member. */
-export class StrangerPlaces {
+export class UnauthenticatedSlots {
   readonly #placesMax: number;
   /** For each source, the functions that evict its holders, oldest first. */
   readonly #holders = new Map<string, Set<() => void>>();
@@ -108,7 +108,7 @@ export class TimeBudget {
   readonly #clock: Clock;
   readonly #share: number;
   readonly #proven = new Set<string>();
-  readonly #places = new StrangerPlaces(waitingMax);
+  readonly #places = new UnauthenticatedSlots(waitingMax);
   /** By source, the next one first. No queue is empty. */
   readonly #queues = new Map<string, Set<() => void>>();
   #balance: Millis;

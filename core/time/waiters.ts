@@ -21,13 +21,13 @@ import { type Deadline, Deadlines } from "./deadlines.ts";
  */
 const waitersMaxDefault = 200_000;
 
-export interface Terms {
+export interface WaitOptions {
   /** On the monotonic clock. */
   readonly deadline: Millis;
   readonly cancel: Cancel | undefined;
 }
 
-export interface Waiter<Entry, Wanted extends Terms, Answer> extends Deadline {
+export interface Waiter<Entry, Wanted extends WaitOptions, Answer> extends Deadline {
   readonly entry: Entry;
   readonly terms: Wanted;
   readonly resolve: (answer: Answer | Promise<Answer>) => void;
@@ -36,7 +36,7 @@ export interface Waiter<Entry, Wanted extends Terms, Answer> extends Deadline {
 }
 
 /** An entry that callers can wait for. */
-export interface Awaited<Entry, Wanted extends Terms, Answer> {
+export interface Awaited<Entry, Wanted extends WaitOptions, Answer> {
   readonly waiters: Set<Waiter<Entry, Wanted, Answer>>;
 }
 
@@ -53,7 +53,7 @@ export interface WaitersOptions<Entry> {
   readonly onCancelled: (entry: Entry) => void;
 }
 
-export class Waiters<Entry extends Awaited<Entry, Wanted, Answer>, Wanted extends Terms, Answer> {
+export class Waiters<Entry extends Awaited<Entry, Wanted, Answer>, Wanted extends WaitOptions, Answer> {
   readonly #max: number;
   readonly #deadlines: Deadlines<Waiter<Entry, Wanted, Answer>>;
   readonly #onCancelled: (entry: Entry) => void;

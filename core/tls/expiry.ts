@@ -48,11 +48,11 @@ export class Expiry {
     add("ca", config.rpc.caFile || config.rpc.caPath, rpc.authorities);
     add("https_ca", config.https.caFile || config.https.caPath, https.authorities);
     this.#lifetimes = all;
-    this.tell();
+    this.emitMetrics();
   }
 
   /** Sets the gauges, in seconds. Warns of each certificate once a day, and when it expires. */
-  tell(): void {
+  emitMetrics(): void {
     const { clock, logger, metrics } = this.#ports;
     for (const lifetime of this.#lifetimes) {
       const { name, source, expiresAt } = lifetime;

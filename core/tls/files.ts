@@ -60,7 +60,7 @@ export async function loadFiles(runtime: Runtime, config: TlsConfig, agent: Uses
 }
 
 /** Throws `config-invalid` if an expired certificate would replace one that peers still accept. */
-export function requireLasting(next: Loaded, current: Loaded, now: EpochMillis): void {
+export function requireNotExpired(next: Loaded, current: Loaded, now: EpochMillis): void {
   for (const surface of ["rpc", "https"] as const) {
     const [before, after] = [current[surface].identity, next[surface].identity];
     if (before !== undefined && after !== undefined && before.expiresAt > now && after.expiresAt <= now)

@@ -13,18 +13,18 @@ import type { AgentConfig } from "../config/config.ts";
 import type { TlsConfig } from "../config/tls.ts";
 import type { ByteStream, Logger, Runtime, SecureStream, Streams, Tls, TlsOptions } from "../ports/mod.ts";
 import { firstByte } from "../rpc/first-byte.ts";
-import type { Gate } from "../rpc/gate.ts";
+import type { TlsAcceptor } from "../rpc/gate.ts";
 import { AgentError, assert, messageOf } from "../types/errors.ts";
 import { sameData } from "../types/same.ts";
 import { Expiry } from "./expiry.ts";
-import { identityOf, type Loaded, loadFiles, noFiles, pathsOf, requireLasting } from "./files.ts";
+import { identityOf, type Loaded, loadFiles, noFiles, pathsOf, requireNotExpired } from "./files.ts";
 import { meshRefusal, type Policy, policyOf, type PolicySources, refusalOf, type TlsSurface } from "./policy.ts";
 
 /** The servers that connections lead to. */
 interface Purpose {
   readonly datacenter: string;
   /** This agent has no certificate yet. The connection serves `callOnce`, without a first byte. */
-  readonly isStranger?: boolean;
+  readonly isUnverified?: boolean;
 }
 
 /** All texts are PEM. */
@@ -69,7 +69,7 @@ export class AgentTls {
   /** Reads the files for {@link use}, and changes nothing. Rejects with `config-invalid`. */
   async load(config: TlsConfig): Promise<Loaded> {
     const loaded = await loadFiles(this.#runtime, config, this.#config);
-    requireLasting(loaded, this.#sources.loaded, this.#runtime.clock.wall());
+    requireNotExpired(loaded, this.#sources.loaded, this.#runtime.clock.wall());
     return loaded;
   }
 
@@ -121,13 +121,13 @@ export class AgentTls {
       edition: () => this.#edition,
       connect: async (to, options) => {
         const stream = await streams.connect(to, options);
-        return this.#policy.dialing.verifyPeer || purpose.isStranger ? this.#dial(stream, purpose) : stream;
+        return this.#policy.dialing.verifyPeer || purpose.isUnverified ? this.#dial(stream, purpose) : stream;
       },
     };
   }
 
   /** For the agent's one server port. */
-  gate(): Gate {
+  acceptor(): TlsAcceptor {
     const serverName = this.#serverName(this.#config.datacenter);
     return {
       secure: (stream, surface) => {
@@ -141,11 +141,11 @@ export class AgentTls {
     };
   }
 
-  async #dial(stream: ByteStream, { datacenter, isStranger }: Purpose): Promise<SecureStream> {
+  async #dial(stream: ByteStream, { datacenter, isUnverified }: Purpose): Promise<SecureStream> {
     const { dialing, verifyServerHostname } = this.#policy;
     assert(dialing.caPem.length > 0, "the machine's authorities never vouch for a server");
     const serverName = this.#serverName(datacenter);
-    stream.write(Uint8Array.of(isStranger ? firstByte.tlsInsecure : firstByte.tls));
+    stream.write(Uint8Array.of(isUnverified ? firstByte.tlsInsecure : firstByte.tls));
     const secure = await this.#port.wrap(stream, "client", {
       ...dialing,
       verifyPeer: true,

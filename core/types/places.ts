@@ -5,7 +5,7 @@
  * next one still finds the other half (Choudhury and Hahne, "Dynamic Queue Length Thresholds for
  * Shared-Memory Packet Switches").
  */
-export class Places {
+export class FairSemaphore {
   readonly #placesMax: number;
   readonly #perClientMax: () => number;
   readonly #taken = new Map<string, number>();

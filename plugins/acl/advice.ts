@@ -19,10 +19,10 @@ const notesMax = 20;
 /** Added to a prefix, this gives a name that has no rule of its own. */
 const unnamed = "\uffff";
 
-export class Advice {
+export class AclExplainer {
   readonly #subject: Caller;
   readonly #counting: readonly Source[];
-  readonly #elsewhere: readonly Source[];
+  readonly #remote: readonly Source[];
   /** The merged rules by their subject, as they were written. */
   readonly #written = new Map<string, Rule>();
   readonly #effective: readonly Rule[];
@@ -30,21 +30,21 @@ export class Advice {
   private constructor(subject: Caller, datacenter: string, sources: readonly Source[], effective: readonly Rule[]) {
     this.#subject = subject;
     this.#counting = sources.filter((source) => countsIn(source, datacenter));
-    this.#elsewhere = sources.filter((source) => !countsIn(source, datacenter));
+    this.#remote = sources.filter((source) => !countsIn(source, datacenter));
     this.#effective = effective;
   }
 
-  static *about(subject: Caller, datacenter: string): Steps<Advice> {
+  static *about(subject: Caller, datacenter: string): Steps<AclExplainer> {
     const { grants } = subject;
     const merged = grants === undefined ? [] : yield* mergeRules(yield* rulesOf(grants, datacenter));
     const effective = merged.filter(({ resource }) => resource !== "intention").concat(yield* withImpliedIntentions(merged));
-    const advice = new Advice(subject, datacenter, grants === undefined ? [] : yield* sourcesOf(grants), effective);
+    const advice = new AclExplainer(subject, datacenter, grants === undefined ? [] : yield* sourcesOf(grants), effective);
     yield* visitAll(merged, (rule) => advice.#written.set(subjectOf(rule), rule));
     return advice;
   }
 
   *explain(permission: Permission): Steps<Explanation> {
-    const { isAllowed, rule } = this.#subject.access.decide(permission);
+    const { isAllowed, rule } = this.#subject.authorizer.decide(permission);
     const answer = { AccessorID: this.#subject.accessor, ...questionOf(permission), Allow: isAllowed };
     const [unreadable] = this.#unreadable();
     if (unreadable !== undefined) return { ...answer, Reason: unreadable, Rule: "", Sources: [], WouldAllow: "", Notes: [] };
@@ -67,7 +67,7 @@ export class Advice {
   /** The least-privilege rules that allow all of `denied`. No name is widened to a prefix. */
   *suggest(denied: readonly Permission[]): Steps<Suggestion> {
     const distinct = new Map(denied.map((permission) => [JSON.stringify(questionOf(permission)), permission]));
-    const open = [...distinct.values()].filter((permission) => !this.#subject.access.decide(permission).isAllowed);
+    const open = [...distinct.values()].filter((permission) => !this.#subject.authorizer.decide(permission).isAllowed);
     const missing: Rule[][] = [];
     for (const permission of open) {
       missing.push(this.#missing(permission));
@@ -115,7 +115,7 @@ export class Advice {
   }
 
   #misplaced({ resource, action, name = "" }: Permission): string[] {
-    return this.#elsewhere
+    return this.#remote
       .filter(({ rules }) => rules?.some((rule) => covers(rule, { resource, name }) && permits(rule, action)))
       .slice(0, notesMax)
       .map((source) => `The ${sourceText(source)} has a rule for this, but counts only in ${source.datacenters.join(", ")}.`);
@@ -149,7 +149,11 @@ export class Advice {
     const stated = new Set(rules.map(subjectOf));
     const mayWrite = (half: Rule): boolean =>
       rules.some((rule) => rule.level === "write" && rule.isPrefix && covers(rule, half)) ||
-      this.#subject.access.allows(half.resource, "write", half.isPrefix || half.name === "*" ? half.name + unnamed : half.name);
+      this.#subject.authorizer.allows(
+        half.resource,
+        "write",
+        half.isPrefix || half.name === "*" ? half.name + unnamed : half.name,
+      );
     const halves = rules.flatMap((rule): Rule[] => {
       if (rule.resource !== "service" && rule.resource !== "intention") return [];
       const half: Rule = { ...rule, resource: rule.resource === "service" ? "intention" : "service", level: "write" };

@@ -14,12 +14,12 @@ import {
   type LeaderRoutine,
   Replication,
   type ReplicationOptions,
-  type Stamping,
+  type IdAndTimeSource,
 } from "../../core/agent/extension.ts";
 import type { AgentConfig, Command } from "../../core/plugin/mod.ts";
 import { type CopiedList, tableCopy, type TableCopyOptions } from "./table-copy.ts";
 
-interface ConfigEntryRoutineOptions extends ReplicationOptions, TableCopyOptions, Stamping {
+interface ConfigEntryRoutineOptions extends ReplicationOptions, TableCopyOptions, IdAndTimeSource {
   readonly currentConfig: () => Pick<AgentConfig, "bootstrapEntries">;
 }
 
@@ -30,9 +30,9 @@ export function configEntryRoutine(options: ConfigEntryRoutineOptions): LeaderRo
 
 /** An entry that does not fit the others is logged, because it must not keep a leader from work. */
 async function bootstrap(options: ConfigEntryRoutineOptions): Promise<void> {
-  const { currentConfig, store, group, logger } = options;
+  const { currentConfig, store, raft, logger } = options;
   async function write(kind: string, name: string, command: Command): Promise<void> {
-    const result = await group.write(command);
+    const result = await raft.write(command);
     if (result.kind === "rejected")
       logger.log("error", "Cannot write an entry of config_entries.bootstrap. Mend it, and reload", {
         kind,

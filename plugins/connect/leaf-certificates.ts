@@ -17,9 +17,9 @@ import {
   BoundedMap,
   clientGone,
   failedWith,
-  type Freshness,
+  type CacheMeta,
   type Millis,
-  Places,
+  FairSemaphore,
   type Runtime,
   toHex,
   Turns,
@@ -49,7 +49,7 @@ const spreadMax: Millis = 30_000;
 type Agent = Pick<AgentApi, "acl" | "cache" | "cluster" | "config" | "tokens">;
 
 /** The age counts from the signing. */
-interface FoundLeaf extends Freshness {
+interface FoundLeaf extends CacheMeta {
   readonly leaf: Leaf;
 }
 
@@ -60,7 +60,7 @@ export class LeafCertificates {
   readonly #holders = new BoundedMap<string, Holder>(leavesMax);
   /** Holders without a certificate yet. Requests that fail must not push out those with one. */
   readonly #pending = new BoundedMap<string, Holder>(signingMax);
-  readonly #signing = new Places(signingMax);
+  readonly #signing = new FairSemaphore(signingMax);
   /** Keys are made one after another. Made together, they would all be encoded in one turn. */
   #made: Promise<unknown> = Promise.resolve();
 

@@ -25,7 +25,7 @@ import {
 import type { AgentApi, ExtensionPoint, Plugin, PluginContext } from "../../core/plugin/mod.ts";
 import { type ApiContext, apiContext, httpRoutes, type Route } from "../http/extension.ts";
 import { setUpAutoEncrypt } from "./auto-encrypt.ts";
-import { Authority } from "./ca/authority.ts";
+import { CaProvider } from "./ca/authority.ts";
 import { Ca } from "./ca/ca.ts";
 import { CaRoutine } from "./ca/leader.ts";
 import { type CaApi, caMethods, remoteCa } from "./ca/rpc.ts";
@@ -74,11 +74,11 @@ function setUpServer({ agent, runtime, logger, rpc, extend }: PluginContext<unkn
   const { clock, crypto } = runtime;
   const currentConfig = () => agent.config;
   const signing = { runtime, currentConfig, logger, tls, catalog, store };
-  const authority = new Authority(signing);
-  const ca = new Ca({ ...signing, authority, datacenters, acl: rpc.acl });
-  extend(queryPrerequisites, authority);
+  const provider = new CaProvider(signing);
+  const ca = new Ca({ ...signing, provider, datacenters, acl: rpc.acl });
+  extend(queryPrerequisites, provider);
 
-  const leading = { clock, crypto, config, currentConfig, tokens, logger, catalog, store, datacenters, authority, group: raft };
+  const leading = { clock, crypto, config, currentConfig, tokens, logger, catalog, store, datacenters, provider, raft };
   for (const routine of [intentionRoutine(leading), new CaRoutine(leading), configEntryRoutine(leading)])
     extend(leaderRoutines, routine);
 

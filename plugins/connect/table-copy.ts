@@ -1,5 +1,11 @@
 /** A round of replication for a table whose list has the whole records. */
-import { type Asking, changeOf, type Copy, type ServerContext, writeAll } from "../../core/agent/extension.ts";
+import {
+  type ReplicationReadOptions,
+  changeOf,
+  type ReplicationRound,
+  type ServerContext,
+  writeAll,
+} from "../../core/agent/extension.ts";
 import {
   AgentError,
   type Clock,
@@ -26,21 +32,21 @@ export interface TableCopyOptions {
   readonly clock: Clock;
   /** This server's store, without its guard. */
   readonly store: Pick<StoreApi, "read">;
-  readonly group: Pick<ServerContext["raft"], "write">;
+  readonly raft: Pick<ServerContext["raft"], "write">;
   readonly datacenters: { store(datacenter: string): Pick<StoreApi, "read" | "readShared"> };
 }
 
 export function tableCopy<Kind extends ListKind>(
   options: TableCopyOptions,
   list: CopiedList<Kind>,
-  asking: Asking,
-): Copy<"rows"> {
+  asking: ReplicationReadOptions,
+): ReplicationRound<"rows"> {
   const primary = options.datacenters.store(asking.datacenter);
 
   async function update(): Promise<{ readonly rows: LogIndex }> {
     const theirs = await primary.read<Kind>(list.query, asking);
     // Hidden records would seem deleted, and one of them may deny something.
-    if (theirs.meta.isNarrowed)
+    if (theirs.meta.isFiltered)
       throw new AgentError("rejected", { message: 'The replication token needs "read" on all services and their intentions' });
     const ours = await options.store.read<Kind>(list.query, { consistency: "stale" });
     const turns = new Turns(options.clock);

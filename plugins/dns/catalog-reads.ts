@@ -17,12 +17,12 @@ import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { failedWith, messageOf } from "../../core/types/errors.ts";
 import type { Steps } from "../../core/types/steps.ts";
-import { type Eventually, then } from "./eventually.ts";
+import { type MaybePromise, then } from "./eventually.ts";
 import { encodedMeta, ServiceView } from "./instances.ts";
 import type { ServiceTarget } from "./names.ts";
 import type { Settings } from "./settings.ts";
 
-export interface CatalogParts {
+export interface CatalogReadsOptions {
   readonly agent: AgentApi;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -55,29 +55,29 @@ const staleAfter = 5000;
 /** In milliseconds. Without `cache_max_age` Consul keeps an execution. */
 const executionAgeMaxDefault = 1000;
 /** In milliseconds. A call to servers that are away fails only after resolvers have given up. */
-const executionPatience = 500;
+const executionTimeout = 500;
 
 export class CatalogReads {
-  readonly #parts: CatalogParts;
+  readonly #options: CatalogReadsOptions;
   readonly #staleQueries: Counter;
   readonly #filling = new Set<string>();
   /** The store answers with the same long list until the catalog changes, so its view is kept. */
   readonly #ofList = new WeakMap<Answers["checkedInstances"], ServiceView>();
   readonly #noInstances: ServiceView;
 
-  constructor(parts: CatalogParts) {
-    this.#parts = parts;
-    this.#noInstances = new ServiceView([], parts.clock);
-    this.#staleQueries = parts.metrics.counter("dns.stale_queries");
+  constructor(options: CatalogReadsOptions) {
+    this.#options = options;
+    this.#noInstances = new ServiceView([], options.clock);
+    this.#staleQueries = options.metrics.counter("dns.stale_queries");
   }
 
   /** The instances of a service that may appear in answers: those without a critical check. */
-  serviceView(target: ServiceTarget, settings: Settings): Eventually<ServiceView> {
+  serviceView(target: ServiceTarget, settings: Settings): MaybePromise<ServiceView> {
     const found = this.#serviceView(target, settings);
     return target.port === "" ? found : then(found, (view) => view.atPort(target.port));
   }
 
-  #serviceView(target: ServiceTarget, settings: Settings): Eventually<ServiceView> {
+  #serviceView(target: ServiceTarget, settings: Settings): MaybePromise<ServiceView> {
     const { onlyPassing } = settings.config.dns;
     const { service, tag, through } = target;
     let query: QueryOf<"checkedInstances"> = { kind: "checkedInstances", service, passingOnly: onlyPassing };
@@ -85,7 +85,7 @@ export class CatalogReads {
     if (through !== undefined) query = { ...query, through };
     const make = (instances: Answers["checkedInstances"]): ServiceView => {
       if (instances.length === 0) return this.#noInstances;
-      const view = this.#ofList.get(instances) ?? new ServiceView(instances.filter(isHealthy), this.#parts.clock);
+      const view = this.#ofList.get(instances) ?? new ServiceView(instances.filter(isHealthy), this.#options.clock);
       this.#ofList.set(instances, view);
       return view;
     };
@@ -96,7 +96,7 @@ export class CatalogReads {
     return this.#view(key, query, make, (instances) => instances.some(isHealthy), settings);
   }
 
-  nodeView(name: string, datacenter: string, settings: Settings): Eventually<NodeView> {
+  nodeView(name: string, datacenter: string, settings: Settings): MaybePromise<NodeView> {
     const query: QueryOf<"nodeServices"> = { kind: "nodeServices", node: name };
     const key = `dns node ${name}`;
     if (usesCache(datacenter, settings)) return this.#cachedView(key, query, datacenter, nodeViewOf, settings);
@@ -105,7 +105,7 @@ export class CatalogReads {
     return this.#view(key, query, nodeViewOf, (found) => found !== undefined, settings);
   }
 
-  addressView(address: string, settings: Settings): Eventually<AddressView> {
+  addressView(address: string, settings: Settings): MaybePromise<AddressView> {
     const query: QueryOf<"byAddress"> = { kind: "byAddress", address };
     const exists = ({ nodes, services }: Answers["byAddress"]) => nodes.length > 0 || services.length > 0;
     return this.#view(`dns address ${address}`, query, addressViewOf, exists, settings);
@@ -118,7 +118,7 @@ export class CatalogReads {
     datacenter: string,
     settings: Settings,
   ): Promise<Executed["answer"] | undefined> {
-    const { cache } = this.#parts.agent;
+    const { cache } = this.#options.agent;
     const { useCache, cacheMaxAge, allowStale, maxStale } = settings.config.dns;
     const options = { consistency: consistencyOf(settings), datacenter, token: this.#token };
     const load = async (): Promise<Executed["answer"] | undefined> => {
@@ -136,14 +136,14 @@ export class CatalogReads {
       token: options.token,
       maxAge: cacheMaxAge || executionAgeMaxDefault,
       staleIfError: allowStale ? maxStale : 0,
-      patience: executionPatience,
+      waitMax: executionTimeout,
     };
     return (await cache.fetch(`dns ${executionKey(execution, options)}`, terms, load)).value;
   }
 
   /** The view that the agent shares under `key`, if it is fresh. */
   #sharedNow<View extends object>(key: string, settings: Settings): View | undefined {
-    const { store, cache } = this.#parts.agent;
+    const { store, cache } = this.#options.agent;
     const { useCache, maxStale } = settings.config.dns;
     const shared = useCache
       ? cache.sharedNow<View>(key, this.#token)
@@ -158,7 +158,7 @@ export class CatalogReads {
     datacenter: string,
     make: (answer: Answers[Kind]) => View,
     settings: Settings,
-  ): Eventually<View> {
+  ): MaybePromise<View> {
     const options = { consistency: consistencyOf(settings), datacenter, token: this.#token };
     const key = `dns ${options.consistency} ${datacenter.length} ${datacenter}${localKey}`;
     const shared = this.#sharedNow<View>(key, settings);
@@ -169,7 +169,7 @@ export class CatalogReads {
       const { list, bytes } = yield* measured(items);
       return sized((query.kind === "nodeServices" ? list[0] : list) as Answers[Kind], bytes);
     }
-    return this.#parts.agent.cache
+    return this.#options.agent.cache
       .readShared({ key, query, options, render, renderLong })
       .then(async (found) =>
         this.#tooStale(stalenessOf(found), settings)
@@ -189,11 +189,11 @@ export class CatalogReads {
     make: (answer: Answers[Kind]) => View,
     exists: (answer: Answers[Kind]) => boolean,
     settings: Settings,
-  ): Eventually<View> {
+  ): MaybePromise<View> {
     const consistency = consistencyOf(settings);
     const shared = this.#sharedNow<View>(key, settings);
     if (shared !== undefined) return shared;
-    const now = this.#parts.agent.store.readNow(query, consistency, this.#token);
+    const now = this.#options.agent.store.readNow(query, consistency, this.#token);
     // An agent that has to ask a server does not share the view: it could not tell how long the
     // view stays fresh. A server keeps long answers itself.
     if (now === undefined || this.#tooStale(now.meta.lastContact, settings))
@@ -212,10 +212,10 @@ export class CatalogReads {
     this.#filling.add(key);
     // The current answer does not wait for this. If it fails, the next question reads the catalog
     // again.
-    this.#parts.agent.store
+    this.#options.agent.store
       .readShared({ key, query, options: { consistency, token: this.#token }, render })
       .catch((error: unknown) =>
-        this.#parts.logger.log("debug", "could not keep what a name stands for", { error: messageOf(error) }),
+        this.#options.logger.log("debug", "could not keep what a name stands for", { error: messageOf(error) }),
       )
       .finally(() => this.#filling.delete(key));
   }
@@ -226,14 +226,14 @@ export class CatalogReads {
     consistency: Consistency,
     settings: Settings,
   ): Promise<Answers[Kind]> {
-    const { store } = this.#parts.agent;
+    const { store } = this.#options.agent;
     const first = await store.read(query, { consistency, datacenter, token: this.#token });
     if (consistency !== "stale" || !this.#tooStale(first.meta.lastContact, settings)) return first.answer;
     return (await store.read(query, { consistency: "default", datacenter, token: this.#token })).answer;
   }
 
   get #token(): string {
-    return this.#parts.agent.tokens.get("dns");
+    return this.#options.agent.tokens.get("dns");
   }
 
   #tooStale(lastContact: number, settings: Settings): boolean {

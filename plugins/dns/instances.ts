@@ -12,7 +12,7 @@ import { type Bytes, toHex } from "../../core/types/bytes.ts";
 import { finish, rowsBetweenPauses, type Steps } from "../../core/types/steps.ts";
 import { shortRowsMax } from "../../core/types/work-limits.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
-import { type Eventually, then } from "./eventually.ts";
+import { type MaybePromise, then } from "./eventually.ts";
 import { encodeTxt, nameFits } from "./message.ts";
 import { addressRecord, type DnsRecord, metaTexts, type Owner, recordTypes, wantsAddress } from "./records.ts";
 import type { Settings } from "./settings.ts";
@@ -55,7 +55,7 @@ export class ServiceView {
   readonly instances: readonly CheckedInstance[];
   readonly #clock: Clock;
   #settings: Settings | undefined;
-  #entries = new Map<EntryKind, Eventually<Entries>>();
+  #entries = new Map<EntryKind, MaybePromise<Entries>>();
   readonly #byPort = new Map<string, ServiceView>();
 
   constructor(instances: readonly CheckedInstance[], clock: Clock) {
@@ -81,7 +81,7 @@ export class ServiceView {
    * `service` and `datacenter` are those of the question. They are always the same for one view. If
    * there are many instances, their entries are made in turns.
    */
-  entries(type: number, service: string, datacenter: string, settings: Settings): Eventually<Entries> {
+  entries(type: number, service: string, datacenter: string, settings: Settings): MaybePromise<Entries> {
     if (this.#settings !== settings) {
       this.#settings = settings;
       this.#entries = new Map();

@@ -13,8 +13,8 @@ import { inTurns } from "../../core/time/turns.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, unreachable } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";
-import { CatalogReads, type CatalogParts, isOwn } from "./catalog-reads.ts";
-import { type Eventually, then } from "./eventually.ts";
+import { CatalogReads, type CatalogReadsOptions, isOwn } from "./catalog-reads.ts";
+import { type MaybePromise, then } from "./eventually.ts";
 import {
   alias,
   bareName,
@@ -64,7 +64,7 @@ export interface Outcome {
   readonly anyFew: boolean;
 }
 
-export interface LookupParts extends CatalogParts {
+export interface DnsLookupOptions extends CatalogReadsOptions {
   /** Undefined if no plugin executes prepared queries. */
   readonly executor: QueryExecutor | undefined;
   readonly clock: Clock;
@@ -91,19 +91,19 @@ const consulService: ServiceTarget = {
 };
 
 export class Lookup {
-  readonly #parts: LookupParts;
+  readonly #options: DnsLookupOptions;
   readonly #catalog: CatalogReads;
 
-  constructor(parts: LookupParts) {
-    this.#parts = parts;
-    this.#catalog = new CatalogReads(parts);
+  constructor(options: DnsLookupOptions) {
+    this.#options = options;
+    this.#catalog = new CatalogReads(options);
   }
 
   /**
    * Finds the records of a name inside our zones, or of an address. Returns undefined if an address
    * belongs to no node or service. Rejects if the catalog cannot be read.
    */
-  find(target: Exclude<Target, { kind: "outside" }>, question: Question, settings: Settings): Eventually<Outcome | undefined> {
+  find(target: Exclude<Target, { kind: "outside" }>, question: Question, settings: Settings): MaybePromise<Outcome | undefined> {
     if (target.kind === "reverse") return this.#reverse(target.address, question, settings);
     switch (question.type) {
       case recordTypes.SOA:
@@ -132,7 +132,7 @@ export class Lookup {
     target: Exclude<Target, { kind: "outside" | "reverse" }>,
     question: Question,
     settings: Settings,
-  ): Eventually<Outcome> {
+  ): MaybePromise<Outcome> {
     switch (target.kind) {
       case "service":
         return then(this.#catalog.serviceView(target, settings), (view) => this.#service(view, target, question, settings));
@@ -153,7 +153,7 @@ export class Lookup {
 
   // Services
 
-  #service(view: ServiceView, target: ServiceTarget, question: Question, settings: Settings): Eventually<Outcome> {
+  #service(view: ServiceView, target: ServiceTarget, question: Question, settings: Settings): MaybePromise<Outcome> {
     if (view.instances.length === 0) return this.missing(settings);
     const made = view.entries(question.type, target.service, target.datacenter || settings.datacenter, settings);
     return then(made, (all) => this.#instances(withoutLoops(all, question.labels), question, settings));
@@ -164,17 +164,17 @@ export class Lookup {
     question: Question,
     settings: Settings,
   ): Promise<Outcome> {
-    const { executor } = this.#parts;
+    const { executor } = this.#options;
     // The query may exist. After NXDOMAIN, a resolver would cache that and ask no other agent.
     if (executor === undefined) return { ...nothing, rcode: rcodes.notImplemented };
     const execution = { idOrName, sourceIp: sourceIpOf(question.host, question.subnet) };
     const answer = await this.#catalog.execute(executor, execution, datacenter, settings);
     if (answer === undefined || answer.instances.length === 0) return this.missing(settings);
-    const entries = await inTurns(this.#parts.clock, preparedEntries(answer, question.type, settings));
+    const entries = await inTurns(this.#options.clock, preparedEntries(answer, question.type, settings));
     return this.#instances(withoutLoops(entries, question.labels), question, settings);
   }
 
-  #instances(entries: Entries, question: Question, settings: Settings): Eventually<Outcome> {
+  #instances(entries: Entries, question: Question, settings: Settings): MaybePromise<Outcome> {
     if (question.type === recordTypes.SRV) {
       const drawn = this.#draw(entries.all, question.answersMax, entries.keepsOrder);
       return then(this.#srvAdditionals(drawn.entries, question, settings), (additionals) =>
@@ -191,10 +191,10 @@ export class Lookup {
     return then(this.#addresses(entries, question, settings), (outcome) => this.#withSoaWhenEmpty(outcome, settings));
   }
 
-  #addresses(entries: Entries, question: Question, settings: Settings): Eventually<Outcome> {
+  #addresses(entries: Entries, question: Question, settings: Settings): MaybePromise<Outcome> {
     const { all, addresses, keepsOrder } = entries;
     if (addresses.list.length === 0) {
-      const host = all.list[keepsOrder ? 0 : below(this.#parts.random, all.list.length)];
+      const host = all.list[keepsOrder ? 0 : below(this.#options.random, all.list.length)];
       return host === undefined ? nothing : this.#alias(host, question, settings);
     }
     const limit = settings.config.dns.aRecordLimit;
@@ -204,14 +204,14 @@ export class Lookup {
     return someInstances(answers, none, drawn.more && !limited);
   }
 
-  #alias(entry: Entry, question: Question, settings: Settings): Eventually<Outcome> {
+  #alias(entry: Entry, question: Question, settings: Settings): MaybePromise<Outcome> {
     return then(this.#hostRecords(entry.host, question, settings), (records) => {
       const following = accompanying(records, entry.answer.ttl, question.edns);
       return someInstances([owned(entry.answer, question.owner), ...following], none, false);
     });
   }
 
-  #srvAdditionals(entries: readonly Entry[], question: Question, settings: Settings): Eventually<DnsRecord[]> {
+  #srvAdditionals(entries: readonly Entry[], question: Question, settings: Settings): MaybePromise<DnsRecord[]> {
     const additionals: DnsRecord[] = [];
     if (entries.every((entry) => entry.host === "")) {
       for (const entry of entries) additionals.push(...entry.additionals);
@@ -245,7 +245,7 @@ export class Lookup {
     // copying the list, it remembers the entries that changed their places.
     const moved = new Map<number, Entry>();
     for (let at = 0; drawn.length < wanted; at++) {
-      const other = keepsOrder ? at : at + below(this.#parts.random, list.length - at);
+      const other = keepsOrder ? at : at + below(this.#options.random, list.length - at);
       const entry = moved.get(other) ?? (list[other] as Entry);
       moved.set(other, moved.get(at) ?? (list[at] as Entry));
       if (seen?.has(entry.key) === true) continue;
@@ -257,7 +257,7 @@ export class Lookup {
 
   // Nodes, addresses, zones
 
-  #node(name: string, datacenter: string, question: Question, settings: Settings): Eventually<Outcome> {
+  #node(name: string, datacenter: string, question: Question, settings: Settings): MaybePromise<Outcome> {
     const { type } = question;
     if (type !== recordTypes.A && type !== recordTypes.AAAA && type !== recordTypes.ANY && type !== recordTypes.TXT)
       return nothing;
@@ -274,7 +274,7 @@ export class Lookup {
     });
   }
 
-  #nodeRecords(node: NodeRecord, datacenter: string, question: Question, settings: Settings): Eventually<readonly DnsRecord[]> {
+  #nodeRecords(node: NodeRecord, datacenter: string, question: Question, settings: Settings): MaybePromise<readonly DnsRecord[]> {
     const remote = settings.config.translateWanAddrs && !isOwn(datacenter, settings);
     const address = nodeAddress(node, question.type, remote);
     const ip = parseUnmappedIp(address);
@@ -285,7 +285,7 @@ export class Lookup {
     return then(records, (following) => [alias(question.owner, settings.nodeTtl, host), ...following]);
   }
 
-  #reverse(address: string | undefined, question: Question, settings: Settings): Eventually<Outcome | undefined> {
+  #reverse(address: string | undefined, question: Question, settings: Settings): MaybePromise<Outcome | undefined> {
     if (address === undefined) return undefined;
     return then(this.#catalog.addressView(address, settings), ({ prefix }): Outcome | undefined => {
       const target = `${prefix}.${settings.datacenter}.${settings.domain}`;
@@ -299,13 +299,13 @@ export class Lookup {
    * Answers SOA and NS questions for any name in our zones, with the SOA record and the name
    * servers.
    */
-  #zone(question: Question, settings: Settings): Eventually<Outcome> {
+  #zone(question: Question, settings: Settings): MaybePromise<Outcome> {
     return then(this.#catalog.serviceView(consulService, settings), (view) => {
       const servers: DnsRecord[] = [];
       const glue: DnsRecord[] = [];
       const nodes = view.instances.map((instance) => instance.node);
       while (nodes.length > 0 && servers.length < nameserversMax) {
-        const [node] = nodes.splice(below(this.#parts.random, nodes.length), 1) as [NodeRecord];
+        const [node] = nodes.splice(below(this.#options.random, nodes.length), 1) as [NodeRecord];
         if (!/^[A-Za-z0-9-]+$/.test(node.node)) continue;
         const name = `${node.node}.node.${settings.datacenter}.${settings.domain}`.toLowerCase();
         const ip = parseUnmappedIp(nodeAddress(node, recordTypes.ANY, false));
@@ -326,7 +326,7 @@ export class Lookup {
       ttl: minTtl,
       primary: settings.primary,
       mailbox: settings.mailbox,
-      numbers: [Math.floor(this.#parts.clock.wall() / 1000), refresh, retry, expire, minTtl],
+      numbers: [Math.floor(this.#options.clock.wall() / 1000), refresh, retry, expire, minTtl],
     };
   }
 
@@ -340,13 +340,13 @@ export class Lookup {
    * The records of a host name that a service or a node has instead of an address. Returns none if
    * the name cannot be resolved.
    */
-  #hostRecords(host: string, question: Question, settings: Settings): Eventually<readonly DnsRecord[]> {
+  #hostRecords(host: string, question: Question, settings: Settings): MaybePromise<readonly DnsRecord[]> {
     const labels = splitName(host);
     if (!insideZones(labels, settings.zones)) {
-      return settings.recursors.length === 0 ? [] : this.#parts.resolve(host, addressTypesFor(question.clientType), settings);
+      return settings.recursors.length === 0 ? [] : this.#options.resolve(host, addressTypesFor(question.clientType), settings);
     }
     if (question.depth < 1) {
-      this.#parts.logger.log("error", "Infinite recursion detected for name, won't perform any CNAME resolution.", {
+      this.#options.logger.log("error", "Infinite recursion detected for name, won't perform any CNAME resolution.", {
         name: host,
       });
       return [];

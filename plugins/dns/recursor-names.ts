@@ -4,7 +4,7 @@
  */
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import type { Clock, Streams } from "../../core/ports/mod.ts";
-import { inTime } from "../../core/time/in-time.ts";
+import { withTimeout } from "../../core/time/in-time.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 
@@ -33,7 +33,7 @@ export class RecursorNames {
   async addressOf(host: string, timeout: Millis): Promise<string> {
     if (parseUnmappedIp(host) !== undefined) return host;
     const known = this.#known.get(host);
-    if (known === undefined) return inTime(this.#clock, timeout, this.#lookUp(host), `lookup ${host}: i/o timeout`);
+    if (known === undefined) return withTimeout(this.#clock, timeout, this.#lookUp(host), `lookup ${host}: i/o timeout`);
     if (this.#clock.monotonic() - known.askedAt >= lookupInterval) {
       known.askedAt = this.#clock.monotonic();
       this.#lookUp(host).catch(() => {}); // the old address remains

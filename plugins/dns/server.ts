@@ -3,8 +3,8 @@ import type { AgentApi } from "../../core/api/agent.ts";
 import type { Clock, Logger, Metrics, Sample } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
-import { Places } from "../../core/types/places.ts";
-import { type Eventually, then } from "./eventually.ts";
+import { FairSemaphore } from "../../core/types/places.ts";
+import { type MaybePromise, then } from "./eventually.ts";
 import { depthMax, type Lookup, type Outcome, rcodeOf } from "./lookup.ts";
 import { decodeQuery, type DnsQuery, questionText, replyFlags, retain } from "./message.ts";
 import { targetOf } from "./names.ts";
@@ -22,7 +22,7 @@ const flagRecursionAvailable = 0x0080;
  */
 const waitingMax = 4096;
 
-export interface ServerParts {
+export interface DnsServerOptions {
   readonly agent: AgentApi;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -32,17 +32,17 @@ export interface ServerParts {
 }
 
 export class DnsServer {
-  readonly #parts: ServerParts;
+  readonly #options: DnsServerOptions;
   readonly #domainQuery: Sample;
   readonly #ptrQuery: Sample;
   #settings: Settings;
-  readonly #waiting = new Places(waitingMax);
+  readonly #waiting = new FairSemaphore(waitingMax);
 
-  constructor(parts: ServerParts) {
-    this.#parts = parts;
-    const labels = { node: parts.agent.config.nodeName };
-    this.#domainQuery = parts.metrics.sample("dns.domain_query", labels);
-    this.#ptrQuery = parts.metrics.sample("dns.ptr_query", labels);
+  constructor(options: DnsServerOptions) {
+    this.#options = options;
+    const labels = { node: options.agent.config.nodeName };
+    this.#domainQuery = options.metrics.sample("dns.domain_query", labels);
+    this.#ptrQuery = options.metrics.sample("dns.ptr_query", labels);
     this.#settings = this.#read();
   }
 
@@ -50,10 +50,10 @@ export class DnsServer {
    * Answers a packet from `host`. Returns undefined if no answer should be sent. The caller may
    * reuse the memory of `packet` after the call. Never throws or rejects.
    */
-  answer(packet: Bytes, transport: Transport, host: string): Eventually<Bytes | undefined> {
-    if (this.#parts.agent.config !== this.#settings.config) this.#settings = this.#read();
+  answer(packet: Bytes, transport: Transport, host: string): MaybePromise<Bytes | undefined> {
+    if (this.#options.agent.config !== this.#settings.config) this.#settings = this.#read();
     const settings = this.#settings;
-    const began = this.#parts.clock.monotonic();
+    const began = this.#options.clock.monotonic();
     const decoded = decodeQuery(packet);
     if (decoded.kind !== "query") return decoded.kind === "refuse" ? decoded.reply : undefined;
     const client = { host, transport };
@@ -82,7 +82,7 @@ export class DnsServer {
     }
   }
 
-  #reply(query: DnsQuery, client: Client, settings: Settings, began: number): Eventually<Bytes | undefined> {
+  #reply(query: DnsQuery, client: Client, settings: Settings, began: number): MaybePromise<Bytes | undefined> {
     const { transport } = client;
     const target = targetOf(query.labels, query.type, settings.zones);
     if (target.kind === "outside") {
@@ -101,7 +101,7 @@ export class DnsServer {
       subnet: query.edns?.subnet,
       depth: depthMax,
     };
-    const outcome = this.#parts.lookup.find(target, question, settings);
+    const outcome = this.#options.lookup.find(target, question, settings);
     const kept = outcome instanceof Promise ? this.#wait(query, client) : query;
     if (kept === undefined) {
       // Nobody waits for the outcome of a dropped question, so its failure must not go unhandled.
@@ -109,7 +109,7 @@ export class DnsServer {
       return undefined;
     }
     return then(outcome, (found) => {
-      const now = this.#parts.clock.monotonic();
+      const now = this.#options.clock.monotonic();
       (target.kind === "reverse" ? this.#ptrQuery : this.#domainQuery).observe(now - began, now);
       if (found === undefined) return this.#recurse(kept, client, settings);
       const echoed = target.kind === "query" && found.rcode === rcodes.success ? scopedToSubnet(kept) : kept;
@@ -117,13 +117,13 @@ export class DnsServer {
     });
   }
 
-  #recurse(query: DnsQuery, client: Client, settings: Settings): Eventually<Bytes | undefined> {
+  #recurse(query: DnsQuery, client: Client, settings: Settings): MaybePromise<Bytes | undefined> {
     const { transport } = client;
     const failed = { ...refused, rcode: rcodes.serverFailure };
     if (settings.recursors.length === 0) return this.#write(query, flagRecursionAvailable, failed, transport, settings);
     const kept = this.#wait(query, client);
     if (kept === undefined) return undefined;
-    const reply = this.#parts.recursors.forward(kept, client, settings);
+    const reply = this.#options.recursors.forward(kept, client, settings);
     return reply.then((found) =>
       found === undefined
         ? this.#write(kept, flagRecursionAvailable, failed, transport, settings)
@@ -136,15 +136,15 @@ export class DnsServer {
    */
   #wait(query: DnsQuery, client: Client): DnsQuery | undefined {
     if (this.#waiting.hasRoom(client.host)) return retain(query);
-    this.#parts.metrics.counter("dns.queries_dropped").add(1);
+    this.#options.metrics.counter("dns.queries_dropped").add(1);
     return undefined;
   }
 
   #failed(error: unknown, query: DnsQuery, transport: Transport, settings: Settings): Bytes {
     const rcode = rcodeOf(error);
     if (rcode === rcodes.nameError)
-      return this.#write(query, flagAuthoritative, this.#parts.lookup.missing(settings), transport, settings);
-    this.#parts.logger.log("error", "rpc error", { question: questionText(query), error: messageOf(error) });
+      return this.#write(query, flagAuthoritative, this.#options.lookup.missing(settings), transport, settings);
+    this.#options.logger.log("error", "rpc error", { question: questionText(query), error: messageOf(error) });
     return this.#write(query, flagAuthoritative, { ...refused, rcode }, transport, settings);
   }
 
@@ -155,9 +155,9 @@ export class DnsServer {
   }
 
   #read(): Settings {
-    const settings = settingsOf(this.#parts.agent.config);
+    const settings = settingsOf(this.#options.agent.config);
     for (const recursor of settings.badRecursors) {
-      this.#parts.logger.log("error", "Invalid recursor address: it must be an IP address or a name, with an optional port", {
+      this.#options.logger.log("error", "Invalid recursor address: it must be an IP address or a name, with an optional port", {
         recursor,
       });
     }

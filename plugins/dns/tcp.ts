@@ -7,10 +7,10 @@
 import type { ByteStream, Clock, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { Places } from "../../core/types/places.ts";
+import { FairSemaphore } from "../../core/types/places.ts";
 import { type FrameReader, framed, readFrame, takeFrame } from "../../core/dns/frames.ts";
 import { headerBytes } from "../../core/dns/packets.ts";
-import { handshakeCost, placesWithin, publicShare, StrangerPlaces, TimeBudget } from "../../core/time/strangers.ts";
+import { handshakeCost, slotsWithin, publicShare, UnauthenticatedSlots, TimeBudget } from "../../core/time/strangers.ts";
 import { SharedTurns } from "../../core/time/turns.ts";
 
 /** The maximum number of open connections. A further one takes the place of an old one. */
@@ -38,15 +38,15 @@ type Secure = (stream: ByteStream) => Promise<ByteStream>;
 export class TcpConnections {
   readonly #service: TcpService;
   readonly #turns: SharedTurns;
-  readonly #places = new Places(Number.POSITIVE_INFINITY, connectionsPerClientMax);
+  readonly #places = new FairSemaphore(Number.POSITIVE_INFINITY, connectionsPerClientMax);
   /** DNS has no credentials, so every connection is unauthenticated. */
-  readonly #strangers: StrangerPlaces;
+  readonly #unauthenticated: UnauthenticatedSlots;
   readonly #handshakeTime: TimeBudget;
 
   constructor(service: TcpService) {
     this.#service = service;
     this.#turns = new SharedTurns(service.clock);
-    this.#strangers = new StrangerPlaces(placesWithin(service.descriptorsMax, connectionsMax));
+    this.#unauthenticated = new UnauthenticatedSlots(slotsWithin(service.descriptorsMax, connectionsMax));
     this.#handshakeTime = new TimeBudget(service.clock, publicShare);
   }
 
@@ -60,7 +60,7 @@ export class TcpConnections {
       refuse();
       return;
     }
-    const leave = this.#strangers.take(client, refuse);
+    const leave = this.#unauthenticated.take(client, refuse);
     // This ends when the stream ends, when the connection is idle for too long, or when the
     // listener closes it.
     void this.#serve(stream, secure).finally(() => {

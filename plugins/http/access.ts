@@ -20,13 +20,13 @@ export function callerOf(agent: AgentApi, request: HttpRequest): Promise<Caller>
 }
 
 /** The header that tells a caller with a token that rows were left out. */
-export function narrowedHeaders(caller: Caller, isNarrowed: boolean): readonly string[] {
-  return isNarrowed && caller.accessor !== anonymous.accessor ? ["X-Consul-Results-Filtered-By-Acls", "true"] : [];
+export function filteredHeaders(caller: Caller, isFiltered: boolean): readonly string[] {
+  return isFiltered && caller.accessor !== anonymous.accessor ? ["X-Consul-Results-Filtered-By-Acls", "true"] : [];
 }
 
 /** `id` must name one of the agent's own checks. */
-export function seesCheck(agent: AgentApi, { access }: Caller, id: string): boolean {
-  return access.decide(checkPermission(agent, "read", id)).isAllowed;
+export function seesCheck(agent: AgentApi, { authorizer }: Caller, id: string): boolean {
+  return authorizer.decide(checkPermission(agent, "read", id)).isAllowed;
 }
 
 /** The permission to demand before the route runs. Undefined if the route sees to that itself. */
@@ -38,7 +38,7 @@ export function permissionFor({ config }: AgentApi, route: Route, method: string
 }
 
 /** Passes a stream on, and ends it as soon as the request's token lacks the permission. */
-export function guardedStream(
+export function authorizedStream(
   agent: AgentApi,
   request: HttpRequest,
   permission: Permission,

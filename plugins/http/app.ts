@@ -19,7 +19,7 @@ import { utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { isBlocked, mayWrite } from "../../core/api/http-access.ts";
 import { escapePath } from "../../core/go/url.ts";
-import { callerOf, guardedStream, permissionFor } from "./access.ts";
+import { callerOf, authorizedStream, permissionFor } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./route.ts";
 import { FetchRequest, fromResponse, toResponse } from "./fetch-request.ts";
@@ -252,7 +252,7 @@ export class HttpApp {
       const handled = await route.handle(request);
       const reply = "arrayBuffer" in handled ? await fromResponse(handled, streams) : handled;
       if (permission === undefined || reply.stream === undefined) return reply;
-      return { ...reply, stream: guardedStream(agent, request, permission, reply.stream) };
+      return { ...reply, stream: authorizedStream(agent, request, permission, reply.stream) };
     } catch (error) {
       logError(this.#context, request, error);
       return errorReply(error);

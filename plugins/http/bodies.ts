@@ -33,7 +33,7 @@ import {
   uint64,
 } from "../../core/go/json-decode.ts";
 import { JsonError, readJson } from "../../core/go/json.ts";
-import { Refusal } from "./reply.ts";
+import { HttpError } from "./reply.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 
 /** The maximum size of a JSON body. Transactions have their own limit. */
@@ -68,7 +68,7 @@ export function decodeOrRefuse<Value>(act: () => Value): Value {
   try {
     return act();
   } catch (error) {
-    if (error instanceof JsonError) throw new Refusal(400, `Request decode failed: ${enterpriseHint(error.message)}`);
+    if (error instanceof JsonError) throw new HttpError(400, `Request decode failed: ${enterpriseHint(error.message)}`);
     throw error;
   }
 }

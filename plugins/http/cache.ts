@@ -1,15 +1,15 @@
 /** The headers of the agent's cache: Cache-Control in requests, X-Cache and Age in replies. */
-import type { FetchTerms, Freshness } from "../../core/api/cache.ts";
+import type { FetchOptions, CacheMeta } from "../../core/api/cache.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { HttpRequest } from "./route.ts";
-import { Refusal } from "./reply.ts";
+import { HttpError } from "./reply.ts";
 
-export function cacheHeaders({ isHit, age }: Freshness): string[] {
+export function cacheHeaders({ isHit, age }: CacheMeta): string[] {
   return isHit ? ["X-Cache", "HIT", "Age", String(Math.trunc(age / 1000))] : ["X-Cache", "MISS"];
 }
 
 /** Ignores unknown directives and negative times, as Consul does. Throws {@link Refusal}. */
-export function cacheControlOf(request: HttpRequest): Omit<FetchTerms, "token"> {
+export function cacheControlOf(request: HttpRequest): Omit<FetchOptions, "token"> {
   let maxAge: Millis | undefined;
   let staleIfError: Millis | undefined;
   let mustRevalidate = false;
@@ -23,6 +23,6 @@ export function cacheControlOf(request: HttpRequest): Omit<FetchTerms, "token"> 
 }
 
 function millisOf(seconds: string): Millis | undefined {
-  if (!/^[+-]?\d+$/.test(seconds)) throw new Refusal(400, "Invalid Cache-Control header.");
+  if (!/^[+-]?\d+$/.test(seconds)) throw new HttpError(400, "Invalid Cache-Control header.");
   return Number(seconds) < 0 ? undefined : 1000 * Number(seconds);
 }

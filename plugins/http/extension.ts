@@ -21,7 +21,7 @@ export { readToken } from "./token.ts";
 
 // Replies. `serveShared` answers blocking queries, and renders once for all who ask the same.
 export { type ApiContext, apiContext, serveShared } from "./context.ts";
-export { blockedReply, jsonBody, jsonReply, Refusal } from "./reply.ts";
+export { blockedReply, jsonBody, jsonReply, HttpError } from "./reply.ts";
 export { runsJson } from "./routes/since.ts";
 export { rendered } from "./shared.ts";
 

@@ -4,7 +4,7 @@ import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { formatDuration } from "../../core/go/duration.ts";
-import { Refusal } from "./reply.ts";
+import { HttpError } from "./reply.ts";
 
 interface Logged {
   readonly method: string;
@@ -54,7 +54,7 @@ const unlogged: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 export function logError(context: { readonly logger: Logger }, request: Logged, error: unknown): void {
-  if (error instanceof Refusal || (error instanceof AgentError && unlogged.has(error.code))) return;
+  if (error instanceof HttpError || (error instanceof AgentError && unlogged.has(error.code))) return;
   context.logger.log("error", "Request error", { ...fieldsOf(request), error: withShortAccessor(messageOf(error), request) });
 }
 

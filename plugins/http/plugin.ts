@@ -39,10 +39,10 @@ const headerBytesMax = 1024 * 1024 + 4096;
 export const httpPlugin: Plugin = {
   name: "http",
   needs: ["httpServer"],
-  setup: (context) => new HttpSurface(context),
+  setup: (context) => new HttpService(context),
 };
 
-class HttpSurface implements Lifecycle {
+class HttpService implements Lifecycle {
   readonly #context: PluginContext<undefined>;
   readonly #listeners: HttpListener[] = [];
   readonly #closing = new CancelSource();

@@ -11,7 +11,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import { cacheControlOf } from "./cache.ts";
 import type { HttpRequest } from "./route.ts";
 import { parseBool, parseUint64 } from "../../core/go/numbers.ts";
-import { Refusal } from "./reply.ts";
+import { HttpError } from "./reply.ts";
 import { isPrintable } from "./target.ts";
 import { readToken } from "./token.ts";
 
@@ -64,7 +64,7 @@ function readConsistency(request: HttpRequest, agent: AgentApi, scope: "discover
   const bound = query.get("max_stale");
   if (bound !== "") {
     const duration = parseDuration(bound);
-    if (duration.kind === "invalid") throw new Refusal(400, `Invalid max_stale value ${goQuote(bound)}`);
+    if (duration.kind === "invalid") throw new HttpError(400, `Invalid max_stale value ${goQuote(bound)}`);
     if (duration.millis > 0) {
       maxStale = duration.millis;
       stale = true;
@@ -75,8 +75,8 @@ function readConsistency(request: HttpRequest, agent: AgentApi, scope: "discover
     maxStale = agent.config.discoveryMaxStale;
     stale = true;
   }
-  if (stale && consistent) throw new Refusal(400, "Cannot specify ?stale with ?consistent, conflicting semantics.");
-  if (cached && consistent) throw new Refusal(400, "Cannot specify ?cached with ?consistent, conflicting semantics.");
+  if (stale && consistent) throw new HttpError(400, "Cannot specify ?stale with ?consistent, conflicting semantics.");
+  if (cached && consistent) throw new HttpError(400, "Cannot specify ?cached with ?consistent, conflicting semantics.");
   const consistency: Consistency = stale ? "stale" : consistent ? "consistent" : "default";
   return { consistency, cached, maxStale };
 }
@@ -87,7 +87,7 @@ function readBlocking(request: HttpRequest): Blocking | undefined {
   const index = query.get("index");
   if (index === "") return undefined;
   const parsed = parseUint64(index, 10);
-  if ("error" in parsed) throw new Refusal(400, "Invalid index");
+  if ("error" in parsed) throw new HttpError(400, "Invalid index");
   const minIndex = Number(parsed.value);
   return minIndex === 0 ? undefined : { minIndex, wait, cancel: request.cancel };
 }
@@ -96,7 +96,7 @@ function readBlocking(request: HttpRequest): Blocking | undefined {
 export function parseWait(wait: string): Millis {
   if (wait === "") return 0;
   const duration = parseDuration(wait);
-  if (duration.kind === "invalid") throw new Refusal(400, "Invalid wait time");
+  if (duration.kind === "invalid") throw new HttpError(400, "Invalid wait time");
   return Math.max(0, duration.millis);
 }
 
@@ -147,10 +147,10 @@ const otherParts: readonly {
 export function refuseNamespace(request: HttpRequest): void {
   for (const { header, parameters, why } of otherParts) {
     if (header !== undefined && !isDefault(request.header(header.toLowerCase())))
-      throw new Refusal(400, `Bad request: Invalid header: "${header}" - ${why}`);
+      throw new HttpError(400, `Bad request: Invalid header: "${header}" - ${why}`);
     for (const parameter of parameters)
       if (!isDefault(request.query.get(parameter)))
-        throw new Refusal(400, `Bad request: Invalid query parameter: "${parameter}" - ${why}`);
+        throw new HttpError(400, `Bad request: Invalid query parameter: "${parameter}" - ${why}`);
   }
 }
 
@@ -194,13 +194,13 @@ export function readNear(request: HttpRequest, agent: AgentApi): string | undefi
 export function refuseUnprintableName({ rest }: HttpRequest, { http }: AgentConfig): void {
   if (!http.unprintableCharFilter || isPrintable(rest)) return;
   const remedy = "Remove it, or set disable_http_unprintable_char_filter.";
-  throw new Refusal(400, `The name ${goQuote(rest)} has an unprintable character. ${remedy}`);
+  throw new HttpError(400, `The name ${goQuote(rest)} has an unprintable character. ${remedy}`);
 }
 
 export function readEnable(request: HttpRequest): boolean {
   const { query } = request;
-  if (!query.has("enable")) throw new Refusal(400, "Missing value for enable");
+  if (!query.has("enable")) throw new HttpError(400, "Missing value for enable");
   const enable = parseBool(query.get("enable"));
-  if ("error" in enable) throw new Refusal(400, `Invalid value for enable: ${goQuote(query.get("enable"))}`);
+  if ("error" in enable) throw new HttpError(400, `Invalid value for enable: ${goQuote(query.get("enable"))}`);
   return enable.value;
 }

@@ -61,7 +61,7 @@ function sharedJson(json: string): SharedReply {
 }
 
 /** An error with its own status, for cases in which Consul writes the reply itself. */
-export class Refusal extends Error {
+export class HttpError extends Error {
   readonly status: number;
   /** Headers besides the content type. */
   readonly headers: readonly string[];
@@ -89,7 +89,7 @@ const statusOf: Readonly<Partial<Record<ErrorCode, number>>> = {
  * reply to a rate limit has no text.
  */
 export function errorReply(error: unknown, headers: readonly string[] = []): HttpReply {
-  if (error instanceof Refusal) return textReply(error.status, error.message, [...error.headers, ...headers]);
+  if (error instanceof HttpError) return textReply(error.status, error.message, [...error.headers, ...headers]);
   const status = error instanceof AgentError ? (statusOf[error.code] ?? 500) : 500;
   return textReply(status, status === 429 ? "" : messageOf(error), headers);
 }

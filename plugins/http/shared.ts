@@ -166,7 +166,7 @@ export function leaderHeaders(meta: ReadMeta): string[] {
     meta.knownLeader ? "true" : "false",
     "X-Consul-Lastcontact",
     String(Math.trunc(meta.lastContact)),
-    ...(meta.isNarrowed ? ["X-Consul-Results-Filtered-By-Acls", "true"] : []),
+    ...(meta.isFiltered ? ["X-Consul-Results-Filtered-By-Acls", "true"] : []),
   ];
 }
 

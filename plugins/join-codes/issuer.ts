@@ -12,7 +12,7 @@ import {
   type JoinCodeUse,
   listed,
   type ListedJoinCode,
-  type Obstacle,
+  type EnrollmentRejection,
   openRequest,
   type ProvenRequest,
   type RedeemAnswer,
@@ -101,7 +101,7 @@ export class ServerIssuer {
     return request.answer(outcome);
   }
 
-  async #admit(id: string, request: ProvenRequest): Promise<Partial<Grant> | Denial | Obstacle> {
+  async #admit(id: string, request: ProvenRequest): Promise<Partial<Grant> | Denial | EnrollmentRejection> {
     const { agent, clock, crypto, server } = this.#options;
     const { catalog, store, members } = server;
     const agentTokens = new ClientTokens({ clock, crypto, catalog, store, members, config: agent.config });

@@ -14,7 +14,7 @@ import {
   httpRoutes,
   isPretty,
   jsonReply,
-  Refusal,
+  HttpError,
   type Route,
   writeOptions,
 } from "../http/extension.ts";
@@ -38,7 +38,7 @@ export const joinCodesPlugin: Plugin = {
 function joinCodeRoutes({ agent, rpc }: PluginContext<undefined>): readonly Route[] {
   const refuseOtherDatacenter = ({ query }: HttpRequest): void => {
     if (!["", agent.config.datacenter].includes(query.get("dc")))
-      throw new Refusal(400, "Only the agents of a datacenter manage its join codes. Ask one of them");
+      throw new HttpError(400, "Only the agents of a datacenter manage its join codes. Ask one of them");
   };
   const admitted = (request: HttpRequest, permissions: readonly Permission[]) =>
     admit(agent, { token: writeOptions(request, agent).token ?? "" }, permissions);
@@ -77,6 +77,6 @@ function joinCodeRoutes({ agent, rpc }: PluginContext<undefined>): readonly Rout
 
 function readTerms({ query }: HttpRequest): JoinCodeTerms {
   const ttl = parseDuration(query.get("ttl") || `${defaultTerms.ttl}ms`);
-  if (ttl.kind === "invalid") throw new Refusal(400, `Invalid ttl: ${ttl.problem}`);
+  if (ttl.kind === "invalid") throw new HttpError(400, `Invalid ttl: ${ttl.problem}`);
   return { ttl: ttl.millis, usesMax: Number(query.get("uses") || defaultTerms.usesMax) };
 }

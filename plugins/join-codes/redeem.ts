@@ -7,7 +7,7 @@ import {
   firstByte,
   type Grant,
   isOnLoopback,
-  type Obstacle,
+  type EnrollmentRejection,
   openAnswer,
   redeemPath,
   type RedeemRequest,
@@ -52,7 +52,7 @@ interface TlsEnrollment extends Enrollment {
   readonly tlsFault?: string | undefined;
 }
 
-function explain(reason: Denial | Obstacle, { issuer, node, tlsFault }: TlsEnrollment): string {
+function explain(reason: Denial | EnrollmentRejection, { issuer, node, tlsFault }: TlsEnrollment): string {
   const again = "Then start it again with the same code";
   switch (reason) {
     case "needs-tls": {
@@ -98,7 +98,7 @@ export async function redeem(
   }
 }
 
-async function ask(enrollment: TlsEnrollment, runtime: EnrollRuntime): Promise<Grant | Denial | Obstacle> {
+async function ask(enrollment: TlsEnrollment, runtime: EnrollRuntime): Promise<Grant | Denial | EnrollmentRejection> {
   const { issuer } = enrollment;
   const web = runtime.crypto.web();
   const request = await sealRequest(web, enrollment);

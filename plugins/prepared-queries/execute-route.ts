@@ -12,7 +12,7 @@ import {
   type CheckedInstance,
   type Consistency,
   formatIp,
-  type Freshness,
+  type CacheMeta,
   inTurns,
   parseBool,
   parseSocketIp,
@@ -57,7 +57,7 @@ export interface QueryContext extends ApiContext {
 interface Provenance {
   readonly meta: ReadMeta;
   readonly consistency: Consistency;
-  readonly cached?: Freshness;
+  readonly cached?: CacheMeta;
 }
 
 export async function execute(context: QueryContext, request: HttpRequest, execution: Execution): Promise<HttpReply> {

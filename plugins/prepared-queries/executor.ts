@@ -13,7 +13,7 @@ import {
   type Rpc,
   type ServerContext,
   type ServiceQuery,
-  tokenForElsewhere,
+  tokenForRemote,
 } from "../../core/agent/extension.ts";
 import {
   type Clock,
@@ -96,7 +96,7 @@ export class ServerExecutor implements ExecutionHandler {
 
   async #failOver(query: PreparedQuery, extent: Extent, options: ReadOptions, here: Executed): Promise<Executed> {
     const { rpc, server, logger } = this.#options;
-    const token = await tokenForElsewhere(rpc.acl, query.token || options.token);
+    const token = await tokenForRemote(rpc.acl, query.token || options.token);
     const call = executeRemoteCall(query, extent);
     let last = here;
     let failovers = 0;

@@ -109,8 +109,8 @@ async function requireOwnToken(owner: Owner, { kind, id }: Repair, needed: Permi
   const { local, tokens } = owner.agent;
   const service = kind === "maintenance" ? undefined : local.services.get(id);
   try {
-    const { access } = await owner.rpc.acl.resolve(service === undefined ? tokens.get("agent") : tokenOf(service, tokens));
-    if (access.decide(needed).isAllowed) return;
+    const { authorizer } = await owner.rpc.acl.resolve(service === undefined ? tokens.get("agent") : tokenOf(service, tokens));
+    if (authorizer.decide(needed).isAllowed) return;
   } catch (error) {
     if (!failedWith(error, "permission-denied")) throw error;
   }

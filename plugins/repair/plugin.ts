@@ -18,7 +18,7 @@ import {
   isBlocked,
   isPretty,
   jsonReply,
-  Refusal,
+  HttpError,
   readEnable,
   refuseNamespace,
   runsJson,
@@ -53,7 +53,7 @@ async function serve(agent: AgentApi, repairs: Repairs, request: HttpRequest): P
   const { method, path } = ownRequest(wanted);
   if (isBlocked(agent.config, path)) return blockedReply;
   // A change that came as a GET would get past `allow_write_http_from`.
-  if (request.method !== method) throw new Refusal(405, `method ${request.method} not allowed`, ["Allow", `OPTIONS,${method}`]);
+  if (request.method !== method) throw new HttpError(405, `method ${request.method} not allowed`, ["Allow", `OPTIONS,${method}`]);
   refuseNamespace(request);
   const { at, runs } = await repairs.carryOut(
     {
@@ -69,7 +69,7 @@ async function serve(agent: AgentApi, repairs: Repairs, request: HttpRequest): P
 
 function readPath(rest: string): Pick<Repair, "kind" | "node" | "id"> {
   const [, node, kind = "maintenance", id = ""] = pathPattern.exec(rest) ?? [];
-  if (node === undefined) throw new Refusal(404, `After /v1/agent/on/NODE/ comes ${withId.join("/ID, ")}/ID or maintenance.`);
+  if (node === undefined) throw new HttpError(404, `After /v1/agent/on/NODE/ comes ${withId.join("/ID, ")}/ID or maintenance.`);
   return { kind: kind as Repair["kind"], node, id };
 }
 

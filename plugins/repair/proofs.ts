@@ -7,7 +7,7 @@
  */
 import { denial } from "../../core/agent/extension.ts";
 import {
-  type Access,
+  type Authorizer,
   type AclApi,
   AgentError,
   actionOf,
@@ -71,7 +71,7 @@ export class Proofs {
     const caller = await acl.resolve(token);
     // Unauthorized callers must not use up the calls, or tell by the time of the answer that a node
     // exists.
-    if (!mayConcern(caller.access, repair)) throw deniedOrMissing(caller, repair);
+    if (!mayConcern(caller.authorizer, repair)) throw deniedOrMissing(caller, repair);
     const secret = uuid(crypto);
     const pending: Pending = { repair, caller };
     this.#pending.set(secret, pending);
@@ -93,28 +93,31 @@ export class Proofs {
     const action = actionOf(repair);
     pending.needed =
       service === "" ? { resource: "node", action, name: repair.node } : { resource: "service", action, name: service };
-    return pending.caller.access.decide(pending.needed).isAllowed;
+    return pending.caller.authorizer.decide(pending.needed).isAllowed;
   }
 
   #errorToShow(error: unknown, { repair, caller, needed }: Pending): unknown {
-    const { access } = caller;
-    const seesNode = access.allows("node", "read", repair.node);
+    const { authorizer } = caller;
+    const seesNode = authorizer.allows("node", "read", repair.node);
     if (needed === undefined) {
       // If only missing things were answered with 404, a denial would show that a hidden one
       // exists.
-      const seesAll = access.allowsAll("node", "read") && (repair.kind === "maintenance" || access.allowsAll("service", "read"));
+      const seesAll =
+        authorizer.allowsAll("node", "read") && (repair.kind === "maintenance" || authorizer.allowsAll("service", "read"));
       return (failedWith(error, "not-found") ? seesAll : seesNode) ? error : deniedOrMissing(caller, repair);
     }
-    if (access.decide(needed).isAllowed) return error;
-    if (seesNode && access.allows(needed.resource, "read", needed.name)) this.#options.acl.demand(caller, needed);
+    if (authorizer.decide(needed).isAllowed) return error;
+    if (seesNode && authorizer.allows(needed.resource, "read", needed.name)) this.#options.acl.demand(caller, needed);
     return deniedOrMissing(caller, repair);
   }
 }
 
 /** False if the token can have no permission to anything on the node. */
-function mayConcern(access: Access, { node }: Repair): boolean {
+function mayConcern(authorizer: Authorizer, { node }: Repair): boolean {
   return (
-    access.allows("node", "read", node) || access.allows("service", "read", "") || access.hasRuleBelow("service", "read", "")
+    authorizer.allows("node", "read", node) ||
+    authorizer.allows("service", "read", "") ||
+    authorizer.hasRuleBelow("service", "read", "")
   );
 }
 

@@ -10,7 +10,7 @@ import type { Cancel } from "../../core/types/cancel.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { WatchHandler, WatchRequest } from "./definition.ts";
-import type { News } from "./watch.ts";
+import type { WatchUpdate } from "./watch.ts";
 
 export interface HandlerPorts {
   readonly processes?: ProcessRunner;
@@ -31,7 +31,7 @@ export const programTimeout: Millis = 24 * 3_600_000;
 /** The same limit as in Go's HTTP client. */
 const redirectsMax = 10;
 
-export async function runHandler(handler: WatchHandler, news: News, ports: HandlerPorts, cancel: Cancel): Promise<void> {
+export async function runHandler(handler: WatchHandler, news: WatchUpdate, ports: HandlerPorts, cancel: Cancel): Promise<void> {
   switch (handler.kind) {
     case "program":
       return runProgram(handler.argv, handler.argv, news, ports, cancel);
@@ -47,7 +47,7 @@ export async function runHandler(handler: WatchHandler, news: News, ports: Handl
 async function runProgram(
   argv: readonly [string, ...string[]],
   shown: string | readonly string[],
-  { index, shown: state }: News,
+  { index, shown: state }: WatchUpdate,
   { processes, logger }: HandlerPorts,
   cancel: Cancel,
 ): Promise<void> {
@@ -87,7 +87,7 @@ function problemOf(result: CommandResult): string | undefined {
 
 async function sendNews(
   request: WatchRequest,
-  { index, shown }: News,
+  { index, shown }: WatchUpdate,
   { httpClient, logger }: HandlerPorts,
   cancel: Cancel,
 ): Promise<void> {

@@ -49,7 +49,7 @@ export interface FollowOptions {
   readonly retryMax?: Millis;
 }
 
-export interface News {
+export interface WatchUpdate {
   /**
    * Becomes CONSUL_INDEX for the handler. It needs 64 bits because the index of an event list is a
    * hash.
@@ -62,14 +62,14 @@ export interface News {
  * Yields the current content, then every new one, until it is cancelled. Reports each failure to
  * `onFailure` and tries again after an increasing backoff.
  */
-export async function* followState(options: FollowOptions): AsyncGenerator<News> {
+export async function* followState(options: FollowOptions): AsyncGenerator<WatchUpdate> {
   const { watch, ask, clock, cancel, onFailure, retryMax = retryMaxDefault } = options;
   let index = 0n;
   let hash = "";
   let last: string | undefined;
   let failures = 0;
   while (!cancel.aborted) {
-    let answer: News;
+    let answer: WatchUpdate;
     try {
       answer = read(
         await ask({ ...watch.query, ...(index > 0n && { index: String(index) }), ...(hash !== "" && { hash }) }),
@@ -105,7 +105,7 @@ export async function* followState(options: FollowOptions): AsyncGenerator<News>
 }
 
 /** Throws errors with the text of Consul's client. */
-function read({ status, index, body }: WatchAnswer, watch: WatchQuery): News {
+function read({ status, index, body }: WatchAnswer, watch: WatchQuery): WatchUpdate {
   const hasIndex = watch.blocksByHash !== true;
   if (status !== 200 && !(status === 404 && hasIndex)) throw failed(`Unexpected response code: ${status} (${text(body)})`);
   const reached = index !== undefined && /^\d{1,20}$/.test(index) ? BigInt(index) : 0n;

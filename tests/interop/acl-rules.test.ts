@@ -83,14 +83,14 @@ for (const defaultPolicy of ["deny", "allow"] as const) {
         links.push({ ID: JSON.parse(body).ID });
       }
       const { SecretID } = JSON.parse((await send("PUT", "/v1/acl/token", { Policies: links })).body);
-      const { access } = callerWith(grantsWith(texts), defaultPolicy);
+      const { authorizer } = callerWith(grantsWith(texts), defaultPolicy);
       for (let at = 0; at < permissions.length; at += 64) {
         const asked = permissions.slice(at, at + 64);
         const theirs = JSON.parse((await send("POST", "/v1/internal/acl/authorize", asked.map(questionOf), SecretID)).body);
         assert.deepEqual(
           asked.filter((permission, row) => {
             const { resource, action, name = "" } = permission;
-            const { isAllowed, rule } = access.decide(permission);
+            const { isAllowed, rule } = authorizer.decide(permission);
             // Consul lets another spelling of a protected name pass (docs/differences.md).
             const isRespelled = action === "write" && /node|service/.test(resource) && !name.startsWith(rule?.name ?? "");
             return isAllowed !== (theirs[row].Allow && !isRespelled);

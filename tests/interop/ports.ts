@@ -32,7 +32,7 @@ export function realPorts(seed: string, lines: string[] = []) {
     streams: createStreams({
       clock,
       names: () => assert.fail("all addresses are literal"),
-      admission: new Admission(() => undefined, { tell() {} }),
+      admission: new Admission(() => undefined, { log() {} }),
       shortages: new Shortages(clock, keepingLogger(lines)),
     }),
     logger: keepingLogger(lines),

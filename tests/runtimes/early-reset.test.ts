@@ -21,7 +21,7 @@ function askAndReset(port: number): void {
 describe("an HTTP client that resets its connection at once", () => {
   it("does not pass for a client of a Unix socket", async () => {
     const hosts = new Set<string>();
-    const listener = await createHttpServer(createClock(), silent, new Admission(() => undefined, { tell() {} })).serve({
+    const listener = await createHttpServer(createClock(), silent, new Admission(() => undefined, { log() {} })).serve({
       at: { host: "127.0.0.1", port: 0 },
       fetch: () => assert.fail("`direct` answers all"),
       direct({ from }) {

@@ -59,7 +59,7 @@ const silent = { log() {}, enabled: () => false, child: () => silent };
 
 async function serving(act: (dial: () => Promise<ByteStream>, clock: HandClock) => Promise<void>): Promise<void> {
   const clock = new HandClock();
-  const admission = new Admission(() => undefined, { tell() {} });
+  const admission = new Admission(() => undefined, { log() {} });
   const streams = createStreams({
     clock: createClock(),
     names: () => assert.fail("all addresses are literal"),

@@ -8,7 +8,7 @@ import { assert, it } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
 
 it("the oldest silent connection to the HTTPS port is closed when they have an eighth of the descriptors", async () => {
-  const admission = new Admission(() => 64, { tell() {} });
+  const admission = new Admission(() => 64, { log() {} });
   const listener = await createHttpServer(createClock(), silent, admission).serve({
     at: { host: "127.0.0.1", port: 0 },
     fetch: () => assert.fail("no request comes"),

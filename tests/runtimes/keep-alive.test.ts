@@ -26,7 +26,7 @@ function timersOf(ports: readonly number[]): string[] {
 if (process.platform === "linux")
   describe("a quiet connection", () => {
     const clock = createClock();
-    const admission = new Admission(() => undefined, { tell() {} });
+    const admission = new Admission(() => undefined, { log() {} });
     const shortages = new Shortages(clock, silent);
     const streams = createStreams({ clock, names: () => assert.fail("all addresses are literal"), admission, shortages });
     const at = { host: "127.0.0.1", port: 0 };

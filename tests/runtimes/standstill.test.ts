@@ -4,7 +4,7 @@ import { lastingListeners } from "../../adapters/deno/lasting-listener.ts";
 import { createRuntime as createDenoRuntime } from "../../adapters/deno/runtime.ts";
 import { createRuntime as createNodeRuntime } from "../../adapters/node/runtime.ts";
 import { connectSocket } from "../../adapters/node-api/streams.ts";
-import { ListeningClock } from "../../core/time/listening-clock.ts";
+import { PauseAwareClock } from "../../core/time/listening-clock.ts";
 import { deferred } from "../contract/subject.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
@@ -20,7 +20,7 @@ describe("a connection that is made while the process is paused", () => {
       return { cancel: () => void timers.delete(fire) };
     };
     const plain = { monotonic: () => now, wall: () => now, after };
-    const clock = { ...plain, listening: new ListeningClock(plain) };
+    const clock = { ...plain, listening: new PauseAwareClock(plain) };
     const connected = connectSocket(clock, () => assert.fail("the address is literal"), listener.local, { timeout: 1000 });
     // Timers fire before the runtime looks at its sockets.
     now = 5000;

@@ -19,7 +19,7 @@ export const foundingMutations: readonly Mutation[] = [
   one(
     "a promise is not durable",
     "core/agent/founding/record.ts",
-    "save: (record) => files.put(foundingName, encodeRecord(record)),",
+    "save: (record) => files.put(recordName, encodeRecord(record)),",
     "save: async () => {},",
   ),
   one(

@@ -16,11 +16,11 @@
  * is soon in a group.
  */
 import { World } from "../../adapters/sim/world.ts";
-import { Founding } from "../../core/agent/founding/founding.ts";
+import { Bootstrap } from "../../core/agent/founding/founding.ts";
 import { decodeRequest, encodeRequest } from "../../core/agent/server/peer-requests.ts";
 import { belongs } from "../../core/agent/leader/autopilot.ts";
 import { decode, encode } from "../../core/codec/cbor.ts";
-import type { FoundingMessage } from "../../core/agent/founding/messages.ts";
+import type { BootstrapMessage } from "../../core/agent/founding/messages.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import { below, between, type Random, shuffle } from "../../core/ports/random.ts";
@@ -68,7 +68,7 @@ class Server {
   /** The content of the file on the disk. */
   file: Bytes | undefined;
   group: Group | undefined;
-  founder: Founding | undefined;
+  founder: Bootstrap | undefined;
   backlog: (() => void)[] | undefined;
 
   constructor(swarm: Swarm, id: NodeId) {
@@ -83,7 +83,7 @@ class Server {
     this.heard.clear();
     const { life } = this;
     const isOfGroup = (): boolean => this.group !== undefined;
-    const founder = new Founding({
+    const founder = new Bootstrap({
       clock: this.#clock(),
       random: swarm.random.fork(`${id} life ${life}`),
       logger: swarm.logger(this),
@@ -91,18 +91,18 @@ class Server {
       nodeId: id,
       config: { datacenter: "dc1", bootstrapExpect: swarm.expect, readReplica: false },
       members: { members: () => swarm.members(this) },
-      group: {
+      raft: {
         get hasData() {
           return isOfGroup();
         },
-        found: (servers) => swarm.founded(this, servers),
+        bootstrap: (servers) => swarm.founded(this, servers),
       },
       requests: {
         ask: async (to, request, timeout) => {
           const bytes = await swarm.request(this, to, timeout, async (server) => {
             const read = decodeRequest(encodeRequest(request));
             if (read?.kind !== "founding") throw new Error("a request that cannot be read");
-            this.swarm.tell(id, `asks ${to}: ${describe(read.message as FoundingMessage)}`);
+            this.swarm.tell(id, `asks ${to}: ${describe(read.message as BootstrapMessage)}`);
             const answer = await server.answer(id, read.message);
             this.swarm.tell(to, `answers ${id}: ${answer.kind}`);
             return encode(answer);
@@ -269,7 +269,7 @@ class Swarm {
   }
 
   /** A question and its answer. Each has its own delay, which may exceed every timeout. */
-  request(from: Server, to: NodeId, timeout: Millis, act: (server: Founding) => Promise<Bytes>): Promise<Bytes> {
+  request(from: Server, to: NodeId, timeout: Millis, act: (server: Bootstrap) => Promise<Bytes>): Promise<Bytes> {
     this.#delicate(from);
     return new Promise((resolve, reject) => {
       from.plan(timeout, () => reject(new AgentError("timeout", { message: "no answer" })));
@@ -501,7 +501,7 @@ function member(id: NodeId, status: Member["status"], expect: number): Member {
   return { name: id, address: `10.0.0.${id.charCodeAt(0)}`, port: 8301, tags, status, ...numbers };
 }
 
-function describe(message: FoundingMessage): string {
+function describe(message: BootstrapMessage): string {
   const { kind, founding } = message;
   const ballot = "ballot" in message ? ` ${message.ballot.round}${message.ballot.by}` : "";
   const outcome = "outcome" in message ? ` ${message.outcome}` : "";

@@ -32,6 +32,6 @@ export function callerWith(grants: Grants, defaultPolicy: "allow" | "deny" = "de
   return {
     accessor: grants.token.id,
     grants,
-    access: finish(accessOf(webCrypto, finish(rulesOf(grants, "dc1")), defaultPolicy)),
+    authorizer: finish(accessOf(webCrypto, finish(rulesOf(grants, "dc1")), defaultPolicy)),
   };
 }

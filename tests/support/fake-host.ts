@@ -104,7 +104,7 @@ export class FakeHost implements Host {
   stderr(output: string): void {
     this.#stderr += output;
   }
-  tellServiceManager(): void {}
+  notifyServiceManager(): void {}
   syslog(): void {}
   outputInBackground(): void {}
   async outputWritten(): Promise<void> {}

@@ -1,5 +1,5 @@
 /** The leader routines over a catalog, with nobody to manage but the members. */
-import { LeaderDuties } from "../../core/agent/leader/leader.ts";
+import { Leader } from "../../core/agent/leader/leader.ts";
 import { Sessions } from "../../core/agent/leader/sessions.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import type { Catalog } from "../../core/catalog/catalog.ts";
@@ -30,7 +30,7 @@ const settings: AgentConfig["autopilot"] = {
 };
 
 export function leaderDuties({ clock, catalog, write, members = () => [], announceLeader = () => {} }: Surroundings): {
-  readonly duties: LeaderDuties;
+  readonly duties: Leader;
   readonly sessions: Sessions;
 } {
   const idle = { start() {}, look() {}, stop() {} };
@@ -40,13 +40,13 @@ export function leaderDuties({ clock, catalog, write, members = () => [], announ
     logger: silent,
     config: { datacenter: "dc1", nodeName: "s1" },
     currentConfig: () => ({ autopilot: settings, retention: defaultRetention }),
-    group: { write, lastTerm: 1 },
+    raft: { write, lastTerm: 1 },
     members: { members, announceLeader },
     identities: { objection: () => undefined },
   };
   const sessions = new Sessions(given);
   return {
-    duties: new LeaderDuties({
+    duties: new Leader({
       routines: () => [],
       ...given,
       sessions,

@@ -1,19 +1,19 @@
 /** Commands that store prepared queries, config entries and intentions. */
 import { queryFrom } from "../../core/catalog/prepared-query-fields.ts";
-import type { PreparedQuery, RoutingCommandOf } from "../../core/catalog/routing-records.ts";
+import type { PreparedQuery, ConnectCommandOf } from "../../core/catalog/routing-records.ts";
 
 /** The ID is the name, too. */
-export function putQuery(id: string, more: Partial<PreparedQuery> = {}): RoutingCommandOf<"preparedQueryPut"> {
+export function putQuery(id: string, more: Partial<PreparedQuery> = {}): ConnectCommandOf<"preparedQueryPut"> {
   const query = { ...queryFrom({ ID: id, Name: id, Service: { Service: "web" } }), ...more };
   return { kind: "preparedQueryPut", mode: "create", query };
 }
 
-export function putDefaults(service: string): RoutingCommandOf<"configEntryPut"> {
+export function putDefaults(service: string): ConnectCommandOf<"configEntryPut"> {
   return { kind: "configEntryPut", entry: { Kind: "service-defaults", Name: service, Protocol: "http" } };
 }
 
 /** `ends` is "source => destination". */
-export function putIntention(id: string, ends: string): RoutingCommandOf<"intentionPut"> {
+export function putIntention(id: string, ends: string): ConnectCommandOf<"intentionPut"> {
   const end = (at: number) => ({ namespace: "default", name: ends.split(" => ")[at] ?? "" });
   const rest = {
     description: "",

@@ -6,7 +6,7 @@ import type { Clock } from "../../../core/ports/mod.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { createClock } from "../../node-api/clock.ts";
-import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent, type EmbeddedParts } from "../embed.ts";
+import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent, type Preset } from "../embed.ts";
 import { refuseUnknownOptions } from "../known-options.ts";
 import { MemoryNetwork, memoryPorts } from "./network.ts";
 
@@ -55,7 +55,7 @@ export interface ClusterHandle {
 }
 
 interface Shared {
-  readonly parts: EmbeddedParts;
+  readonly preset: Preset;
   readonly options: CreateClusterOptions;
   readonly clock: Clock;
   readonly network: MemoryNetwork;
@@ -63,7 +63,7 @@ interface Shared {
 }
 
 /** Resolves when all members can read and write. If this rejects, nothing is left running. */
-export async function createEmbeddedCluster(parts: EmbeddedParts, options: CreateClusterOptions = {}): Promise<ClusterHandle> {
+export async function createEmbeddedCluster(preset: Preset, options: CreateClusterOptions = {}): Promise<ClusterHandle> {
   refuseUnknownOptions("createCluster", options, ["servers", "clients", "config", "plugins", "log"]);
   const { servers = 3, clients = 0 } = options;
   if (![servers, clients].every(Number.isInteger) || servers < 1 || clients < 0 || servers + clients > membersMax) {
@@ -71,7 +71,7 @@ export async function createEmbeddedCluster(parts: EmbeddedParts, options: Creat
     throw new AgentError("config-invalid", { message });
   }
   const clock = createClock();
-  const shared: Shared = { parts, options, clock, network: new MemoryNetwork(clock), running: new Set() };
+  const shared: Shared = { preset, options, clock, network: new MemoryNetwork(clock), running: new Set() };
   const all = async (act: (member: ClusterMember) => Promise<void>) => void (await Promise.all([...shared.running].map(act)));
   const stop = (): Promise<void> => {
     shared.network.healAll(); // an agent that stops waits for its calls
@@ -98,13 +98,13 @@ export async function createEmbeddedCluster(parts: EmbeddedParts, options: Creat
 
 const addressOf = (member: ClusterMember): string => member.config.advertiseAddr;
 
-async function addMember({ parts, options, network, running }: Shared, name: string, role: object): Promise<void> {
+async function addMember({ preset, options, network, running }: Shared, name: string, role: object): Promise<void> {
   const machine = network.add(name);
   const { address } = machine;
   const { config = {}, plugins = [], log } = options;
   const others = () => [...running].map(addressOf).filter((other) => other !== address && !network.isCutOff(other));
   const agent = await createEmbeddedAgent(
-    { ...parts, overrides: network.overridesFor(machine), settings },
+    { ...preset, overrides: network.overridesFor(machine), settings },
     {
       config: { ...config, ...role, node_name: name, bind_addr: address, start_join: others() },
       plugins,

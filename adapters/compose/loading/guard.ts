@@ -3,7 +3,7 @@ import type { Hooks } from "../../../core/plugin/hooks.ts";
 import type { AnyPlugin } from "../../../core/plugin/host.ts";
 import type { Lifecycle, PluginContext } from "../../../core/plugin/plugin.ts";
 import type { Logger } from "../../../core/ports/mod.ts";
-import { inTime } from "../../../core/time/in-time.ts";
+import { withTimeout } from "../../../core/time/in-time.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { oneLine } from "../../../core/types/one-line.ts";
@@ -35,7 +35,7 @@ export function guarded(plugin: AnyPlugin, config: unknown, report: Report): Any
     name,
     setup(context) {
       const attempt = (problem: string, limit: Millis, work: () => Promise<unknown>): Promise<void> =>
-        inTime(context.runtime.clock, limit, work()).then(
+        withTimeout(context.runtime.clock, limit, work()).then(
           () => {},
           (error: unknown) => report(name, problem, error),
         );

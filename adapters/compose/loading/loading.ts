@@ -13,13 +13,13 @@
 import type { PluginEntry } from "../../../core/config/plugins.ts";
 import { type AnyPlugin, requireCapabilities } from "../../../core/plugin/host.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
-import { inTime } from "../../../core/time/in-time.ts";
+import { withTimeout } from "../../../core/time/in-time.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { asPlugin } from "./forms.ts";
 import { describe, guarded, reporter } from "./guard.ts";
 import { findModule, importDefault } from "./modules.ts";
-import { catchStrays } from "./strays.ts";
+import { catchUncaught } from "./strays.ts";
 import { trustedPath } from "./trust.ts";
 
 const importTimeMax: Millis = 15_000;
@@ -54,7 +54,7 @@ export async function loadForAgent(
   const report = reporter(logger);
   const found = await findAll(entries);
   const names = new Map(found.map(({ file }) => [file, file]));
-  if (options.ownsProcess) catchStrays(names, report);
+  if (options.ownsProcess) catchUncaught(names, report);
   const loaded = await importAll(found, options, (file, error) => report(file, "could not be loaded, and is left out", error));
   for (const [file, { plugin }] of loaded) {
     names.set(file, plugin.name);
@@ -96,7 +96,7 @@ async function importAll(
   for (const { file, section } of found) {
     let plugin: AnyPlugin;
     try {
-      plugin = asPlugin(await inTime(runtime.clock, importTimeMax, importDefault(file)));
+      plugin = asPlugin(await withTimeout(runtime.clock, importTimeMax, importDefault(file)));
       requireCapabilities(plugin, runtime);
       requirePlace(plugin, names);
     } catch (error) {

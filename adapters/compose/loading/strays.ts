@@ -10,7 +10,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import type { Report } from "./guard.ts";
 
 /** `names` has the name of each plugin by its file. It is read at each error. */
-export function catchStrays(names: ReadonlyMap<string, string>, report: Report): void {
+export function catchUncaught(names: ReadonlyMap<string, string>, report: Report): void {
   const ourFolder = dirname(filesOf(new Error("here"))[0] ?? "");
   const caught = (error: unknown): void => {
     const files = filesOf(error);

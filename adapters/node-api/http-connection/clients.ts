@@ -1,6 +1,6 @@
 import { type ByteAllowance, ByteBudget } from "../../../core/codec/byte-budget.ts";
 import type { Address } from "../../../core/ports/net.ts";
-import type { Places } from "../../../core/types/places.ts";
+import type { FairSemaphore } from "../../../core/types/places.ts";
 import type { Client } from "./http-connection.ts";
 
 /**
@@ -18,7 +18,7 @@ export interface AdmittedClient extends Client {
 }
 
 /** The slots that connections at all ports share. */
-interface SharedPlaces extends Pick<Places, "take" | "leave"> {
+interface SharedSlots extends Pick<FairSemaphore, "take" | "leave"> {
   readonly placesMax: number;
 }
 
@@ -34,10 +34,10 @@ interface Usage {
 export class Clients {
   readonly #budget = new ByteBudget(requestBytesMax);
   readonly #usages = new Map<string, Usage>();
-  readonly #admission: SharedPlaces;
+  readonly #admission: SharedSlots;
   #connections = 0;
 
-  constructor(admission: SharedPlaces) {
+  constructor(admission: SharedSlots) {
     this.#admission = admission;
   }
 

@@ -17,7 +17,7 @@ import { reasonOf } from "../../shared/http-status.ts";
 import { type RequestHead, valueIn } from "./head.ts";
 
 /** Why a request is not handled at all. The connection ends after this answer. */
-export interface Refusal {
+export interface ParseFailure {
   readonly status: number;
   /** Follows the status in the first line of the answer. */
   readonly reason: string;
@@ -25,7 +25,7 @@ export interface Refusal {
 }
 
 /** A refusal in Go's words, such as "400 Bad Request: missing required Host header". */
-export function refusal(status: number, detail = ""): Refusal {
+export function refusal(status: number, detail = ""): ParseFailure {
   const reason = detail === "" ? reasonOf(status) : `${reasonOf(status)}: ${detail}`;
   return { status, reason, body: `${status} ${reason}` };
 }
@@ -33,7 +33,7 @@ export function refusal(status: number, detail = ""): Refusal {
 const lineFeed = 10;
 const carriageReturn = 13;
 const malformed = refusal(400);
-const unsupportedEncoding: Refusal = { ...refusal(501), body: "Unsupported transfer encoding" };
+const unsupportedEncoding: ParseFailure = { ...refusal(501), body: "Unsupported transfer encoding" };
 
 const token = /^[-!#$%&'*+.^_`|~0-9A-Za-z]+$/;
 /** The beginning of a request line: a method, or a part of one. */
@@ -51,7 +51,7 @@ const host = /^[-!$%&'()*+,.0-9:;=A-Z[\]_a-z~]*$/;
  * There must be no end before the position `searched`. A head of more than `bytesMax` bytes is
  * refused.
  */
-export function readHead(bytes: Bytes, searched: number, bytesMax: number): RequestHead | Refusal | "incomplete" {
+export function readHead(bytes: Bytes, searched: number, bytesMax: number): RequestHead | ParseFailure | "incomplete" {
   const end = endOfHead(bytes, searched);
   if (end > bytesMax || (end < 0 && bytes.length > bytesMax)) return refusal(431);
   if (end >= 0) return parse(latin1(bytes, end));
@@ -74,7 +74,7 @@ function endOfHead(bytes: Bytes, searched: number): number {
   return -1;
 }
 
-function parse(text: string): RequestHead | Refusal {
+function parse(text: string): RequestHead | ParseFailure {
   const lineEnd = text[text.indexOf("\n") - 1] === "\r" ? "\r\n" : "\n";
   if (!text.endsWith(lineEnd === "\n" ? "\n\n" : "\r\n\r\n")) return malformed;
   const firstEnd = text.indexOf(lineEnd);
@@ -145,7 +145,7 @@ class Fields {
   wishesKeepAlive = false;
   expectation = "";
   /** The first name or value with a character that must not be there. */
-  textFlaw: Refusal | undefined;
+  textFlaw: ParseFailure | undefined;
 
   /** Returns false if the line is no field. */
   add(line: string): boolean {
@@ -188,7 +188,7 @@ class Fields {
   }
 
   /** Why it is not certain where the body ends. */
-  framingFlaw(isOld: boolean): Refusal | undefined {
+  framingFlaw(isOld: boolean): ParseFailure | undefined {
     const length = this.#length;
     if (this.encoding === undefined)
       return this.#repeatsLength || (length !== undefined && !lengthValue.test(length)) ? malformed : undefined;
@@ -197,13 +197,13 @@ class Fields {
   }
 
   /** With two hosts, a proxy might have believed the other one. */
-  hostFlaw(isOld: boolean): Refusal | undefined {
+  hostFlaw(isOld: boolean): ParseFailure | undefined {
     if (this.#host === undefined) return isOld ? undefined : refusal(400, "missing required Host header");
     if (this.#repeatsHost) return refusal(400, "too many Host headers");
     return host.test(this.#host) ? undefined : refusal(400, "malformed Host header");
   }
 
-  expectationFlaw(isOld: boolean): Refusal | undefined {
+  expectationFlaw(isOld: boolean): ParseFailure | undefined {
     return isOld || this.expectation === "" || this.expectation === "100-continue" ? undefined : refusal(417);
   }
 }

@@ -9,7 +9,7 @@ import type { Millis } from "../../../core/types/ids.ts";
 import type { Batches, BatchMember } from "../../shared/batches.ts";
 import { type BodySource, RequestBody } from "./body.ts";
 import type { FetchAnswer, PiecesReader } from "./fetch.ts";
-import { type Refusal, readHead, refusal } from "./grammar.ts";
+import { type ParseFailure, readHead, refusal } from "./grammar.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
 import type { RequestHead } from "./head.ts";
 import { IncomingRequest } from "./request.ts";
@@ -248,7 +248,7 @@ export class HttpConnection implements BodySource, BatchMember {
     return isFree && this.#batchStep !== "waiting" && !this.#blocked && !this.#closing && !this.#closed;
   }
 
-  #readHead(): RequestHead | Refusal | "incomplete" {
+  #readHead(): RequestHead | ParseFailure | "incomplete" {
     const head = readHead(this.#unread, this.#searched, this.#owner.headerBytesMax);
     if (head === "incomplete") this.#searched = this.#unread.length;
     return head;
@@ -407,7 +407,7 @@ export class HttpConnection implements BodySource, BatchMember {
     this.since = this.#owner.now();
   }
 
-  #refuse({ status, reason, body }: Refusal): void {
+  #refuse({ status, reason, body }: ParseFailure): void {
     const request = this.#request;
     this.#request = undefined;
     request?.clientGone();
@@ -489,7 +489,7 @@ function answerOfServer({ target }: RequestHead): DirectResponse | undefined {
 }
 
 /** Why the rest of a request cannot be read. */
-function refusalFor(error: unknown): Refusal {
+function refusalFor(error: unknown): ParseFailure {
   if (!(error instanceof AgentError)) throw error;
   return error.code === "rate-limited" ? refusal(429, error.message) : refusal(400, error.message);
 }

@@ -65,7 +65,7 @@ export class Client {
   #server: NodeId;
   #asked = 0;
   /** Set once the faults are over. From then on, an operation is tried until it succeeds. */
-  patient = false;
+  retriesForever = false;
 
   constructor(group: Group, number: number, history: History, locks: Set<string>) {
     this.#group = group;
@@ -118,7 +118,7 @@ export class Client {
     const since = group.now;
     this.#attempt({ kind: "renew", session: session.id, ttl: session.ttl }, since, (outcome) => {
       if (group.trace.telling)
-        group.trace.tell(group.now, `c${this.number}`, undefined, `renewing session ${session.id}: ${outcome.kind}`);
+        group.trace.trace(group.now, `c${this.number}`, undefined, `renewing session ${session.id}: ${outcome.kind}`);
       if (outcome.kind === "done" && effectOf(outcome.result)) this.#promised(session, since);
       done(outcome);
     });
@@ -152,12 +152,12 @@ export class Client {
     const group = this.#group;
     const answered = this.#history.calledTogether(this.number, input, group.now);
     group.trace.mark(group.now, happened.called, this.number, this.#history.count, ops.length);
-    if (group.trace.telling) group.trace.tell(group.now, `c${this.number}`, undefined, `transaction ${JSON.stringify(input)}`);
+    if (group.trace.telling) group.trace.trace(group.now, `c${this.number}`, undefined, `transaction ${JSON.stringify(input)}`);
     this.#attempt({ kind: "write", command: { kind: "txn", ops, now: 0 } }, group.now, (outcome) => {
       group.trace.mark(group.now, happened.returned, this.number, this.#history.count, outcome.kind.length);
       const output = togetherOutput(input, outcome);
       if (group.trace.telling)
-        group.trace.tell(group.now, `c${this.number}`, undefined, `is told ${output && JSON.stringify(output)}`);
+        group.trace.trace(group.now, `c${this.number}`, undefined, `is told ${output && JSON.stringify(output)}`);
       if (output !== undefined) answered(output, group.now);
       done(outcome);
     });
@@ -182,12 +182,12 @@ export class Client {
     const answered = this.#history.called(this.number, keys, input, group.now);
     group.trace.mark(group.now, happened.called, this.number, this.#history.count, input.kind.length);
     if (group.trace.telling)
-      group.trace.tell(group.now, `c${this.number}`, undefined, `${JSON.stringify(input)} on ${keys.join(" ")}`);
+      group.trace.trace(group.now, `c${this.number}`, undefined, `${JSON.stringify(input)} on ${keys.join(" ")}`);
     this.#attempt(request, group.now, (outcome) => {
       group.trace.mark(group.now, happened.returned, this.number, this.#history.count, outcome.kind.length);
       const output = outputOf(outcome);
       if (group.trace.telling)
-        group.trace.tell(
+        group.trace.trace(
           group.now,
           `c${this.number}`,
           undefined,
@@ -208,7 +208,7 @@ export class Client {
     };
     const again = (): void => {
       group.at(between(this.random, retryMin, retryMax), () => {
-        if (group.now - since < operationTimeout || this.patient) this.#attempt(request, since, done);
+        if (group.now - since < operationTimeout || this.retriesForever) this.#attempt(request, since, done);
         else done({ kind: "refused" });
       });
     };
@@ -241,7 +241,7 @@ export class Client {
     const { servers } = this.#group;
     // A random choice may miss the only server that is left for long. So a client that keeps
     // retrying asks one after the other.
-    const at = this.patient ? this.#asked++ % servers.length : below(this.random, servers.length);
+    const at = this.retriesForever ? this.#asked++ % servers.length : below(this.random, servers.length);
     return (servers[at] as { id: NodeId }).id;
   }
 }

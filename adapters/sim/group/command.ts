@@ -65,7 +65,7 @@ async function simulateMany(words: readonly string[], print: (line: string) => v
     events += simulation.events;
     if (simulation.failure !== undefined) {
       print(`${rate()}\n`);
-      return tellFailure(simulation, options, true, print);
+      return reportFailure(simulation, options, true, print);
     }
     if (now() - told < progressEvery) continue;
     told = now();
@@ -92,7 +92,7 @@ async function replay(words: readonly string[], print: (line: string) => void): 
   };
   const simulation = await simulate({ ...options, story: true });
   if (trace) for (const line of simulation.story) print(line);
-  if (simulation.failure !== undefined) return tellFailure(simulation, options, flags.has("reduce"), print);
+  if (simulation.failure !== undefined) return reportFailure(simulation, options, flags.has("reduce"), print);
   const { events, committed, operations, virtualMillis, hash } = simulation;
   print(
     `ok: ${events} events, ${committed} entries, ${operations} operations in ${virtualMillis.toFixed(0)} virtual ms, hash ${hash}`,
@@ -100,7 +100,7 @@ async function replay(words: readonly string[], print: (line: string) => void): 
   return 0;
 }
 
-async function tellFailure(
+async function reportFailure(
   simulation: Simulation,
   options: SimulateOptions,
   smaller: boolean,

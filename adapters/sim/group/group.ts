@@ -204,7 +204,7 @@ export class Group implements Surroundings {
 
   #isolate(server: GroupServer, random: Random): void {
     this.trace.mark(this.#now, happened.partition, server.number, 1, 0);
-    this.trace.tell(this.#now, server.id, server.machine, "is isolated at a delicate moment");
+    this.trace.trace(this.#now, server.id, server.machine, "is isolated at a delicate moment");
     this.#links.isolate(
       server.id,
       this.servers.map((other) => other.id),
@@ -239,7 +239,7 @@ export class Group implements Surroundings {
     this.#links.heal(chosen, pace);
     const survivors = this.servers.filter(({ id }) => chosen.has(id));
     this.trace.mark(this.#now, happened.healed, 0, survivors.length, 0);
-    this.trace.tell(this.#now, "-", undefined, `faults end for ${[...chosen].join(" ")}; the others are cut off`);
+    this.trace.trace(this.#now, "-", undefined, `faults end for ${[...chosen].join(" ")}; the others are cut off`);
     for (const server of survivors) server.heal(pace);
     return survivors;
   }
@@ -300,7 +300,7 @@ export class Group implements Surroundings {
   #partition(): void {
     const text = this.#links.partition(this.servers.map(({ id }) => id));
     this.trace.mark(this.#now, happened.partition, 0, text.length, 0);
-    this.trace.tell(this.#now, "-", undefined, text);
+    this.trace.trace(this.#now, "-", undefined, text);
   }
 
   #crashSome(random: Random): void {
@@ -346,7 +346,7 @@ export class Group implements Surroundings {
     server.wallOffset += below(random, 120_000) - 60_000;
     server.jumpedAt = this.#now;
     this.trace.mark(this.#now, happened.wallJump, server.number, server.wallOffset, 0);
-    this.trace.tell(this.#now, server.id, server.machine, `its wall clock jumps to ${server.wallOffset} ms off`);
+    this.trace.trace(this.#now, server.id, server.machine, `its wall clock jumps to ${server.wallOffset} ms off`);
   }
 
   #fill(random: Random): void {
@@ -354,11 +354,11 @@ export class Group implements Surroundings {
     if (server === undefined) return;
     server.disk.full = true;
     this.trace.mark(this.#now, happened.diskFull, server.number, 0, 0);
-    this.trace.tell(this.#now, server.id, server.machine, "its disk is full");
+    this.trace.trace(this.#now, server.id, server.machine, "its disk is full");
     this.at(between(random, 1, this.faults.fullMax), () => {
       server.disk.full = false;
       this.trace.mark(this.#now, happened.diskFree, server.number, 0, 0);
-      this.trace.tell(this.#now, server.id, server.machine, "its disk has room again");
+      this.trace.trace(this.#now, server.id, server.machine, "its disk has room again");
     });
   }
 
@@ -372,7 +372,7 @@ export class Group implements Surroundings {
     if (!this.#damaged.mayHurt(server.id, this.#configurations()) || !server.disk.damage(damage)) return;
     this.#damaged.hurt(server.id);
     this.trace.mark(this.#now, happened.damaged, server.number, damage.length, 0);
-    this.trace.tell(this.#now, server.id, server.machine, `its disk is hurt: ${damage}`);
+    this.trace.trace(this.#now, server.id, server.machine, `its disk is hurt: ${damage}`);
     // A server learns of the damage only when it restarts.
     if (below(random, 2) === 0)
       server.plan(between(random, 0, below(random, 2) === 0 ? 5 : 400), () => this.#crash(server, random));
@@ -396,7 +396,7 @@ export class Group implements Surroundings {
     // Operators keep a majority of servers whose disks are whole.
     if (!this.#damaged.decides(changed(machine.configuration, change))) return;
     this.trace.mark(this.#now, happened.change, server.number, voters, 0);
-    this.trace.tell(
+    this.trace.trace(
       this.#now,
       leader.id,
       machine,
@@ -410,7 +410,7 @@ export class Group implements Surroundings {
     const { leader } = this;
     if (leader === undefined) return;
     this.trace.mark(this.#now, happened.transfer, leader.number, 0, 0);
-    this.trace.tell(this.#now, leader.id, leader.machine, "asked to transfer leadership");
+    this.trace.trace(this.#now, leader.id, leader.machine, "asked to transfer leadership");
     leader.deliver(() => leader.replica?.driver.transferLeadership());
     this.delicate(leader.id, "leads");
   }

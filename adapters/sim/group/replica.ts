@@ -3,13 +3,13 @@
  * the catalog and the leader routines of an agent, and answers clients.
  *
  *   RaftDriver ──committed──► Catalog ──► answers
- *        └───────elected────► LeaderDuties: barrier, then sessions end in time
+ *        └───────elected────► Leader: barrier, then sessions end in time
  *
  * A write is answered when it is applied here. A default read is answered at once while the lease
  * holds and the leader has applied its barrier, and a consistent read after the driver's read
  * index. core/agent/server/store.ts does the same, and also forwards requests to the leader.
  */
-import { LeaderDuties } from "../../../core/agent/leader/leader.ts";
+import { Leader } from "../../../core/agent/leader/leader.ts";
 import { Sessions } from "../../../core/agent/leader/sessions.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { defaultRetention } from "../../../core/catalog/changes.ts";
@@ -109,7 +109,7 @@ export class Replica {
   readonly #options: ReplicaOptions;
   readonly #stores: OpenDisk;
   readonly #sessions: Sessions;
-  readonly #duties: LeaderDuties;
+  readonly #leaderRoutines: Leader;
   readonly #random: Random;
   /** When the disk was given a write, or last finished a part of it, by the own clock. */
   #writeSince: Millis | undefined;
@@ -149,7 +149,7 @@ export class Replica {
       },
       onLeader: (event) => this.#onLeader(event),
       onConfiguration: (configuration) =>
-        group.trace.tell(group.now, id, machine, `configuration ${describeConfiguration(configuration)}`),
+        group.trace.trace(group.now, id, machine, `configuration ${describeConfiguration(configuration)}`),
       onFatal,
     });
     const { catalog } = this;
@@ -157,7 +157,7 @@ export class Replica {
       catalog,
       clock,
       logger: silent,
-      group: {
+      raft: {
         write: async (command: Command) => (await this.#propose(command)).result as CommandResult,
         get lastTerm() {
           return machine.lastTerm;
@@ -165,7 +165,7 @@ export class Replica {
       },
     };
     this.#sessions = new Sessions(given);
-    this.#duties = new LeaderDuties({
+    this.#leaderRoutines = new Leader({
       routines: () => [],
       ...given,
       ...withoutGossip,
@@ -259,13 +259,13 @@ export class Replica {
 
   /** True if it leads and has applied everything that earlier leaders acknowledged. */
   get #leads(): boolean {
-    return this.#duties.leading && this.driver.isLeader();
+    return this.#leaderRoutines.leading && this.driver.isLeader();
   }
 
   #happened(what: Happened, first: number, second: number, tell: () => string): void {
     const { group, id, number } = this.#options;
     group.trace.mark(group.now, what, number, first, second);
-    if (group.trace.telling) group.trace.tell(group.now, id, this.machine, tell());
+    if (group.trace.telling) group.trace.trace(group.now, id, this.machine, tell());
   }
 
   async #timed(onProgress: (() => void) | undefined, write: (noted: () => void) => Promise<void>): Promise<void> {
@@ -289,10 +289,10 @@ export class Replica {
     this.#happened(happened.role, term, role.length, () => `is ${role}${leader === undefined ? "" : `, led by ${leader}`}`);
     if (role === "leader") {
       group.delicate(id, "leads");
-      void this.#duties.establish(() => {}); // tries again by itself
+      void this.#leaderRoutines.establish(() => {}); // tries again by itself
       return;
     }
-    this.#duties.resign();
+    this.#leaderRoutines.resign();
     if (role === "candidate") group.delicate(id, "campaigns");
   }
 
@@ -414,7 +414,7 @@ export class Replica {
     const { group, id } = this.#options;
     const command = entry.type === entryCommand ? (decode(entry.data) as Command) : undefined;
     const result = command === undefined ? undefined : this.catalog.apply(entry.index, command);
-    if (command !== undefined && result !== undefined) this.#duties.onApplied(command, result);
+    if (command !== undefined && result !== undefined) this.#leaderRoutines.onApplied(command, result);
     if (command?.kind === "sessionDestroy" && entry.index > group.ledger.applied.length)
       group.ledger.ended(command.id, group.now);
     this.catalog.watches.flush();

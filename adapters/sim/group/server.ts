@@ -271,6 +271,6 @@ export class GroupServer implements Machine {
   #happened(what: Happened, first: number, second: number, tell: () => string): void {
     const { trace, now } = this.#group;
     trace.mark(now, what, this.number, first, second);
-    if (trace.telling) trace.tell(now, this.id, this.machine, tell());
+    if (trace.telling) trace.trace(now, this.id, this.machine, tell());
   }
 }

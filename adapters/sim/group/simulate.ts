@@ -246,7 +246,7 @@ class Run {
     const { recovery = "quick" } = this.options;
     const pace = paceOf(recovery, this.group.faults.timing);
     let survivors = this.group.heal(pace);
-    for (const client of this.clients) client.patient = true;
+    for (const client of this.clients) client.retriesForever = true;
     if (!(yield* this.#until(livenessLimit, () => done)))
       throw new LivenessFailure(`${livenessLimit} ms after the faults ended requests are still waiting`);
     yield* this.#answers("the faults ended");

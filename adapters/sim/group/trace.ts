@@ -65,7 +65,7 @@ export class Trace {
     this.#hash.mix(second);
   }
 
-  tell(now: Millis, host: string, machine: RaftMachine | undefined, event: string): void {
+  trace(now: Millis, host: string, machine: RaftMachine | undefined, event: string): void {
     if (!this.telling) return;
     if (this.lines.length >= linesMax) this.lines.splice(0, linesMax / 2);
     const state =

@@ -12,7 +12,7 @@
  * does while no server answers. An unused cache has no timer and makes no call.
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
-import type { Answered, CacheApi, Cached, FetchTerms, Freshness } from "../../api/cache.ts";
+import type { Answered, CacheApi, Cached, FetchOptions, CacheMeta } from "../../api/cache.ts";
 import { readKey } from "../../api/read-key.ts";
 import type { Blocking, ReadOptions, SharedRead } from "../../api/store.ts";
 import type { Answers, QueryKind, QueryOf } from "../../catalog/queries.ts";
@@ -23,37 +23,37 @@ import { cacheKeyLengthMax } from "../../types/work-limits.ts";
 import { secretOrAnonymous } from "../guard/resolver.ts";
 import { FetchedValues } from "./fetched.ts";
 import { watch } from "./watch.ts";
-import { type SizedRead, type WatchedParts, WatchedReads } from "./watched.ts";
+import { type SizedRead, type WatchedOptions, WatchedReads } from "./watched.ts";
 
-export interface CacheParts extends WatchedParts {
+export interface AgentCacheOptions extends WatchedOptions {
   readonly tokens: Pick<AgentTokensApi, "get">;
   readonly metrics: Metrics;
 }
 
 export class AgentCache implements CacheApi {
-  readonly #parts: CacheParts;
+  readonly #options: AgentCacheOptions;
   readonly #watched: WatchedReads;
   readonly #fetched: FetchedValues;
   readonly #stopping = new CancelSource();
   readonly #hits: Counter;
   readonly #misses: Counter;
 
-  constructor(parts: CacheParts) {
-    this.#parts = parts;
-    this.#watched = new WatchedReads(parts);
-    this.#fetched = new FetchedValues(parts.clock);
-    this.#hits = parts.metrics.counter("cache.hit");
-    this.#misses = parts.metrics.counter("cache.miss");
+  constructor(options: AgentCacheOptions) {
+    this.#options = options;
+    this.#watched = new WatchedReads(options);
+    this.#fetched = new FetchedValues(options.clock);
+    this.#hits = options.metrics.counter("cache.hit");
+    this.#misses = options.metrics.counter("cache.miss");
   }
 
   async read<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     options: ReadOptions,
     blocking?: Blocking,
-  ): Promise<Answered<Kind> & Freshness> {
+  ): Promise<Answered<Kind> & CacheMeta> {
     const { cancel } = options;
-    const patience = { minIndex: 0, wait: 0, ...(cancel && { cancel }), ...blocking };
-    const { rendered, ...found } = await this.readShared(plainRead<Kind>(query, options), patience);
+    const blockingWait = { minIndex: 0, wait: 0, ...(cancel && { cancel }), ...blocking };
+    const { rendered, ...found } = await this.readShared(plainRead<Kind>(query, options), blockingWait);
     return { ...found, answer: rendered.answer };
   }
 
@@ -64,7 +64,7 @@ export class AgentCache implements CacheApi {
     const { key, options } = request;
     const kept = this.#kept(key, options.token) as Cached<Rendered> | undefined;
     if (kept !== undefined && (blocking.minIndex <= 0 || kept.meta.index > blocking.minIndex)) return this.#counted(kept);
-    const { server, datacenter } = this.#parts.config();
+    const { server, datacenter } = this.#options.config();
     const isHere = server && (options.datacenter || datacenter) === datacenter;
     const secret = this.#secretOf(options.token);
     const isStale = isHere || this.#stopping.aborted;
@@ -72,7 +72,7 @@ export class AgentCache implements CacheApi {
     const asked = isStale ? { ...request, options: { ...options, consistency: "stale" as const } } : request;
     const shared = await (isWatched
       ? this.#watched.wait(secret, request as unknown as SizedRead, blocking)
-      : this.#parts.store.readShared(asked, blocking));
+      : this.#options.store.readShared(asked, blocking));
     return this.#counted({ meta: shared.meta, rendered: shared.rendered as Rendered, isHit: false, age: 0 });
   }
 
@@ -90,7 +90,7 @@ export class AgentCache implements CacheApi {
     const cancel = new CancelSource();
     const end = abortWith(this.#stopping, cancel);
     // A follower keeps its answer itself, and the store merges the waits of equal followers.
-    void watch(this.#parts, plainRead<Kind>(query, options), {
+    void watch(this.#options, plainRead<Kind>(query, options), {
       cancel,
       onAnswer: ({ meta, rendered }) => onAnswer({ meta, answer: rendered.answer }),
       onError,
@@ -98,10 +98,14 @@ export class AgentCache implements CacheApi {
     return end;
   }
 
-  async fetch<Value>(key: string, terms: FetchTerms, load: () => Promise<Value>): Promise<{ readonly value: Value } & Freshness> {
+  async fetch<Value>(
+    key: string,
+    terms: FetchOptions,
+    load: () => Promise<Value>,
+  ): Promise<{ readonly value: Value } & CacheMeta> {
     // No watch tells that the token has lost a permission, so each request looks.
-    const { access } = await this.#parts.acl.resolve(terms.token);
-    return this.#counted(await this.#fetched.fetch(this.#secretOf(terms.token), `${access.id}\n${key}`, terms, load));
+    const { authorizer } = await this.#options.acl.resolve(terms.token);
+    return this.#counted(await this.#fetched.fetch(this.#secretOf(terms.token), `${authorizer.id}\n${key}`, terms, load));
   }
 
   /** Ends all watches, and rejects waiting reads with `closed`. */
@@ -114,16 +118,16 @@ export class AgentCache implements CacheApi {
   #kept(key: string, token: string | undefined): Cached<object> | undefined {
     const watched = this.#watched.now(this.#secretOf(token), key);
     if (watched !== undefined) return watched;
-    const own = this.#parts.store.sharedNow(key, "stale", token);
+    const own = this.#options.store.sharedNow(key, "stale", token);
     return own && { meta: own.meta, rendered: own.rendered, isHit: true, age: 0 };
   }
 
   /** Never empty, so that a watch keeps its permissions when the default token changes. */
   #secretOf(token: string | undefined): string {
-    return secretOrAnonymous(token || this.#parts.tokens.get("default"));
+    return secretOrAnonymous(token || this.#options.tokens.get("default"));
   }
 
-  #counted<Found extends Freshness>(found: Found): Found {
+  #counted<Found extends CacheMeta>(found: Found): Found {
     (found.isHit ? this.#hits : this.#misses).add(1);
     return found;
   }

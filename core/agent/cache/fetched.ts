@@ -1,11 +1,11 @@
 /** Values that no watch can follow. Each grows old until a caller asks for a younger one. */
-import type { FetchTerms, Freshness } from "../../api/cache.ts";
+import type { FetchOptions, CacheMeta } from "../../api/cache.ts";
 import { sizeOf } from "../../catalog/size.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { inTime } from "../../time/in-time.ts";
+import { withTimeout } from "../../time/in-time.ts";
 import { failedWith } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { type Named, Shelf } from "./shelf.ts";
+import { type Named, LruCache } from "./shelf.ts";
 
 interface Entry extends Named {
   loaded: { readonly value: unknown; readonly at: Millis } | undefined;
@@ -14,36 +14,36 @@ interface Entry extends Named {
   wantedAt: Millis | undefined;
 }
 
-type Fetched<Value> = { readonly value: Value } & Freshness;
+type Fetched<Value> = { readonly value: Value } & CacheMeta;
 
 export class FetchedValues {
   readonly #clock: Clock;
-  readonly #shelf: Shelf<Entry>;
+  readonly #entries: LruCache<Entry>;
   #isStopped = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#shelf = new Shelf(clock);
+    this.#entries = new LruCache(clock);
   }
 
-  async fetch<Value>(secret: string, key: string, terms: FetchTerms, load: () => Promise<Value>): Promise<Fetched<Value>> {
-    const { maxAge = Number.POSITIVE_INFINITY, staleIfError = 0, patience } = terms;
+  async fetch<Value>(secret: string, key: string, terms: FetchOptions, load: () => Promise<Value>): Promise<Fetched<Value>> {
+    const { maxAge = Number.POSITIVE_INFINITY, staleIfError = 0, waitMax } = terms;
     const entry =
-      this.#shelf.get(secret, key) ??
-      this.#shelf.add({ secret, key, loaded: undefined, loading: undefined, wantedAt: undefined });
+      this.#entries.get(secret, key) ??
+      this.#entries.add({ secret, key, loaded: undefined, loading: undefined, wantedAt: undefined });
     const young = this.#youngerThan<Value>(maxAge, entry);
     if (young !== undefined) return young;
     const now = this.#clock.monotonic();
     entry.wantedAt ??= now;
-    const left = patience === undefined ? undefined : Math.max(0, entry.wantedAt + patience - now);
+    const left = waitMax === undefined ? undefined : Math.max(0, entry.wantedAt + waitMax - now);
     entry.loading ??= this.#load(entry, load).finally(() => {
       entry.loading = undefined;
     });
     const { loading } = entry;
     // The load goes on without its callers, so that a later one finds the new value.
-    const isImpatient = left !== undefined && this.#youngerThan(staleIfError - left, entry) !== undefined;
+    const hasWaitLimit = left !== undefined && this.#youngerThan(staleIfError - left, entry) !== undefined;
     try {
-      return { value: (await (isImpatient ? inTime(this.#clock, left, loading) : loading)) as Value, isHit: false, age: 0 };
+      return { value: (await (hasWaitLimit ? withTimeout(this.#clock, left, loading) : loading)) as Value, isHit: false, age: 0 };
     } catch (error) {
       const stale = this.#youngerThan<Value>(staleIfError, entry);
       if (stale === undefined) throw error;
@@ -53,7 +53,7 @@ export class FetchedValues {
 
   stop(): void {
     this.#isStopped = true;
-    for (const entry of this.#shelf.entries()) this.#shelf.delete(entry);
+    for (const entry of this.#entries.entries()) this.#entries.delete(entry);
   }
 
   #youngerThan<Value>(limit: Millis, { loaded }: Entry): Fetched<Value> | undefined {
@@ -67,14 +67,14 @@ export class FetchedValues {
       const value = await load();
       entry.loaded = { value, at: this.#clock.monotonic() };
       entry.wantedAt = undefined;
-      this.#shelf.weigh(entry, sizeOf(value));
+      this.#entries.weigh(entry, sizeOf(value));
       return value;
     } catch (error) {
       // These two are answers and no outages, so the old value must not stand in for them.
       if (failedWith(error, "permission-denied") || failedWith(error, "not-found")) entry.loaded = undefined;
       throw error;
     } finally {
-      if (entry.loaded === undefined || this.#isStopped) this.#shelf.delete(entry);
+      if (entry.loaded === undefined || this.#isStopped) this.#entries.delete(entry);
     }
   }
 }

@@ -22,7 +22,7 @@ interface Place<Entry> {
   idleSweeps: number;
 }
 
-export class Shelf<Entry extends Named> {
+export class LruCache<Entry extends Named> {
   readonly #clock: Clock;
   readonly #onEvicted: (entry: Entry) => void;
   /** Two levels, so that a hit need not join and hash a new string. */

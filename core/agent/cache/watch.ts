@@ -9,7 +9,7 @@ import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 
-export interface WatchParts {
+export interface CacheWatchOptions {
   readonly store: Pick<StoreApi, "readShared" | "sharedNow">;
   readonly clock: Clock;
   readonly random: Random;
@@ -30,7 +30,7 @@ const roundMin: Millis = 1000;
 
 /** Resolves when the watcher is cancelled, and does not call it after that. */
 export async function watch<Kind extends QueryKind, Rendered extends object>(
-  { store, clock, random, config }: WatchParts,
+  { store, clock, random, config }: CacheWatchOptions,
   request: SharedRead<Kind, Rendered>,
   { cancel, onAnswer, onError }: Watcher<Rendered>,
 ): Promise<void> {

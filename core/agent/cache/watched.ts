@@ -10,26 +10,26 @@ import { type Blocking, type Shared, type SharedRead, waitOf } from "../../api/s
 import type { QueryKind } from "../../catalog/queries.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { Turns } from "../../time/turns.ts";
-import { type Terms, type Waiter, Waiters } from "../../time/waiters.ts";
+import { type WaitOptions, type Waiter, Waiters } from "../../time/waiters.ts";
 import { AgentError, failedWith } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import { type Named, Shelf } from "./shelf.ts";
-import { watch, type WatchParts } from "./watch.ts";
+import { type Named, LruCache } from "./shelf.ts";
+import { watch, type CacheWatchOptions } from "./watch.ts";
 
 type Sized = { readonly bytes: number };
 export type SizedRead = SharedRead<QueryKind, Sized>;
 
-export interface WatchedParts extends WatchParts {
+export interface WatchedOptions extends CacheWatchOptions {
   readonly acl: Pick<AclApi, "resolve">;
 }
 
-interface Patience extends Terms {
+interface BlockingWait extends WaitOptions {
   readonly minIndex: LogIndex;
 }
 
 interface Entry extends Named {
   readonly request: SizedRead;
-  readonly waiters: Set<Waiter<Entry, Patience, Shared<Sized>>>;
+  readonly waiters: Set<Waiter<Entry, BlockingWait, Shared<Sized>>>;
   readonly cancel: CancelSource;
   hit: Cached<Sized> | undefined;
   /** When the watch began to fail. Undefined while it works. */
@@ -37,15 +37,15 @@ interface Entry extends Named {
 }
 
 export class WatchedReads {
-  readonly #parts: WatchedParts;
-  readonly #shelf: Shelf<Entry>;
-  readonly #waiters: Waiters<Entry, Patience, Shared<Sized>>;
+  readonly #options: WatchedOptions;
+  readonly #entries: LruCache<Entry>;
+  readonly #waiters: Waiters<Entry, BlockingWait, Shared<Sized>>;
 
-  constructor(parts: WatchedParts) {
-    this.#parts = parts;
-    this.#shelf = new Shelf(parts.clock, (entry) => this.#onEvicted(entry));
+  constructor(options: WatchedOptions) {
+    this.#options = options;
+    this.#entries = new LruCache(options.clock, (entry) => this.#onEvicted(entry));
     this.#waiters = new Waiters({
-      clock: parts.clock,
+      clock: options.clock,
       onDue: (now) => this.#onDue(now),
       onCancelled: (entry) => {
         if (entry.hit === undefined && entry.waiters.size === 0) this.#end(entry, undefined);
@@ -54,23 +54,23 @@ export class WatchedReads {
   }
 
   now(secret: string, key: string): Cached<Sized> | undefined {
-    const entry = this.#shelf.get(secret, key);
+    const entry = this.#entries.get(secret, key);
     if (entry?.hit === undefined || entry.failedAt === undefined) return entry?.hit;
-    return { ...entry.hit, age: this.#parts.clock.monotonic() - entry.failedAt };
+    return { ...entry.hit, age: this.#options.clock.monotonic() - entry.failedAt };
   }
 
   /** Waits for the first answer or for a newer one. The caller has looked at {@link now} before. */
   wait(secret: string, request: SizedRead, { minIndex, wait, cancel }: Blocking): Promise<Shared<Sized>> {
     const refusal = this.#waiters.refusal(cancel);
     if (refusal !== undefined) return Promise.reject(refusal);
-    const { clock, config } = this.#parts;
-    const entry = this.#shelf.get(secret, request.key) ?? this.#begin(secret, request);
+    const { clock, config } = this.#options;
+    const entry = this.#entries.get(secret, request.key) ?? this.#begin(secret, request);
     return this.#waiters.add(entry, { minIndex, cancel, deadline: clock.monotonic() + waitOf(config(), wait) });
   }
 
   stop(): void {
     const closed = new AgentError("closed", { message: "The agent is shutting down" });
-    for (const entry of this.#shelf.entries()) this.#end(entry, closed);
+    for (const entry of this.#entries.entries()) this.#end(entry, closed);
     this.#waiters.stop();
   }
 
@@ -78,17 +78,17 @@ export class WatchedReads {
     const request = { ...asked, options: { ...asked.options, token: secret } };
     const cancel = new CancelSource();
     const entry: Entry = { secret, key: request.key, request, cancel, waiters: new Set(), hit: undefined, failedAt: undefined };
-    void watch(this.#parts, request, {
+    void watch(this.#options, request, {
       cancel,
       onAnswer: (shared) => this.#onAnswer(entry, shared),
       onError: (error) => this.#onError(entry, error),
     });
-    return this.#shelf.add(entry);
+    return this.#entries.add(entry);
   }
 
   /** No server guards an ageing entry, so the token's expiry and `down_policy` decide here. */
   #onError(entry: Entry, error: unknown): void {
-    const { acl, clock } = this.#parts;
+    const { acl, clock } = this.#options;
     if (entry.hit === undefined || failedWith(error, "permission-denied")) {
       this.#end(entry, error);
       return;
@@ -102,7 +102,7 @@ export class WatchedReads {
   #onAnswer(entry: Entry, shared: Shared<Sized>): void {
     const { meta, rendered } = shared;
     // The agent can prolong only a token that it has checked before the outage.
-    if (entry.hit === undefined) this.#parts.acl.resolve(entry.secret).catch(() => {});
+    if (entry.hit === undefined) this.#options.acl.resolve(entry.secret).catch(() => {});
     const wentBack = entry.hit !== undefined && meta.index < entry.hit.meta.index;
     entry.hit = { meta, rendered, isHit: true, age: 0 };
     entry.failedAt = undefined;
@@ -112,23 +112,23 @@ export class WatchedReads {
       this.#waiters.free(waiter);
       waiter.resolve(shared);
     }
-    this.#shelf.weigh(entry, rendered.bytes);
+    this.#entries.weigh(entry, rendered.bytes);
   }
 
   #onDue(now: Millis): void {
-    const turns = new Turns(this.#parts.clock);
+    const turns = new Turns(this.#options.clock);
     for (let late = this.#waiters.late(now); late !== undefined && !turns.over; late = this.#waiters.late(now)) {
       const { entry, terms } = late;
       this.#waiters.free(late);
       // A short wait may end before the first answer. The store bounds the time for that answer.
-      const deadline = now + this.#parts.config().maxQueryTime;
+      const deadline = now + this.#options.config().maxQueryTime;
       late.resolve(entry.hit ?? this.#waiters.add(entry, { ...terms, minIndex: 0, deadline }));
     }
   }
 
   /** Hands the waiters to the store, so that a full cache costs speed and nothing else. */
   #onEvicted(entry: Entry): void {
-    const { store, clock } = this.#parts;
+    const { store, clock } = this.#options;
     entry.cancel.abort();
     for (const waiter of entry.waiters) {
       const { minIndex, deadline, cancel } = waiter.terms;
@@ -139,7 +139,7 @@ export class WatchedReads {
   }
 
   #end(entry: Entry, error: unknown): void {
-    this.#shelf.delete(entry);
+    this.#entries.delete(entry);
     entry.cancel.abort();
     this.#waiters.rejectAll(entry, error);
   }

@@ -30,7 +30,7 @@ import { assert, unreachable } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { expiredOutput } from "./output.ts";
 import { type CheckPlan, intervalMin } from "./plan.ts";
-import type { CheckStanding, CheckTimes } from "./standing.ts";
+import type { PersistedStatus, CheckTimes } from "./standing.ts";
 
 export type CheckInput =
   | { readonly kind: "wake" }
@@ -49,7 +49,7 @@ export type CheckInput =
   | { readonly kind: "overdue"; readonly run: number; readonly outcome: CheckOutcome }
   | { readonly kind: "ttlUpdate"; readonly id: string; readonly status: CheckStatus; readonly output: string }
   /** The check goes on as an earlier run of the agent left it. */
-  | { readonly kind: "resume"; readonly id: string; readonly standing: CheckStanding }
+  | { readonly kind: "resume"; readonly id: string; readonly persistedStatus: PersistedStatus }
   /** A local check, a service or a followed node changed, so aliases may have another status. */
   | { readonly kind: "localChanged" };
 
@@ -215,7 +215,7 @@ export class ChecksMachine implements Machine<CheckInput> {
         this.#ttlUpdate(now, input.id, input.status, input.output);
         break;
       case "resume":
-        this.#resume(now, input.id, input.standing);
+        this.#resume(now, input.id, input.persistedStatus);
         break;
       case "localChanged":
         for (const entry of this.#entries.values())
@@ -383,12 +383,12 @@ export class ChecksMachine implements Machine<CheckInput> {
     this.#report(now, entry, "update", { status, output });
   }
 
-  #resume(now: Millis, id: string, standing: CheckStanding): void {
+  #resume(now: Millis, id: string, persistedStatus: PersistedStatus): void {
     const entry = this.#entries.get(id);
     if (entry === undefined) return;
-    const { expires, criticalSince } = standing;
-    entry.lastOutput = standing.output;
-    this.#results.push({ id, status: standing.status, output: standing.output, cause: "update" });
+    const { expires, criticalSince } = persistedStatus;
+    entry.lastOutput = persistedStatus.output;
+    this.#results.push({ id, status: persistedStatus.status, output: persistedStatus.output, cause: "update" });
     entry.criticalSince = criticalSince ?? (expires !== undefined && expires <= now ? expires : undefined);
     this.#reapAt = now;
     if (entry.plan.kind !== "ttl") return;

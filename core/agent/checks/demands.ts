@@ -8,7 +8,7 @@ import type { Millis } from "../../types/ids.ts";
 /** Longer than the default timeout of any check, and shorter than that of a call between agents. */
 const waitMax: Millis = 40_000;
 
-export class Demands {
+export class OnDemandRuns {
   readonly #clock: Clock;
   readonly #outputs = new Map<string, Promise<string>>();
   readonly #ends = new Map<string, (outcome: string | AgentError) => void>();

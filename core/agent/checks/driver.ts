@@ -6,7 +6,7 @@ import { CancelSource } from "../../time/cancel-source.ts";
 import type { CheckFields, CheckStatus } from "../../catalog/records.ts";
 import { ignoredKinds } from "../../definitions/check-kind.ts";
 import type { CheckDefinition } from "../../definitions/definitions.ts";
-import type { Agenda, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
+import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
@@ -15,12 +15,12 @@ import { aliasOutcome, type AliasTarget, type AliasView, type LocalView, settled
 import { keepFront, timedOutOutput } from "./output.ts";
 import { intervalMin, outputLimit, planCheck } from "./plan.ts";
 import { runGrpc, runHttp2Ping, runSecureTcp, runUdp } from "./connections.ts";
-import { Demands } from "./demands.ts";
+import { OnDemandRuns } from "./demands.ts";
 import { runDocker } from "./docker.ts";
 import { runOsService } from "./os-service.ts";
 import { type FollowNode, RemoteAlias } from "./remote-alias.ts";
 import { runHttp, type RunLimits, type RunPorts, runScript, runTcp } from "./runs.ts";
-import { KeptStandings } from "./standing.ts";
+import { PersistedStatuses } from "./standing.ts";
 import {
   type CheckInput,
   type CheckOutcome,
@@ -34,7 +34,7 @@ export interface ChecksDriverOptions extends RunPorts {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics?: Metrics;
-  readonly agenda?: Agenda;
+  readonly alarms?: Alarms;
   /** The agent's `check_output_max_size`, in bytes. */
   readonly outputMaxSize: () => number;
   /** The state that alias checks depend on. */
@@ -72,14 +72,14 @@ const runners: Readonly<Record<Exclude<CheckRun["kind"], "alias">, Runner>> = {
 export class ChecksDriver {
   readonly #options: ChecksDriverOptions;
   readonly #machine: ChecksMachine;
-  readonly #demands: Demands;
+  readonly #demands: OnDemandRuns;
   readonly #definitions = new Map<string, CheckDefinition>();
   readonly #remoteAliases = new Map<string, RemoteAlias>();
   /** Ends a run. The key is the run's number. */
   readonly #cancels = new Map<number, { readonly id: string; readonly cancel: CancelSource }>();
   readonly #waiting: { set(value: number): void } | undefined;
   /** Undefined until `resume`, so that loading the checks does not overwrite what was kept. */
-  #standings: KeptStandings | undefined;
+  #statuses: PersistedStatuses | undefined;
   #timer: Timer | undefined;
   #poll: Timer | undefined;
   #turning = false;
@@ -90,7 +90,7 @@ export class ChecksDriver {
   constructor(options: ChecksDriverOptions) {
     this.#options = options;
     this.#machine = new ChecksMachine(options.random);
-    this.#demands = new Demands(options.clock);
+    this.#demands = new OnDemandRuns(options.clock);
     this.#waiting = options.metrics?.gauge("checks.waiting");
   }
 
@@ -130,23 +130,23 @@ export class ChecksDriver {
 
   /** Lets the checks go on from their persisted alarms. Called once, when all checks are loaded. */
   resume(): void {
-    const { agenda, clock } = this.#options;
-    if (agenda === undefined) return;
-    this.#standings = new KeptStandings(agenda, clock);
+    const { alarms, clock } = this.#options;
+    if (alarms === undefined) return;
+    this.#statuses = new PersistedStatuses(alarms, clock);
     for (const id of this.#definitions.keys()) {
-      const standing = this.#standings.get(id);
-      if (standing === undefined) this.#keep(id);
-      else this.#machine.step(clock.monotonic(), { kind: "resume", id, standing });
+      const persistedStatus = this.#statuses.get(id);
+      if (persistedStatus === undefined) this.#keep(id);
+      else this.#machine.step(clock.monotonic(), { kind: "resume", id, persistedStatus });
     }
     this.#feed({ kind: "wake" });
   }
 
   #keep(id: string): void {
-    if (this.#standings === undefined) return;
+    if (this.#statuses === undefined) return;
     const times = this.#machine.times(id);
     const check = this.#options.localState.checks.get(id)?.check;
-    if (times === undefined || check === undefined) this.#standings.delete(id);
-    else this.#standings.set(id, { ...times, status: check.status as CheckStatus, output: check.output });
+    if (times === undefined || check === undefined) this.#statuses.delete(id);
+    else this.#statuses.set(id, { ...times, status: check.status as CheckStatus, output: check.output });
   }
 
   /** Ends the current run and drops its result. Does nothing if there is no such check. */

@@ -1,6 +1,6 @@
 /** The status of a check, and how it is persisted with its alarm while the agent does not run. */
 import type { CheckStatus } from "../../catalog/records.ts";
-import type { Agenda, Clock } from "../../ports/mod.ts";
+import type { Alarms, Clock } from "../../ports/mod.ts";
 import type { Millis } from "../../types/ids.ts";
 
 export interface CheckTimes {
@@ -11,44 +11,44 @@ export interface CheckTimes {
   readonly due: Millis | undefined;
 }
 
-export interface CheckStanding extends CheckTimes {
+export interface PersistedStatus extends CheckTimes {
   readonly status: CheckStatus;
   readonly output: string;
 }
 
 /** Takes and gives times of the monotonic clock. */
-export class KeptStandings {
-  readonly #agenda: Agenda;
+export class PersistedStatuses {
+  readonly #alarms: Alarms;
   readonly #clock: Clock;
 
-  constructor(agenda: Agenda, clock: Clock) {
-    this.#agenda = agenda;
+  constructor(alarms: Alarms, clock: Clock) {
+    this.#alarms = alarms;
     this.#clock = clock;
   }
 
-  get(id: string): CheckStanding | undefined {
-    const note = this.#agenda.get<CheckStanding>(itemOf(id))?.note;
+  get(id: string): PersistedStatus | undefined {
+    const note = this.#alarms.get<PersistedStatus>(itemOf(id))?.note;
     return note && shifted(note, this.#clock.monotonic() - this.#clock.wall());
   }
 
-  set(id: string, standing: CheckStanding): void {
-    const note = shifted(standing, this.#clock.wall() - this.#clock.monotonic());
-    this.#agenda.set(itemOf(id), { due: note.due as number | undefined, note });
+  set(id: string, persistedStatus: PersistedStatus): void {
+    const note = shifted(persistedStatus, this.#clock.wall() - this.#clock.monotonic());
+    this.#alarms.set(itemOf(id), { due: note.due as number | undefined, note });
   }
 
   delete(id: string): void {
-    this.#agenda.delete(itemOf(id));
+    this.#alarms.delete(itemOf(id));
   }
 }
 
 const itemOf = (id: string): string => `check/${id}`;
 
-function shifted(standing: CheckStanding, by: Millis): CheckStanding {
+function shifted(persistedStatus: PersistedStatus, by: Millis): PersistedStatus {
   const shift = (time: Millis | undefined): Millis | undefined => (time === undefined ? undefined : time + by);
   return {
-    ...standing,
-    expires: shift(standing.expires),
-    criticalSince: shift(standing.criticalSince),
-    due: shift(standing.due),
+    ...persistedStatus,
+    expires: shift(persistedStatus.expires),
+    criticalSince: shift(persistedStatus.criticalSince),
+    due: shift(persistedStatus.due),
   };
 }

@@ -45,7 +45,7 @@ type RenderItems = (items: Iterable<unknown>, meta: () => ReadMeta) => Generator
 type List = ListField<QueryKind>;
 type Items<Item> = Pick<ListCall<Item, unknown>, "field" | "decodeItem"> & Pick<List, "refuse">;
 
-export class ServerAnswers {
+export class ResponseDecoder {
   readonly #clock: Clock;
   readonly #arriving: ByteBudget;
 

@@ -90,7 +90,7 @@ export class Client implements Role {
     this.autopilot = {
       configuration: (where) => store.autopilotConfiguration(where),
       configure: (settings, where) => store.configureAutopilot(settings, where),
-      health: (where) => store.groupHealth(where),
+      health: (where) => store.clusterHealth(where),
     };
     this.snapshots = new RemoteArchives({ connect: () => servers.connect(), datacenter: config.datacenter });
     this.cluster = new ClientCluster({ clock, config, logger, members, servers });
@@ -101,8 +101,8 @@ export class Client implements Role {
   }
 
   async start(): Promise<void> {
-    const { onMember, onUserEvent, onLeaderChanged, onCatalogDoubtful } = this.#options;
-    await this.cluster.start({ onMember, onUserEvent, onLeader: onLeaderChanged, onNewLeader: onCatalogDoubtful });
+    const { onMember, onUserEvent, onLeaderChanged, onFullSyncNeeded } = this.#options;
+    await this.cluster.start({ onMember, onUserEvent, onLeader: onLeaderChanged, onNewLeader: onFullSyncNeeded });
   }
 
   /** Returns undefined, because nothing depends on a client. */
@@ -128,8 +128,8 @@ export class Client implements Role {
     await this.#servers.stop();
   }
 
-  tellMetrics(): void {
-    this.#members.tellMetrics();
+  emitMetrics(): void {
+    this.#members.emitMetrics();
   }
 
   stats(): Readonly<Record<string, StringMap>> {
@@ -146,9 +146,9 @@ export class Client implements Role {
 
 /** `plain` are streams without TLS. */
 function clientContext(options: RoleOptions, plain: Streams, members: Members): ClientContext {
-  const { tls, runtime, config, onCatalogDoubtful } = options;
+  const { tls, runtime, config, onFullSyncNeeded } = options;
   const { datacenter } = config;
-  const streams = tls.secured(plain, { datacenter, isStranger: true });
+  const streams = tls.secured(plain, { datacenter, isUnverified: true });
   return {
     tls,
     servers: () => members.servers().flatMap(({ alive, address }) => (alive ? [address] : [])),
@@ -157,6 +157,6 @@ function clientContext(options: RoleOptions, plain: Streams, members: Members): 
       const args = argsOf(call, { datacenter, token });
       return call.result(await callOnce(stream, { clock: runtime.clock, timeout }, call.method, args));
     },
-    syncFull: onCatalogDoubtful,
+    syncFull: onFullSyncNeeded,
   };
 }

@@ -19,7 +19,7 @@ interface Batch<Answer> {
   readers: number;
 }
 
-export class MergedReads<Answer> {
+export class CoalescedReads<Answer> {
   readonly #clock: Clock;
   /** The number of calls under way, by key. */
   readonly #calls = new Map<string, number>();

@@ -2,7 +2,7 @@
  * Everything that a client agent needs to reach its servers: the list of servers from gossip,
  * connections, calls, and the store on top of them.
  */
-import { listeningClock } from "../../ports/clock.ts";
+import { pauseAwareClock } from "../../ports/clock.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { leaderCall } from "../../endpoints/status.ts";
 import type { ByteStream, Clock, Logger, Metrics, Random, Streams } from "../../ports/mod.ts";
@@ -42,7 +42,7 @@ export class ClientServers {
 
   constructor(options: ClientServersOptions) {
     const { streams, clock, random, logger, config, clusterSize, connections, metrics, refusal, onEmpty } = options;
-    const client = new RpcClient({ streams, clock: listeningClock(clock), ...connections });
+    const client = new RpcClient({ streams, clock: pauseAwareClock(clock), ...connections });
     const ping = async ({ address }: KnownServer): Promise<boolean> => {
       try {
         await client.call(address, "Status.Ping", {}, { timeout: pingTimeout });

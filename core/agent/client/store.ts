@@ -1,13 +1,13 @@
 /**
  * The catalog as a client agent sees it: through the servers.
  *
- *   HTTP, DNS, anti-entropy ──StoreApi──► ClientStore ──┬─ reads ─► MergedReads ─────────► ServerCalls ──► RpcClient
+ *   HTTP, DNS, anti-entropy ──StoreApi──► ClientStore ──┬─ reads ─► CoalescedReads ─────────► ServerCalls ──► RpcClient
  *                                                       └─ blocking reads ─► RemoteWatches ──┘
  *
  * The store keeps no answers, so every answer comes from a server. The servers decide on
  * consistency and datacenters.
  */
-import type { GroupHealth } from "../../api/autopilot.ts";
+import type { ClusterHealth } from "../../api/autopilot.ts";
 import type { DatacenterMap, RaftPeer } from "../../api/cluster.ts";
 import { readKey } from "../../api/read-key.ts";
 import type { Blocking, ReadMeta, ReadOptions, Shared, SharedRead, StoreApi, WriteOptions } from "../../api/store.ts";
@@ -15,7 +15,7 @@ import type { Command, CommandResult } from "../../catalog/commands.ts";
 import type { Answers, Query, QueryKind, QueryOf, Selection } from "../../catalog/queries.ts";
 import type { AutopilotRecord, AutopilotSettings } from "../../catalog/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { autopilotCall, configureAutopilotCall, groupHealthCall } from "../../endpoints/autopilot.ts";
+import { autopilotCall, configureAutopilotCall, clusterHealthCall } from "../../endpoints/autopilot.ts";
 import { datacentersCall, instancesByAddress } from "../../endpoints/catalog.ts";
 import { datacenterMapsCall } from "../../endpoints/coordinate.ts";
 import { fireEventCall } from "../../endpoints/internal.ts";
@@ -33,9 +33,9 @@ import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
-import { ServerAnswers } from "./answers.ts";
+import { ResponseDecoder } from "./answers.ts";
 import type { ServerCalls } from "./calls.ts";
-import { MergedReads } from "./merged-reads.ts";
+import { CoalescedReads } from "./merged-reads.ts";
 import { RemoteWatches } from "./watches.ts";
 
 export interface ClientStoreOptions {
@@ -58,13 +58,13 @@ type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer:
 export class ClientStore implements StoreApi {
   readonly #options: ClientStoreOptions;
   readonly #watches: RemoteWatches;
-  readonly #merged: MergedReads<object>;
-  readonly #answers: ServerAnswers;
+  readonly #merged: CoalescedReads<object>;
+  readonly #answers: ResponseDecoder;
 
   constructor(options: ClientStoreOptions) {
     this.#options = options;
-    this.#answers = new ServerAnswers(options.clock);
-    this.#merged = new MergedReads(options.clock);
+    this.#answers = new ResponseDecoder(options.clock);
+    this.#merged = new CoalescedReads(options.clock);
     this.#watches = new RemoteWatches({
       clock: options.clock,
       limits: () => ({ defaultWait: options.config().defaultQueryTime, maxWait: options.config().maxQueryTime }),
@@ -163,8 +163,8 @@ export class ClientStore implements StoreApi {
     return this.call(configureAutopilotCall(settings, options.index), options);
   }
 
-  groupHealth(options: WriteOptions): Promise<GroupHealth> {
-    return this.call(groupHealthCall, options);
+  clusterHealth(options: WriteOptions): Promise<ClusterHealth> {
+    return this.call(clusterHealthCall, options);
   }
 
   /** Asks for another server to lead. */

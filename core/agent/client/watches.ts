@@ -41,7 +41,7 @@ const jitterShare = 1 / 16;
 /** How much longer than its time a waiter waits for the flight. The answer may be under way. */
 const grace: Millis = 1000;
 
-interface Patience {
+interface BlockingWait {
   readonly minIndex: LogIndex;
   /** From this time on, the waiter also takes an answer without news. */
   readonly due: Millis;
@@ -50,7 +50,7 @@ interface Patience {
   readonly cancel: Cancel | undefined;
 }
 
-type Watcher = Waiter<Entry, Patience, Shared<object>>;
+type Watcher = Waiter<Entry, BlockingWait, Shared<object>>;
 
 interface Entry {
   readonly request: Request;
@@ -67,7 +67,7 @@ interface Flight {
 export class RemoteWatches {
   readonly #options: RemoteWatchesOptions;
   readonly #entries = new Map<string, Entry>();
-  readonly #waiters: Waiters<Entry, Patience, Shared<object>>;
+  readonly #waiters: Waiters<Entry, BlockingWait, Shared<object>>;
 
   constructor(options: RemoteWatchesOptions) {
     this.#options = options;

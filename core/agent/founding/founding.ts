@@ -50,21 +50,21 @@ import { between, type Random } from "../../ports/random.ts";
 import type { RaftServer } from "../../raft/messages.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
-import { answerClaim, answerFounding, enrolledIn } from "./member.ts";
+import { answerClaim, answerBootstrap, enrolledIn } from "./member.ts";
 import {
   type Ballot,
   type Attempt,
   compareBallots,
-  type FoundingAnswer,
-  type FoundingMessage,
+  type BootstrapAnswer,
+  type BootstrapMessage,
   othersMax,
-  readFoundingAnswer,
-  readFoundingMessage,
+  readBootstrapAnswer,
+  readBootstrapMessage,
   sameServers,
 } from "./messages.ts";
-import { type AskFounding, type Conclusion, Proposal, type Refusal } from "./proposal.ts";
-import { emptyRecord, type Enrolment, type FoundingRecord, foundingRecords, type RecordStore } from "./record.ts";
-import { decideFounding, type FoundingDecision } from "./set.ts";
+import { type AskBootstrap, type Conclusion, Proposal, type BootstrapNack } from "./proposal.ts";
+import { emptyRecord, type Enrolment, type BootstrapRecord, bootstrapRecords, type RecordStore } from "./record.ts";
+import { decideBootstrap, type BootstrapDecision } from "./set.ts";
 import type { Members } from "../members/members.ts";
 import { potentialVoters } from "../members/servers.ts";
 
@@ -78,8 +78,8 @@ const answerTimeout: Millis = 30_000;
  * If a bootstrap attempt is silent for this long, up to twice as long, another server of its set
  * settles it. With a slow disk it is this many writes, because the others may be writing.
  */
-const patience: Millis = 5000;
-const patienceWrites = 4;
+const requestTimeout: Millis = 5000;
+const timeoutWrites = 4;
 /** A proposer that has not come to an end after this time is not waited for any longer. */
 const proposerTimeMax: Millis = 120_000;
 /**
@@ -95,7 +95,7 @@ const refusedPauseMax: Millis = 15_000;
 /** How many changes of the record may wait for the disk. Further ones are refused. */
 const changesMax = 64;
 
-export interface FoundingOptions {
+export interface BootstrapOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -103,26 +103,26 @@ export interface FoundingOptions {
   readonly nodeId: NodeId;
   readonly config: Pick<AgentConfig, "bootstrapExpect" | "datacenter" | "readReplica">;
   readonly members: Pick<Members, "members">;
-  readonly group: {
+  readonly raft: {
     readonly hasData: boolean;
     /** Writes the first configuration, and campaigns. Does nothing if there is a log. */
-    found(servers: readonly RaftServer[]): void;
+    bootstrap(servers: readonly RaftServer[]): void;
   };
-  /** Sends a message to another server, whose {@link Founding.answer} replies. */
+  /** Sends a message to another server, whose {@link Bootstrap.answer} replies. */
   readonly requests: {
     ask(to: NodeId, request: { readonly kind: "founding"; readonly message: unknown }, timeout: Millis): Promise<unknown>;
   };
 }
 
-export class Founding {
-  readonly #options: FoundingOptions;
+export class Bootstrap {
+  readonly #options: BootstrapOptions;
   readonly #records: RecordStore;
-  #record: FoundingRecord = emptyRecord;
+  #record: BootstrapRecord = emptyRecord;
   #damage: unknown;
   #onEnrolled: () => void = () => {};
   #state: "new" | "running" | "stopped" = "new";
   /** True while this server may bootstrap a cluster. */
-  #founds = false;
+  #mayBootstrap = false;
   /** True while this server asks others. It runs one exchange at a time. */
   #asking = false;
   #timer: Timer | undefined;
@@ -148,9 +148,9 @@ export class Founding {
   /** The subject of the last message to the log, so that no message repeats itself. */
   #said = "";
 
-  constructor(options: FoundingOptions) {
+  constructor(options: BootstrapOptions) {
     this.#options = options;
-    this.#records = foundingRecords(options.files);
+    this.#records = bootstrapRecords(options.files);
   }
 
   /** Reads what this server has promised. Comes before the first answer. */
@@ -168,8 +168,8 @@ export class Founding {
    * promises is corrupt and there is no log. With a log, the promises no longer matter.
    */
   start(onEnrolled: () => void): void {
-    const { config, group, logger } = this.#options;
-    const { hasData } = group;
+    const { config, raft, logger } = this.#options;
+    const { hasData } = raft;
     this.#onEnrolled = onEnrolled;
     if (this.#damage !== undefined) {
       if (!hasData) throw this.#damage;
@@ -179,9 +179,9 @@ export class Founding {
     }
     this.#state = "running";
     this.#promisedAt = this.#options.clock.monotonic();
-    this.#founds = config.bootstrapExpect > 1 && !hasData;
+    this.#mayBootstrap = config.bootstrapExpect > 1 && !hasData;
     if (config.bootstrapExpect > 1 && hasData) logger.log("info", "Raft data found, disabling bootstrap mode");
-    this.#bePatient();
+    this.#extendTimeout();
     this.look();
   }
 
@@ -193,15 +193,15 @@ export class Founding {
   /** Decides what to do next. Call it when members have changed. */
   look(): void {
     if (this.#state !== "running" || this.#asking) return;
-    if (this.#options.group.hasData) {
-      this.#founds = false;
+    if (this.#options.raft.hasData) {
+      this.#mayBootstrap = false;
       this.#timer?.cancel();
       return;
     }
     const decision = this.#decide();
     const { enrolment } = this.#record;
     if (enrolment === undefined) {
-      if (!this.#founds || this.#record.claimed.length > 0) return;
+      if (!this.#mayBootstrap || this.#record.claimed.length > 0) return;
       const pause = this.#refused.until - this.#options.clock.monotonic();
       if (decision.kind !== "ask") this.#arm(lookInterval);
       else if (pause > 0 && sameServers(decision.servers, this.#refused.servers)) this.#arm(pause);
@@ -219,8 +219,8 @@ export class Founding {
    * Answers a message of another server of a set. Rejects with `bad-request` if that server may not
    * send it, and with the disk's error if the answer could not be stored.
    */
-  async answer(from: NodeId, raw: unknown): Promise<FoundingAnswer> {
-    const message = readFoundingMessage(raw);
+  async answer(from: NodeId, raw: unknown): Promise<BootstrapAnswer> {
+    const message = readBootstrapMessage(raw);
     if (message === undefined) throw new AgentError("bad-request", { message: "not a bootstrap message" });
     const { founding } = message;
     const speaks = message.kind === "enrol" ? founding.by === from : !("ballot" in message) || message.ballot.by === from;
@@ -240,10 +240,10 @@ export class Founding {
     this.#timer?.cancel();
   }
 
-  #decide(): FoundingDecision {
+  #decide(): BootstrapDecision {
     const { nodeId, config, members } = this.#options;
-    if (!this.#founds) return { kind: "wait" };
-    const decision = decideFounding({
+    if (!this.#mayBootstrap) return { kind: "wait" };
+    const decision = decideBootstrap({
       self: nodeId,
       expect: config.bootstrapExpect,
       datacenter: config.datacenter,
@@ -255,12 +255,12 @@ export class Founding {
   }
 
   /** True for our own bootstrap attempt if its set is still the servers that we see. */
-  #leads(enrolment: Enrolment, decision: FoundingDecision): boolean {
+  #leads(enrolment: Enrolment, decision: BootstrapDecision): boolean {
     return this.#isOurs(enrolment) && decision.kind === "ask" && sameServers(decision.servers, enrolment.founding.servers);
   }
 
   /** True for our own bootstrap attempt if we now see other servers than its set. */
-  #isOutdated(enrolment: Enrolment, decision: FoundingDecision): boolean {
+  #isOutdated(enrolment: Enrolment, decision: BootstrapDecision): boolean {
     return this.#isOurs(enrolment) && (decision.kind === "ask" || decision.kind === "follow");
   }
 
@@ -298,9 +298,9 @@ export class Founding {
     return kind === "enrolled" ? 0 : againAfter;
   }
 
-  async #lead(founding: Attempt): Promise<Millis> {
-    if (this.#proposal?.founding !== founding) this.#propose(founding, { round: 0, by: founding.by });
-    return this.#conclude(founding, await this.#advance());
+  async #lead(attempt: Attempt): Promise<Millis> {
+    if (this.#proposal?.founding !== attempt) this.#propose(attempt, { round: 0, by: attempt.by });
+    return this.#conclude(attempt, await this.#advance());
   }
 
   async #settle(enrolment: Enrolment): Promise<Millis> {
@@ -312,7 +312,7 @@ export class Founding {
       this.#propose(founding, ballot);
     }
     const conclusion = await this.#advance();
-    this.#bePatient();
+    this.#extendTimeout();
     if (conclusion.kind === "open") {
       const waitsFor = founding.servers.filter(({ id }) => conclusion.silent.includes(id)).map(({ address }) => address);
       this.#say(
@@ -328,8 +328,8 @@ export class Founding {
     return this.#conclude(founding, conclusion);
   }
 
-  #propose(founding: Attempt, ballot: Ballot): void {
-    this.#proposal = new Proposal({ clock: this.#options.clock, ask: this.#ask, founding, ballot });
+  #propose(attempt: Attempt, ballot: Ballot): void {
+    this.#proposal = new Proposal({ clock: this.#options.clock, ask: this.#ask, founding: attempt, ballot });
   }
 
   async #advance(): Promise<Conclusion> {
@@ -338,7 +338,7 @@ export class Founding {
     return conclusion;
   }
 
-  async #conclude(founding: Attempt, conclusion: Conclusion): Promise<Millis> {
+  async #conclude(attempt: Attempt, conclusion: Conclusion): Promise<Millis> {
     const { logger } = this.#options;
     if (conclusion.kind === "others") return againAfter;
     if (conclusion.kind === "open") {
@@ -352,30 +352,30 @@ export class Founding {
       this.#settleAt = this.#options.clock.monotonic() + pause;
       return pause;
     }
-    if (conclusion.outcome === "void") return this.#voided(founding, conclusion.refusal);
+    if (conclusion.outcome === "void") return this.#voided(attempt, conclusion.refusal);
     this.#refusals = 0;
-    if (this.#state !== "running" || this.#options.group.hasData) return lookInterval;
+    if (this.#state !== "running" || this.#options.raft.hasData) return lookInterval;
     logger.log("info", "Found expected number of peers, attempting bootstrap", {
-      peers: founding.servers.map((server) => server.address).join(","),
+      peers: attempt.servers.map((server) => server.address).join(","),
     });
-    this.#options.group.found(founding.servers);
+    this.#options.raft.bootstrap(attempt.servers);
     return lookInterval;
   }
 
   /** Leaves a void attempt, and tells the others. Returns the delay before the next one. */
-  async #voided(founding: Attempt, refusal: Refusal | undefined): Promise<Millis> {
+  async #voided(attempt: Attempt, refusal: BootstrapNack | undefined): Promise<Millis> {
     const { logger, nodeId } = this.#options;
-    const message = { kind: "voided", founding } as const;
+    const message = { kind: "voided", founding: attempt } as const;
     await this.#answer(message);
-    for (const { id } of founding.servers) if (id !== nodeId) void this.#ask(id, message); // never rejects
+    for (const { id } of attempt.servers) if (id !== nodeId) void this.#ask(id, message); // never rejects
     if (refusal === undefined) return againAfter;
     this.#numberHeard = Math.max(this.#numberHeard, refusal.highest);
-    if (refusal.hasData && this.#founds) {
-      this.#founds = false;
+    if (refusal.hasData && this.#mayBootstrap) {
+      this.#mayBootstrap = false;
       logger.log("info", "Existing Raft peers reported by server, disabling bootstrap mode.", { server: refusal.by });
     }
     const pause = Math.min(refusedPauseMax, this.#giveWay() * 2 ** this.#refusals++);
-    this.#refused = { servers: founding.servers, until: this.#options.clock.monotonic() + pause };
+    this.#refused = { servers: attempt.servers, until: this.#options.clock.monotonic() + pause };
     return pause;
   }
 
@@ -383,25 +383,25 @@ export class Founding {
     return between(this.#options.random, giveWayMin, giveWayMax + giveWayWrites * this.#writeTime);
   }
 
-  readonly #ask: AskFounding = async (to, message) => {
+  readonly #ask: AskBootstrap = async (to, message) => {
     const { nodeId, requests, logger } = this.#options;
     try {
       if (to === nodeId) return await this.#answer(message);
-      return readFoundingAnswer(await requests.ask(to, { kind: "founding", message }, answerTimeout));
+      return readBootstrapAnswer(await requests.ask(to, { kind: "founding", message }, answerTimeout));
     } catch (error) {
       logger.log("debug", "Failed to confirm peer status for server (will retry).", { server: to, error: messageOf(error) });
       return undefined;
     }
   };
 
-  #answer(message: FoundingMessage): Promise<FoundingAnswer> {
-    const { group, clock } = this.#options;
+  #answer(message: BootstrapMessage): Promise<BootstrapAnswer> {
+    const { raft, clock } = this.#options;
     // Now, and not after the write that may be under way: the proposer lives.
     const isTimely = clock.monotonic() - this.#promisedAt < proposerTimeMax;
-    if (isTimely && enrolledIn(this.#record, message.founding) !== undefined) this.#bePatient();
+    if (isTimely && enrolledIn(this.#record, message.founding) !== undefined) this.#extendTimeout();
     return this.#change((record) =>
-      answerFounding(record, message, {
-        hasData: group.hasData,
+      answerBootstrap(record, message, {
+        hasData: raft.hasData,
         isReadReplica: this.#options.config.readReplica,
         othersThan: (founding) => this.#othersThan(founding),
       }),
@@ -416,7 +416,7 @@ export class Founding {
 
   /** Changes run one after the other. Each is durable before it is answered. */
   #change<Answer>(
-    decide: (record: FoundingRecord) => { readonly record: FoundingRecord; readonly answer: Answer },
+    decide: (record: BootstrapRecord) => { readonly record: BootstrapRecord; readonly answer: Answer },
   ): Promise<Answer> {
     if (this.#damage !== undefined) return Promise.reject(new AgentError("storage-failed", { message: messageOf(this.#damage) }));
     if (this.#changesWaiting >= changesMax)
@@ -438,7 +438,7 @@ export class Founding {
     return change;
   }
 
-  async #save(record: FoundingRecord): Promise<void> {
+  async #save(record: BootstrapRecord): Promise<void> {
     const { clock } = this.#options;
     const begun = clock.monotonic();
     await this.#records.save(record);
@@ -448,14 +448,14 @@ export class Founding {
 
   #enrolmentChanged(): void {
     this.#roundHeard = 0;
-    this.#bePatient();
+    this.#extendTimeout();
     this.#onEnrolled();
     if (!this.#asking) this.#arm(lookInterval);
   }
 
-  #bePatient(): void {
+  #extendTimeout(): void {
     const { clock, random } = this.#options;
-    const shortest = Math.max(patience, patienceWrites * this.#writeTime);
+    const shortest = Math.max(requestTimeout, timeoutWrites * this.#writeTime);
     this.#settleAt = clock.monotonic() + between(random, shortest, 2 * shortest);
   }
 

@@ -11,28 +11,35 @@
  */
 import type { NodeId } from "../../types/ids.ts";
 import { unreachable } from "../../types/errors.ts";
-import { compareBallots, type Attempt, type FoundingAnswer, type FoundingMessage, sameAttempt, sameServers } from "./messages.ts";
-import type { Enrolment, FoundingRecord } from "./record.ts";
+import {
+  compareBallots,
+  type Attempt,
+  type BootstrapAnswer,
+  type BootstrapMessage,
+  sameAttempt,
+  sameServers,
+} from "./messages.ts";
+import type { Enrolment, BootstrapRecord } from "./record.ts";
 
 export interface MemberView {
   readonly hasData: boolean;
   /** A read replica never enrols. It is asked only if its tags were forged or are outdated. */
   readonly isReadReplica?: boolean;
   /** Returns the live servers of the pool that are not in the bootstrap attempt's set. */
-  readonly othersThan: (founding: Attempt) => readonly NodeId[];
+  readonly othersThan: (attempt: Attempt) => readonly NodeId[];
 }
 
 /** If `record` is a new one, it must be durable before the answer is sent. */
 export interface Answered {
-  readonly record: FoundingRecord;
-  readonly answer: FoundingAnswer;
+  readonly record: BootstrapRecord;
+  readonly answer: BootstrapAnswer;
 }
 
 /**
  * A repeated request gets the same answer without another write. Otherwise a slow disk
  * would be late for each repetition.
  */
-export function answerFounding(record: FoundingRecord, message: FoundingMessage, view: MemberView): Answered {
+export function answerBootstrap(record: BootstrapRecord, message: BootstrapMessage, view: MemberView): Answered {
   const { founding } = message;
   const enrolment = enrolledIn(record, founding);
   switch (message.kind) {
@@ -73,9 +80,9 @@ export function answerFounding(record: FoundingRecord, message: FoundingMessage,
  * bound to the group that asks.
  */
 export function answerClaim(
-  record: FoundingRecord,
+  record: BootstrapRecord,
   servers: readonly NodeId[],
-): { readonly record: FoundingRecord; readonly answer: readonly NodeId[] } {
+): { readonly record: BootstrapRecord; readonly answer: readonly NodeId[] } {
   if (record.enrolment !== undefined) return { record, answer: record.enrolment.founding.servers.map(({ id }) => id) };
   const { claimed } = record;
   if (claimed.length > 0 && !servers.some((id) => claimed.includes(id))) return { record, answer: claimed };
@@ -85,21 +92,24 @@ export function answerClaim(
 }
 
 /** Returns undefined if the server is not enrolled in `founding`. */
-export function enrolledIn({ enrolment }: FoundingRecord, founding: Attempt): Enrolment | undefined {
-  if (enrolment === undefined || !sameAttempt(enrolment.founding, founding)) return undefined;
-  return sameServers(enrolment.founding.servers, founding.servers) ? enrolment : undefined;
+export function enrolledIn({ enrolment }: BootstrapRecord, attempt: Attempt): Enrolment | undefined {
+  if (enrolment === undefined || !sameAttempt(enrolment.founding, attempt)) return undefined;
+  return sameServers(enrolment.founding.servers, attempt.servers) ? enrolment : undefined;
 }
 
-function enrol(record: FoundingRecord, enrolment: Enrolment | undefined, founding: Attempt, view: MemberView): Answered {
-  const answer: FoundingAnswer = { kind: "enrolled", others: view.othersThan(founding) };
+function enrol(record: BootstrapRecord, enrolment: Enrolment | undefined, attempt: Attempt, view: MemberView): Answered {
+  const answer: BootstrapAnswer = { kind: "enrolled", others: view.othersThan(attempt) };
   if (enrolment !== undefined) return { record, answer };
   const free = record.enrolment === undefined && record.claimed.length === 0 && !view.hasData;
-  if (!free || view.isReadReplica === true || founding.number <= record.highest) return refuse(record, founding, view);
-  const promised = { round: 0, by: founding.by };
-  return { record: { ...record, highest: founding.number, enrolment: { founding, promised, accepted: undefined } }, answer };
+  if (!free || view.isReadReplica === true || attempt.number <= record.highest) return refuse(record, attempt, view);
+  const promised = { round: 0, by: attempt.by };
+  return {
+    record: { ...record, highest: attempt.number, enrolment: { founding: attempt, promised, accepted: undefined } },
+    answer,
+  };
 }
 
-function refuse(record: FoundingRecord, { number }: Attempt, view: MemberView): Answered {
+function refuse(record: BootstrapRecord, { number }: Attempt, view: MemberView): Answered {
   const highest = Math.max(record.highest, number);
   return {
     record: highest === record.highest ? record : { ...record, highest },
@@ -107,6 +117,6 @@ function refuse(record: FoundingRecord, { number }: Attempt, view: MemberView): 
   };
 }
 
-function behind({ promised }: Enrolment): FoundingAnswer {
+function behind({ promised }: Enrolment): BootstrapAnswer {
   return { kind: "behind", promised };
 }

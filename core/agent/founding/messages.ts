@@ -39,7 +39,7 @@ export interface Accepted {
   readonly outcome: Outcome;
 }
 
-export type FoundingMessage =
+export type BootstrapMessage =
   /** "Belong to my bootstrap attempt, and to no other until this one is settled." */
   | { readonly kind: "enrol"; readonly founding: Attempt }
   /** "Accept no lower ballot from now on." Paxos 1a. */
@@ -50,7 +50,7 @@ export type FoundingMessage =
   | { readonly kind: "voided"; readonly founding: Attempt };
 
 /** All of these are durable before they are sent. */
-export type FoundingAnswer =
+export type BootstrapAnswer =
   /** `others` are live servers of its pool that are not in the set. */
   | { readonly kind: "enrolled"; readonly others: readonly NodeId[] }
   /** `accepted` is the last outcome that it accepted. */
@@ -89,9 +89,9 @@ export function sameServers(left: readonly RaftServer[], right: readonly RaftSer
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Returns undefined if `value` is no message. */
-export function readFoundingMessage(value: unknown): FoundingMessage | undefined {
-  const { kind, founding: rawFounding, ballot: rawBallot, outcome } = fieldsOf(value);
-  const founding = readAttempt(rawFounding);
+export function readBootstrapMessage(value: unknown): BootstrapMessage | undefined {
+  const { kind, founding: rawAttempt, ballot: rawBallot, outcome } = fieldsOf(value);
+  const founding = readAttempt(rawAttempt);
   if (founding === undefined) return undefined;
   if (kind === "enrol" || kind === "voided") return { kind, founding };
   const ballot = readBallot(rawBallot);
@@ -101,7 +101,7 @@ export function readFoundingMessage(value: unknown): FoundingMessage | undefined
 }
 
 /** Returns undefined if `value` is no answer. */
-export function readFoundingAnswer(value: unknown): FoundingAnswer | undefined {
+export function readBootstrapAnswer(value: unknown): BootstrapAnswer | undefined {
   const { kind, others, accepted, promised, highest, hasData } = fieldsOf(value);
   switch (kind) {
     case "enrolled": {

@@ -16,8 +16,8 @@ import {
   type Ballot,
   compareBallots,
   type Attempt,
-  type FoundingAnswer,
-  type FoundingMessage,
+  type BootstrapAnswer,
+  type BootstrapMessage,
   type Outcome,
 } from "./messages.ts";
 
@@ -25,18 +25,18 @@ import {
 const roundTime: Millis = 2000;
 
 /** `to` may be this server itself. Resolves with undefined if there is no answer. Never rejects. */
-export type AskFounding = (to: NodeId, message: FoundingMessage) => Promise<FoundingAnswer | undefined>;
+export type AskBootstrap = (to: NodeId, message: BootstrapMessage) => Promise<BootstrapAnswer | undefined>;
 
 export interface ProposalOptions {
   readonly clock: Clock;
-  readonly ask: AskFounding;
+  readonly ask: AskBootstrap;
   readonly founding: Attempt;
   /** Round 0 is the initiator's. Any other must be promised durably by this server itself. */
   readonly ballot: Ballot;
 }
 
 export type Conclusion =
-  | { readonly kind: "settled"; readonly outcome: Outcome; readonly refusal?: Refusal }
+  | { readonly kind: "settled"; readonly outcome: Outcome; readonly refusal?: BootstrapNack }
   /** Another server proposes with a higher ballot. */
   | { readonly kind: "behind"; readonly promised: Ballot }
   /** A server of the set sees live servers that the initiator does not see. */
@@ -44,16 +44,16 @@ export type Conclusion =
   /** Too few servers have answered yet. */
   | { readonly kind: "open"; readonly silent: readonly NodeId[] };
 
-export interface Refusal {
+export interface BootstrapNack {
   readonly by: NodeId;
   readonly highest: number;
   readonly hasData: boolean;
 }
 
 interface Round {
-  readonly answers: readonly (FoundingAnswer | undefined)[];
+  readonly answers: readonly (BootstrapAnswer | undefined)[];
   readonly silent: readonly NodeId[];
-  readonly refusal: Refusal | undefined;
+  readonly refusal: BootstrapNack | undefined;
   readonly behind: Ballot | undefined;
 }
 
@@ -61,7 +61,7 @@ export class Proposal {
   readonly founding: Attempt;
   readonly ballot: Ballot;
   readonly #options: ProposalOptions;
-  #inquiry: Inquiry;
+  #inquiry: QuorumRequest;
   /** Never changes once a server was asked to accept it: a ballot stands for one outcome. */
   #outcome: Outcome | undefined;
 
@@ -70,7 +70,7 @@ export class Proposal {
     this.founding = founding;
     this.ballot = ballot;
     this.#options = options;
-    this.#inquiry = new Inquiry(
+    this.#inquiry = new QuorumRequest(
       options,
       ballot.round === 0 ? { kind: "enrol", founding } : { kind: "prepare", founding, ballot },
     );
@@ -84,7 +84,7 @@ export class Proposal {
       const outcome = ballot.round === 0 ? enrolled(round) : promised(round);
       if (typeof outcome !== "string") return outcome;
       this.#outcome = outcome;
-      this.#inquiry = new Inquiry(this.#options, { kind: "accept", founding, ballot, outcome });
+      this.#inquiry = new QuorumRequest(this.#options, { kind: "accept", founding, ballot, outcome });
     }
     return accepted(await this.#inquiry.round(), this.#outcome);
   }
@@ -116,7 +116,7 @@ function accepted(round: Round, outcome: Outcome): Conclusion {
   return acceptances < majority(round.answers.length) ? tooFew(round) : { kind: "settled", outcome };
 }
 
-function voided(refusal: Refusal): Conclusion {
+function voided(refusal: BootstrapNack): Conclusion {
   return { kind: "settled", outcome: "void", refusal };
 }
 
@@ -127,14 +127,14 @@ function tooFew({ behind, silent }: Round): Conclusion {
 const answerTo = { enrol: "enrolled", prepare: "promised", accept: "accepted", voided: "noted" } as const;
 
 /** One request to all servers of a set. */
-class Inquiry {
+class QuorumRequest {
   readonly #options: ProposalOptions;
-  readonly #message: FoundingMessage;
+  readonly #message: BootstrapMessage;
   /** The last answer of each server. */
-  readonly #answers = new Map<NodeId, FoundingAnswer>();
+  readonly #answers = new Map<NodeId, BootstrapAnswer>();
   #onAnswer: () => void = () => {};
 
-  constructor(options: ProposalOptions, message: FoundingMessage) {
+  constructor(options: ProposalOptions, message: BootstrapMessage) {
     this.#options = options;
     this.#message = message;
   }
@@ -162,7 +162,7 @@ class Inquiry {
   }
 
   /** An answer of any other kind counts as silence. */
-  #isExpected({ kind }: FoundingAnswer): boolean {
+  #isExpected({ kind }: BootstrapAnswer): boolean {
     return kind === answerTo[this.#message.kind] || kind === "refused" || kind === "behind";
   }
 
@@ -184,7 +184,7 @@ class Inquiry {
     const { servers } = this.#options.founding;
     const answers = servers.map(({ id }) => this.#answers.get(id));
     const silent: NodeId[] = [];
-    let refusal: Refusal | undefined;
+    let refusal: BootstrapNack | undefined;
     let behind: Ballot | undefined;
     for (const [at, answer] of answers.entries()) {
       const by = servers[at]?.id ?? "";

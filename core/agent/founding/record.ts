@@ -32,7 +32,7 @@ export interface Enrolment {
   readonly accepted: Accepted | undefined;
 }
 
-export interface FoundingRecord {
+export interface BootstrapRecord {
   /**
    * The highest number of a bootstrap attempt that this server has heard of. It enrols only in
    * bootstrap attempts with a higher number.
@@ -47,14 +47,14 @@ export interface FoundingRecord {
   readonly enrolment: Enrolment | undefined;
 }
 
-export const emptyRecord: FoundingRecord = { highest: 0, claimed: [], enrolment: undefined };
+export const emptyRecord: BootstrapRecord = { highest: 0, claimed: [], enrolment: undefined };
 
-export const foundingName = "raft/founding";
+export const recordName = "raft/founding";
 const checksumBytes = 4;
 /** The longest record. 255 servers take about 80 kB. */
 const recordBytesMax = 1024 * 1024;
 
-export function encodeRecord(record: FoundingRecord): Bytes {
+export function encodeRecord(record: BootstrapRecord): Bytes {
   const content = encode(record);
   const file = new Uint8Array(checksumBytes + content.length);
   new DataView(file.buffer).setUint32(0, crc32(content));
@@ -63,7 +63,7 @@ export function encodeRecord(record: FoundingRecord): Bytes {
 }
 
 /** Returns undefined if the bytes are no record. */
-export function decodeRecord(file: Bytes): FoundingRecord | undefined {
+export function decodeRecord(file: Bytes): BootstrapRecord | undefined {
   if (file.length < checksumBytes || file.length > recordBytesMax) return undefined;
   const content = file.subarray(checksumBytes);
   if (new DataView(file.buffer, file.byteOffset, file.length).getUint32(0) !== crc32(content)) return undefined;
@@ -71,8 +71,8 @@ export function decodeRecord(file: Bytes): FoundingRecord | undefined {
   const [highest, claimed] = [readNumber(rawHighest), checkedIds(rawClaimed, serversMax)];
   if (highest === undefined || claimed === undefined) return undefined;
   if (rawEnrolment === undefined) return { highest, claimed, enrolment: undefined };
-  const { founding: rawFounding, promised: rawPromised, accepted: rawAccepted } = fieldsOf(rawEnrolment);
-  const [founding, promised, accepted] = [readAttempt(rawFounding), readBallot(rawPromised), readAccepted(rawAccepted)];
+  const { founding: rawAttempt, promised: rawPromised, accepted: rawAccepted } = fieldsOf(rawEnrolment);
+  const [founding, promised, accepted] = [readAttempt(rawAttempt), readBallot(rawPromised), readAccepted(rawAccepted)];
   if (founding === undefined || promised === undefined) return undefined;
   if (rawAccepted !== undefined && accepted === undefined) return undefined;
   return { highest, claimed, enrolment: { founding, promised, accepted } };
@@ -80,22 +80,22 @@ export function decodeRecord(file: Bytes): FoundingRecord | undefined {
 
 export interface RecordStore {
   /** Returns an empty record if there is no file. Rejects with `storage-failed` if corrupt. */
-  load(): Promise<FoundingRecord>;
+  load(): Promise<BootstrapRecord>;
   /** Resolves when the record is durable. */
-  save(record: FoundingRecord): Promise<void>;
+  save(record: BootstrapRecord): Promise<void>;
 }
 
-export function foundingRecords(files: Pick<FileStore, "get" | "put">): RecordStore {
+export function bootstrapRecords(files: Pick<FileStore, "get" | "put">): RecordStore {
   return {
     async load() {
-      const file = await files.get(foundingName);
+      const file = await files.get(recordName);
       if (file === undefined) return emptyRecord;
       const record = decodeRecord(file);
       if (record !== undefined) return record;
       throw new AgentError("storage-failed", {
-        message: `The file ${foundingName} in the data directory is corrupt. It says which group this server promised to be of: remove it only when no server of that group is left, or start with an empty data directory`,
+        message: `The file ${recordName} in the data directory is corrupt. It says which group this server promised to be of: remove it only when no server of that group is left, or start with an empty data directory`,
       });
     },
-    save: (record) => files.put(foundingName, encodeRecord(record)),
+    save: (record) => files.put(recordName, encodeRecord(record)),
   };
 }

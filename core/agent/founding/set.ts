@@ -5,7 +5,7 @@ import type { RaftServer } from "../../raft/messages.ts";
 import type { NodeId } from "../../types/ids.ts";
 import { potentialVoters } from "../members/servers.ts";
 
-export interface FoundingView {
+export interface BootstrapView {
   readonly self: NodeId;
   /** `bootstrap_expect`, above 1. */
   readonly expect: number;
@@ -13,14 +13,14 @@ export interface FoundingView {
   readonly members: readonly Member[];
 }
 
-export type FoundingDecision =
+export type BootstrapDecision =
   /** `problem` is for the log. It is undefined if there are only too few servers. */
   | { readonly kind: "wait"; readonly problem?: { readonly message: string; readonly member: string } }
   /** Another server initiates the bootstrap. */
   | { readonly kind: "follow" }
   | { readonly kind: "ask"; readonly servers: readonly RaftServer[] };
 
-export function decideFounding(view: FoundingView): FoundingDecision {
+export function decideBootstrap(view: BootstrapView): BootstrapDecision {
   const servers = potentialVoters(view.members, view.datacenter);
   for (const { name, expect, bootstrap } of servers) {
     if (bootstrap) return { kind: "wait", problem: { message: "Member has bootstrap mode. Expect disabled.", member: name } };
@@ -30,8 +30,8 @@ export function decideFounding(view: FoundingView): FoundingDecision {
     }
   }
   if (servers.length < view.expect) return { kind: "wait" };
-  const founder = servers.filter((server) => server.expect > 0).sort(byId)[0];
-  if (founder?.id !== view.self) return { kind: "follow" };
+  const proposer = servers.filter((server) => server.expect > 0).sort(byId)[0];
+  if (proposer?.id !== view.self) return { kind: "follow" };
   return {
     kind: "ask",
     servers: [...servers].sort(byId).map(({ id, address }) => ({ id, address: formatAddress(address), voter: true })),

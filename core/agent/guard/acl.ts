@@ -22,10 +22,10 @@ export function roleAcl(resolver: Resolver, denials: Denials): AclApi {
     resolveNow: (secret) => resolver.resolveNow(secretOrAnonymous(secret)),
     watch: (caller, onChange) => resolver.watch(caller, onChange),
     denied: (accessor) => denials.of(accessor),
-    demand({ access, accessor }, permission) {
+    demand({ authorizer, accessor }, permission) {
       const { resource, action, name, isStored } = permission;
-      if (access.allows(resource, action, name)) return;
-      if (isStored && !access.allows(resource, "read", name)) throw denial(accessor, { resource, action });
+      if (authorizer.allows(resource, action, name)) return;
+      if (isStored && !authorizer.allows(resource, "read", name)) throw denial(accessor, { resource, action });
       denials.note(accessor, permission);
       throw denial(accessor, permission);
     },
@@ -45,8 +45,8 @@ export function agentAcl(acl: AclApi, { clock, crypto, config, tokens }: AgentAc
     { resource: "agent", name: config.nodeName, isPrefix: false, level: "write" },
     { resource: "node", name: "", isPrefix: true, level: "read" },
   ];
-  const access = finish(accessOf(crypto, rules, "deny"));
-  const recovery: Caller = { accessor: `agent-recovery:${config.nodeName}`, access, grants: undefined };
+  const authorizer = finish(accessOf(crypto, rules, "deny"));
+  const recovery: Caller = { accessor: `agent-recovery:${config.nodeName}`, authorizer, grants: undefined };
   return {
     demand: acl.demand,
     denied: acl.denied,

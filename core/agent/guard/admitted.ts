@@ -10,7 +10,7 @@ const readsMax = 16_384;
 /** A read with a longer key is checked each time. This also limits the memory. */
 const keyLengthMax = 512;
 
-export class Admitted {
+export class AuthorizedReads {
   /** By the view's prefix and the key of the read. */
   readonly #storeKeys = new BoundedMap<string, string>(readsMax);
 

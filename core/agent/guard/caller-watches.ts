@@ -32,7 +32,7 @@ export class CallerWatches {
 
   /** See `AclApi.watch`. */
   watch(caller: Caller, onChange: () => void): () => void {
-    const key = caller.accessor + caller.access.id;
+    const key = caller.accessor + caller.authorizer.id;
     const watched = this.#watched.get(key) ?? { caller, listeners: new Set(), expiry: undefined };
     if (watched.listeners.size === 0) {
       this.#watched.set(key, watched);

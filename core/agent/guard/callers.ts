@@ -1,5 +1,5 @@
-/** Makes callers of grants. Tokens with the same sources of rules share one compiled `Access`. */
-import type { Access } from "../../acl/access.ts";
+/** Makes callers of grants. Tokens with the same sources of rules share one compiled `Authorizer`. */
+import type { Authorizer } from "../../acl/access.ts";
 import { anonymous, type Caller } from "../../acl/acl.ts";
 import { accessOf } from "../../acl/compile.ts";
 import { ownRulesOf, rulesOf } from "../../acl/grants.ts";
@@ -23,8 +23,8 @@ export interface CallersOptions {
 
 export class Callers {
   readonly #options: CallersOptions;
-  readonly #compiled = new BoundedMap<string, Access>(compiledMax);
-  readonly #compiling = new Map<string, Promise<Access>>();
+  readonly #compiled = new BoundedMap<string, Authorizer>(compiledMax);
+  readonly #compiling = new Map<string, Promise<Authorizer>>();
   /** One compilation at a time, so that a policy of many tokens is parsed once. */
   readonly #lane: Lane;
   /** Records are immutable, so a number stands for the rules of one, even across a restore. */
@@ -41,8 +41,9 @@ export class Callers {
     const characters = charactersOf(grants);
     if (characters > tokenCharactersMax) return undefined;
     const key = this.#keyOf(grants);
-    const access = this.#compiled.get(key) ?? (characters <= shortRulesCharactersMax ? finish(this.#compile(grants)) : undefined);
-    return access && this.#remember(key, grants, access);
+    const authorizer =
+      this.#compiled.get(key) ?? (characters <= shortRulesCharactersMax ? finish(this.#compile(grants)) : undefined);
+    return authorizer && this.#remember(key, grants, authorizer);
   }
 
   /**
@@ -70,17 +71,17 @@ export class Callers {
 
   /** An anonymous caller without rules, for whom `policy` decides everything. */
   withoutRules(policy: AclConfig["defaultPolicy"]): Caller {
-    return { accessor: anonymous.accessor, access: finish(accessOf(this.#options.crypto, [], policy)), grants: undefined };
+    return { accessor: anonymous.accessor, authorizer: finish(accessOf(this.#options.crypto, [], policy)), grants: undefined };
   }
 
-  *#compile(grants: Grants): Steps<Access> {
+  *#compile(grants: Grants): Steps<Authorizer> {
     const { crypto, config } = this.#options;
     return yield* accessOf(crypto, yield* rulesOf(grants, config.datacenter), config.acl.defaultPolicy);
   }
 
-  #remember(key: string, grants: Grants, access: Access): Caller {
-    this.#compiled.set(key, access);
-    return { accessor: grants.token.id, access, grants };
+  #remember(key: string, grants: Grants, authorizer: Authorizer): Caller {
+    this.#compiled.set(key, authorizer);
+    return { accessor: grants.token.id, authorizer, grants };
   }
 
   #keyOf(grants: Grants): string {

@@ -5,7 +5,7 @@ import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { Consistency } from "../../api/store.ts";
 import type { Grants } from "../../catalog/acl-records.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import { type Follower, topics } from "../../catalog/watch.ts";
+import { type Subscription, topics } from "../../catalog/watch.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import { CallerWatches } from "./caller-watches.ts";
@@ -36,7 +36,7 @@ export class CatalogResolver implements Resolver {
   readonly #known: SecretMap<Caller>;
   readonly #watches: CallerWatches;
   /** Notices a change in the middle of a batch, before any watcher is woken. */
-  #follower: Follower;
+  #follower: Subscription;
 
   constructor(options: CatalogResolverOptions) {
     const { clock, crypto, catalog } = options;
@@ -86,9 +86,9 @@ export class CatalogResolver implements Resolver {
     return this.#require(secret);
   }
 
-  #holds({ accessor, access, grants }: Caller): boolean {
+  #holds({ accessor, authorizer, grants }: Caller): boolean {
     const current = this.#find(grants?.token.secret ?? anonymous.secret);
-    return current?.accessor === accessor && current.access.id === access.id;
+    return current?.accessor === accessor && current.authorizer.id === authorizer.id;
   }
 
   /** Reads the catalog again after compiling, because the token may have been revoked meanwhile. */

@@ -2,7 +2,7 @@
  * The permissions that commands need. The catalog ignores the case of names and rules do not, and a
  * command replaces rows by their IDs. So the names of those rows count beside the given ones.
  */
-import type { Access, Permission } from "../../acl/access.ts";
+import type { Authorizer, Permission } from "../../acl/access.ts";
 import { permissionsForService } from "../../acl/services.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { reservedFor } from "../../catalog/check-ids.ts";
@@ -11,13 +11,13 @@ import { sameCheck, sameNode } from "../../catalog/equal.ts";
 import { nodeOf } from "../../catalog/nodes.ts";
 import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/records.ts";
 import { nonExistent } from "../../catalog/refusal.ts";
-import { isNamed, type RoutingCommand } from "../../catalog/routing-records.ts";
+import { isNamed, type ConnectCommand } from "../../catalog/routing-records.ts";
 import type { Rows } from "../../catalog/rows.ts";
 import { foldedKey } from "../../catalog/table.ts";
 import { type EntryKind, servicesNamedBy } from "../../connect/config-entries.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
 
-type Guarded = Pick<Catalog, "evaluate">;
+type CatalogReader = Pick<Catalog, "evaluate">;
 
 /**
  * Returns the needs of a command, or its result if it must not be written. Throws
@@ -25,9 +25,9 @@ type Guarded = Pick<Catalog, "evaluate">;
  */
 export function needsOfCommand(
   command: Exclude<Command, { readonly kind: "txn" }>,
-  catalog: Guarded,
+  catalog: CatalogReader,
   rows: Rows,
-  access: Access,
+  authorizer: Authorizer,
 ): readonly Permission[] | CommandResult {
   switch (command.kind) {
     case "kv":
@@ -37,9 +37,9 @@ export function needsOfCommand(
       // past.
       return [{ resource: "operator", action: "write" }, toDeleteTree(command.prefix)];
     case "register":
-      return needsOfRegister(command, rows, access);
+      return needsOfRegister(command, rows, authorizer);
     case "deregister":
-      return needsOfDeregister(command, rows, access);
+      return needsOfDeregister(command, rows, authorizer);
     case "sessionCreate":
       return onNode("session", command.session.node, rows);
     case "sessionDestroy":
@@ -63,12 +63,12 @@ export function needsOfCommand(
     case "tombstonesReap":
       throw onlyForServers(command.kind);
     default:
-      return needsOfRouting(command, rows);
+      return needsOfConnect(command, rows);
   }
 }
 
 /** A command for an unknown ID is not logged, because an earlier entry may create the row. */
-function needsOfRouting(command: RoutingCommand, rows: Rows): readonly Permission[] | CommandResult {
+function needsOfConnect(command: ConnectCommand, rows: Rows): readonly Permission[] | CommandResult {
   switch (command.kind) {
     case "preparedQueryPut": {
       const { query, mode } = command;
@@ -126,7 +126,7 @@ export function onlyForServers(kind: string): AgentError {
 }
 
 /** Undefined if there is no such session. Throws `rejected` for an invalid ID. */
-export function needsOfSession(id: string, catalog: Guarded): readonly Permission[] | undefined {
+export function needsOfSession(id: string, catalog: CatalogReader): readonly Permission[] | undefined {
   const { answer } = catalog.evaluate({ kind: "session", id });
   return answer && stored("session", answer.node);
 }
@@ -168,8 +168,9 @@ function needsOfKvOp({ verb, key }: Extract<TxnOp, { readonly on: "kv" }>): read
  * Whether the caller may write the node and the service of a registration, and each check belongs
  * to one of the two. Under the precondition "own", the registration then needs nothing else.
  */
-export function ownsNames({ node, service, checks }: RegisterCommand, access: Access): boolean {
-  if (!access.allows("node", "write", node) || (service && !mayWrite(access, permissionsForService(service)))) return false;
+export function ownsNames({ node, service, checks }: RegisterCommand, authorizer: Authorizer): boolean {
+  if (!authorizer.allows("node", "write", node) || (service && !mayWrite(authorizer, permissionsForService(service))))
+    return false;
   return checks.every(({ serviceId }) => serviceId === "" || serviceId === (service?.id || service?.service));
 }
 
@@ -177,23 +178,23 @@ export function ownsNames({ node, service, checks }: RegisterCommand, access: Ac
  * A registration needs no permission to a node that it repeats. The node may change before the
  * command is applied, and a caller without that right must not change it back.
  */
-export function sparingNode(command: RegisterCommand, rows: Rows, access: Access): RegisterCommand {
-  if (command.skipNodeUpdate || mayWrite(access, onNode("node", command.node, rows))) return command;
+export function sparingNode(command: RegisterCommand, rows: Rows, authorizer: Authorizer): RegisterCommand {
+  if (command.skipNodeUpdate || mayWrite(authorizer, onNode("node", command.node, rows))) return command;
   const known = rows.node(command.node);
   return known && sameNode(known, nodeOf(command)) ? { ...command, skipNodeUpdate: true } : command;
 }
 
 /** Takes the result of {@link sparingNode}. A command without needs stays out of the log. */
-function needsOfRegister(command: RegisterCommand, rows: Rows, access: Access): readonly Permission[] | CommandResult {
+function needsOfRegister(command: RegisterCommand, rows: Rows, authorizer: Authorizer): readonly Permission[] | CommandResult {
   const { node, service } = command;
   const keepsNode = command.skipNodeUpdate && rows.node(node) !== undefined;
   const needs = [...(service ? needsOfService(node, service, rows) : []), ...(keepsNode ? [] : needsOfNode(command, rows))];
   if (command.checks.length === 0)
-    return needs.length > 0 || mayWrite(access, onNode("node", node, rows)) ? needs : { kind: "done" };
+    return needs.length > 0 || mayWrite(authorizer, onNode("node", node, rows)) ? needs : { kind: "done" };
   const written = new Set(service && [instanceKey(node, service)]);
   for (const check of command.checks) {
     const ofNode = service === undefined && reportsFailure(node, check, rows) ? onNode("node", node, rows) : undefined;
-    const more = ofNode && mayWrite(access, ofNode) ? ofNode : needsOfCheck(node, check, rows, written);
+    const more = ofNode && mayWrite(authorizer, ofNode) ? ofNode : needsOfCheck(node, check, rows, written);
     if (more === undefined)
       return { kind: "rejected", message: `Unknown service '${check.serviceId}' for check '${check.checkId}'` };
     needs.push(...more);
@@ -213,10 +214,14 @@ function reportsFailure(node: string, check: CheckFields, rows: Rows): boolean {
 }
 
 /** The permission to write a node is enough to remove anything on it. */
-function needsOfDeregister(command: DeregisterCommand, rows: Rows, access: Access): readonly Permission[] | CommandResult {
+function needsOfDeregister(
+  command: DeregisterCommand,
+  rows: Rows,
+  authorizer: Authorizer,
+): readonly Permission[] | CommandResult {
   const { node, serviceId, checkId } = command;
   const ofNode = onNode("node", node, rows);
-  if (mayWrite(access, ofNode)) return ofNode;
+  if (mayWrite(authorizer, ofNode)) return ofNode;
   if (serviceId) {
     const service = rows.service(node, serviceId);
     return service ? stored("service", service.service) : { kind: "rejected", message: `Unknown service '${serviceId}'` };
@@ -265,8 +270,8 @@ function instanceKey(node: string, { id, service }: ServiceFields): string {
   return foldedKey(node, id || service);
 }
 
-function mayWrite(access: Access, needs: readonly Permission[]): boolean {
-  return needs.every(({ resource, name }) => access.allows(resource, "write", name));
+function mayWrite(authorizer: Authorizer, needs: readonly Permission[]): boolean {
+  return needs.every(({ resource, name }) => authorizer.allows(resource, "write", name));
 }
 
 function onNode(resource: "node" | "session", node: string, rows: Rows): readonly Permission[] {

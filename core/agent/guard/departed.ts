@@ -1,10 +1,10 @@
 /** Finds the latest removal (catalog/departures.ts) that a reader may have seen in an answer. */
-import type { DepartureKind, Departures } from "../../catalog/departures.ts";
+import type { RemovalKind, RemovalLog } from "../../catalog/departures.ts";
 import type { Query } from "../../catalog/queries.ts";
 import type { Visibility } from "../../catalog/sight.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { termsOf } from "./queries.ts";
+import { requiredPermissions } from "./queries.ts";
 
 const kindsOf = {
   key: ["key", "tree"],
@@ -17,15 +17,15 @@ const kindsOf = {
 } as const;
 
 /** Returns at least `min`. May count a visible row that the answer never had, but no hidden one. */
-export function lastDeparted(departures: Departures, query: Query, visibility: Visibility, min: LogIndex): LogIndex {
-  const { rows, prefix = "", about } = termsOf(query, false);
+export function lastRemoval(departures: RemovalLog, query: Query, visibility: Visibility, min: LogIndex): LogIndex {
+  const { rows, prefix = "", about } = requiredPermissions(query, false);
   // A node may be asked for by its ID, and a proxy by its destination.
   const isIndirect = query.kind === "nodeServices" || ("through" in query && query.through !== undefined);
   const asked = about === undefined || isIndirect ? undefined : about[1].toLowerCase();
   const shows = (subject: "node" | "service" | "session", name: string): boolean =>
     (asked === undefined || about?.[0] !== subject || name.toLowerCase() === asked) && visibility.shows(subject, name);
 
-  function counts(kind: DepartureKind, name: string, service: string): boolean {
+  function counts(kind: RemovalKind, name: string, service: string): boolean {
     switch (kind) {
       case "key":
         return name.startsWith(prefix) && visibility.shows(kind, name);

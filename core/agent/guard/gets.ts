@@ -5,10 +5,10 @@
  *   it names something hidden   left out, as in Consul; denied for a key or node beside writes
  *   otherwise                   "doesn't exist"
  */
-import type { Access, Permission } from "../../acl/access.ts";
+import type { Authorizer, Permission } from "../../acl/access.ts";
 import type { TxnOp, TxnResult } from "../../catalog/commands.ts";
 import type { Rows } from "../../catalog/rows.ts";
-import { Sight, type Visibility } from "../../catalog/sight.ts";
+import { ResultFilter, type Visibility } from "../../catalog/sight.ts";
 
 /** The permission to learn whether the key or node that an operation names exists. */
 export function needsOfGet(op: TxnOp): readonly Permission[] {
@@ -18,24 +18,24 @@ export function needsOfGet(op: TxnOp): readonly Permission[] {
 }
 
 /** Marks the get of a hidden row, so that the catalog does not find it. */
-export function veiled(op: TxnOp, rows: Rows, visibility: Visibility): TxnOp {
+export function hidden(op: TxnOp, rows: Rows, visibility: Visibility): TxnOp {
   return op.on !== "kv" && isShown(op, rows, visibility) === false ? { ...op, isHidden: true } : op;
 }
 
 /** True if a transaction that only reads leaves the operation out. */
-export function isLeftOut(op: TxnOp, rows: Rows, visibility: Visibility, access: Access): boolean {
-  if (needsOfGet(op).some(({ resource, action, name }) => !access.allows(resource, action, name))) return true;
+export function isLeftOut(op: TxnOp, rows: Rows, visibility: Visibility, authorizer: Authorizer): boolean {
+  if (needsOfGet(op).some(({ resource, action, name }) => !authorizer.allows(resource, action, name))) return true;
   if (op.verb !== "get" || op.on === "kv" || op.on === "node" || isShown(op, rows, visibility)) return false;
   if (op.on === "service") return op.service.service !== "" && !visibility.shows("service", op.service.service);
   if (op.check.serviceId === "") return !visibility.shows("node", op.node);
   const owner = rows.service(op.node, op.check.serviceId);
-  return !(owner === undefined ? access.allowsAll("service", "read") : visibility.shows("service", owner.service));
+  return !(owner === undefined ? authorizer.allowsAll("service", "read") : visibility.shows("service", owner.service));
 }
 
 /** Undefined if the operation gets no row. */
 function isShown(op: Exclude<TxnOp, { readonly on: "kv" }>, rows: Rows, visibility: Visibility): boolean | undefined {
   const record = op.verb === "get" ? rowOf(op, rows) : undefined;
-  return record && new Sight(visibility).result({ on: op.on, record } as TxnResult);
+  return record && new ResultFilter(visibility).result({ on: op.on, record } as TxnResult);
 }
 
 function rowOf(op: Exclude<TxnOp, { readonly on: "kv" }>, rows: Rows): TxnResult["record"] | undefined {

@@ -37,14 +37,14 @@ import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { Admitted } from "./admitted.ts";
+import { AuthorizedReads } from "./admitted.ts";
 import type { FreshCatalog } from "./catalog-resolver.ts";
 import { onlyForServers } from "./commands.ts";
-import { directed, tokenForElsewhere } from "../../api/elsewhere.ts";
-import { mayAsk, seesAll, type Terms, termsOf } from "./queries.ts";
+import { directed, tokenForRemote } from "../../api/elsewhere.ts";
+import { mayAsk, seesAll, type RequiredPermissions, requiredPermissions } from "./queries.ts";
 import { attemptsMax, type Resolver, rightsKeepChanging, secretOrAnonymous } from "./resolver.ts";
 import { Views, type ViewsOptions } from "./view.ts";
-import { GuardedWrites, type GuardedWritesOptions } from "./writes.ts";
+import { AclWrites, type AclWritesOptions } from "./writes.ts";
 
 /** How often a command is decided, if its preconditions change each time before it is applied. */
 const decisionsMax = 16;
@@ -58,26 +58,26 @@ export interface OpenStore extends StoreApi, FreshCatalog {
   meta(index: LogIndex): ReadMeta;
 }
 
-export interface GuardOptions extends ViewsOptions, Pick<GuardedWritesOptions, "acl"> {
+export interface AclStoreOptions extends ViewsOptions, Pick<AclWritesOptions, "acl"> {
   readonly store: OpenStore;
   readonly resolver: Resolver;
 }
 
 /** A request without a token is anonymous. */
-export class GuardedStore implements StoreApi {
-  readonly #options: GuardOptions;
+export class AclStore implements StoreApi {
+  readonly #options: AclStoreOptions;
   readonly #store: OpenStore;
   readonly #resolver: Resolver;
   readonly #views: Views;
-  readonly #admitted = new Admitted();
-  readonly #writes: GuardedWrites;
+  readonly #admitted = new AuthorizedReads();
+  readonly #writes: AclWrites;
 
-  constructor(options: GuardOptions) {
+  constructor(options: AclStoreOptions) {
     this.#options = options;
     this.#store = options.store;
     this.#resolver = options.resolver;
     this.#views = new Views(options);
-    this.#writes = new GuardedWrites({ ...options, views: this.#views });
+    this.#writes = new AclWrites({ ...options, views: this.#views });
   }
 
   now(): number {
@@ -85,7 +85,7 @@ export class GuardedStore implements StoreApi {
   }
 
   async read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions): Promise<Found<Kind>> {
-    if (this.#isElsewhere(options)) return this.#store.read<Kind>(query, await this.#leaving(options));
+    if (this.#isRemote(options)) return this.#store.read<Kind>(query, await this.#leaving(options));
     return this.#checked(query, options, options.cancel, async (caller, view) => {
       const found = this.#deniedTxn<Kind>(caller, query) ?? (await this.#store.read<Kind>(query, options, view));
       unlessHidden(found.answer);
@@ -96,7 +96,7 @@ export class GuardedStore implements StoreApi {
   readNow<Kind extends QueryKind>(query: QueryOf<Kind>, consistency: Consistency, token?: string): Found<Kind> | undefined {
     const caller = this.#resolver.resolveNow(secretOrAnonymous(token), consistency);
     const terms = this.#termsOf(query);
-    if (caller === undefined || !mayAsk(caller.access, terms)) return undefined;
+    if (caller === undefined || !mayAsk(caller.authorizer, terms)) return undefined;
     return this.#deniedTxn<Kind>(caller, query) ?? this.#store.viewNow<Kind>(query, consistency, this.#viewFor(caller, terms));
   }
 
@@ -105,7 +105,7 @@ export class GuardedStore implements StoreApi {
     blocking?: Blocking,
   ): Promise<Shared<Rendered>> {
     const { query, options } = request;
-    if (this.#isElsewhere(options))
+    if (this.#isRemote(options))
       return this.#leaving(options).then((leaving) => this.#store.readShared({ ...request, options: leaving }, blocking));
     return this.#checked(query, options, blocking?.cancel, (caller, view, isFirst) => {
       const denied = this.#deniedTxn<Kind>(caller, query);
@@ -127,7 +127,7 @@ export class GuardedStore implements StoreApi {
 
   write(command: Command, given: WriteOptions = {}): Promise<CommandResult> {
     const options = directed(command, given, this.#options.config);
-    if (this.#isElsewhere(options)) return this.#leaving(options).then((leaving) => this.#store.write(command, leaving));
+    if (this.#isRemote(options)) return this.#leaving(options).then((leaving) => this.#store.write(command, leaving));
     return this.#decideAndWrite(command, options, decisionsMax);
   }
 
@@ -157,7 +157,7 @@ export class GuardedStore implements StoreApi {
   }
 
   async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
-    if (this.#isElsewhere(options)) return this.#store.renewSession(id, await this.#leaving(options));
+    if (this.#isRemote(options)) return this.#store.renewSession(id, await this.#leaving(options));
     return this.#writes.renewSession(await this.#writer(options), id, options);
   }
 
@@ -175,7 +175,7 @@ export class GuardedStore implements StoreApi {
     const terms = this.#termsOf(query);
     let caller = this.#resolver.resolveNow(secret, "stale");
     // A denial reads nothing, so it must come from fresh permissions.
-    if (caller === undefined || !mayAsk(caller.access, terms) || query.kind === "txnRead")
+    if (caller === undefined || !mayAsk(caller.authorizer, terms) || query.kind === "txnRead")
       caller = await this.#resolver.resolve(secret, cancel, consistency);
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       if (terms.demands === "server") throw onlyForServers(query.kind);
@@ -187,9 +187,9 @@ export class GuardedStore implements StoreApi {
       } catch (error) {
         throw withAccessor(error, caller, terms);
       }
-      const rights = caller.access.id;
+      const rights = caller.authorizer.id;
       caller = this.#resolver.resolveNow(secret, "stale") ?? (await this.#resolver.resolve(secret, cancel, "stale"));
-      if (made !== undefined && caller.access.id === rights) return made;
+      if (made !== undefined && caller.authorizer.id === rights) return made;
     }
     throw rightsKeepChanging();
   }
@@ -224,12 +224,12 @@ export class GuardedStore implements StoreApi {
     return answer.errors.length === 0 ? undefined : { meta: this.#store.meta(1), answer: answer as Answers[Kind] };
   }
 
-  #termsOf(query: Query): Terms {
-    return termsOf(query, this.#options.config.acl.demandsKeyList);
+  #termsOf(query: Query): RequiredPermissions {
+    return requiredPermissions(query, this.#options.config.acl.demandsKeyList);
   }
 
-  #viewFor(caller: Caller, terms: Terms): CatalogView | undefined {
-    return seesAll(caller.access, terms) ? undefined : this.#views.of(caller);
+  #viewFor(caller: Caller, terms: RequiredPermissions): CatalogView | undefined {
+    return seesAll(caller.authorizer, terms) ? undefined : this.#views.of(caller);
   }
 
   #writerNow({ token }: WriteOptions): Caller | undefined {
@@ -243,17 +243,17 @@ export class GuardedStore implements StoreApi {
     return this.#resolver.resolveNow(secret, "stale") ?? this.#resolver.resolve(secret, cancel, "stale");
   }
 
-  #isElsewhere({ datacenter }: WriteOptions): boolean {
+  #isRemote({ datacenter }: WriteOptions): boolean {
     return datacenter !== undefined && datacenter !== "" && datacenter !== this.#options.config.datacenter;
   }
 
   async #leaving<Options extends WriteOptions>(options: Options): Promise<Options> {
-    return { ...options, token: await tokenForElsewhere(this.#resolver, options.token) };
+    return { ...options, token: await tokenForRemote(this.#resolver, options.token) };
   }
 }
 
 /** Readers with equal permissions share the error for a hidden row, so each gets its own denial. */
-function withAccessor(error: unknown, { accessor }: Caller, { rows: [resource] }: Terms): unknown {
+function withAccessor(error: unknown, { accessor }: Caller, { rows: [resource] }: RequiredPermissions): unknown {
   if (!(error instanceof AgentError) || error.cause !== "hidden" || resource === undefined || resource === "secret") return error;
   return denial(accessor, { resource, action: "read" });
 }

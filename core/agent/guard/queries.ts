@@ -1,14 +1,14 @@
 /** The permissions that each query needs, and the kinds of rows in its answer. */
-import type { Access, Permission } from "../../acl/access.ts";
+import type { Authorizer, Permission } from "../../acl/access.ts";
 import type { Query } from "../../catalog/queries.ts";
-import type { RoutingQuery } from "../../catalog/routing-records.ts";
+import type { ConnectQuery } from "../../catalog/routing-records.ts";
 import type { Subject } from "../../catalog/sight.ts";
 import { underlying } from "../../catalog/since.ts";
 import { unreachable } from "../../types/errors.ts";
 
-export interface Terms {
+export interface RequiredPermissions {
   /** Removals from the table are not recorded, so only its own index tells of them. */
-  readonly lacksDepartures?: true;
+  readonly lacksRemovals?: true;
   /** The query is denied without this permission. No token has "server". */
   readonly demands?: Permission | "server";
   /** Replaces `demands` in a query about several names. */
@@ -29,11 +29,11 @@ const ofCatalog = ["node", "service"] as const;
 const ofSessions = ["session"] as const;
 const ofEverything = ["key", "node", "service", "session"] as const;
 const toReadAcls: Permission = { resource: "acl", action: "read" };
-const ofSecrets: Terms = { demands: toReadAcls, rows: ["secret"] };
-const forServers: Terms = { demands: "server", rows: none };
+const ofSecrets: RequiredPermissions = { demands: toReadAcls, rows: ["secret"] };
+const forServers: RequiredPermissions = { demands: "server", rows: none };
 
 /** `demandsKeyList` is `acl.enable_key_list_policy`. */
-export function termsOf(query: Query, demandsKeyList: boolean): Terms {
+export function requiredPermissions(query: Query, demandsKeyList: boolean): RequiredPermissions {
   switch (query.kind) {
     case "kvGet":
     case "kvHistory":
@@ -62,13 +62,13 @@ export function termsOf(query: Query, demandsKeyList: boolean): Terms {
       return { rows: ofCatalog, about: ["service", query.service] };
     case "gatewayServices":
     case "gatewayDump":
-      return { demands: { resource: "service", action: "read", name: query.gateway }, rows: ofCatalog, lacksDepartures: true };
+      return { demands: { resource: "service", action: "read", name: query.gateway }, rows: ofCatalog, lacksRemovals: true };
     case "nodeServices":
     case "nodeChecks":
     case "nodeInfo":
       return { rows: ofCatalog, about: ["node", query.node] };
     case "checksSince":
-      return termsOf(underlying(query), demandsKeyList);
+      return requiredPermissions(underlying(query), demandsKeyList);
     case "session":
     case "sessions":
       return { rows: ofSessions };
@@ -95,11 +95,11 @@ export function termsOf(query: Query, demandsKeyList: boolean): Terms {
     case "aclResetIndex":
       return forServers;
     default:
-      return { ...termsOfRouting(query), lacksDepartures: true };
+      return { ...connectPermissions(query), lacksRemovals: true };
   }
 }
 
-function termsOfRouting(query: RoutingQuery): Terms {
+function connectPermissions(query: ConnectQuery): RequiredPermissions {
   switch (query.kind) {
     case "preparedQuery":
     case "preparedQueries":
@@ -129,23 +129,23 @@ function termsOfRouting(query: RoutingQuery): Terms {
   }
 }
 
-function listing(prefix: string, demandsKeyList: boolean): Terms {
+function listing(prefix: string, demandsKeyList: boolean): RequiredPermissions {
   const terms = { rows: ["key"], prefix } as const;
   return demandsKeyList ? { ...terms, demands: { resource: "key", action: "list", name: prefix } } : terms;
 }
 
-export function mayAsk(access: Access, { demands, demandsEach }: Terms): boolean {
-  if (demandsEach !== undefined) return demandsEach.every((permission) => access.decide(permission).isAllowed);
-  return demands === undefined || (demands !== "server" && access.allows(demands.resource, demands.action, demands.name));
+export function mayAsk(authorizer: Authorizer, { demands, demandsEach }: RequiredPermissions): boolean {
+  if (demandsEach !== undefined) return demandsEach.every((permission) => authorizer.decide(permission).isAllowed);
+  return demands === undefined || (demands !== "server" && authorizer.allows(demands.resource, demands.action, demands.name));
 }
 
 /** True if nothing can be hidden, so that the reader shares the answer of an agent without ACLs. */
-export function seesAll(access: Access, { rows, prefix, listsKeys }: Terms): boolean {
-  if (listsKeys && !access.allowsAll("key", "list")) return false;
+export function seesAll(authorizer: Authorizer, { rows, prefix, listsKeys }: RequiredPermissions): boolean {
+  if (listsKeys && !authorizer.allowsAll("key", "list")) return false;
   for (const subject of rows) {
-    if (subject === "secret" || !access.allowsAll(subject, "read", prefix)) return false;
+    if (subject === "secret" || !authorizer.allowsAll(subject, "read", prefix)) return false;
     // Prepared queries hold secrets.
-    if (subject === "query" && !access.allows("acl", "write")) return false;
+    if (subject === "query" && !authorizer.allows("acl", "write")) return false;
   }
   return true;
 }

@@ -13,7 +13,7 @@ import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { Grants, PolicyRecord } from "../../catalog/acl-records.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
-import { inTime } from "../../time/in-time.ts";
+import { withTimeout } from "../../time/in-time.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
@@ -86,13 +86,13 @@ export class RemoteResolver implements Resolver {
   }
 
   /** Each check plans the next one, so the checks end with the last watch. */
-  #holds({ accessor, access, grants }: Caller): boolean {
+  #holds({ accessor, authorizer, grants }: Caller): boolean {
     this.#nextCheck ??= this.#options.clock.after(watchPeriod, () => {
       this.#nextCheck = undefined;
       this.#watches.check();
     });
     const current = grants && this.#refreshBehind(grants.token.secret);
-    return current?.accessor === accessor && current.access.id === access.id;
+    return current?.accessor === accessor && current.authorizer.id === authorizer.id;
   }
 
   /** Returns the cached caller, however old it is. */
@@ -125,7 +125,7 @@ export class RemoteResolver implements Resolver {
     const asked = clock.monotonic();
     let grants: Grants | undefined;
     try {
-      grants = await inTime(clock, lookupTimeout, fetch(secret));
+      grants = await withTimeout(clock, lookupTimeout, fetch(secret));
     } catch (cause) {
       return this.#afterFailure(secret, cause);
     }
@@ -179,7 +179,7 @@ export class RemoteResolver implements Resolver {
   #replace(secret: string, entry: Entry | undefined): void {
     const before = this.#known.get(secret);
     this.#known.set(secret, entry);
-    if (before !== undefined && before.caller.access.id !== entry?.caller.access.id) this.#watches.check();
+    if (before !== undefined && before.caller.authorizer.id !== entry?.caller.authorizer.id) this.#watches.check();
   }
 
   /** Keeps one object for each version of a policy, because parsed rules hang on the object. */

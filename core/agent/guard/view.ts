@@ -4,14 +4,14 @@
  * The index of an answer comes from its visible rows and from visible removals, and stays while
  * those rows stay the same. So a change of hidden rows wakes nobody, and shows in no answer.
  */
-import type { Access } from "../../acl/access.ts";
+import type { Authorizer } from "../../acl/access.ts";
 import { anonymous, type Caller } from "../../acl/acl.ts";
 import { readKey } from "../../api/read-key.ts";
 import type { CatalogView } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { TxnOp, TxnResult } from "../../catalog/commands.ts";
 import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "../../catalog/queries.ts";
-import { Sight, type Subject, type Visibility } from "../../catalog/sight.ts";
+import { ResultFilter, type Subject, type Visibility } from "../../catalog/sight.ts";
 import { isTreeRead } from "../../catalog/txn.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
@@ -19,9 +19,9 @@ import { BoundedMap } from "../../types/bounded-map.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { hiddenSecret } from "../../acl/secrets.ts";
-import { lastDeparted } from "./departed.ts";
-import { isLeftOut, veiled } from "./gets.ts";
-import { termsOf } from "./queries.ts";
+import { lastRemoval } from "./departed.ts";
+import { isLeftOut, hidden } from "./gets.ts";
+import { requiredPermissions } from "./queries.ts";
 import { redact, type WithSecret } from "./redact.ts";
 
 const viewsMax = 4096;
@@ -81,21 +81,21 @@ export class View implements CatalogView, Visibility {
   readonly secretMask: string | undefined;
   /** Any one of the view's readers. */
   readonly #caller: Caller;
-  readonly #access: Access;
+  readonly #authorizer: Authorizer;
   readonly #shown: Shown;
   readonly #options: ViewsOptions;
 
   constructor(keyPrefix: string, caller: Caller, shown: Shown, options: ViewsOptions) {
     this.keyPrefix = keyPrefix;
-    this.secretMask = caller.access.allows("acl", "write") ? undefined : hiddenSecret;
+    this.secretMask = caller.authorizer.allows("acl", "write") ? undefined : hiddenSecret;
     this.#caller = caller;
-    this.#access = caller.access;
+    this.#authorizer = caller.authorizer;
     this.#shown = shown;
     this.#options = options;
   }
 
   shows(subject: Subject, name: string): boolean {
-    return this.#access.allows(subject, "read", name);
+    return this.#authorizer.allows(subject, "read", name);
   }
 
   showsKeysBelow(prefix: string): boolean {
@@ -104,17 +104,20 @@ export class View implements CatalogView, Visibility {
   }
 
   #hasRuleBelow(prefix: string): boolean {
-    return this.#access.hasRuleBelow("key", "read", prefix);
+    return this.#authorizer.hasRuleBelow("key", "read", prefix);
   }
 
   evaluate<Kind extends QueryKind>(asked: QueryOf<Kind>): Evaluation<Answers[Kind]> {
     const query: Query = asked;
-    const sight = this.#sightFor(query);
-    const found = this.#options.catalog.evaluate<QueryKind>(this.#withoutHiddenGets(query), sight);
-    const answer = this.#narrowed(query, found.answer, sight) as Answers[Kind];
+    const resultFilter = this.#resultFilterFor(query);
+    const found = this.#options.catalog.evaluate<QueryKind>(this.#withoutHiddenGets(query), resultFilter);
+    const answer = this.#filtered(query, found.answer, resultFilter) as Answers[Kind];
     const { lastIndex } = this.#options.catalog;
-    const index = this.#indexOf(query, sight, found.index, { lastIndex, departed: () => this.#departed(query, sight) });
-    return { ...found, answer, index, isNarrowed: this.#isNarrowed(query, sight) };
+    const index = this.#indexOf(query, resultFilter, found.index, {
+      lastIndex,
+      departed: () => this.#departed(query, resultFilter),
+    });
+    return { ...found, answer, index, isFiltered: this.#isFiltered(query, resultFilter) };
   }
 
   isLong(query: Query): boolean {
@@ -122,13 +125,17 @@ export class View implements CatalogView, Visibility {
   }
 
   evaluateLong(query: Query): LongEvaluation | undefined {
-    const sight = this.#sightFor(query);
-    const long = this.#options.catalog.evaluateLong(this.#withoutHiddenGets(query), sight);
+    const resultFilter = this.#resultFilterFor(query);
+    const long = this.#options.catalog.evaluateLong(this.#withoutHiddenGets(query), resultFilter);
     if (long === undefined) return undefined;
     // A later removal is not in this answer, so its index must not be either.
-    const departed = this.#departed(query, sight);
+    const departed = this.#departed(query, resultFilter);
     const moment = { lastIndex: this.#options.catalog.lastIndex, departed: () => departed };
-    return { ...long, items: () => this.#items(query, long, sight, moment), isNarrowed: () => this.#isNarrowed(query, sight) };
+    return {
+      ...long,
+      items: () => this.#items(query, long, resultFilter, moment),
+      isFiltered: () => this.#isFiltered(query, resultFilter),
+    };
   }
 
   forgetBelow(query: Query, index: LogIndex): void {
@@ -138,14 +145,15 @@ export class View implements CatalogView, Visibility {
   }
 
   /** Proxies tell about their destination, so its name must be visible, too. */
-  #sightFor(query: Query): Sight {
-    if (query.kind === "changes" && this.#options.config.acl.demandsKeyList) return new Sight(this.#listable(query.prefix));
-    return new Sight("through" in query && query.through !== undefined && this.#isAboutHidden(query) ? blind : this);
+  #resultFilterFor(query: Query): ResultFilter {
+    if (query.kind === "changes" && this.#options.config.acl.demandsKeyList)
+      return new ResultFilter(this.#listable(query.prefix));
+    return new ResultFilter("through" in query && query.through !== undefined && this.#isAboutHidden(query) ? blind : this);
   }
 
   /** Changes would list the keys of a reader who may only get them by name, as `asked` does. */
   #listable(asked = ""): Visibility {
-    const mayList = (key: string): boolean => this.#access.allows("key", "list", key);
+    const mayList = (key: string): boolean => this.#authorizer.allows("key", "list", key);
     return {
       shows: (subject, name) => (subject === "key" && name !== asked ? mayList(name) : this.shows(subject, name)),
       showsKeysBelow: (prefix) =>
@@ -155,21 +163,21 @@ export class View implements CatalogView, Visibility {
   }
 
   #hidesGet(op: TxnOp): boolean {
-    return isLeftOut(op, this.#options.catalog.rows, this, this.#access);
+    return isLeftOut(op, this.#options.catalog.rows, this, this.#authorizer);
   }
 
   #withoutHiddenGets(query: Query): Query {
     if (query.kind !== "txnRead") return query;
-    return { ...query, ops: query.ops.flatMap((op) => (this.#hidesGet(op) ? [] : veiled(op, this.#options.catalog.rows, this))) };
+    return { ...query, ops: query.ops.flatMap((op) => (this.#hidesGet(op) ? [] : hidden(op, this.#options.catalog.rows, this))) };
   }
 
   /** The catalog has filtered all answers but those of transactions and of ACLs. */
-  #narrowed(query: Query, answer: unknown, sight: Sight): unknown {
+  #filtered(query: Query, answer: unknown, resultFilter: ResultFilter): unknown {
     if (query.kind === "txnRead") {
       const { results, errors } = answer as Answers["txnRead"];
       const places = query.ops.flatMap((op, at) => (this.#hidesGet(op) ? [] : [at]));
       return {
-        results: results.filter((result) => sight.result(result)),
+        results: results.filter((result) => resultFilter.result(result)),
         errors: errors.map(({ opIndex, what }) => ({ opIndex: places[opIndex], what })),
       };
     }
@@ -177,34 +185,34 @@ export class View implements CatalogView, Visibility {
     return Array.isArray(answer) ? answer.flatMap((item) => this.#redacted(item) ?? []) : this.#redacted(answer);
   }
 
-  *#items(query: Query, long: LongEvaluation, sight: Sight, moment: Moment): Generator<unknown, LogIndex> {
+  *#items(query: Query, long: LongEvaluation, resultFilter: ResultFilter, moment: Moment): Generator<unknown, LogIndex> {
     const isSecret = hasSecrets(query);
     const all = long.items();
     let next = all.next();
     for (; next.done !== true; next = all.next()) {
       const item = next.value;
-      if (query.kind === "txnRead" && item !== undefined && !sight.result(item as TxnResult)) yield undefined;
+      if (query.kind === "txnRead" && item !== undefined && !resultFilter.result(item as TxnResult)) yield undefined;
       else yield isSecret ? this.#redacted(item) : item;
     }
-    return this.#indexOf(query, sight, next.value, moment);
+    return this.#indexOf(query, resultFilter, next.value, moment);
   }
 
   #redacted(item: unknown): WithSecret | undefined {
-    return item === undefined ? undefined : redact(item as WithSecret, this.#access, this.#options.clock);
+    return item === undefined ? undefined : redact(item as WithSecret, this.#authorizer, this.#options.clock);
   }
 
   /** The index of changes is a cursor that hidden changes do not move. Transactions show none. */
-  #indexOf(query: Query, sight: Sight, whole: LogIndex, { lastIndex, departed }: Moment): LogIndex {
+  #indexOf(query: Query, resultFilter: ResultFilter, whole: LogIndex, { lastIndex, departed }: Moment): LogIndex {
     if (query.kind === "changes" || query.kind === "txnRead" || hasSecrets(query)) return whole;
     const key = this.#keyOf(query);
     const { answers, floors } = this.#shown;
-    const { digest } = sight;
+    const { digest } = resultFilter;
     const floor = floors.get(key) ?? 0;
     if (floor <= lastIndex) floors.delete(key);
     const [held = -1, heldAt = 0, ...heldDigest] = answers.get(key) ?? [];
     const isHeld = held >= floor;
     if (isHeld && digest.every((number, at) => Object.is(number, heldDigest[at]))) return held;
-    const own = Math.max(sight.latest, sight.indexMin, departed() ?? whole);
+    const own = Math.max(resultFilter.latest, resultFilter.indexMin, departed() ?? whole);
     // A later state was shown meanwhile. Its index would promise changes that this answer lacks.
     if (heldAt > lastIndex) return own;
     // A hidden node can change an answer, by making the beginning of a visible ID ambiguous.
@@ -214,27 +222,27 @@ export class View implements CatalogView, Visibility {
   }
 
   /** Undefined if only the table knows the index. Coordinates have none of their own. */
-  #departed(query: Query, { visibility, latest }: Sight): LogIndex | undefined {
+  #departed(query: Query, { visibility, latest }: ResultFilter): LogIndex | undefined {
     const { departures } = this.#options.catalog;
     if (departures === undefined || query.kind === "coordinates" || query.kind === "coordinate") return undefined;
-    return termsOf(query, false).lacksDepartures ? undefined : lastDeparted(departures, query, visibility, latest);
+    return requiredPermissions(query, false).lacksRemovals ? undefined : lastRemoval(departures, query, visibility, latest);
   }
 
   /**
    * A hidden subject counts whether it exists or not. So do hidden keys, or a reader could spell
    * their names with ever longer prefixes. Anonymous readers are never told.
    */
-  #isNarrowed(query: Query, sight: Sight): boolean {
+  #isFiltered(query: Query, resultFilter: ResultFilter): boolean {
     if (this.#caller.accessor === anonymous.accessor || query.kind === "changes") return false;
-    const hidesBelow = (prefix: string) => !this.#access.allowsAll("key", "read", prefix);
+    const hidesBelow = (prefix: string) => !this.#authorizer.allowsAll("key", "read", prefix);
     if (query.kind === "kvList" || query.kind === "kvKeys") return hidesBelow(query.prefix);
     if (query.kind === "txnRead" && query.ops.some((op) => this.#hidesGet(op) || (isTreeRead(op) && hidesBelow(op.key))))
       return true;
-    return sight.isNarrowed || (sight.isEmpty && this.#isAboutHidden(query));
+    return resultFilter.isFiltered || (resultFilter.isEmpty && this.#isAboutHidden(query));
   }
 
   #isAboutHidden(query: Query): boolean {
-    const { about } = termsOf(query, false);
+    const { about } = requiredPermissions(query, false);
     return about !== undefined && !this.shows(...about);
   }
 
@@ -244,10 +252,10 @@ export class View implements CatalogView, Visibility {
   }
 }
 
-function rightsOf({ access, accessor }: Caller): string {
-  return `${access.id} ${accessor === anonymous.accessor}`;
+function rightsOf({ authorizer, accessor }: Caller): string {
+  return `${authorizer.id} ${accessor === anonymous.accessor}`;
 }
 
 function hasSecrets(query: Query): boolean {
-  return termsOf(query, false).rows.includes("secret");
+  return requiredPermissions(query, false).rows.includes("secret");
 }

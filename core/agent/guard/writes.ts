@@ -8,14 +8,14 @@ import type { AclApi } from "../../api/acl.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "../../catalog/commands.ts";
-import { NotedRows } from "../../catalog/premises.ts";
+import { RecordingRows } from "../../catalog/premises.ts";
 import type { Rows } from "../../catalog/rows.ts";
-import { Sight } from "../../catalog/sight.ts";
+import { ResultFilter } from "../../catalog/sight.ts";
 import type { TxnError } from "../../catalog/txn.ts";
 import { messageOf } from "../../types/errors.ts";
 import { extended } from "../../types/extended.ts";
 import { needsOfCommand, needsOfOps, needsOfSession, ownsNames, sparingNode } from "./commands.ts";
-import { needsOfGet, veiled } from "./gets.ts";
+import { needsOfGet, hidden } from "./gets.ts";
 import type { Views } from "./view.ts";
 
 /** Each write carries its author through the log. */
@@ -23,17 +23,17 @@ const authorLengthMax = 128;
 
 type Txn = Extract<Command, { readonly kind: "txn" }>;
 
-export interface GuardedWritesOptions {
+export interface AclWritesOptions {
   readonly acl: Pick<AclApi, "demand">;
   readonly catalog: Catalog;
   readonly store: Pick<StoreApi, "write" | "renewSession">;
   readonly views: Views;
 }
 
-export class GuardedWrites {
-  readonly #options: GuardedWritesOptions;
+export class AclWrites {
+  readonly #options: AclWritesOptions;
 
-  constructor(options: GuardedWritesOptions) {
+  constructor(options: AclWritesOptions) {
     this.#options = options;
   }
 
@@ -51,16 +51,16 @@ export class GuardedWrites {
       const signed = { kind: command.kind, op: command.op, now: command.now, author: authorOf(caller) };
       return this.check(caller, command) ?? store.write(signed, options);
     }
-    if (command.kind === "register" && isFirst && ownsNames(command, caller.access))
-      return store.write(withOwnPremise(command), options);
+    if (command.kind === "register" && isFirst && ownsNames(command, caller.authorizer))
+      return store.write(withOwnPrecondition(command), options);
     const rows = this.#rowsFor(caller);
-    const spared = command.kind === "register" ? sparingNode(command, rows, caller.access) : command;
-    return this.check(caller, spared, rows) ?? store.write(withPremises(spared, rows), options);
+    const spared = command.kind === "register" ? sparingNode(command, rows, caller.authorizer) : command;
+    return this.check(caller, spared, rows) ?? store.write(withPreconditions(spared, rows), options);
   }
 
   /** Throws `permission-denied`. Returns a result if the command must not be written. */
   check(caller: Caller, command: Exclude<Command, Txn>, rows = this.#options.catalog.rows): CommandResult | undefined {
-    const needs = needsOfCommand(command, this.#options.catalog, rows, caller.access);
+    const needs = needsOfCommand(command, this.#options.catalog, rows, caller.authorizer);
     if ("kind" in needs) return needs;
     this.#demand(caller, needs);
     return undefined;
@@ -91,19 +91,19 @@ export class GuardedWrites {
     const errors = this.denialsOf(caller, command.ops, rows, needsOfGet);
     if (errors.length > 0) return { kind: "txn", results: [], errors };
     const view = this.#options.views.of(caller);
-    const ops = command.ops.map((op) => veiled(op, rows, view));
+    const ops = command.ops.map((op) => hidden(op, rows, view));
     const result = await this.#options.store.write(
-      withPremises(extended(command, { ops, author: authorOf(caller) }), rows),
+      withPreconditions(extended(command, { ops, author: authorOf(caller) }), rows),
       options,
     );
-    const sight = new Sight(view);
-    return result.kind === "txn" ? { ...result, results: result.results.filter((found) => sight.result(found)) } : result;
+    const resultFilter = new ResultFilter(view);
+    return result.kind === "txn" ? { ...result, results: result.results.filter((found) => resultFilter.result(found)) } : result;
   }
 
   #rowsFor(caller: Caller): Rows {
     const { rows } = this.#options.catalog;
     // A manager of ACLs could give itself any permission, so its commands need no preconditions.
-    return caller.access.allows("acl", "write") ? rows : new NotedRows(rows);
+    return caller.authorizer.allows("acl", "write") ? rows : new RecordingRows(rows);
   }
 
   #demand(caller: Caller, needs: readonly Permission[]): void {
@@ -112,7 +112,7 @@ export class GuardedWrites {
 }
 
 /** Names each field, because a generic copy would dominate the cost of ACL enforcement. */
-function withOwnPremise(command: RegisterCommand): Required<RegisterCommand> & Command {
+function withOwnPrecondition(command: RegisterCommand): Required<RegisterCommand> & Command {
   const { kind, node, id, address, datacenter, taggedAddresses, nodeMeta, skipNodeUpdate, service, checks, now } = command;
   return {
     kind,
@@ -130,8 +130,8 @@ function withOwnPremise(command: RegisterCommand): Required<RegisterCommand> & C
   };
 }
 
-function withPremises(command: Command, rows: Rows): Command {
-  return rows instanceof NotedRows && rows.premises.length > 0 ? extended(command, { premises: rows.premises }) : command;
+function withPreconditions(command: Command, rows: Rows): Command {
+  return rows instanceof RecordingRows && rows.premises.length > 0 ? extended(command, { premises: rows.premises }) : command;
 }
 
 function authorOf({ accessor, grants }: Caller): string {

@@ -28,12 +28,12 @@ import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { serversAmong } from "../members/servers.ts";
-import type { LedGroup } from "./led-group.ts";
+import type { LeaderRaft } from "./led-group.ts";
 
 /** The settings that have an effect. */
 type CareSettings = Omit<AutopilotSettings, "redundancyZoneTag" | "disableUpgradeMigration" | "upgradeVersionTag">;
 
-export interface CareView {
+export interface AutopilotState {
   readonly now: Millis;
   readonly self: NodeId;
   readonly datacenter: string;
@@ -43,23 +43,23 @@ export interface CareView {
   /** The time since which each learner has been healthy. */
   readonly healthySince: ReadonlyMap<NodeId, Millis>;
   /** Servers that must not be added or demoted now. */
-  readonly strangers?: ReadonlySet<NodeId>;
+  readonly unauthenticated?: ReadonlySet<NodeId>;
 }
 
-export interface CareStep {
+export interface AutopilotAction {
   readonly change: MembershipChange;
   readonly why: "joined" | "moved" | "stable" | "left" | "replica";
 }
 
 /** Returns the next change of the configuration. Undefined if none is due. */
-export function nextChange(view: CareView): CareStep | undefined {
+export function nextChange(view: AutopilotState): AutopilotAction | undefined {
   const { servers, members, datacenter, self } = view;
   const known = new Map(servers.map((server) => [server.id, server]));
   const present = new Map(serversAmong(members, datacenter).map((server) => [server.id, server]));
   for (const [id, member] of present) {
     const address = formatAddress(member.address);
     const server = known.get(id);
-    if (view.strangers?.has(id) === true) continue;
+    if (view.unauthenticated?.has(id) === true) continue;
     if (member.alive && server === undefined)
       return { change: { kind: "add", server: { id, address, voter: false } }, why: "joined" };
     if (member.alive && server !== undefined && server.address !== address)
@@ -91,7 +91,7 @@ export function nextChange(view: CareView): CareStep | undefined {
  * without a majority cannot even take a server back.
  */
 export function leavesQuorum(
-  view: Pick<CareView, "servers" | "members" | "datacenter" | "self">,
+  view: Pick<AutopilotState, "servers" | "members" | "datacenter" | "self">,
   gone: readonly NodeId[],
 ): boolean {
   const alive = new Set(serversAmong(view.members, view.datacenter).flatMap(({ alive, id }) => (alive ? [id] : [])));
@@ -120,7 +120,7 @@ export interface DeadServers {
  * Returns the dead servers to remove. The voters among them are always a minority, and at least
  * `min_quorum` voters remain.
  */
-export function deadServers(view: Omit<CareView, "now" | "healthySince">): DeadServers {
+export function deadServers(view: Omit<AutopilotState, "now" | "healthySince">): DeadServers {
   const { servers, members, datacenter, self, autopilot } = view;
   const present = new Map(serversAmong(members, datacenter).map((server) => [server.id, server]));
   const failed: string[] = [];
@@ -155,11 +155,11 @@ const turnPause: Millis = 20;
 const heartbeatsMissedMax = 10;
 /**
  * How long a new server may take to say to which group it belongs. It may have to write to a slow
- * disk first. After `belongingPatience` the others do not wait any longer, and the next look uses
+ * disk first. After `membershipTimeout` the others do not wait any longer, and the next look uses
  * the answer.
  */
 const belongingTimeout: Millis = 30_000;
-const belongingPatience: Millis = 2000;
+const membershipTimeout: Millis = 2000;
 /** How often dead servers are removed. */
 const cleanupInterval: Millis = 10_000;
 
@@ -170,7 +170,7 @@ export interface AutopilotOptions {
   readonly config: Pick<AgentConfig, "datacenter" | "raftMultiplier" | "devMode">;
   readonly currentConfig: () => Pick<AgentConfig, "autopilot">;
   readonly catalog: Pick<Catalog, "autopilot">;
-  readonly group: Pick<LedGroup, "servers" | "lastIndex" | "progressOf" | "change">;
+  readonly raft: Pick<LeaderRaft, "servers" | "lastIndex" | "progressOf" | "change">;
   readonly members: Pick<Members, "forceLeave">;
   readonly identities: { servers(): readonly Member[] };
   readonly peers: Pick<Peers, "isConnected">;
@@ -240,8 +240,8 @@ export class Autopilot {
    * Consul's text.
    */
   async remove(id: NodeId): Promise<void> {
-    const { group, logger, clock } = this.#options;
-    const servers = group.servers();
+    const { raft, logger, clock } = this.#options;
+    const servers = raft.servers();
     if (!servers.some((server) => server.id === id))
       throw new AgentError("rejected", { message: `id ${JSON.stringify(id)} was not found in the Raft configuration` });
     const fault = configurationFault({ servers: servers.filter((server) => server.id !== id) });
@@ -266,7 +266,7 @@ export class Autopilot {
   }
 
   #votersWithout(id: NodeId): { readonly others: number; readonly reached: number; readonly isQuorum: boolean } {
-    const others = this.#options.group.servers().filter((server) => server.voter && server.id !== id);
+    const others = this.#options.raft.servers().filter((server) => server.voter && server.id !== id);
     const reached = others.filter((server) => !isOutOfReach(this.#options, server.id)).length;
     return { others: others.length, reached, isQuorum: reached >= majority(others.length) };
   }
@@ -276,11 +276,11 @@ export class Autopilot {
    * Rejects with `rejected` if that takes long.
    */
   async #changeInTurn(membership: MembershipChange): Promise<void> {
-    const { group, clock } = this.#options;
+    const { raft, clock } = this.#options;
     const deadline = clock.monotonic() + turnWaitMax;
     for (;;) {
       try {
-        return await group.change(membership);
+        return await raft.change(membership);
       } catch (error) {
         if (!(error instanceof AgentError) || error.code !== "rate-limited") throw error;
         if (clock.monotonic() >= deadline) throw new AgentError("rejected", { message: error.message, cause: error });
@@ -290,24 +290,24 @@ export class Autopilot {
   }
 
   async #look(): Promise<void> {
-    const { clock, group, logger } = this.#options;
+    const { clock, raft, logger } = this.#options;
     this.#noteHealth();
     for (const [id, until] of this.#removed) if (until <= clock.monotonic()) this.#removed.delete(id);
-    const strangers = new Set(this.#removed.keys());
+    const unauthenticated = new Set(this.#removed.keys());
     for (;;) {
       if (!this.#leading) return;
-      const step = nextChange({ ...this.#view(), now: clock.monotonic(), healthySince: this.#healthySince, strangers });
+      const step = nextChange({ ...this.#view(), now: clock.monotonic(), healthySince: this.#healthySince, unauthenticated });
       if (step === undefined) break;
       if (step.why === "joined" && step.change.kind === "add" && !(await this.#isOurs(step.change.server))) {
-        strangers.add(step.change.server.id);
+        unauthenticated.add(step.change.server.id);
         continue;
       }
       // Gossip takes seconds to notice that a voter has failed.
       if (step.change.kind === "demote" && !this.#votersWithout(step.change.id).isQuorum) {
-        strangers.add(step.change.id);
+        unauthenticated.add(step.change.id);
         continue;
       }
-      await group.change(step.change);
+      await raft.change(step.change);
       const { change: done, why } = step;
       // The new server may replace a dead one, which can now be removed.
       if (why === "joined") this.#cleanupAt = clock.monotonic();
@@ -323,11 +323,11 @@ export class Autopilot {
   }
 
   async #isOurs({ id, address }: RaftServer): Promise<boolean> {
-    const { clock, group, logger } = this.#options;
+    const { clock, raft, logger } = this.#options;
     const asked = this.#asked.get(id) ?? this.#askGroupOf(id);
     this.#asked.set(id, asked);
     const theirs = await new Promise<Awaited<typeof asked> | "late">((resolve) => {
-      const timer = clock.after(belongingPatience, () => resolve("late"));
+      const timer = clock.after(membershipTimeout, () => resolve("late"));
       void asked.then((answer) => {
         timer.cancel();
         resolve(answer);
@@ -336,7 +336,7 @@ export class Autopilot {
     if (theirs === "late") return false;
     this.#asked.delete(id);
     if (theirs === undefined) return false;
-    if (belongs(theirs, id, group.servers())) return true;
+    if (belongs(theirs, id, raft.servers())) return true;
     const remedy = "Start it with an empty data directory, and without -dev or -bootstrap";
     if (!this.#reported.has(id))
       logger.log("error", `not adding Raft peer: its data belongs to another group. ${remedy}`, { id, address });
@@ -346,8 +346,8 @@ export class Autopilot {
 
   /** Undefined if it does not say. */
   async #askGroupOf(id: NodeId): Promise<readonly NodeId[] | undefined> {
-    const { requests, group, logger } = this.#options;
-    const ours = group.servers().map((server) => server.id);
+    const { requests, raft, logger } = this.#options;
+    const ours = raft.servers().map((server) => server.id);
     try {
       const answer = await requests.ask(id, { kind: "belonging", servers: ours }, belongingTimeout);
       return Array.isArray(answer) ? answer.map(String) : [];
@@ -357,19 +357,19 @@ export class Autopilot {
     }
   }
 
-  #view(): Omit<CareView, "now" | "healthySince"> {
-    const { nodeId, config, group, identities } = this.#options;
+  #view(): Omit<AutopilotState, "now" | "healthySince"> {
+    const { nodeId, config, raft, identities } = this.#options;
     return {
       self: nodeId,
       datacenter: config.datacenter,
       autopilot: settingsOf(this.#options),
-      servers: group.servers(),
+      servers: raft.servers(),
       members: identities.servers(),
     };
   }
 
   #noteHealth(): void {
-    const { clock, config, group, peers } = this.#options;
+    const { clock, config, raft, peers } = this.#options;
     const { autopilot, servers, members, datacenter } = this.#view();
     const { lastContactThreshold, maxTrailingLogs } = autopilot;
     const now = clock.monotonic();
@@ -377,7 +377,7 @@ export class Autopilot {
     // A server that comes back may be of another group by then.
     for (const id of this.#asked.keys()) if (!alive.has(id)) this.#asked.delete(id);
     for (const { id, voter } of servers) {
-      const progress = group.progressOf(id);
+      const progress = raft.progressOf(id);
       const healthy =
         !voter &&
         progress !== undefined &&
@@ -385,14 +385,14 @@ export class Autopilot {
         // Without a connection, only gossip says whether it is a read replica.
         peers.isConnected(id) &&
         now - progress.lastContact <= lastContactThreshold + 2 * heartbeatInterval(config) &&
-        group.lastIndex - progress.match <= maxTrailingLogs;
+        raft.lastIndex - progress.match <= maxTrailingLogs;
       if (!healthy) this.#healthySince.delete(id);
       else if (!this.#healthySince.has(id)) this.#healthySince.set(id, now);
     }
   }
 
   async #cleanUp(): Promise<void> {
-    const { clock, logger, members, group } = this.#options;
+    const { clock, logger, members, raft } = this.#options;
     this.#cleanupAt = clock.monotonic() + cleanupInterval;
     const view = this.#view();
     if (!view.autopilot.cleanupDeadServers) return;
@@ -410,7 +410,7 @@ export class Autopilot {
     for (const id of unknown) {
       if (!unknownBefore.has(id)) continue;
       logger.log("info", "Attempting removal of stale server", { id });
-      await group.change({ kind: "remove", id });
+      await raft.change({ kind: "remove", id });
     }
   }
 }
@@ -420,12 +420,12 @@ export function isOutOfReach(
   {
     clock,
     peers,
-    group,
+    raft,
     config,
-  }: Pick<AutopilotOptions, "clock" | "peers" | "config"> & { readonly group: Pick<LedGroup, "progressOf"> },
+  }: Pick<AutopilotOptions, "clock" | "peers" | "config"> & { readonly raft: Pick<LeaderRaft, "progressOf"> },
   id: NodeId,
 ): boolean {
-  const progress = group.progressOf(id);
+  const progress = raft.progressOf(id);
   if (progress === undefined) return false;
   const silence = clock.monotonic() - progress.lastContact;
   return !peers.isConnected(id) || silence > heartbeatsMissedMax * heartbeatInterval(config);

@@ -10,7 +10,7 @@
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { AutopilotSettings } from "../../catalog/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import type { GroupHealth, ServerHealth } from "../../api/autopilot.ts";
+import type { ClusterHealth, ServerHealth } from "../../api/autopilot.ts";
 import type { RaftStats } from "../../endpoints/status.ts";
 import type { Member } from "../../api/cluster.ts";
 import { type Clock, type Logger, type Metrics, noMetrics, type Timer } from "../../ports/mod.ts";
@@ -21,7 +21,7 @@ import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../../types/id
 import { serverOf } from "../members/servers.ts";
 import { heartbeatInterval, settingsOf } from "./autopilot.ts";
 import type { Identities } from "./identities.ts";
-import type { LedGroup } from "./led-group.ts";
+import type { LeaderRaft } from "./led-group.ts";
 
 export interface HealthView {
   readonly servers: readonly RaftServer[];
@@ -43,7 +43,7 @@ export interface HealthView {
 /** Consul shows this value for a server that never had contact. */
 const never: Millis = -1e-6;
 
-export function judgeHealth(view: HealthView): GroupHealth {
+export function computeHealth(view: HealthView): ClusterHealth {
   const members = new Map(
     view.members.flatMap((member) => {
       const server = serverOf(member, view.datacenter);
@@ -109,7 +109,7 @@ export interface HealthWatchOptions {
   readonly config: Pick<AgentConfig, "datacenter" | "raftMultiplier" | "devMode">;
   readonly currentConfig: () => Pick<AgentConfig, "autopilot">;
   readonly catalog: Pick<Catalog, "autopilot">;
-  readonly group: Pick<LedGroup, "servers" | "lastIndex" | "lastTerm">;
+  readonly raft: Pick<LeaderRaft, "servers" | "lastIndex" | "lastTerm">;
   readonly identities: Pick<Identities, "servers">;
   /** Rejects for a server that does not answer. */
   readonly calls: { raftStats(server: RaftServer, timeout: Millis): Promise<RaftStats> };
@@ -118,7 +118,7 @@ export interface HealthWatchOptions {
 /** Judges the health again and again while this server leads. */
 export class HealthWatch {
   readonly #options: HealthWatchOptions;
-  #current: GroupHealth = { healthy: false, failureTolerance: 0, servers: undefined };
+  #current: ClusterHealth = { healthy: false, failureTolerance: 0, servers: undefined };
   /** Counts starts and stops. Work from an earlier stage has no effect. */
   #stage = 0;
   #timer: Timer | undefined;
@@ -133,7 +133,7 @@ export class HealthWatch {
   }
 
   /** The result of the last judgement. It has no servers before the first one. */
-  get current(): GroupHealth {
+  get current(): ClusterHealth {
     return this.#current;
   }
 
@@ -148,11 +148,11 @@ export class HealthWatch {
   }
 
   async #look(stage: number): Promise<void> {
-    const { clock, logger, group, calls } = this.#options;
+    const { clock, logger, raft, calls } = this.#options;
     const begun = clock.monotonic();
     const stats = new Map<NodeId, RaftStats>();
     await Promise.all(
-      group.servers().map(async (server) => {
+      raft.servers().map(async (server) => {
         const { id } = server;
         try {
           stats.set(id, await calls.raftStats(server, lookInterval));
@@ -162,7 +162,7 @@ export class HealthWatch {
       }),
     );
     if (stage !== this.#stage) return;
-    this.#current = judgeHealth({ ...this.#view(), stats, before: this.#current.servers ?? [], now: clock.wall() });
+    this.#current = computeHealth({ ...this.#view(), stats, before: this.#current.servers ?? [], now: clock.wall() });
     this.#healthyGauge.set(this.#current.healthy ? 1 : 0);
     this.#toleranceGauge.set(this.#current.failureTolerance);
     const rest = Math.max(0, begun + lookInterval - clock.monotonic());
@@ -171,14 +171,14 @@ export class HealthWatch {
 
   /** Returns the current view, without the answers of the servers. */
   #view(): Omit<HealthView, "stats" | "before" | "now"> {
-    const { nodeId, config, group, identities } = this.#options;
+    const { nodeId, config, raft, identities } = this.#options;
     return {
-      servers: group.servers(),
+      servers: raft.servers(),
       members: identities.servers(),
       datacenter: config.datacenter,
       leader: nodeId,
-      lastTerm: group.lastTerm,
-      lastIndex: group.lastIndex,
+      lastTerm: raft.lastTerm,
+      lastIndex: raft.lastIndex,
       settings: settingsOf(this.#options),
       contactGrace: 2 * heartbeatInterval(config),
     };

@@ -20,14 +20,14 @@ import type { Members } from "../members/members.ts";
 import { hasReplicaTag, serverOf } from "../members/servers.ts";
 import { lonelyMember } from "../members/tags.ts";
 import { isOutOfReach } from "./autopilot.ts";
-import type { LedGroup } from "./led-group.ts";
+import type { LeaderRaft } from "./led-group.ts";
 
 export interface IdentitiesOptions {
   readonly clock: Clock;
   readonly nodeId: NodeId;
   readonly config: Pick<AgentConfig, "datacenter" | "nodeName" | "readReplica" | "raftMultiplier" | "devMode">;
   readonly catalog: Pick<Catalog, "nodeNamed" | "nodeWithId">;
-  readonly group: Pick<LedGroup, "servers" | "progressOf">;
+  readonly raft: Pick<LeaderRaft, "servers" | "progressOf">;
   readonly members: Pick<Members, "members" | "self">;
   readonly peers: Pick<Peers, "addressOf" | "isConnected" | "isReplaced" | "reportOf">;
 }
@@ -47,8 +47,8 @@ export class Identities {
    * are corrected.
    */
   servers(): readonly Member[] {
-    const { config, group, members, nodeId } = this.#options;
-    const configured = new Map(group.servers().map(({ id, address }) => [id, parseAddress(address)]));
+    const { config, raft, members, nodeId } = this.#options;
+    const configured = new Map(raft.servers().map(({ id, address }) => [id, parseAddress(address)]));
     const claims = new Map<NodeId, Member[]>([...configured.keys()].map((id) => [id, []]));
     for (const member of members.members("lan")) {
       const id = serverOf(member, config.datacenter)?.id;
@@ -105,14 +105,14 @@ export class Identities {
 
   /** Describes a server that answers this leader and does not leave, or this server itself. */
   #answering(id: NodeId): (Claim & { readonly at: Address }) | undefined {
-    const { config, group, members, nodeId, peers } = this.#options;
+    const { config, raft, members, nodeId, peers } = this.#options;
     if (id === nodeId) {
       const at = serverOf(members.self(), config.datacenter)?.address;
       return at && { id, node: config.nodeName, address: at.host, at };
     }
     const report = peers.reportOf(id);
     if (report === undefined || report.isLeaving) return undefined;
-    if (group.progressOf(id) === undefined || isOutOfReach(this.#options, id)) return undefined;
+    if (raft.progressOf(id) === undefined || isOutOfReach(this.#options, id)) return undefined;
     const at = parseAddress(report.address);
     return at && { id, node: report.name, address: at.host, at };
   }
@@ -143,10 +143,10 @@ export class Identities {
 
   /** Gossip counts only for a non-voter that is not connected, which autopilot does not promote. */
   #isReadReplica(id: NodeId, member: Member | undefined): boolean {
-    const { config, group, nodeId, peers } = this.#options;
+    const { config, raft, nodeId, peers } = this.#options;
     if (id === nodeId) return config.readReplica;
     if (peers.isConnected(id)) return peers.reportOf(id)?.isReadReplica === true;
-    return member !== undefined && hasReplicaTag(member) && !group.servers().some((server) => server.id === id && server.voter);
+    return member !== undefined && hasReplicaTag(member) && !raft.servers().some((server) => server.id === id && server.voter);
   }
 }
 

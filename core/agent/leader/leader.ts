@@ -22,7 +22,7 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import type { BarrierCommand, Command, CommandResult } from "../../catalog/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import {
-  type Agenda,
+  type Alarms,
   type Clock,
   type Counter,
   type Logger,
@@ -39,7 +39,7 @@ import { serverOf } from "../members/servers.ts";
 import type { Autopilot } from "./autopilot.ts";
 import type { HealthWatch } from "./health.ts";
 import type { Identities } from "./identities.ts";
-import type { LedGroup } from "./led-group.ts";
+import type { LeaderRaft } from "./led-group.ts";
 import { Reconciliation } from "./reconcile.ts";
 import type { Sessions } from "./sessions.ts";
 import { Tombstones } from "./tombstones.ts";
@@ -53,15 +53,15 @@ const establishAgain: Millis = 5000;
  */
 const restoreIdleMax: Millis = 60_000;
 
-export interface LeaderDutiesOptions {
+export interface LeaderOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics?: Metrics;
-  readonly agenda?: Agenda | undefined;
+  readonly alarms?: Alarms | undefined;
   readonly config: Pick<AgentConfig, "datacenter" | "nodeName"> & { readonly snapshotCopy?: boolean };
   readonly currentConfig: () => Pick<AgentConfig, "autopilot" | "retention">;
   readonly catalog: Catalog;
-  readonly group: Pick<LedGroup, "write" | "lastTerm">;
+  readonly raft: Pick<LeaderRaft, "write" | "lastTerm">;
   readonly members: Pick<Members, "members" | "announceLeader">;
   readonly identities: Pick<Identities, "objection">;
   /** Those of the plugins, which are set up after this object is made. */
@@ -71,8 +71,8 @@ export interface LeaderDutiesOptions {
   readonly health: Pick<HealthWatch, "start" | "stop">;
 }
 
-export class LeaderDuties {
-  readonly #options: LeaderDutiesOptions;
+export class Leader {
+  readonly #options: LeaderOptions;
   readonly #reconciliation: Reconciliation;
   readonly #tombstones: Tombstones;
   readonly #barriers: Counter;
@@ -87,7 +87,7 @@ export class LeaderDuties {
   #goOn: (() => void) | undefined;
   #restoreTimer: Timer | undefined;
 
-  constructor(options: LeaderDutiesOptions) {
+  constructor(options: LeaderOptions) {
     this.#options = options;
     const { metrics = noMetrics } = options;
     this.#barriers = metrics.counter("raft.barrier");
@@ -122,10 +122,10 @@ export class LeaderDuties {
   }
 
   async #attempt(stage: number, onLeading: () => void): Promise<void> {
-    const { group, members, clock } = this.#options;
+    const { raft, members, clock } = this.#options;
     const begun = clock.monotonic();
     this.#barriers.add(1);
-    await group.write(this.#barrier());
+    await raft.write(this.#barrier());
     this.#barrierTime.observe(clock.monotonic() - begun);
     if (stage !== this.#stage) return;
     if (!this.#leading) {
@@ -142,21 +142,21 @@ export class LeaderDuties {
 
   /** The last entry of a leader's log is always one of its own term. */
   #barrier(): BarrierCommand {
-    const { config, currentConfig, group, clock } = this.#options;
-    const leader = { node: config.nodeName, term: group.lastTerm };
+    const { config, currentConfig, raft, clock } = this.#options;
+    const leader = { node: config.nodeName, term: raft.lastTerm };
     return { kind: "barrier", office: { leader, time: clock.wall(), retention: currentConfig().retention } };
   }
 
   /** Called after a reload. Tells all servers if they are to keep more or less of the past. */
   async reconfigure(): Promise<void> {
-    const { catalog, currentConfig, group, logger, routines } = this.#options;
+    const { catalog, currentConfig, raft, logger, routines } = this.#options;
     if (!this.#leading) return;
     for (const routine of routines())
       await routine
         .reconfigure?.()
         .catch((error: unknown) => logger.log("warn", "failed to apply a reload", { error: messageOf(error) }));
     if (sameData(catalog.past.retention, currentConfig().retention)) return;
-    await group
+    await raft
       .write(this.#barrier())
       .catch((error: unknown) =>
         logger.log("warn", "failed to write the limits of changes and history", { error: messageOf(error) }),
@@ -186,10 +186,10 @@ export class LeaderDuties {
    * Writes the records of the features and the settings of autopilot, if the catalog lacks them.
    */
   async #initialise(): Promise<void> {
-    const { catalog, group, currentConfig, routines } = this.#options;
+    const { catalog, raft, currentConfig, routines } = this.#options;
     for (const routine of routines()) await routine.initialise?.();
     if (catalog.autopilot !== undefined) return;
-    await group.write({ kind: "autopilot", settings: currentConfig().autopilot, index: 0 });
+    await raft.write({ kind: "autopilot", settings: currentConfig().autopilot, index: 0 });
   }
 
   #pause(): Promise<void> {
@@ -266,13 +266,13 @@ export class LeaderDuties {
 
   /** Starts the timer of a restore anew. Called after each of its steps, until it has ended. */
   #watchRestore(): void {
-    const { catalog, clock, logger, group } = this.#options;
+    const { catalog, clock, logger, raft } = this.#options;
     this.#restoreTimer?.cancel();
     const id = catalog.restoringId;
     if (id === undefined) return;
     this.#restoreTimer = clock.after(restoreIdleMax, () => {
       logger.log("warn", "a restore of a snapshot was left unfinished; discarding it", { id });
-      group.write({ kind: "restoreDiscard", id }).catch((error: unknown) => {
+      raft.write({ kind: "restoreDiscard", id }).catch((error: unknown) => {
         logger.log("warn", "an unfinished restore could not be discarded", { error: messageOf(error) });
         if (this.#leading) this.#watchRestore();
       });

@@ -3,7 +3,7 @@ import type { Command, CommandResult } from "../../catalog/commands.ts";
 import type { MembershipChange, RaftServer } from "../../raft/messages.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../types/ids.ts";
 
-export interface LedGroup {
+export interface LeaderRaft {
   /**
    * Writes through this server's own log. Rejects with `no-leader` if another server leads, because
    * the decisions of an earlier leader are void.

@@ -22,7 +22,7 @@ import type { Members } from "../members/members.ts";
 import { hasReplicaTag, isAgent } from "../members/servers.ts";
 import { lonelyMember } from "../members/tags.ts";
 import type { Identities } from "./identities.ts";
-import type { LedGroup } from "./led-group.ts";
+import type { LeaderRaft } from "./led-group.ts";
 
 const interval: Millis = 60_000;
 /** The time to the next pass if gossip did not know all nodes. They have this long to come back. */
@@ -39,7 +39,7 @@ export interface ReconciliationOptions {
   readonly metrics?: Metrics;
   readonly config: Pick<AgentConfig, "datacenter" | "nodeName">;
   readonly catalog: Catalog;
-  readonly group: Pick<LedGroup, "write">;
+  readonly raft: Pick<LeaderRaft, "write">;
   readonly members: Pick<Members, "members">;
   readonly identities: Pick<Identities, "objection">;
 }
@@ -107,7 +107,7 @@ export class Reconciliation {
     this.#overtaken.add(overtaken);
     for (const member of members) {
       if (!this.#leading) break;
-      if (!overtaken.has(member.name)) await this.#tellFailure(member.name, this.#inTurn({ member, reaped: false }));
+      if (!overtaken.has(member.name)) await this.#logFailure(member.name, this.#inTurn({ member, reaped: false }));
     }
     await this.#forgetUnknown(members, overtaken);
     this.#overtaken.delete(overtaken);
@@ -144,7 +144,7 @@ export class Reconciliation {
     }
   }
 
-  async #tellFailure(member: string, done: Promise<void>): Promise<void> {
+  async #logFailure(member: string, done: Promise<void>): Promise<void> {
     try {
       await done;
     } catch (error) {
@@ -169,7 +169,7 @@ export class Reconciliation {
       if (!this.#leading) return;
       if (!unknownBefore.has(node) || overtaken.has(node)) continue;
       if (this.#options.identities.objection(lonelyMember(node, "", 0, {}), true) === undefined)
-        await this.#tellFailure(node, this.#deregister(node, "reaped"));
+        await this.#logFailure(node, this.#deregister(node, "reaped"));
     }
   }
 
@@ -205,7 +205,7 @@ export class Reconciliation {
     if (objection !== before?.objection && name !== this.#options.config.nodeName)
       logger.log("warn", "not following gossip about a member", { member: name, address, status, reason: objection });
     if (this.#leading && this.#postponed.size < postponedMax) {
-      const timer = clock.after(postponedInterval, () => void this.#tellFailure(name, this.#inTurn(news)));
+      const timer = clock.after(postponedInterval, () => void this.#logFailure(name, this.#inTurn(news)));
       this.#postponed.set(name, { objection, timer });
     }
     return true;
@@ -244,14 +244,14 @@ export class Reconciliation {
   }
 
   async #deregister(name: string, reason: "left" | "reaped"): Promise<void> {
-    const { config, logger, group, clock } = this.#options;
+    const { config, logger, raft, clock } = this.#options;
     if (name === config.nodeName) {
       logger.log("warn", "deregistering self should be done by follower", { name });
       return;
     }
     if (!this.#isKnown(name)) return;
     logger.log("info", "deregistering member", { member: name, reason });
-    await group.write({ kind: "deregister", node: name, serviceId: undefined, checkId: undefined, now: clock.wall() });
+    await raft.write({ kind: "deregister", node: name, serviceId: undefined, checkId: undefined, now: clock.wall() });
   }
 
   #isKnown(node: string): boolean {
@@ -268,8 +268,8 @@ export class Reconciliation {
    * Otherwise the node keeps the description of its agent, which may be newer.
    */
   async #register(member: Member, service: ServiceFields | undefined, check: CheckFields, before?: NodeRecord): Promise<void> {
-    const { group, config, clock, logger } = this.#options;
-    const result = await group.write({
+    const { raft, config, clock, logger } = this.#options;
+    const result = await raft.write({
       kind: "register",
       node: member.name,
       id: idOf(member),

@@ -19,13 +19,13 @@ import { Turns } from "../../time/turns.ts";
 import { type Cancel, clientGone } from "../../types/cancel.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
-import type { LedGroup } from "./led-group.ts";
+import type { LeaderRaft } from "./led-group.ts";
 
 /** The options of all reads at the primary datacenter. */
-export type Asking = Required<ReadOptions>;
+export type ReplicationReadOptions = Required<ReadOptions>;
 
 /** One round. */
-export interface Copy<Table extends string> {
+export interface ReplicationRound<Table extends string> {
   readonly tables: readonly Table[];
   /** Resolves with the primary's indexes that the copy has reached. */
   update(): Promise<Readonly<Record<Table, LogIndex>>>;
@@ -51,19 +51,19 @@ export interface ReplicationOptions {
 const roundPauseMin: Millis = 500;
 /** Short, because a token that was revoked during an outage works here until the next round. */
 const retryPauseMax: Millis = 8000;
-const writesAbreastMax = 64;
+const concurrentWritesMax = 64;
 /** A primary that was restored to a lower index wakes no query, so a round follows anyway. */
 const waitMax: Millis = 60_000;
 
 export class Replication<Table extends string> {
   readonly #options: ReplicationOptions;
   readonly #subject: string;
-  readonly #round: (asking: Asking) => Copy<Table>;
+  readonly #round: (asking: ReplicationReadOptions) => ReplicationRound<Table>;
   #running: CancelSource | undefined;
   #progress: Progress<Table> = { lastSuccess: undefined, lastError: undefined, lastErrorMessage: "" };
 
   /** `subject` names the records in the log. */
-  constructor(options: ReplicationOptions, subject: string, round: (asking: Asking) => Copy<Table>) {
+  constructor(options: ReplicationOptions, subject: string, round: (asking: ReplicationReadOptions) => ReplicationRound<Table>) {
     this.#options = options;
     this.#subject = subject;
     this.#round = round;
@@ -130,7 +130,7 @@ export function changeOf(
   primary: Pick<StoreApi, "readShared">,
   query: Query,
   minIndex: LogIndex,
-  asking: Asking,
+  asking: ReplicationReadOptions,
 ): Promise<unknown> {
   const request = { key: `replication ${query.kind}`, query, options: asking, render: () => ({}) };
   return primary.readShared<QueryKind, object>(request, { minIndex, wait: waitMax, cancel: asking.cancel });
@@ -138,18 +138,18 @@ export function changeOf(
 
 /** Writes in order and in turns. Resolves with the last refusal, which holds up no other record. */
 export async function writeAll<Item>(
-  { group, clock }: { readonly group: Pick<LedGroup, "write">; readonly clock: Clock },
+  { raft, clock }: { readonly raft: Pick<LeaderRaft, "write">; readonly clock: Clock },
   items: readonly Item[],
   commandOf: (item: Item) => Command | undefined,
   cancel: Cancel,
 ): Promise<string | undefined> {
   const turns = new Turns(clock);
   let fault: string | undefined;
-  for (let at = 0; at < items.length; at += writesAbreastMax) {
+  for (let at = 0; at < items.length; at += concurrentWritesMax) {
     if (turns.over) await turns.next();
     if (cancel.aborted) throw clientGone();
-    const commands = items.slice(at, at + writesAbreastMax).flatMap((item) => commandOf(item) ?? []);
-    for (const result of await Promise.all(commands.map((command) => group.write(command))))
+    const commands = items.slice(at, at + concurrentWritesMax).flatMap((item) => commandOf(item) ?? []);
+    for (const result of await Promise.all(commands.map((command) => raft.write(command))))
       if (result.kind === "rejected") fault = `Cannot copy a record: ${result.message}`;
   }
   return fault;

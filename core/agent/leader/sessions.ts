@@ -9,20 +9,20 @@
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { SessionRecord } from "../../catalog/records.ts";
 import { parseDuration } from "../../go/duration.ts";
-import { type Agenda, type Clock, type Logger, type Metrics, noMetrics, type Timer } from "../../ports/mod.ts";
+import { type Alarms, type Clock, type Logger, type Metrics, noMetrics, type Timer } from "../../ports/mod.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
 import { Turns } from "../../time/turns.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import type { LedGroup } from "./led-group.ts";
+import type { LeaderRaft } from "./led-group.ts";
 
 export interface SessionsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics?: Metrics;
-  readonly agenda?: Agenda | undefined;
+  readonly alarms?: Alarms | undefined;
   readonly catalog: Catalog;
-  readonly group: Pick<LedGroup, "write">;
+  readonly raft: Pick<LeaderRaft, "write">;
 }
 
 /** The timers of the catalog's sessions, while this server leads. */
@@ -32,21 +32,21 @@ export class Sessions {
   readonly #timers: SessionTimers;
 
   constructor(options: SessionsOptions) {
-    const { clock, logger, metrics = noMetrics, catalog, group } = options;
+    const { clock, logger, metrics = noMetrics, catalog, raft } = options;
     this.#options = options;
     this.#catalog = catalog;
     const endTime = metrics.sample("session_ttl.invalidate");
     this.#timers = new SessionTimers({
       clock,
       logger,
-      agenda: options.agenda,
+      alarms: options.alarms,
       parseTtl: (ttl) => {
         const parsed = parseDuration(ttl);
         return parsed.kind === "duration" ? parsed.millis : undefined;
       },
       destroy: async (id) => {
         const begun = clock.monotonic();
-        await group.write({ kind: "sessionDestroy", id, now: clock.wall() });
+        await raft.write({ kind: "sessionDestroy", id, now: clock.wall() });
         endTime.observe(clock.monotonic() - begun);
       },
     });
@@ -75,8 +75,8 @@ export class Sessions {
   }
 
   #goOnEnding(id: string): void {
-    const { clock, group, logger } = this.#options;
-    group
+    const { clock, raft, logger } = this.#options;
+    raft
       .write({ kind: "sessionDestroy", id, now: clock.wall() })
       .catch((error: unknown) => logger.log("error", "Session destroy failed", { session: id, error: messageOf(error) }));
   }
@@ -107,7 +107,7 @@ const destroyBackoff: Millis = 10_000;
 export interface SessionTimersOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly agenda?: Agenda | undefined;
+  readonly alarms?: Alarms | undefined;
   /** Writes the end of a session to the log. */
   readonly destroy: (id: string) => Promise<void>;
   /** Converts a Go duration to milliseconds. Returns undefined if it is none. */
@@ -152,8 +152,8 @@ export class SessionTimers {
     const ttl = session.ttl === "" ? 0 : (this.#options.parseTtl(session.ttl) ?? 0);
     if (ttl <= 0) return;
     this.remove(session.id);
-    const { clock, agenda } = this.#options;
-    const left = (agenda?.get(itemOf(session.id))?.due ?? Number.POSITIVE_INFINITY) - clock.wall();
+    const { clock, alarms } = this.#options;
+    const left = (alarms?.get(itemOf(session.id))?.due ?? Number.POSITIVE_INFINITY) - clock.wall();
     const at = this.#endAfter(session.id, Math.min(left, ttl * ttlMultiplier));
     const deadline: Deadline = { id: session.id, ttl, order: ++this.#added, at, due: at, attempts: 0, heapAt: -1 };
     this.#deadlines.set(session.id, deadline);
@@ -181,18 +181,18 @@ export class SessionTimers {
     if (deadline === undefined) return;
     this.#deadlines.delete(id);
     this.#byDue.remove(deadline);
-    this.#options.agenda?.delete(itemOf(id));
+    this.#options.alarms?.delete(itemOf(id));
   }
 
   removeAll(): void {
-    for (const id of this.#deadlines.keys()) this.#options.agenda?.delete(itemOf(id));
+    for (const id of this.#deadlines.keys()) this.#options.alarms?.delete(itemOf(id));
     this.clear();
   }
 
   /** Notes the end of a session in the agenda, and returns its time on the monotonic clock. */
   #endAfter(id: string, left: Millis): Millis {
-    const { clock, agenda } = this.#options;
-    agenda?.set(itemOf(id), { due: clock.wall() + left });
+    const { clock, alarms } = this.#options;
+    alarms?.set(itemOf(id), { due: clock.wall() + left });
     return clock.monotonic() + left;
   }
 

@@ -2,10 +2,10 @@
  * Deleted keys leave tombstones in the catalog, so that readers of a prefix notice the deletion.
  * The leader removes them after 15 minutes (Consul 1.8, tombstone_gc.go).
  */
-import { type Agenda, type Clock, type Logger, type Metrics, noMetrics, type Sample, type Timer } from "../../ports/mod.ts";
+import { type Alarms, type Clock, type Logger, type Metrics, noMetrics, type Sample, type Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
-import type { LedGroup } from "./led-group.ts";
+import type { LeaderRaft } from "./led-group.ts";
 
 const timeToLive: Millis = 15 * 60_000;
 /** Tombstones from the same half minute are removed together. */
@@ -15,8 +15,8 @@ export interface TombstonesOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics?: Metrics;
-  readonly agenda?: Agenda | undefined;
-  readonly group: Pick<LedGroup, "write">;
+  readonly alarms?: Alarms | undefined;
+  readonly raft: Pick<LeaderRaft, "write">;
 }
 
 export class Tombstones {
@@ -41,19 +41,19 @@ export class Tombstones {
     if (last !== undefined && last.at === at) last.index = index;
     else this.#due.push({ at, index });
     this.#arm();
-    this.#noteInAgenda(index);
+    this.#setAlarm(index);
   }
 
   /**
    * An agent with an agenda may never run for 15 minutes on end. Tombstones are not worth waking it,
    * so they go at the first start or deletion after their time.
    */
-  #noteInAgenda(index: LogIndex): void {
-    const { agenda, clock } = this.#options;
-    const kept = agenda?.get<{ readonly at: EpochMillis; readonly index: LogIndex }>("tombstones")?.note;
+  #setAlarm(index: LogIndex): void {
+    const { alarms, clock } = this.#options;
+    const kept = alarms?.get<{ readonly at: EpochMillis; readonly index: LogIndex }>("tombstones")?.note;
     if (kept !== undefined && kept.at > clock.wall()) return;
     if (kept !== undefined) void this.#reap(kept.index);
-    agenda?.set("tombstones", { note: { at: clock.wall() + timeToLive, index } });
+    alarms?.set("tombstones", { note: { at: clock.wall() + timeToLive, index } });
   }
 
   /** Called when this server leads no more. */
@@ -76,10 +76,10 @@ export class Tombstones {
   }
 
   async #reap(index: LogIndex): Promise<void> {
-    const { clock, group, logger } = this.#options;
+    const { clock, raft, logger } = this.#options;
     const begun = clock.monotonic();
     try {
-      await group.write({ kind: "tombstonesReap", index });
+      await raft.write({ kind: "tombstonesReap", index });
       this.#reapTime.observe(clock.monotonic() - begun);
     } catch (error) {
       logger.log("error", "failed to reap tombstones", { index, error: messageOf(error) });

@@ -239,7 +239,7 @@ export class AntiEntropy {
    * Then throws the first refusal.
    */
   async #push(): Promise<void> {
-    const { services, checks, owedServices, owedChecks, removedServices, removedChecks } = this.#state;
+    const { services, checks, outOfSyncServices, outOfSyncChecks, removedServices, removedChecks } = this.#state;
     // If another agent holds this name, the servers refuse the node, and its services must stay.
     if (this.#isNodeOfOther) await this.#pushNode();
     let refusal: AgentError | undefined;
@@ -261,11 +261,11 @@ export class AntiEntropy {
     // The catalog removes checks with their service, whose token could not name them afterwards.
     for (const [id, entry] of removedChecks) if (gone.has(entry?.check.serviceId)) removedChecks.delete(id);
     for (const id of [...removedChecks.keys()]) if (removedChecks.has(id)) await attempt(() => this.#remove("check", id));
-    for (const id of [...owedServices]) {
+    for (const id of [...outOfSyncServices]) {
       const entry = services.get(id);
       if (entry?.inSync === false) await attempt(() => this.#pushService(id, entry));
     }
-    for (const id of [...owedChecks]) {
+    for (const id of [...outOfSyncChecks]) {
       const entry = checks.get(id);
       if (entry?.inSync === false && !this.#goesWithService(entry)) await attempt(() => this.#pushCheck(id, entry));
     }

@@ -8,7 +8,7 @@
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { CacheApi } from "../../api/cache.ts";
-import { type Registrant, tokenOf } from "../../api/local.ts";
+import { type RegistrationSource, tokenOf } from "../../api/local.ts";
 import type { QueryOf } from "../../catalog/queries.ts";
 import type { ServiceFields } from "../../catalog/records.ts";
 import { type ServiceConfig, upstreamServices, withServiceConfig } from "../../connect/service-config.ts";
@@ -20,7 +20,7 @@ import type { Millis } from "../../types/ids.ts";
 import type { JsonObject } from "../../types/json.ts";
 import { sameData } from "../../types/same.ts";
 import type { LocalState, ServiceDefaults } from "./local.ts";
-import type { KeptDefaults, Persisted } from "./persisted.ts";
+import type { PersistedDefaults, Persisted } from "./persisted.ts";
 
 /** A registration waits this long for its defaults. Later ones are merged when they arrive. */
 const firstAnswerWaitMax: Millis = 2000;
@@ -42,7 +42,7 @@ interface Question {
 /** The maps are by the ID of the service. */
 export class CentralConfig implements ServiceDefaults {
   readonly #options: CentralConfigOptions;
-  readonly #defaults = new Map<string, KeptDefaults>();
+  readonly #defaults = new Map<string, PersistedDefaults>();
   readonly #followed = new Map<string, { readonly question: Question; stop(): void }>();
   /** For each merged Proxy object, the one that was registered. */
   readonly #unmerged = new WeakMap<JsonObject, JsonObject>();
@@ -114,7 +114,7 @@ export class CentralConfig implements ServiceDefaults {
     }
   }
 
-  #questionOf(service: ServiceFields, registrant: Registrant): Question {
+  #questionOf(service: ServiceFields, registrant: RegistrationSource): Question {
     const { tokens } = this.#options;
     const query = { kind: "serviceConfig", name: nameOf(service), upstreams: upstreamServices(service.proxy ?? {}) } as const;
     return { query, token: tokenOf(registrant, tokens) || tokens.get("agent") };
@@ -156,7 +156,7 @@ export class CentralConfig implements ServiceDefaults {
     if (!sameData(this.merged(entry.service), entry.service)) state.setService(entry.service, entry.token, entry.isFromFile);
   }
 
-  #keep(id: string, defaults: KeptDefaults | undefined): void {
+  #keep(id: string, defaults: PersistedDefaults | undefined): void {
     if (sameData(defaults, this.#defaults.get(id))) return;
     if (defaults === undefined) this.#defaults.delete(id);
     else this.#defaults.set(id, defaults);

@@ -59,11 +59,11 @@ export class LocalState {
   }
 
   /** The services that are out of sync. */
-  get owedServices(): ReadonlySet<string> {
+  get outOfSyncServices(): ReadonlySet<string> {
     return this.#owedServices;
   }
 
-  get owedChecks(): ReadonlySet<string> {
+  get outOfSyncChecks(): ReadonlySet<string> {
     return this.#owedChecks;
   }
 

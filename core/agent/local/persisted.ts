@@ -17,16 +17,16 @@ export interface TtlState {
 }
 
 /** The central defaults of the service `name`, as the proxy `id` got them last. */
-export interface KeptDefaults {
+export interface PersistedDefaults {
   readonly id: string;
   readonly name: string;
   readonly config: ServiceConfig;
 }
 
 export interface Persisted {
-  defaults(): Promise<readonly KeptDefaults[]>;
+  defaults(): Promise<readonly PersistedDefaults[]>;
   /** Forgets them for undefined. Logs a failure, and never rejects. */
-  saveDefaults(id: string, defaults: KeptDefaults | undefined): Promise<void>;
+  saveDefaults(id: string, defaults: PersistedDefaults | undefined): Promise<void>;
   services(): Promise<readonly ServiceDefinition[]>;
   checks(): Promise<readonly CheckDefinition[]>;
   saveService(definition: ServiceDefinition, id: string): Promise<void>;
@@ -68,7 +68,7 @@ export function createPersisted(options: PersistedOptions): Persisted {
   return {
     defaults: () =>
       readAll("services/configs", (content) =>
-        definitionOf<KeptDefaults>(content["Defaults"], "id", (kept) => ({ id: "", name: "", config: {}, ...kept })),
+        definitionOf<PersistedDefaults>(content["Defaults"], "id", (kept) => ({ id: "", name: "", config: {}, ...kept })),
       ),
     saveDefaults(id, defaults) {
       const name = nameOf("services/configs", id);

@@ -24,7 +24,7 @@ const joinedMax = 16;
 const restMin: Millis = 1000;
 const restMax: Millis = 30_000;
 /** A provider that is slower than this no longer holds up the other entries. */
-export const patience: Millis = 1000;
+export const discoveryTimeout: Millis = 1000;
 
 export interface DiscoveriesOptions {
   readonly clock: Clock;
@@ -90,7 +90,7 @@ export class Discoveries {
     if (clock.monotonic() >= followed.freshUntil) {
       const answered = new CancelSource();
       void this.#ask(followed).then(() => answered.abort());
-      await pause(clock, patience, answered);
+      await pause(clock, discoveryTimeout, answered);
     }
     return followed.latest ?? { addresses: [], error: `provider=${followed.provider}: no answer yet` };
   }
@@ -118,7 +118,7 @@ export class Discoveries {
       while (changed && !this.#stopping.aborted) {
         await followed.asking; // that answer may be older than the change
         changed = false;
-        await this.#joinStrangers(await this.#ask(followed));
+        await this.#joinUnknown(await this.#ask(followed));
         await pause(this.#options.clock, restMin, this.#stopping);
       }
       working = false;
@@ -129,14 +129,14 @@ export class Discoveries {
     }, this.#stopping);
   }
 
-  async #joinStrangers({ pool, addresses, error }: Discovered): Promise<void> {
+  async #joinUnknown({ pool, addresses, error }: Discovered): Promise<void> {
     if (error !== "" || this.#stopping.aborted) return;
     const { cluster } = this.#options;
     const alive = cluster.members(pool).filter(({ status }) => status === "alive");
     const known = new Set(alive.map(({ address, port }) => formatAddress({ host: address, port })));
-    const strangers = addresses.filter((address) => !known.has(address));
+    const unauthenticated = addresses.filter((address) => !known.has(address));
     // An agent that does not listen yet will join this one by itself.
-    if (strangers.length > 0) await cluster.joinQuietly(this.#someOf(strangers), pool).catch(() => 0);
+    if (unauthenticated.length > 0) await cluster.joinQuietly(this.#someOf(unauthenticated), pool).catch(() => 0);
   }
 
   /** Never rejects. */

@@ -11,7 +11,7 @@
  * can be repeated without harm.
  */
 import type { AclApi } from "../../api/acl.ts";
-import { tokenForElsewhere } from "../../api/elsewhere.ts";
+import { tokenForRemote } from "../../api/elsewhere.ts";
 import type { KeyringAnswer, KeyringApi, KeyringRequest } from "../../api/keyring.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { KeySummary } from "../../serf/keys.ts";
@@ -52,7 +52,7 @@ export class KeyringOperations implements KeyringApi {
       throw new AgentError("rejected", { message: "keyring operations need gossip, and this agent runs without sockets" });
     if (request.localOnly || request.forwarded === true || wan === undefined)
       return [await inPool(lan, false, datacenter, request)];
-    const token = await tokenForElsewhere(this.#options.acl, request.token);
+    const token = await tokenForRemote(this.#options.acl, request.token);
     const everyone = await inPool(wan, true, datacenter, request);
     const others = datacenters.names().filter((name) => name !== datacenter);
     const answers = await Promise.all([

@@ -105,7 +105,7 @@ export class Members {
     this.#lan = createPool(this.#poolOptions("lan"));
     this.#ports.lan = (await this.#lan.start()).port;
     const own = config.server ? serverOf(this.self(), config.datacenter) : undefined;
-    if (own !== undefined) this.#tellServer("Adding LAN server", own);
+    if (own !== undefined) this.#logServer("Adding LAN server", own);
     this.#startFlood();
   }
 
@@ -244,9 +244,9 @@ export class Members {
     return this.#lan?.call(member, request) ?? { kind: "unreached" };
   }
 
-  tellMetrics(): void {
-    this.#lan?.tellMetrics();
-    this.#wan?.tellMetrics();
+  emitMetrics(): void {
+    this.#lan?.emitMetrics();
+    this.#wan?.emitMetrics();
   }
 
   /** The groups `serf_lan` and `serf_wan` of `consul info`. */
@@ -307,9 +307,9 @@ export class Members {
     const { config } = this.#options;
     const server = config.server && member.name !== config.nodeName ? serverOf(member, config.datacenter) : undefined;
     if (server !== undefined && change === "join") {
-      this.#tellServer("Adding LAN server", server);
+      this.#logServer("Adding LAN server", server);
       this.#flood?.look();
-    } else if (server !== undefined && change !== "update") this.#tellServer("removing server", server);
+    } else if (server !== undefined && change !== "update") this.#logServer("removing server", server);
     this.#events?.onMember(member, change);
   }
 
@@ -339,7 +339,7 @@ export class Members {
     this.#flood.start();
   }
 
-  #tellServer(what: string, { name, address }: ServerMember): void {
+  #logServer(what: string, { name, address }: ServerMember): void {
     const { logger, config } = this.#options;
     logger.log("info", what, { server: `${name} (Addr: tcp/${formatAddress(address)}) (DC: ${config.datacenter})` });
   }

@@ -22,10 +22,10 @@ import type { RoleCluster } from "../../api/cluster.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { isDiscovery } from "../../config/discovery-text.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
-import { abreast } from "../../time/abreast.ts";
+import { mapConcurrently } from "../../time/abreast.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { Discoveries, type DiscoveriesOptions, patience } from "./discovery.ts";
+import { Discoveries, type DiscoveriesOptions, discoveryTimeout } from "./discovery.ts";
 import { potentialVoters } from "./servers.ts";
 
 type PoolKind = "lan" | "wan";
@@ -93,7 +93,7 @@ export class RetryJoin {
   }
 
   /** `joined` members have answered at the addresses. Looks for the others, if there are more. */
-  lookOn(joined: number): void {
+  keepJoining(joined: number): void {
     const { addresses, clock, onJoined } = this.#options;
     this.#hasJoined = true;
     this.#timer?.cancel();
@@ -116,7 +116,7 @@ export class RetryJoin {
       this.#isAnnouncing = true;
       this.#nextAttemptAt = clock.monotonic() + this.#options.interval;
       // A provider may hang, and the other entries must be tried meanwhile.
-      if (hasSeveralWays(addresses)) this.#tryAfter(patience);
+      if (hasSeveralWays(addresses)) this.#tryAfter(discoveryTimeout);
     }
     try {
       const joined = await (announced ? join : joinQuietly)(addresses);
@@ -124,7 +124,7 @@ export class RetryJoin {
       const cluster = pool.toUpperCase();
       if (!announced) logger.log("info", `(${cluster}) joined`, { number_of_nodes: joined });
       logger.log("info", "Join cluster completed. Synced with initial agents", { cluster, num_agents: joined });
-      this.lookOn(joined);
+      this.keepJoining(joined);
     } catch (error) {
       if (this.#stopped || this.#hasJoined) return;
       if (announced) this.#isAnnouncing = false;
@@ -195,7 +195,7 @@ export class RetryJoin {
     if (this.#isDone()) return this.#monitor();
     // A name may stand for this agent alone at first, and for others later.
     const sought = hasCompany() ? this.#silent : addresses;
-    const answered = await abreast(sought, atOnceMax, (address) =>
+    const answered = await mapConcurrently(sought, atOnceMax, (address) =>
       joinQuietly([address]).then(
         () => true,
         () => false,
@@ -248,7 +248,7 @@ export class Joins {
     for (const pool of ["lan", "wan"] as const) {
       if (started[pool].length === 0) continue;
       const joined = await this.discoveries.join(started[pool], pool, "join");
-      this.#into(pool, started[pool]).lookOn(joined);
+      this.#into(pool, started[pool]).keepJoining(joined);
     }
     if (config.startJoin.length + config.retryJoin.length === 0) this.#options.onJoined();
     this.#into("lan", config.retryJoin).start();
@@ -297,7 +297,7 @@ function hasCompany(pool: PoolKind, { config, cluster }: Pick<JoinsOptions, "con
   return !server || cluster.leader() !== "" || others.length + 1 >= bootstrapExpect;
 }
 
-interface JoinParts {
+interface JoinOnceOptions {
   readonly pool: PoolKind;
   readonly logger: Logger;
   readonly join: (addresses: readonly string[]) => Promise<number>;
@@ -307,15 +307,15 @@ interface JoinParts {
  * Makes one attempt and logs it: for `start_join`, whose failure ends the start, and for `consul
  * join`. Rejects with `rejected` and memberlist's text.
  */
-export async function joinOnce(addresses: readonly string[], parts: JoinParts): Promise<number> {
-  const cluster = parts.pool.toUpperCase();
-  parts.logger.log("info", `(${cluster}) joining`, { [`${parts.pool}_addresses`]: addresses });
+export async function joinOnce(addresses: readonly string[], options: JoinOnceOptions): Promise<number> {
+  const cluster = options.pool.toUpperCase();
+  options.logger.log("info", `(${cluster}) joining`, { [`${options.pool}_addresses`]: addresses });
   try {
-    const joined = await parts.join(addresses);
-    parts.logger.log("info", `(${cluster}) joined`, { number_of_nodes: joined });
+    const joined = await options.join(addresses);
+    options.logger.log("info", `(${cluster}) joined`, { number_of_nodes: joined });
     return joined;
   } catch (error) {
-    parts.logger.log("warn", `(${cluster}) couldn't join`, { number_of_nodes: 0, error: messageOf(error) });
+    options.logger.log("warn", `(${cluster}) couldn't join`, { number_of_nodes: 0, error: messageOf(error) });
     throw new AgentError("rejected", { message: messageOf(error), cause: error });
   }
 }

@@ -8,19 +8,19 @@
  * The first leader of a group writes its own `autopilot` configuration to the log
  * (core/agent/leader/leader.ts). From then on, only the log's settings count.
  */
-import type { AutopilotApi, GroupHealth } from "../../api/autopilot.ts";
+import type { AutopilotApi, ClusterHealth } from "../../api/autopilot.ts";
 import type { ReadOptions, WriteOptions } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { AutopilotRecord, AutopilotSettings } from "../../catalog/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { groupHealthCall } from "../../endpoints/autopilot.ts";
+import { clusterHealthCall } from "../../endpoints/autopilot.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { ClientStore } from "../client/store.ts";
 import type { HealthWatch } from "../leader/health.ts";
 import type { Datacenters } from "./datacenters.ts";
-import type { Group } from "./group.ts";
-import type { GroupCalls } from "./group-calls.ts";
+import type { RaftNode } from "./group.ts";
+import type { PeerCalls } from "./group-calls.ts";
 import type { ServerStore } from "./store.ts";
 
 export interface AutopilotOperationsOptions {
@@ -28,8 +28,8 @@ export interface AutopilotOperationsOptions {
   readonly catalog: Pick<Catalog, "autopilot">;
   readonly store: Pick<ServerStore, "fresh" | "write">;
   readonly health: Pick<HealthWatch, "current">;
-  readonly group: Pick<Group, "isLeader">;
-  readonly calls: Pick<GroupCalls, "atLeader">;
+  readonly raft: Pick<RaftNode, "isLeader">;
+  readonly calls: Pick<PeerCalls, "atLeader">;
   readonly datacenters: Pick<Datacenters, "store">;
 }
 
@@ -42,8 +42,8 @@ export class AutopilotOperations implements AutopilotApi {
 
   async configuration(options: ReadOptions): Promise<AutopilotRecord> {
     const { catalog, store } = this.#options;
-    const elsewhere = this.#elsewhere(options.datacenter);
-    if (elsewhere !== undefined) return elsewhere.autopilotConfiguration(options);
+    const remote = this.#remote(options.datacenter);
+    if (remote !== undefined) return remote.autopilotConfiguration(options);
     await store.fresh(options.consistency);
     const record = catalog.autopilot;
     if (record === undefined) throw new AgentError("rejected", { message: "autopilot config not initialized yet" });
@@ -51,24 +51,24 @@ export class AutopilotOperations implements AutopilotApi {
   }
 
   async configure(settings: AutopilotSettings, options: WriteOptions & { readonly index?: LogIndex }): Promise<boolean> {
-    const elsewhere = this.#elsewhere(options.datacenter);
-    if (elsewhere !== undefined) return elsewhere.configureAutopilot(settings, options);
+    const remote = this.#remote(options.datacenter);
+    if (remote !== undefined) return remote.configureAutopilot(settings, options);
     const result = await this.#options.store.write({ kind: "autopilot", settings, index: options.index });
     if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
     return result.kind === "took" && result.effect;
   }
 
-  async health(options: WriteOptions = {}): Promise<GroupHealth> {
-    const { store, health, group, calls } = this.#options;
-    const elsewhere = this.#elsewhere(options.datacenter);
-    if (elsewhere !== undefined) return elsewhere.groupHealth(options);
-    if (group.isLeader()) return health.current;
+  async health(options: WriteOptions = {}): Promise<ClusterHealth> {
+    const { store, health, raft, calls } = this.#options;
+    const remote = this.#remote(options.datacenter);
+    if (remote !== undefined) return remote.clusterHealth(options);
+    if (raft.isLeader()) return health.current;
     // Waits for a leader, like every other request.
     await store.fresh("default");
-    return group.isLeader() ? health.current : calls.atLeader(groupHealthCall, options.token);
+    return raft.isLeader() ? health.current : calls.atLeader(clusterHealthCall, options.token);
   }
 
-  #elsewhere(datacenter: string | undefined): ClientStore | undefined {
+  #remote(datacenter: string | undefined): ClientStore | undefined {
     const { config, datacenters } = this.#options;
     if (datacenter === undefined || datacenter === "" || datacenter === config.datacenter) return undefined;
     return datacenters.store(datacenter);

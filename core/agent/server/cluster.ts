@@ -7,7 +7,7 @@ import type { RoleCluster } from "../../api/cluster.ts";
 import type { ReadOptions, WriteOptions } from "../../api/store.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import type { ListenAddress } from "../../config/config.ts";
-import { groupHealthCall } from "../../endpoints/autopilot.ts";
+import { clusterHealthCall } from "../../endpoints/autopilot.ts";
 import { removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";
 import type { LogIndex, NodeId } from "../../types/ids.ts";
 import type { Autopilot } from "../leader/autopilot.ts";
@@ -15,8 +15,8 @@ import type { HealthWatch } from "../leader/health.ts";
 import type { Identities } from "../leader/identities.ts";
 import type { Members } from "../members/members.ts";
 import type { Datacenters } from "./datacenters.ts";
-import type { Group } from "./group.ts";
-import type { GroupCalls } from "./group-calls.ts";
+import type { RaftNode } from "./group.ts";
+import type { PeerCalls } from "./group-calls.ts";
 import type { ServerStore } from "./store.ts";
 
 export interface ClusterOptions {
@@ -24,11 +24,11 @@ export interface ClusterOptions {
   readonly members: Members;
   readonly identities: Pick<Identities, "servers">;
   readonly datacenters: Datacenters;
-  readonly group: Pick<Group, "leader" | "isLeader" | "servers" | "handOver" | "transferLeadership">;
+  readonly raft: Pick<RaftNode, "leader" | "isLeader" | "servers" | "handOver" | "transferLeadership">;
   readonly store: Pick<ServerStore, "fresh">;
   readonly autopilot: Pick<Autopilot, "remove">;
   readonly health: Pick<HealthWatch, "current">;
-  readonly calls: Pick<GroupCalls, "atLeader">;
+  readonly calls: Pick<PeerCalls, "atLeader">;
 }
 
 export class Cluster implements RoleCluster {
@@ -71,29 +71,29 @@ export class Cluster implements RoleCluster {
   }
 
   leader(): string {
-    const { group } = this.#options;
-    const leader = group.leader();
+    const { raft } = this.#options;
+    const leader = raft.leader();
     if (leader === undefined) return "";
-    return group.servers().find((server) => server.id === leader)?.address ?? "";
+    return raft.servers().find((server) => server.id === leader)?.address ?? "";
   }
 
   isLeader(): boolean {
-    return this.#options.group.isLeader();
+    return this.#options.raft.isLeader();
   }
 
   peers(): readonly string[] {
-    return this.#options.group.servers().map((server) => server.address);
+    return this.#options.raft.servers().map((server) => server.address);
   }
 
   async raftServers(options: ReadOptions): Promise<readonly RaftPeer[]> {
-    const { group, datacenters, identities, store } = this.#options;
+    const { raft, datacenters, identities, store } = this.#options;
     if (options.datacenter !== undefined) return datacenters.store(options.datacenter).raftServers(options);
     await store.fresh(options.consistency);
     // Without a leader, only a stale answer is possible, and nobody knows the ends of the logs.
     const logEnds = options.consistency === "stale" ? undefined : await this.#logEnds(options.token);
-    const leader = group.leader();
+    const leader = raft.leader();
     const names = new Map(identities.servers().map(({ tags, name }) => [tags["id"], name]));
-    return group.servers().map(({ id, address, voter }) => {
+    return raft.servers().map(({ id, address, voter }) => {
       const peer = { id, node: names.get(id) || "(unknown)", address, voter, leader: id === leader };
       const lastIndex = logEnds?.get(id) ?? 0;
       return lastIndex === 0 ? peer : { ...peer, lastIndex };
@@ -102,24 +102,24 @@ export class Cluster implements RoleCluster {
 
   /** The last index of each server that has answered the leader. Undefined without a leader. */
   async #logEnds(token: string | undefined): Promise<ReadonlyMap<NodeId, LogIndex> | undefined> {
-    const { group, health, calls } = this.#options;
-    const found = group.isLeader() ? health.current : await calls.atLeader(groupHealthCall, token).catch(() => undefined);
+    const { raft, health, calls } = this.#options;
+    const found = raft.isLeader() ? health.current : await calls.atLeader(clusterHealthCall, token).catch(() => undefined);
     return found && new Map((found.servers ?? []).map(({ id, lastIndex }) => [id, lastIndex]));
   }
 
   async removeRaftServer(id: NodeId, where: WriteOptions = {}): Promise<void> {
-    const { nodeId, group, datacenters, autopilot, calls } = this.#options;
+    const { nodeId, raft, datacenters, autopilot, calls } = this.#options;
     if (where.datacenter !== undefined) return datacenters.store(where.datacenter).removeRaftServer(id, where);
     // A leader that removes itself would not see the end of the removal, and there would be no
     // leader until the others notice. So another server leads first.
-    if (id === nodeId) await group.handOver();
-    await (group.isLeader() ? autopilot.remove(id) : calls.atLeader(removeServerCall(id), where.token));
+    if (id === nodeId) await raft.handOver();
+    await (raft.isLeader() ? autopilot.remove(id) : calls.atLeader(removeServerCall(id), where.token));
   }
 
   async transferLeadership(id: NodeId | undefined, where: WriteOptions = {}): Promise<void> {
-    const { group, datacenters, calls } = this.#options;
+    const { raft, datacenters, calls } = this.#options;
     if (where.datacenter !== undefined) return datacenters.store(where.datacenter).transferLeadership(id, where);
-    await (group.isLeader() ? group.transferLeadership(id) : calls.atLeader(transferLeaderCall(id), where.token));
+    await (raft.isLeader() ? raft.transferLeadership(id) : calls.atLeader(transferLeaderCall(id), where.token));
   }
 
   datacenters(): readonly string[] {

@@ -9,54 +9,54 @@
 import type { Consistency } from "../../api/store.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { checkedInteger, type LogIndex, type Millis } from "../../types/ids.ts";
-import type { Group } from "./group.ts";
-import type { Ends, LeaderLine } from "./leader-line.ts";
+import type { RaftNode } from "./group.ts";
+import type { CancelMode, LeaderForwarder } from "./leader-line.ts";
 import type { PeerRequests } from "./peer-requests.ts";
 import type { StoreMetrics } from "./store-metrics.ts";
 
 export const readTimeout: Millis = 5000;
 
-export interface FreshnessOptions {
+export interface ReadBarrierOptions {
   readonly clock: Clock;
-  readonly group: Pick<
-    Group,
+  readonly raft: Pick<
+    RaftNode,
     "leader" | "leaseValid" | "isSoleVoter" | "appliedIndex" | "commitIndex" | "readIndex" | "whenApplied"
   >;
-  readonly line: LeaderLine;
+  readonly forwarder: LeaderForwarder;
   readonly requests: Pick<PeerRequests, "ask">;
   readonly metrics: Pick<StoreMetrics, "consistentRead">;
 }
 
-export class Freshness {
-  readonly #options: FreshnessOptions;
+export class ReadBarrier {
+  readonly #options: ReadBarrierOptions;
   /**
    * True if the catalog has once caught up with the leader since the start. A server that has just
    * started only has its last snapshot, and does not know which entries of its log are committed.
    * Before it has asked, even stale reads would deny writes that were acknowledged long ago.
    */
   #caughtUp = false;
-  readonly #rounds = { default: new SharedRound(), consistent: new SharedRound() };
+  readonly #rounds = { default: new RequestBatcher(), consistent: new RequestBatcher() };
 
-  constructor(options: FreshnessOptions) {
+  constructor(options: ReadBarrierOptions) {
     this.#options = options;
   }
 
   /** Returns true if the catalog may answer now. */
   mayAnswerNow(consistency: Consistency): boolean {
-    const { group } = this.#options;
+    const { raft } = this.#options;
     switch (consistency) {
       case "stale":
         return this.#caughtUp || this.mayAnswerNow("default");
       case "default":
-        return group.leaseValid() && hasApplied(group);
+        return raft.leaseValid() && hasApplied(raft);
       case "consistent":
-        return group.isSoleVoter() && group.leaseValid() && hasApplied(group);
+        return raft.isSoleVoter() && raft.leaseValid() && hasApplied(raft);
     }
   }
 
   /** Resolves when the catalog may answer with this consistency. Rejects with `no-leader`. */
-  async reach(consistency: Consistency, ends?: Ends): Promise<void> {
-    const { clock, group, line, requests, metrics } = this.#options;
+  async reach(consistency: Consistency, ends?: CancelMode): Promise<void> {
+    const { clock, raft, forwarder, requests, metrics } = this.#options;
     if (this.mayAnswerNow(consistency)) {
       this.#caughtUp = true;
       if (consistency === "consistent") metrics.consistentRead.observe(0);
@@ -65,13 +65,13 @@ export class Freshness {
     const consistent = consistency === "consistent";
     const begun = clock.monotonic();
     const round = consistent ? this.#rounds.consistent : this.#rounds.default;
-    await line.act({
-      here: async () => group.whenApplied(await this.readIndex(consistent), readTimeout),
+    await forwarder.forward({
+      here: async () => raft.whenApplied(await this.readIndex(consistent), readTimeout),
       there: async (leader) => {
         const index = await round.ask(() =>
-          line.ask(leader, true, () => requests.ask(leader, { kind: "readIndex", consistent }, readTimeout)),
+          forwarder.ask(leader, true, () => requests.ask(leader, { kind: "readIndex", consistent }, readTimeout)),
         );
-        await group.whenApplied(checkedInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);
+        await raft.whenApplied(checkedInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);
       },
       repeatable: true,
       ends,
@@ -82,14 +82,14 @@ export class Freshness {
 
   /** Returns an index, as the leader. A catalog that has applied it is fresh enough. */
   async readIndex(consistent: boolean): Promise<LogIndex> {
-    const { group } = this.#options;
-    return !consistent && group.leaseValid() ? group.commitIndex : group.readIndex();
+    const { raft } = this.#options;
+    return !consistent && raft.leaseValid() ? raft.commitIndex : raft.readIndex();
   }
 
   /** Called when another server leads, or none. */
   onLeader(): void {
     // Asks now and not with the first read, because the leader may be gone again by then.
-    if (this.#options.group.leader() !== undefined && !this.#caughtUp) void this.reach("default").catch(() => undefined);
+    if (this.#options.raft.leader() !== undefined && !this.#caughtUp) void this.reach("default").catch(() => undefined);
   }
 }
 
@@ -98,15 +98,15 @@ export class Freshness {
  * entry before the leader has stored it. Followers then show it first, and the leader must not
  * answer from a catalog without it.
  */
-function hasApplied(group: Pick<Group, "appliedIndex" | "commitIndex">): boolean {
-  return group.appliedIndex >= group.commitIndex;
+function hasApplied(raft: Pick<RaftNode, "appliedIndex" | "commitIndex">): boolean {
+  return raft.appliedIndex >= raft.commitIndex;
 }
 
 /**
  * Sends one request at a time. All callers that come meanwhile share the next one, because it is
  * asked after they came.
  */
-class SharedRound {
+class RequestBatcher {
   #current: Promise<unknown> | undefined;
   #next: Promise<unknown> | undefined;
 

@@ -8,16 +8,16 @@ import type { Clock, Metrics } from "../../ports/mod.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { Sessions } from "../leader/sessions.ts";
 import type { Members } from "../members/members.ts";
-import type { Group } from "./group.ts";
-import type { SharedReads } from "./shared-reads.ts";
+import type { RaftNode } from "./group.ts";
+import type { QueryCache } from "./shared-reads.ts";
 
 export interface GaugesOptions {
   readonly clock: Pick<Clock, "monotonic">;
   readonly metrics: Metrics;
   readonly nodeId: NodeId;
-  readonly group: Pick<Group, "appliedIndex" | "lastIndex" | "isLeader" | "servers" | "progressOf">;
+  readonly raft: Pick<RaftNode, "appliedIndex" | "lastIndex" | "isLeader" | "servers" | "progressOf">;
   readonly sessions: Pick<Sessions, "size">;
-  readonly shared: Pick<SharedReads, "counts">;
+  readonly queryCache: Pick<QueryCache, "counts">;
   readonly config: Pick<AgentConfig, "datacenter">;
   readonly catalog: Pick<Catalog, "sizes" | "past" | "evaluate">;
   readonly members: Pick<Members, "members">;
@@ -28,8 +28,8 @@ const callsBetweenCounts = 10;
 
 /** Returns a function that must be called once a second. */
 export function serverGauges(options: GaugesOptions): () => void {
-  const { clock, metrics, nodeId, group, sessions, shared } = options;
-  const tellUsage = usageGauges(options);
+  const { clock, metrics, nodeId, raft, sessions, queryCache } = options;
+  const emitUsage = usageGauges(options);
   const isLeader = metrics.gauge("server.isLeader");
   const appliedIndex = metrics.gauge("raft.applied_index");
   const lastIndex = metrics.gauge("raft.last_index");
@@ -37,15 +37,15 @@ export function serverGauges(options: GaugesOptions): () => void {
   const blocking = metrics.gauge("rpc.queries_blocking");
   const lastContact = metrics.sample("raft.leader.lastContact");
   return () => {
-    tellUsage();
-    isLeader.set(group.isLeader() ? 1 : 0);
-    appliedIndex.set(group.appliedIndex);
-    lastIndex.set(group.lastIndex);
+    emitUsage();
+    isLeader.set(raft.isLeader() ? 1 : 0);
+    appliedIndex.set(raft.appliedIndex);
+    lastIndex.set(raft.lastIndex);
     timedSessions.set(sessions.size);
-    blocking.set(shared.counts.waiters);
-    if (!group.isLeader()) return;
-    for (const { id, voter } of group.servers()) {
-      const progress = voter && id !== nodeId ? group.progressOf(id) : undefined;
+    blocking.set(queryCache.counts.waiters);
+    if (!raft.isLeader()) return;
+    for (const { id, voter } of raft.servers()) {
+      const progress = voter && id !== nodeId ? raft.progressOf(id) : undefined;
       if (progress !== undefined && Number.isFinite(progress.lastContact))
         lastContact.observe(clock.monotonic() - progress.lastContact);
     }

@@ -13,26 +13,26 @@ import type { Clock, Streams } from "../../ports/mod.ts";
 import { RpcClient } from "../../rpc/client.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
-import type { Group } from "./group.ts";
+import type { RaftNode } from "./group.ts";
 import { noLeader } from "./leader-line.ts";
 
 const leaderTimeout: Millis = 5000;
 
-export interface GroupCallsOptions {
+export interface PeerCallsOptions {
   /** Undefined if this server is alone. */
   readonly streams: Streams | undefined;
   readonly clock: Clock;
   readonly nodeId: NodeId;
   readonly config: Pick<AgentConfig, "datacenter">;
   readonly peers: Pick<Peers, "addressOf">;
-  readonly group: Pick<Group, "leader" | "lastContact" | "lastIndex" | "lastTerm">;
+  readonly raft: Pick<RaftNode, "leader" | "lastContact" | "lastIndex" | "lastTerm">;
 }
 
-export class GroupCalls {
-  readonly #options: GroupCallsOptions;
+export class PeerCalls {
+  readonly #options: PeerCallsOptions;
   readonly #client: RpcClient | undefined;
 
-  constructor(options: GroupCallsOptions) {
+  constructor(options: PeerCallsOptions) {
     const { streams, clock } = options;
     this.#options = options;
     if (streams !== undefined) this.#client = new RpcClient({ streams, clock });
@@ -43,8 +43,8 @@ export class GroupCalls {
    * answer.
    */
   async raftStats({ id }: { readonly id: NodeId }, timeout: Millis): Promise<RaftStats> {
-    const { nodeId, group } = this.#options;
-    return id === nodeId ? raftStatsOf(group) : this.at(id, raftStatsCall, timeout);
+    const { nodeId, raft } = this.#options;
+    return id === nodeId ? raftStatsOf(raft) : this.at(id, raftStatsCall, timeout);
   }
 
   /**
@@ -52,7 +52,7 @@ export class GroupCalls {
    * refusal.
    */
   async atLeader<Reply>(call: Call<Reply>, token?: string): Promise<Reply> {
-    const leader = this.#options.group.leader();
+    const leader = this.#options.raft.leader();
     if (leader === undefined) throw noLeader();
     return this.at(leader, call, leaderTimeout, token);
   }
@@ -73,6 +73,6 @@ export class GroupCalls {
   }
 }
 
-export function raftStatsOf(group: Pick<Group, "lastContact" | "lastIndex" | "lastTerm">): RaftStats {
-  return { lastContact: group.lastContact(), lastTerm: group.lastTerm, lastIndex: group.lastIndex };
+export function raftStatsOf(raft: Pick<RaftNode, "lastContact" | "lastIndex" | "lastTerm">): RaftStats {
+  return { lastContact: raft.lastContact(), lastTerm: raft.lastTerm, lastIndex: raft.lastIndex };
 }

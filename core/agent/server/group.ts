@@ -28,7 +28,7 @@ import {
 } from "../../raft/messages.ts";
 import { commandBytesMax, cut, wholeBytesMax } from "../../raft/pieces.ts";
 import type { RaftMachine } from "../../raft/raft.ts";
-import type { Held } from "../../raft/recovery.ts";
+import type { StoredState } from "../../raft/recovery.ts";
 import type { RaftStatus } from "../../raft/status.ts";
 import { decodeMessage, encodeMessage } from "../../raft/wire.ts";
 import { Turns } from "../../time/turns.ts";
@@ -47,10 +47,10 @@ const snapshotInterval: Millis = 30_000;
 const handOverMax: Millis = 5000;
 const handOverPause: Millis = 20;
 /** The number of times that further smaller commands may go before a large one. */
-const preludeRoundsMax = 10_000;
+const splitRoundsMax = 10_000;
 const electionKinds: ReadonlySet<RaftMessage["kind"]> = new Set(["preVote", "preVoteReply", "vote", "voteReply"]);
 
-export interface GroupOptions {
+export interface RaftNodeOptions {
   readonly runtime: Runtime;
   readonly storage: Storage;
   readonly config: AgentConfig;
@@ -64,7 +64,7 @@ export interface GroupOptions {
   readonly logBytesMax?: number;
 }
 
-export interface GroupEvents {
+export interface RaftNodeEvents {
   /** Called when this server begins or ceases to lead. */
   readonly onLeading: (leading: boolean) => void;
   /** Called when another server leads, or none. */
@@ -74,8 +74,8 @@ export interface GroupEvents {
   readonly onFatal: (error: unknown) => void;
 }
 
-export class Group {
-  readonly #options: GroupOptions;
+export class RaftNode {
+  readonly #options: RaftNodeOptions;
   /** For messages that come from Consul's Raft library, and not from its server. */
   readonly #logger: Logger;
   #driver: RaftDriver | undefined;
@@ -86,7 +86,7 @@ export class Group {
   #leading = false;
   #leader: NodeId | undefined;
 
-  constructor(options: GroupOptions) {
+  constructor(options: RaftNodeOptions) {
     this.#options = options;
     this.#logger = options.logger.child("raft");
   }
@@ -97,7 +97,7 @@ export class Group {
   }
 
   /** `address` is the advertised address. Rejects with `config-invalid` or `storage-failed`. */
-  async start(address: Address, events: GroupEvents): Promise<void> {
+  async start(address: Address, events: RaftNodeEvents): Promise<void> {
     const { runtime, storage, nodeId, peers, state } = this.#options;
     const at = formatAddress(address);
     const machine = await this.#load(at);
@@ -144,7 +144,7 @@ export class Group {
    * Writes the group's first configuration, and campaigns. Does nothing if there is data. Only one
    * server of a group may do this.
    */
-  found(servers: readonly RaftServer[]): void {
+  bootstrap(servers: readonly RaftServer[]): void {
     this.#driver?.feed({ kind: "found", configuration: { servers } });
   }
 
@@ -207,19 +207,19 @@ export class Group {
     if (refusal !== undefined) return refusal;
     const conflict = this.#identities?.refusalOf(command);
     if (conflict !== undefined) return { kind: "rejected", message: conflict };
-    const first = catalog.preludeTo(command);
-    if (first.length > 0) await this.#writePrelude(command, first);
+    const first = catalog.splitCommand(command);
+    if (first.length > 0) await this.#writeSplit(command, first);
     return (await this.propose(data)).result as CommandResult;
   }
 
-  async #writePrelude(command: Command, first: readonly Command[]): Promise<void> {
+  async #writeSplit(command: Command, first: readonly Command[]): Promise<void> {
     const turns = new Turns(this.#options.runtime.clock);
     let parts = first;
-    for (let round = 0; parts.length > 0 && round < preludeRoundsMax; round++) {
+    for (let round = 0; parts.length > 0 && round < splitRoundsMax; round++) {
       await Promise.all(parts.map((part) => this.propose(encodeCommand(part))));
       // A log in memory never waits for a disk, so nobody else would have a turn.
       if (turns.over) await turns.next();
-      parts = this.#options.state.catalog.preludeTo(command);
+      parts = this.#options.state.catalog.splitCommand(command);
     }
   }
 
@@ -392,7 +392,7 @@ export class Group {
       ...(config.dataDir === undefined
         ? {}
         : {
-            recover: async (held: Held) => {
+            recover: async (held: StoredState) => {
               await refuseForeignLog(storage.files, held);
               return recover({ files: storage.files, logger }, held);
             },
@@ -423,7 +423,7 @@ export class Group {
     this.#logger.log("warn", "this server is not in its own configuration", { servers: described });
   }
 
-  #onLeader(event: LeaderEvent, log: ElectionLog, events: GroupEvents): void {
+  #onLeader(event: LeaderEvent, log: ElectionLog, events: RaftNodeEvents): void {
     log.onRole(event);
     if (event.isLeader) log.onFollowers(this.lastIndex);
     if (event.isLeader !== this.#leading) {

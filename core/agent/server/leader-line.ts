@@ -16,8 +16,8 @@ import { late } from "../../time/late-cancel.ts";
 import { type Cancel, clientGone } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
-import type { Group } from "./group.ts";
-import { LeaderQuestions } from "./leader-questions.ts";
+import type { RaftNode } from "./group.ts";
+import { PendingForwards } from "./leader-questions.ts";
 
 /** How many requests may wait for a leader. Further ones are refused at once. */
 const heldMax = 10_000;
@@ -27,23 +27,23 @@ const againAfter: Millis = 50;
 export const forwardedPrefix = "rpc error making call: ";
 
 /** How a waiting request ends when its client is gone: at once, or soon (late-cancel.ts). */
-export interface Ends {
+export interface CancelMode {
   readonly cancel: Cancel | undefined;
   readonly at: "once" | "soon";
 }
 
-export interface LeaderAct<Value> {
+export interface ForwardedRequest<Value> {
   readonly here: () => Promise<Value>;
   readonly there: (leader: NodeId) => Promise<Value>;
   /** True if the request is idempotent. */
   readonly repeatable: boolean;
-  readonly ends: Ends | undefined;
+  readonly ends: CancelMode | undefined;
 }
 
-export interface LeaderLineOptions {
+export interface LeaderForwarderOptions {
   readonly clock: Clock;
   readonly currentConfig: () => AgentConfig;
-  readonly group: Pick<Group, "leader" | "isLeader">;
+  readonly raft: Pick<RaftNode, "leader" | "isLeader">;
 }
 
 interface Held {
@@ -51,44 +51,44 @@ interface Held {
   readonly refuse: () => void;
 }
 
-export class LeaderLine {
-  readonly #options: LeaderLineOptions;
-  readonly #questions: LeaderQuestions;
+export class LeaderForwarder {
+  readonly #options: LeaderForwarderOptions;
+  readonly #questions: PendingForwards;
   readonly #held = new Set<Held>();
   #stopped = false;
 
-  constructor(options: LeaderLineOptions) {
+  constructor(options: LeaderForwarderOptions) {
     this.#options = options;
-    this.#questions = new LeaderQuestions(options);
+    this.#questions = new PendingForwards(options);
   }
 
   /** Runs the request. In the result, `here` is true if this server was the leader. */
-  async act<Value>(act: LeaderAct<Value>): Promise<{ readonly here: boolean; readonly value: Value }> {
-    const { group, clock, currentConfig } = this.#options;
+  async forward<Value>(request: ForwardedRequest<Value>): Promise<{ readonly here: boolean; readonly value: Value }> {
+    const { raft, clock, currentConfig } = this.#options;
     let deadline: Millis | undefined;
     let cancel: Cancel | undefined;
     for (;;) {
       if (this.#stopped) throw shuttingDown();
-      const leader = group.leader();
-      const here = group.isLeader();
+      const leader = raft.leader();
+      const here = raft.isLeader();
       if (here || leader !== undefined) {
         try {
-          return { here, value: here ? await act.here() : await act.there(leader as NodeId) };
+          return { here, value: here ? await request.here() : await request.there(leader as NodeId) };
         } catch (error) {
-          if (!mayTryAgain(error, { here, repeatable: act.repeatable })) throw here ? error : forwarded(error);
+          if (!mayTryAgain(error, { here, repeatable: request.repeatable })) throw here ? error : forwarded(error);
         }
       }
       if (deadline === undefined) {
         deadline = clock.monotonic() + currentConfig().rpcHoldTimeout;
-        cancel = act.ends?.at === "soon" ? late(clock, act.ends.cancel) : act.ends?.cancel;
+        cancel = request.ends?.at === "soon" ? late(clock, request.ends.cancel) : request.ends?.cancel;
       }
       if (clock.monotonic() >= deadline) throw noLeader();
       // A successor may have been announced during the request, and is not announced again.
-      await this.#hold(deadline, group.leader() === undefined ? undefined : againAfter, cancel);
+      await this.#hold(deadline, raft.leader() === undefined ? undefined : againAfter, cancel);
     }
   }
 
-  /** Like {@link LeaderQuestions.ask}. */
+  /** Like {@link PendingForwards.ask}. */
   ask<Answer>(leader: NodeId, repeatable: boolean, send: () => Promise<Answer>): Promise<Answer> {
     return this.#questions.ask(leader, repeatable, send);
   }
@@ -96,7 +96,7 @@ export class LeaderLine {
   /** Called when another server leads, or none. */
   onLeader(): void {
     this.#questions.onLeader();
-    if (this.#options.group.leader() === undefined) return;
+    if (this.#options.raft.leader() === undefined) return;
     for (const held of [...this.#held]) held.release();
   }
 

@@ -10,12 +10,12 @@ import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { AgentError, leadershipLost } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
-import type { Group } from "./group.ts";
+import type { RaftNode } from "./group.ts";
 
-export interface LeaderQuestionsOptions {
+export interface PendingForwardsOptions {
   readonly clock: Clock;
   readonly currentConfig: () => AgentConfig;
-  readonly group: Pick<Group, "leader">;
+  readonly raft: Pick<RaftNode, "leader">;
 }
 
 interface Question {
@@ -26,12 +26,12 @@ interface Question {
   timer: Timer | undefined;
 }
 
-export class LeaderQuestions {
-  readonly #options: LeaderQuestionsOptions;
+export class PendingForwards {
+  readonly #options: PendingForwardsOptions;
   /** The transport limits how many there are. */
   readonly #open = new Set<Question>();
 
-  constructor(options: LeaderQuestionsOptions) {
+  constructor(options: PendingForwardsOptions) {
     this.#options = options;
   }
 
@@ -40,7 +40,7 @@ export class LeaderQuestions {
    * idempotent.
    */
   ask<Answer>(leader: NodeId, repeatable: boolean, send: () => Promise<Answer>): Promise<Answer> {
-    if (this.#options.group.leader() !== leader)
+    if (this.#options.raft.leader() !== leader)
       return Promise.reject(new AgentError("no-leader", { message: "No cluster leader" }));
     return new Promise((resolve, reject) => {
       const question: Question = { leader, repeatable, reject, timer: undefined };
@@ -60,8 +60,8 @@ export class LeaderQuestions {
 
   /** Called when another server leads, or none. */
   onLeader(): void {
-    const { clock, currentConfig, group } = this.#options;
-    const leader = group.leader();
+    const { clock, currentConfig, raft } = this.#options;
+    const leader = raft.leader();
     for (const question of [...this.#open]) {
       if (question.leader === leader) continue;
       if (question.repeatable) this.#fail(question, "no-leader", "No cluster leader");

@@ -21,7 +21,7 @@ import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Datacenters } from "./datacenters.ts";
 import { Fields } from "../../codec/fields.ts";
-import { tokenForElsewhere } from "../../api/elsewhere.ts";
+import { tokenForRemote } from "../../api/elsewhere.ts";
 import type { Resolver } from "../guard/resolver.ts";
 
 export interface ListenerOptions {
@@ -61,7 +61,7 @@ export function createListener(options: ListenerOptions): RpcServer {
       const isHere = of === "" || of === datacenter;
       // A file for another datacenter passes through this server's memory, too.
       if (isRestore || isHere) await demandAll(options.acl, token, permissionsTo.archive);
-      return isHere ? token : tokenForElsewhere(options.acl, token);
+      return isHere ? token : tokenForRemote(options.acl, token);
     },
   });
   if (config.acl.isEnabled && !(config.tls.rpc.verifyIncoming && config.tls.verifyServerHostname))
@@ -79,8 +79,8 @@ export function createListener(options: ListenerOptions): RpcServer {
       datacenter,
       forward: async (to, method, args, cancel) => datacenters.forward(to, method, await leaving(args, options), cancel),
     }),
-    gate: options.tls.gate(),
-    strangerMethods: options.unverifiedMethods,
+    acceptor: options.tls.acceptor(),
+    unverifiedMethods: options.unverifiedMethods,
     upgrades: new Map<number, (stream: ByteStream) => Promise<void>>([
       [firstByte.ownRaft, (stream) => peers.accept(stream)],
       [firstByte.snapshot, snapshots],
@@ -107,7 +107,7 @@ async function leaving(args: Fields, { resolver }: ListenerOptions): Promise<Fie
   // ACL.TokenRead has the secret twice.
   for (const field of args.text("TokenIDType") === "secret" ? ["Token", "TokenID"] : ["Token"]) {
     const given = args.text(field);
-    if ((await tokenForElsewhere(resolver, given)) !== given) kept.set(field, null);
+    if ((await tokenForRemote(resolver, given)) !== given) kept.set(field, null);
   }
   return new Fields(kept);
 }

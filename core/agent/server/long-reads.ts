@@ -14,8 +14,8 @@
  */
 import type { Catalog } from "../../catalog/catalog.ts";
 import { answerOf, type LongEvaluation, type QueryKind } from "../../catalog/queries.ts";
-import type { Follower } from "../../catalog/watch.ts";
-import { narrowedIf, type ReadMeta, type SharedRead } from "../../api/store.ts";
+import type { Subscription } from "../../catalog/watch.ts";
+import { filteredIf, type ReadMeta, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
 import { type Cancel, clientGone } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
@@ -36,10 +36,10 @@ export interface LongReadsOptions {
   readonly clock: Clock;
   readonly meta: (index: LogIndex) => ReadMeta;
   /** Called with each answer before the readers get it. */
-  readonly onMade: (request: SharedRead<QueryKind, object>, made: MadeAnswer) => void;
+  readonly onMade: (request: SharedRead<QueryKind, object>, made: RenderedResult) => void;
 }
 
-export interface MadeAnswer {
+export interface RenderedResult {
   readonly index: LogIndex;
   readonly found: boolean;
   readonly meta: ReadMeta;
@@ -53,7 +53,7 @@ export interface MadeAnswer {
 }
 
 interface Asker {
-  readonly resolve: (made: MadeAnswer) => void;
+  readonly resolve: (made: RenderedResult) => void;
   readonly reject: (error: unknown) => void;
   readonly cancel: Cancel | undefined;
 }
@@ -64,7 +64,7 @@ interface Job {
   /** The job begins by this time at the latest, even during a pause. */
   latest: Millis;
   /** Follows the changes since the job began. */
-  follower: Follower | undefined;
+  follower: Subscription | undefined;
 }
 
 export class LongReads {
@@ -86,7 +86,7 @@ export class LongReads {
    * for a change, that time has passed already. Rejects with the error of the evaluation or
    * rendering, or with `cancelled`, `rate-limited` or `closed`.
    */
-  make(request: SharedRead<QueryKind, object>, cancel: Cancel | undefined, latest: Millis): Promise<MadeAnswer> {
+  make(request: SharedRead<QueryKind, object>, cancel: Cancel | undefined, latest: Millis): Promise<RenderedResult> {
     return new Promise((resolve, reject) => {
       if (this.#stopped) throw shuttingDown();
       let job = this.#jobs.get(request.key);
@@ -144,7 +144,7 @@ export class LongReads {
     return at < 0 ? undefined : this.#waiting.splice(at, 1)[0];
   }
 
-  async #make(job: Job): Promise<MadeAnswer> {
+  async #make(job: Job): Promise<RenderedResult> {
     const { catalog, clock } = this.#options;
     const { request } = job;
     this.#requireAsker(job);
@@ -167,7 +167,7 @@ export class LongReads {
           yield next.value;
         }
       })();
-      const meta = (): ReadMeta => narrowedIf(long.isNarrowed?.(), this.#options.meta(index));
+      const meta = (): ReadMeta => filteredIf(long.isFiltered?.(), this.#options.meta(index));
       const rendered = await inTurns(clock, rendering(request, items, meta), () => this.#requireAsker(job));
       const state = { current: !woken.changed, fresh: !job.follower.changed };
       return this.#made(request, { index, found, meta: meta(), rendered, wakes, stales, ...state });
@@ -178,18 +178,18 @@ export class LongReads {
   }
 
   /** Makes an answer that was long when it was requested, and has become short. */
-  #makeShort(request: SharedRead<QueryKind, object>): MadeAnswer {
+  #makeShort(request: SharedRead<QueryKind, object>): RenderedResult {
     const { query, view } = request;
-    const { index, answer, wakes, stales, isNarrowed } =
+    const { index, answer, wakes, stales, isFiltered } =
       view?.evaluate<QueryKind>(query) ?? this.#options.catalog.evaluate<QueryKind>(query);
-    const meta = narrowedIf(isNarrowed, this.#options.meta(index));
+    const meta = filteredIf(isFiltered, this.#options.meta(index));
     const rendered = request.render(answer as never, meta);
     const found = Array.isArray(answer) && answer.length > 0;
     return this.#made(request, { index, found, meta, rendered, wakes, stales, current: true, fresh: true });
   }
 
   /** Passes the answer on at once. After an `await` it might be out of date. */
-  #made(request: Job["request"], made: MadeAnswer): MadeAnswer {
+  #made(request: Job["request"], made: RenderedResult): RenderedResult {
     this.#options.onMade(request, made);
     return made;
   }
@@ -200,7 +200,7 @@ export class LongReads {
     if (job.askers.every(({ cancel }) => cancel?.aborted === true)) throw clientGone();
   }
 
-  #answer(askers: readonly Asker[], made: MadeAnswer): void {
+  #answer(askers: readonly Asker[], made: RenderedResult): void {
     for (const { resolve } of askers.slice(0, answeredAtOnceMax)) resolve(made);
     if (askers.length > answeredAtOnceMax)
       runSoon(this.#options.clock, () => this.#answer(askers.slice(answeredAtOnceMax), made));

@@ -148,7 +148,7 @@ export class MemoryBudget {
   }
 
   /** Call this once a second, on every server. */
-  tell(): void {
+  emitMetrics(): void {
     if (this.#least === Number.POSITIVE_INFINITY) return;
     const { clock, metrics } = this.#options;
     const share = this.#measure();

@@ -13,7 +13,7 @@ import type { FileStore, Logger } from "../../ports/mod.ts";
 import {
   decodeRecovered,
   encodeRecovered,
-  type Held,
+  type StoredState,
   isOutdated,
   isUntouched,
   lastConfiguration,
@@ -70,7 +70,7 @@ export interface RecoveryOptions {
  * Returns the configuration that an operator has decided on, now or at an earlier start. Returns
  * undefined if there is none. Rejects with `config-invalid` if the file cannot be followed.
  */
-export async function recover(options: RecoveryOptions, held: Held): Promise<Recovered | undefined> {
+export async function recover(options: RecoveryOptions, held: StoredState): Promise<Recovered | undefined> {
   const { files, logger } = options;
   const before = await keptRecovery(files, held);
   if ((await files.get(peersInfoName)) === undefined) {
@@ -96,7 +96,7 @@ export async function recover(options: RecoveryOptions, held: Held): Promise<Rec
   return recovered;
 }
 
-async function keptRecovery(files: FileStore, held: Held): Promise<Recovered | undefined> {
+async function keptRecovery(files: FileStore, held: StoredState): Promise<Recovered | undefined> {
   const bytes = await files.get(recoveredName);
   if (bytes === undefined) return undefined;
   const recovered = decodeRecovered(bytes);
@@ -113,7 +113,7 @@ async function keptRecovery(files: FileStore, held: Held): Promise<Recovered | u
 const foreignLog = "raft/raft.db";
 
 /** Rejects with `config-invalid` if the data directory holds only a log of the original Consul. */
-export async function refuseForeignLog(files: Pick<FileStore, "list">, held: Held): Promise<void> {
+export async function refuseForeignLog(files: Pick<FileStore, "list">, held: StoredState): Promise<void> {
   if (!isUntouched(held) || !(await files.list(foreignLog)).includes(foreignLog)) return;
   throw new AgentError("config-invalid", {
     message: `the data directory holds a log of the original Consul (${foreignLog}), which cannot be read here. Save a snapshot with the original, start with an empty data directory, and restore it: docs/moving.md`,

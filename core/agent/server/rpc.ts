@@ -1,6 +1,6 @@
 /** The RPC methods of a server, built-in and from plugins, and the calls that its plugins make. */
 import type { AclApi } from "../../api/acl.ts";
-import { tokenForElsewhere } from "../../api/elsewhere.ts";
+import { tokenForRemote } from "../../api/elsewhere.ts";
 import type { ReadOptions, StoreApi } from "../../api/store.ts";
 import { Fields } from "../../codec/fields.ts";
 import { decode, encode } from "../../codec/msgpack.ts";
@@ -48,7 +48,7 @@ export class ServerRpc implements Rpc {
   async call<Reply>(call: Call<Reply>, options: Partial<ReadOptions> = {}): Promise<Reply> {
     const { datacenter, datacenters, members } = this.#options;
     if (options.datacenter && options.datacenter !== datacenter) {
-      const token = await tokenForElsewhere(this.acl, options.token);
+      const token = await tokenForRemote(this.acl, options.token);
       return datacenters.store(options.datacenter).call(call, { ...options, token });
     }
     const { method } = call;
@@ -64,7 +64,7 @@ export class ServerRpc implements Rpc {
   async callForList<Item, Reply>(call: ListCall<Item, Reply>, options: ReadOptions): Promise<Reply> {
     const { datacenter, datacenters } = this.#options;
     if (options.datacenter && options.datacenter !== datacenter) {
-      const token = await tokenForElsewhere(this.acl, options.token);
+      const token = await tokenForRemote(this.acl, options.token);
       return datacenters.store(options.datacenter).callForList(call, { ...options, token });
     }
     const fields = await this.call(

@@ -8,7 +8,7 @@
  * `partsOf` builds the parts, each from the parts before it. Later events (a member, a leader, a
  * configuration) arrive as calls, and `start` connects them.
  */
-import { listeningClock } from "../../ports/clock.ts";
+import { pauseAwareClock } from "../../ports/clock.ts";
 import { fromBindAddress } from "../client/source-address.ts";
 import { type AclApi, withoutAcls } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
@@ -21,7 +21,7 @@ import { Catalog } from "../../catalog/catalog.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { rpcEndpoints } from "../../endpoints/endpoints.ts";
 import { formatIp, parseSocketIp } from "../../go/ip.ts";
-import type { Report } from "../../peers/greeting.ts";
+import type { ServerStatus } from "../../peers/greeting.ts";
 import type { Location } from "../../peers/locator.ts";
 import { Peers } from "../../peers/peers.ts";
 import { type Address, formatAddress, type Logger, parseAddress, uuid } from "../../ports/mod.ts";
@@ -29,15 +29,15 @@ import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
-import { Founding } from "../founding/founding.ts";
+import { Bootstrap } from "../founding/founding.ts";
 import { payloadNamed } from "../events/payload.ts";
 import { roleAcl } from "../guard/acl.ts";
 import { serverResolver } from "../guard/secondary-resolver.ts";
-import { GuardedStore } from "../guard/guard.ts";
+import { AclStore } from "../guard/guard.ts";
 import { Autopilot } from "../leader/autopilot.ts";
 import { HealthWatch } from "../leader/health.ts";
 import { Identities } from "../leader/identities.ts";
-import { LeaderDuties } from "../leader/leader.ts";
+import { Leader } from "../leader/leader.ts";
 import { Sessions } from "../leader/sessions.ts";
 import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
@@ -46,8 +46,8 @@ import { AutopilotOperations } from "./autopilot.ts";
 import { Cluster } from "./cluster.ts";
 import { Datacenters } from "./datacenters.ts";
 import { serverGauges } from "./gauges.ts";
-import { Group } from "./group.ts";
-import { GroupCalls, raftStatsOf } from "./group-calls.ts";
+import { RaftNode } from "./group.ts";
+import { PeerCalls, raftStatsOf } from "./group-calls.ts";
 import { leaveFault } from "./leave.ts";
 import type { ListenerOptions } from "./listener.ts";
 import { MemoryBudget } from "./memory-budget.ts";
@@ -55,7 +55,7 @@ import { answerPeer } from "./peer-answers.ts";
 import { PeerRequests } from "./peer-requests.ts";
 import { StateMachine } from "./state-machine.ts";
 import { serverStats } from "./stats.ts";
-import { ServerStore, sharedReadsOf } from "./store.ts";
+import { ServerStore, queryCacheOf } from "./store.ts";
 import { StoreMetrics } from "./store-metrics.ts";
 import type { ServerContext } from "../../plugin/rpc.ts";
 import { leaderRoutines, queryPrerequisites, rpcMethods } from "../../plugin/server.ts";
@@ -78,7 +78,7 @@ export class Server implements Role {
   readonly #options: RoleOptions;
   readonly #logger: Logger;
   readonly #parts: Parts;
-  readonly #tellGauges: () => void;
+  readonly #emitGauges: () => void;
   readonly #createListener: CreateListener | undefined;
   #listener: RpcServer | undefined;
   #hadLeader = false;
@@ -95,17 +95,17 @@ export class Server implements Role {
     this.#options = options;
     this.#logger = given.logger;
     this.#parts = parts;
-    this.#tellGauges = serverGauges({ ...given, ...own });
+    this.#emitGauges = serverGauges({ ...given, ...own });
     this.acl = parts.acl;
-    this.store = parts.guard ?? parts.store;
+    this.store = parts.aclStore ?? parts.store;
     this.cluster = parts.cluster;
-    const { acl, catalog, store, group, members, datacenters, calls } = parts;
+    const { acl, catalog, store, raft, members, datacenters, calls } = parts;
     const { datacenter } = options.config;
     this.rpc = new ServerRpc({ datacenter, acl, store: this.store, members, datacenters }, parts.endpoints.handlers);
     this.server = {
       catalog,
       store,
-      raft: group,
+      raft,
       files: options.storage.files,
       tls: options.tls,
       members,
@@ -119,19 +119,19 @@ export class Server implements Role {
   }
 
   async start(): Promise<void> {
-    const { founding, peers, group, members, datacenters } = this.#parts;
+    const { bootstrap, peers, raft, members, datacenters } = this.#parts;
     this.#addExtensions();
-    await founding.load();
+    await bootstrap.load();
     peers.start({
-      onMessage: (from, message) => group.receive(from, message),
+      onMessage: (from, message) => raft.receive(from, message),
       onRequest: (from, request) => answerPeer(this.#parts, from, request),
       onGone: (peer) => {
-        group.peerGone(peer);
+        raft.peerGone(peer);
         members.doubt(peer);
       },
-      onUnreachable: (peer) => group.peerUnreachable(peer),
+      onUnreachable: (peer) => raft.peerUnreachable(peer),
       report: () => this.#report(),
-      knownIndexOf: (peer) => group.knownIndexOf(peer),
+      knownIndexOf: (peer) => raft.knownIndexOf(peer),
     });
     const port = (await this.#listener?.start())?.port;
     await members.start(
@@ -143,7 +143,7 @@ export class Server implements Role {
       },
       port,
     );
-    await group.start(members.serverAddress(), {
+    await raft.start(members.serverAddress(), {
       onLeading: (leading) => this.#onLeading(leading),
       onLeader: (leader) => this.#onLeader(leader),
       onConfiguration: () => this.#connectServers(),
@@ -151,7 +151,7 @@ export class Server implements Role {
     });
     peers.announce();
     this.#connectServers();
-    founding.start(() => this.#connectServers());
+    bootstrap.start(() => this.#connectServers());
   }
 
   #addExtensions(): void {
@@ -184,11 +184,11 @@ export class Server implements Role {
    */
   leaveFault(): string | undefined {
     const { nodeId, config } = this.#options;
-    const { group, members, peers } = this.#parts;
+    const { raft, members, peers } = this.#parts;
     if (config.dataDir === undefined) return undefined;
     return leaveFault({
       self: nodeId,
-      servers: group.servers(),
+      servers: raft.servers(),
       members: members.members("lan"),
       datacenter: config.datacenter,
       connected: (id) => peers.isConnected(id),
@@ -196,33 +196,33 @@ export class Server implements Role {
   }
 
   async leave(): Promise<void> {
-    const { group, members, peers } = this.#parts;
+    const { raft, members, peers } = this.#parts;
     this.#logger.log("info", "server starting leave");
     // The leader believes gossip about a leave only if this server says the same.
     this.#isLeaving = true;
     peers.announce();
-    await group.handOver();
+    await raft.handOver();
     await members.leave();
   }
 
   reconfigure(): Promise<void> {
-    return this.#parts.duties.reconfigure();
+    return this.#parts.leader.reconfigure();
   }
 
   quiesce(): void {
-    const { founding, duties, endpoints, shared, datacenters } = this.#parts;
-    founding.stop();
-    duties.resign();
+    const { bootstrap, leader, endpoints, queryCache, datacenters } = this.#parts;
+    bootstrap.stop();
+    leader.resign();
     endpoints.stop();
     this.#parts.store.stop();
-    shared.stop();
+    queryCache.stop();
     void datacenters.stop(); // awaited by stop()
   }
 
   async stop(): Promise<void> {
-    const { datacenters, group, calls, peers, members } = this.#parts;
+    const { datacenters, raft, calls, peers, members } = this.#parts;
     await datacenters.stop();
-    await group.stop();
+    await raft.stop();
     peers.stop();
     await Promise.all([members.stop(), calls.stop(), this.#listener?.stop()]);
   }
@@ -231,10 +231,10 @@ export class Server implements Role {
     this.#parts.budget.admitRegistration(bytes);
   }
 
-  tellMetrics(): void {
-    this.#tellGauges();
-    this.#parts.budget.tell();
-    this.#parts.members.tellMetrics();
+  emitMetrics(): void {
+    this.#emitGauges();
+    this.#parts.budget.emitMetrics();
+    this.#parts.members.emitMetrics();
   }
 
   stats(): Readonly<Record<string, StringMap>> {
@@ -243,10 +243,10 @@ export class Server implements Role {
 
   /** Keeps a connection to each server that gossip, the group's configuration or a founding names. */
   #connectServers(): void {
-    const { group, founding, members, peers } = this.#parts;
+    const { raft, bootstrap, members, peers } = this.#parts;
     const all = new Map<NodeId, Location & { readonly claimed: Address[] }>();
-    const known = group.servers();
-    for (const { id, address, voter } of known.length > 0 ? known : founding.enrolledWith) {
+    const known = raft.servers();
+    for (const { id, address, voter } of known.length > 0 ? known : bootstrap.enrolledWith) {
       const configured = parseAddress(address);
       if (configured !== undefined) all.set(id, { configured, needsLog: voter && known.length > 0, claimed: [] });
     }
@@ -255,36 +255,36 @@ export class Server implements Role {
     peers.connectTo(all);
   }
 
-  #report(): Report {
-    const { group, members } = this.#parts;
+  #report(): ServerStatus {
+    const { raft, members } = this.#parts;
     const name = this.#options.config.nodeName;
     const { host, port } = members.serverAddress();
     // Others compare it with the address in gossip, which is in its canonical form.
     const address = formatAddress({ host: formatIp(parseSocketIp(host) ?? emptyBytes) ?? host, port });
-    const { started: isLoaded, lastIndex, keptIndex } = group;
+    const { started: isLoaded, lastIndex, keptIndex } = raft;
     const report = { name, address, isLoaded, lastIndex: isLoaded ? lastIndex : 0, keptIndex, isLeaving: this.#isLeaving };
     return this.#options.config.readReplica ? { ...report, isReadReplica: true } : report;
   }
 
   #onMember(member: Member, reaped: boolean): void {
-    const { founding, duties } = this.#parts;
+    const { bootstrap, leader } = this.#parts;
     this.#options.onMember(member);
     // Only for servers: each look goes through all members, and thousands may join at once.
     if (serverOf(member, this.#options.config.datacenter) !== undefined) {
       this.#connectServers();
-      founding.look();
+      bootstrap.look();
     }
-    duties.onMember(member, reaped);
+    leader.onMember(member, reaped);
   }
 
   #onLeading(leading: boolean): void {
-    const { duties, archives, members } = this.#parts;
+    const { leader, archives, members } = this.#parts;
     this.#logger.log("info", leading ? "cluster leadership acquired" : "cluster leadership lost");
     if (!leading) {
-      duties.resign();
+      leader.resign();
       return;
     }
-    this.#established = duties.establish(() => {
+    this.#established = leader.establish(() => {
       this.#parts.store.onLeader();
       archives.onLeading();
       this.#options.onLeaderChanged(formatAddress(members.serverAddress()));
@@ -297,7 +297,7 @@ export class Server implements Role {
     if (leader !== this.#options.nodeId) this.#options.onLeaderChanged(this.cluster.leader() || undefined);
     if (leader === undefined || this.#hadLeader) return;
     this.#hadLeader = true;
-    this.#options.onCatalogDoubtful();
+    this.#options.onFullSyncNeeded();
   }
 
   #onFatal(error: unknown): void {
@@ -313,12 +313,12 @@ type Parts = ReturnType<typeof partsOf> & ReturnType<typeof surfacesOf>;
 function givenBy(options: RoleOptions) {
   const { runtime, config } = options;
   const sockets = options.createPool !== undefined;
-  const { clock, crypto, metrics, agenda } = runtime;
+  const { clock, crypto, metrics, alarms } = runtime;
   const logger = options.logger.child("server");
   const plain = sockets && runtime.streams !== undefined ? fromBindAddress(runtime.streams, config.bindAddr) : undefined;
   const streamsTo = (datacenter: string) => plain && options.tls.secured(plain, { datacenter });
   const streams = streamsTo(config.datacenter);
-  return { ...options, sockets, clock, crypto, metrics, agenda, streams, streamsTo, logger, agentLogger: options.logger };
+  return { ...options, sockets, clock, crypto, metrics, alarms, streams, streamsTo, logger, agentLogger: options.logger };
 }
 
 /** Builds the server's parts. Each one gets parts that stand above it. */
@@ -330,7 +330,7 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const datacenters = new Datacenters({ ...given, random: random.fork("datacenters"), members });
   const peers = new Peers({
     ...given,
-    clock: listeningClock(clock),
+    clock: pauseAwareClock(clock),
     random: random.fork("raft-transport"),
     logger: logger.child("raft"),
     datacenter: config.datacenter,
@@ -341,67 +341,67 @@ function partsOf(given: ReturnType<typeof givenBy>) {
   const catalog = new Catalog();
   const storeMetrics = new StoreMetrics(metrics);
   const state = new StateMachine({ catalog, clock, metrics: storeMetrics });
-  const { group, budget } = groupOf(given, peers, state);
-  const identities = new Identities({ ...given, catalog, group, members, peers });
-  group.protect(identities);
-  const calls = new GroupCalls({ ...given, peers, group });
-  const founding = new Founding({ ...given, random: random.fork("bootstrap"), files: storage.files, members, group, requests });
+  const { raft, budget } = raftNodeOf(given, peers, state);
+  const identities = new Identities({ ...given, catalog, raft, members, peers });
+  raft.protect(identities);
+  const calls = new PeerCalls({ ...given, peers, raft });
+  const bootstrap = new Bootstrap({ ...given, random: random.fork("bootstrap"), files: storage.files, members, raft, requests });
 
-  const shared = sharedReadsOf({ config, catalog, clock, random, group, metrics: storeMetrics });
-  const sessions = new Sessions({ ...given, clock: listeningClock(clock), catalog, group });
-  const reading = { catalog, shared, metrics: storeMetrics };
-  const store = new ServerStore({ ...given, ...reading, group, budget, sessions, requests, datacenters });
+  const queryCache = queryCacheOf({ config, catalog, clock, random, raft, metrics: storeMetrics });
+  const sessions = new Sessions({ ...given, clock: pauseAwareClock(clock), catalog, raft });
+  const reading = { catalog, queryCache, metrics: storeMetrics };
+  const store = new ServerStore({ ...given, ...reading, raft, budget, sessions, requests, datacenters });
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>
     fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
   const resolver = config.acl.isEnabled ? serverResolver({ ...given, catalog, store, fetch }) : undefined;
   const acl = resolver === undefined ? withoutAcls : roleAcl(resolver, given.denials);
-  const guard = resolver && new GuardedStore({ ...given, catalog, store, resolver, acl });
+  const aclStore = resolver && new AclStore({ ...given, catalog, store, resolver, acl });
 
-  const caring = { ...given, logger: logger.child("autopilot"), catalog, group, members, identities, peers, requests, calls };
+  const caring = { ...given, logger: logger.child("autopilot"), catalog, raft, members, identities, peers, requests, calls };
   const autopilot = new Autopilot(caring);
   const health = new HealthWatch(caring);
   const currentConfig = () => ({ ...given.currentConfig(), retention: budget.limited(given.currentConfig().retention) });
   const routines = () => given.extensions(leaderRoutines);
-  const duties = new LeaderDuties({ ...caring, logger, currentConfig, routines, sessions, autopilot, health });
-  state.onApplied((command, result) => duties.onApplied(command, result));
+  const leader = new Leader({ ...caring, logger, currentConfig, routines, sessions, autopilot, health });
+  state.onApplied((command, result) => leader.onApplied(command, result));
 
-  const core = { members, datacenters, peers, catalog, group, calls, founding, resolver, acl, guard };
-  return { ...core, budget, identities, shared, sessions, store, autopilot, health, duties };
+  const core = { members, datacenters, peers, catalog, raft, calls, bootstrap, resolver, acl, aclStore };
+  return { ...core, budget, identities, queryCache, sessions, store, autopilot, health, leader };
 }
 
 /** The budget limits the group's log, and leaves that log out of its figures. */
-function groupOf(given: ReturnType<typeof givenBy>, peers: Peers, state: StateMachine) {
+function raftNodeOf(given: ReturnType<typeof givenBy>, peers: Peers, state: StateMachine) {
   const budget = new MemoryBudget({
     ...given,
     memory: given.runtime.memory,
     catalog: state.catalog,
-    logBytes: () => group.logBytes,
+    logBytes: () => raft.logBytes,
   });
-  const group: Group = new Group({ ...given, peers, state, logBytesMax: budget.logBytesMax });
-  return { group, budget };
+  const raft: RaftNode = new RaftNode({ ...given, peers, state, logBytesMax: budget.logBytesMax });
+  return { raft, budget };
 }
 
 /** Builds what others use: plugins, operators, and callers on the server port. */
 function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof partsOf>) {
-  const { config, currentConfig, runtime, onCatalogDoubtful } = given;
-  const { members, datacenters, group } = parts;
+  const { config, currentConfig, runtime, onFullSyncNeeded } = given;
+  const { members, datacenters, raft } = parts;
   const cluster = new Cluster({ ...given, ...parts });
   const autopilotOperations = new AutopilotOperations({ ...given, ...parts });
   const keyring = new KeyringOperations({ ...parts, config });
-  const archives = new Archives({ ...given, ...parts, raft: group, onRestored: onCatalogDoubtful });
+  const archives = new Archives({ ...given, ...parts, raft, onRestored: onFullSyncNeeded });
   const { compression } = runtime;
   const snapshots = compression && new RoutedArchives({ config, here: new ArchiveFiles(archives, compression), datacenters });
   const endpoints = rpcEndpoints({
     ...given,
     config: currentConfig,
     acl: parts.acl,
-    store: parts.guard ?? parts.store,
-    guard: parts.guard && { permit: parts.guard.permit.bind(parts.guard), store: parts.store },
+    store: parts.aclStore ?? parts.store,
+    aclStore: parts.aclStore && { permit: parts.aclStore.permit.bind(parts.aclStore), store: parts.store },
     cluster,
     autopilot: autopilotOperations,
     keyring,
-    raftStats: () => raftStatsOf(group),
+    raftStats: () => raftStatsOf(raft),
     fireEvent: (name, payload) => members.fireEvent(name, payloadNamed(name, payload)),
   });
   return { cluster, autopilotOperations, keyring, archives, snapshots, endpoints };

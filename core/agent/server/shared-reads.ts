@@ -18,8 +18,8 @@
  */
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Answers, QueryKind, QueryOf, Topic } from "../../catalog/queries.ts";
-import type { Follower, Unwatch } from "../../catalog/watch.ts";
-import { narrowedIf, type Blocking, type ReadMeta, type Shared, type SharedRead } from "../../api/store.ts";
+import type { Subscription, Unwatch } from "../../catalog/watch.ts";
+import { filteredIf, type Blocking, type ReadMeta, type Shared, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import { between, type Random } from "../../ports/random.ts";
 import type { Cancel } from "../../types/cancel.ts";
@@ -27,7 +27,7 @@ import { AgentError } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { Turns } from "../../time/turns.ts";
 import { type Waiter, Waiters } from "../../time/waiters.ts";
-import { LongReads, type MadeAnswer } from "./long-reads.ts";
+import { LongReads, type RenderedResult } from "./long-reads.ts";
 
 /**
  * Consul adds up to this share of the wait at random, so that clients do not all come back at once.
@@ -44,7 +44,7 @@ const wokenAtOnceMax = 128;
 /** The size of a rendering that does not tell its own. */
 const unknownRenderingBytes = 1024;
 
-export interface SharedReadsOptions {
+export interface QueryCacheOptions {
   readonly catalog: Pick<Catalog, "evaluate" | "evaluateLong" | "isLong" | "watches">;
   readonly clock: Clock;
   readonly random: Random;
@@ -65,13 +65,13 @@ export interface SharedReadsOptions {
 }
 
 /** Like {@link Blocking}, but with the final waiting time. */
-interface Patience {
+interface BlockingWait {
   readonly minIndex: LogIndex;
   readonly deadline: Millis;
   readonly cancel: Cancel | undefined;
 }
 
-type Reader = Waiter<Entry, Patience, Shared<object>>;
+type Reader = Waiter<Entry, BlockingWait, Shared<object>>;
 
 interface Entry {
   readonly request: SharedRead<QueryKind, object>;
@@ -79,28 +79,28 @@ interface Entry {
   index: LogIndex;
   /** True if there is an answer, and it is not an empty list. */
   found: boolean;
-  isNarrowed: boolean | undefined;
+  isFiltered: boolean | undefined;
   wakes: readonly Topic[];
   unwatch: Unwatch | undefined;
-  follower: Follower | undefined;
+  follower: Subscription | undefined;
   shared: Shared<object> | undefined;
   bytes: number;
   /** True if it was used since the last eviction. */
   used: boolean;
 }
 
-export class SharedReads {
-  readonly #options: SharedReadsOptions;
+export class QueryCache {
+  readonly #options: QueryCacheOptions;
   readonly #renderedMax: number;
   readonly #renderedBytesMax: number;
   readonly #entries = new Map<string, Entry>();
   /** The entries with a rendering, oldest first. */
   readonly #rendered = new Set<Entry>();
   #renderedBytes = 0;
-  readonly #waiters: Waiters<Entry, Patience, Shared<object>>;
+  readonly #waiters: Waiters<Entry, BlockingWait, Shared<object>>;
   readonly #long: LongReads;
 
-  constructor(options: SharedReadsOptions) {
+  constructor(options: QueryCacheOptions) {
     this.#options = options;
     this.#long = new LongReads({ ...options, onMade: (request, made) => this.#keep(request, made) });
     this.#waiters = new Waiters({
@@ -155,12 +155,12 @@ export class SharedReads {
       const minIndex = blocking?.minIndex ?? 0;
       if (minIndex > 0 && any.view !== undefined) this.#doubt(any, minIndex);
       if (this.#takesLong(any, minIndex))
-        return this.#readLong(any, this.#patience(blocking ?? { minIndex, wait: 0 })) as Promise<Shared<Rendered>>;
+        return this.#readLong(any, this.#blockingWait(blocking ?? { minIndex, wait: 0 })) as Promise<Shared<Rendered>>;
       const { entry, answer } = this.#current(any);
       this.#options.onQuery?.(request.query, entry.found);
       if (blocking === undefined || minIndex <= 0 || entry.index > minIndex)
         return Promise.resolve(this.#shared(entry, answer) as Shared<Rendered>);
-      return this.#wait(entry, this.#patience(blocking)) as Promise<Shared<Rendered>>;
+      return this.#wait(entry, this.#blockingWait(blocking)) as Promise<Shared<Rendered>>;
     } catch (error) {
       return Promise.reject(error);
     }
@@ -196,28 +196,28 @@ export class SharedReads {
     return !(isReady && known?.follower?.changed === false) && (request.view ?? this.#options.catalog).isLong(request.query);
   }
 
-  async #readLong(request: SharedRead<QueryKind, object>, patience: Patience): Promise<Shared<object>> {
+  async #readLong(request: SharedRead<QueryKind, object>, blockingWait: BlockingWait): Promise<Shared<object>> {
     const { clock, onQuery, meta } = this.#options;
-    const { minIndex, deadline, cancel } = patience;
+    const { minIndex, deadline, cancel } = blockingWait;
     for (let first = true; ; first = false) {
       const made = await this.#long.make(request, cancel, minIndex <= 0 ? Number.NEGATIVE_INFINITY : deadline);
       if (first) onQuery?.(request.query, made.found);
       if (minIndex <= 0 || made.index > minIndex || clock.monotonic() >= deadline)
-        return { meta: narrowedIf(made.meta.isNarrowed, meta(made.index)), rendered: made.rendered };
+        return { meta: filteredIf(made.meta.isFiltered, meta(made.index)), rendered: made.rendered };
       // If there is no entry, something has changed meanwhile that the waiter must see.
       const entry = this.#entries.get(request.key);
-      if (entry !== undefined && entry.index <= minIndex) return this.#wait(entry, patience);
+      if (entry !== undefined && entry.index <= minIndex) return this.#wait(entry, blockingWait);
     }
   }
 
   /** Keeps a long answer like any other, unless it is out of date already. */
-  #keep(request: SharedRead<QueryKind, object>, made: MadeAnswer): void {
+  #keep(request: SharedRead<QueryKind, object>, made: RenderedResult): void {
     if (!made.current) return;
     const entry = this.#entries.get(request.key) ?? newEntry(request);
     this.#discard(entry);
     this.#follow(entry, made);
     entry.found = made.found;
-    entry.isNarrowed = made.meta.isNarrowed;
+    entry.isFiltered = made.meta.isFiltered;
     this.#entries.set(request.key, entry);
     if (made.fresh) {
       this.#store(entry, { meta: made.meta, rendered: made.rendered });
@@ -264,7 +264,7 @@ export class SharedReads {
     try {
       const { query, view } = entry.request;
       const evaluation = view?.evaluate<QueryKind>(query) ?? this.#options.catalog.evaluate<QueryKind>(query);
-      entry.isNarrowed = evaluation.isNarrowed;
+      entry.isFiltered = evaluation.isFiltered;
       const { answer } = evaluation;
       entry.found = Array.isArray(answer) ? answer.length > 0 : answer !== undefined;
       this.#follow(entry, evaluation);
@@ -277,7 +277,7 @@ export class SharedReads {
   }
 
   /** Sets the index of an entry, and follows the rows on which it depends. */
-  #follow(entry: Entry, { index, wakes, stales }: Pick<MadeAnswer, "index" | "wakes" | "stales">): void {
+  #follow(entry: Entry, { index, wakes, stales }: Pick<RenderedResult, "index" | "wakes" | "stales">): void {
     const { watches } = this.#options.catalog;
     entry.index = index;
     if (entry.unwatch === undefined || !sameTopics(entry.wakes, wakes)) {
@@ -332,7 +332,7 @@ export class SharedReads {
     entry.used = true;
     if (entry.shared !== undefined) return this.#withMeta(entry, entry.shared);
     const { value } = answer ?? this.#evaluate(entry);
-    const meta = narrowedIf(entry.isNarrowed, this.#options.meta(entry.index));
+    const meta = filteredIf(entry.isFiltered, this.#options.meta(entry.index));
     let rendered: object & { readonly bytes?: unknown };
     try {
       rendered = entry.request.render(value as Answers[QueryKind] as never, meta);
@@ -360,18 +360,18 @@ export class SharedReads {
   #withMeta(entry: Entry, shared: Shared<object>): Shared<object> {
     const meta = this.#options.meta(entry.index);
     if (meta.knownLeader === shared.meta.knownLeader && meta.lastContact === shared.meta.lastContact) return shared;
-    return { meta: narrowedIf(entry.isNarrowed, meta), rendered: shared.rendered };
+    return { meta: filteredIf(entry.isFiltered, meta), rendered: shared.rendered };
   }
 
-  #patience({ minIndex, wait, cancel }: Blocking): Patience {
+  #blockingWait({ minIndex, wait, cancel }: Blocking): BlockingWait {
     const { clock, random, limits } = this.#options;
     const asked = wait > 0 ? Math.min(wait, limits.maxWait) : limits.defaultWait;
     return { minIndex, deadline: clock.monotonic() + asked + between(random, 0, asked * jitterShare), cancel };
   }
 
-  #wait(entry: Entry, patience: Patience): Promise<Shared<object>> {
-    const refusal = this.#waiters.refusal(patience.cancel);
-    if (refusal === undefined) return this.#waiters.add(entry, patience);
+  #wait(entry: Entry, blockingWait: BlockingWait): Promise<Shared<object>> {
+    const refusal = this.#waiters.refusal(blockingWait.cancel);
+    if (refusal === undefined) return this.#waiters.add(entry, blockingWait);
     this.#dropIfUnused(entry);
     return Promise.reject(refusal);
   }
@@ -442,7 +442,7 @@ function newEntry(request: SharedRead<QueryKind, object>): Entry {
     waiters: new Set(),
     index: 0,
     found: false,
-    isNarrowed: undefined,
+    isFiltered: undefined,
     wakes: [],
     unwatch: undefined,
     follower: undefined,

@@ -2,29 +2,29 @@
 import type { AgentConfig } from "../../config/config.ts";
 import type { RaftStatus } from "../../raft/status.ts";
 import type { StringMap } from "../../types/json.ts";
-import type { LeaderDuties } from "../leader/leader.ts";
+import type { Leader } from "../leader/leader.ts";
 import type { Members } from "../members/members.ts";
 import type { Cluster } from "./cluster.ts";
 import { capitalised } from "./election-log.ts";
-import { describeServers, type Group } from "./group.ts";
+import { describeServers, type RaftNode } from "./group.ts";
 
 export interface ServerStatsOptions {
   readonly config: AgentConfig;
-  readonly group: Pick<Group, "status">;
+  readonly raft: Pick<RaftNode, "status">;
   readonly cluster: Pick<Cluster, "datacenters" | "leader">;
   readonly members: Pick<Members, "stats">;
-  readonly duties: Pick<LeaderDuties, "leading">;
+  readonly leader: Pick<Leader, "leading">;
 }
 
 export function serverStats(options: ServerStatsOptions): Readonly<Record<string, StringMap>> {
-  const { config, group, cluster, members, duties } = options;
-  const status = group.status();
+  const { config, raft, cluster, members, leader } = options;
+  const status = raft.status();
   return {
     consul: {
       acl: config.acl.isEnabled ? "enabled" : "disabled",
       bootstrap: String(config.bootstrap),
       known_datacenters: String(cluster.datacenters().length),
-      leader: String(duties.leading),
+      leader: String(leader.leading),
       leader_addr: cluster.leader(),
       server: "true",
     },

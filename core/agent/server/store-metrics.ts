@@ -35,11 +35,11 @@ export class StoreMetrics {
   constructor(metrics: Metrics = noMetrics) {
     const sample = (name: string): Sample => metrics.sample(name);
     const fsm = (name: string, op: string): Sample => metrics.sample(`fsm.${name}`, { op });
-    const services = (group: string): BoundedSeries<ServiceCounters> =>
+    const services = (raft: string): BoundedSeries<ServiceCounters> =>
       new BoundedSeries(servicesMax, (service) => ({
-        query: metrics.counter(`${group}.query`, { service }),
-        notFound: metrics.counter(`${group}.not-found`, { service }),
-        tags: new BoundedSeries(servicesMax, (tag) => metrics.counter(`${group}.query-tags`, { service, tag })),
+        query: metrics.counter(`${raft}.query`, { service }),
+        notFound: metrics.counter(`${raft}.not-found`, { service }),
+        tags: new BoundedSeries(servicesMax, (tag) => metrics.counter(`${raft}.query-tags`, { service, tag })),
       }));
     this.consistentRead = sample("rpc.consistentRead");
     this.renew = sample("session.renew");
@@ -97,8 +97,8 @@ export class StoreMetrics {
     if (query.kind !== "serviceInstances" && query.kind !== "checkedInstances") return;
     const { service, tags, through } = query;
     if (through === "ingress" || service.length > nameLengthMax) return;
-    const group = query.kind === "serviceInstances" ? "catalog" : "health";
-    const counters = this.#services[through === "connect" ? (`${group}Connect` as const) : group].of(service);
+    const raft = query.kind === "serviceInstances" ? "catalog" : "health";
+    const counters = this.#services[through === "connect" ? (`${raft}Connect` as const) : raft].of(service);
     counters.query.add(1);
     if (tags !== undefined && tags.length > 0) {
       const tag = tags.join(",");

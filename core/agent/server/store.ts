@@ -10,7 +10,7 @@
 import { directed } from "../../api/elsewhere.ts";
 import { readKey } from "../../api/read-key.ts";
 import {
-  narrowedIf,
+  filteredIf,
   type Blocking,
   type CatalogView,
   type Consistency,
@@ -32,13 +32,13 @@ import type { Cancel } from "../../types/cancel.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
 import type { Sessions } from "../leader/sessions.ts";
-import { Freshness, readTimeout } from "./freshness.ts";
-import type { Group } from "./group.ts";
+import { ReadBarrier, readTimeout } from "./freshness.ts";
+import type { RaftNode } from "./group.ts";
 import { WriteReceiver, WriteSender } from "./large-writes.ts";
-import { forwardedPrefix, LeaderLine, mayTryAgain, noLeader } from "./leader-line.ts";
+import { forwardedPrefix, LeaderForwarder, mayTryAgain, noLeader } from "./leader-line.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
-import { SharedReads } from "./shared-reads.ts";
+import { QueryCache } from "./shared-reads.ts";
 import { decodeCommand, encodeCommand } from "./state-machine.ts";
 import type { StoreMetrics } from "./store-metrics.ts";
 import type { QueryPrerequisite } from "../../plugin/server.ts";
@@ -62,10 +62,10 @@ export interface ServerStoreOptions {
   readonly clock: Clock;
   readonly currentConfig: () => AgentConfig;
   readonly catalog: Catalog;
-  readonly shared: SharedReads;
+  readonly queryCache: QueryCache;
   readonly datacenters: { store(datacenter: string): StoreApi };
   readonly metrics: StoreMetrics;
-  readonly group: Group;
+  readonly raft: RaftNode;
   readonly budget: Pick<MemoryBudget, "admit">;
   readonly sessions: Pick<Sessions, "renew">;
   readonly requests: Pick<PeerRequests, "ask">;
@@ -83,8 +83,8 @@ type ServedRequest = Extract<ServerRequest, { readonly kind: "write" | "writePie
 
 export class ServerStore implements StoreApi {
   readonly #options: ServerStoreOptions;
-  readonly #line: LeaderLine;
-  readonly #freshness: Freshness;
+  readonly #forwarder: LeaderForwarder;
+  readonly #readBarrier: ReadBarrier;
   readonly #sender: WriteSender;
   readonly #receiver: WriteReceiver;
   #prerequisites: readonly QueryPrerequisite[] = [];
@@ -92,8 +92,8 @@ export class ServerStore implements StoreApi {
   constructor(options: ServerStoreOptions) {
     const { clock, requests } = options;
     this.#options = options;
-    this.#line = new LeaderLine(options);
-    this.#freshness = new Freshness({ ...options, line: this.#line });
+    this.#forwarder = new LeaderForwarder(options);
+    this.#readBarrier = new ReadBarrier({ ...options, forwarder: this.#forwarder });
     this.#sender = new WriteSender(requests);
     this.#receiver = new WriteReceiver({
       clock,
@@ -112,7 +112,7 @@ export class ServerStore implements StoreApi {
 
   /** Returns the current metadata for an answer of this index. */
   meta(index: LogIndex): ReadMeta {
-    return metaOf(this.#options.group, index);
+    return metaOf(this.#options.raft, index);
   }
 
   async read<Kind extends QueryKind>(
@@ -131,12 +131,12 @@ export class ServerStore implements StoreApi {
     { consistency, cancel }: ReadOptions,
     view: CatalogView | undefined,
   ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
-    await this.#freshness.reach(consistency, { cancel, at: "soon" });
+    await this.#readBarrier.reach(consistency, { cancel, at: "soon" });
     const source: Pick<CatalogView, "isLong" | "evaluate"> = view ?? this.#options.catalog;
     if (source.isLong(query)) return this.#readLong<Kind>(query, consistency, cancel, view);
-    const { index, answer, isNarrowed } = source.evaluate<Kind>(query);
+    const { index, answer, isFiltered } = source.evaluate<Kind>(query);
     this.#noteQuery(query, answer);
-    return { meta: this.#metaFor(consistency, { index, isNarrowed }), answer };
+    return { meta: this.#metaFor(consistency, { index, isFiltered }), answer };
   }
 
   /** Collects the items of a long answer in turns. */
@@ -147,7 +147,7 @@ export class ServerStore implements StoreApi {
     view: CatalogView | undefined,
   ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
     const options = { consistency };
-    const { meta, rendered } = await this.#options.shared.read<Kind, Collected<Kind>>(
+    const { meta, rendered } = await this.#options.queryCache.read<Kind, Collected<Kind>>(
       {
         key: (view?.keyPrefix ?? "") + readKey(query, options, ["whole"]),
         view,
@@ -181,13 +181,13 @@ export class ServerStore implements StoreApi {
     consistency: Consistency,
     catalog: Pick<CatalogView, "isLong" | "evaluate"> = this.#options.catalog,
   ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
-    if (!this.#freshness.mayAnswerNow(consistency)) return undefined;
+    if (!this.#readBarrier.mayAnswerNow(consistency)) return undefined;
     for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(query.kind)) return undefined;
     // Only the rendering of a node's services takes long.
     if (query.kind !== "nodeServices" && catalog.isLong(query)) return undefined;
-    const { index, answer, isNarrowed } = catalog.evaluate<Kind>(query);
+    const { index, answer, isFiltered } = catalog.evaluate<Kind>(query);
     this.#noteQuery(query, answer);
-    return { meta: narrowedIf(isNarrowed, this.meta(index)), answer };
+    return { meta: filteredIf(isFiltered, this.meta(index)), answer };
   }
 
   async readShared<Kind extends QueryKind, Rendered extends object>(
@@ -198,14 +198,14 @@ export class ServerStore implements StoreApi {
     if (remote !== undefined) return remote.readShared(request, blocking);
     for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(request.query.kind)) await prerequisite.prepare();
     const at = blocking !== undefined && blocking.minIndex > 0 ? "once" : "soon";
-    await this.#freshness.reach(request.options.consistency, { cancel: blocking?.cancel, at });
-    const shared = await this.#options.shared.read(request, blocking);
-    if (request.options.consistency === "stale" || this.#options.group.isLeader()) return shared;
+    await this.#readBarrier.reach(request.options.consistency, { cancel: blocking?.cancel, at });
+    const shared = await this.#options.queryCache.read(request, blocking);
+    if (request.options.consistency === "stale" || this.#options.raft.isLeader()) return shared;
     return { meta: this.#metaFor(request.options.consistency, shared.meta), rendered: shared.rendered };
   }
 
   sharedNow<Rendered extends object>(key: string, consistency: Consistency): Shared<Rendered> | undefined {
-    return this.#freshness.mayAnswerNow(consistency) ? this.#options.shared.now<Rendered>(key) : undefined;
+    return this.#readBarrier.mayAnswerNow(consistency) ? this.#options.queryCache.now<Rendered>(key) : undefined;
   }
 
   /**
@@ -213,15 +213,15 @@ export class ServerStore implements StoreApi {
    * `no-leader`.
    */
   fresh(consistency: Consistency, cancel?: Cancel): Promise<void> {
-    return this.#freshness.reach(consistency, { cancel, at: "soon" });
+    return this.#readBarrier.reach(consistency, { cancel, at: "soon" });
   }
 
   isFresh(consistency: Consistency): boolean {
-    return this.#freshness.mayAnswerNow(consistency);
+    return this.#readBarrier.mayAnswerNow(consistency);
   }
 
   hasLeader(): boolean {
-    return this.#options.group.leader() !== undefined;
+    return this.#options.raft.leader() !== undefined;
   }
 
   async write(command: Command, given: WriteOptions = {}): Promise<CommandResult> {
@@ -230,17 +230,17 @@ export class ServerStore implements StoreApi {
     if (remote !== undefined) return remote.write(command, options);
     if (!allowedInCopy.has(command.kind)) requireWritable(this.#options.currentConfig());
     const data = encodeCommand(command);
-    if (this.#options.group.isLeader()) {
+    if (this.#options.raft.isLeader()) {
       try {
         return (await this.#propose(command, data)) as CommandResult;
       } catch (error) {
         if (!mayTryAgain(error, { here: true, repeatable: false })) throw error;
       }
     }
-    const { here, value } = await this.#line.act<CommandResult>({
+    const { here, value } = await this.#forwarder.forward<CommandResult>({
       here: async () => (await this.#proposeStamped(data)) as CommandResult,
       there: (leader) =>
-        this.#line.ask(leader, false, () => this.#sender.send(leader, data, writeTimeout) as Promise<CommandResult>),
+        this.#forwarder.ask(leader, false, () => this.#sender.send(leader, data, writeTimeout) as Promise<CommandResult>),
       repeatable: false,
       ends: { cancel: options.cancel, at: "soon" },
     });
@@ -253,10 +253,10 @@ export class ServerStore implements StoreApi {
     if (remote !== undefined) return remote.renewSession(id, options);
     requireWritable(this.#options.currentConfig());
     const { requests } = this.#options;
-    const { value } = await this.#line.act({
+    const { value } = await this.#forwarder.forward({
       here: async () => this.#renewHere(id),
       there: async (leader) =>
-        (await this.#line.ask(leader, true, () => requests.ask(leader, { kind: "renewSession", id }, readTimeout))) === true,
+        (await this.#forwarder.ask(leader, true, () => requests.ask(leader, { kind: "renewSession", id }, readTimeout))) === true,
       repeatable: true,
       ends: { cancel: options.cancel, at: "soon" },
     });
@@ -265,14 +265,14 @@ export class ServerStore implements StoreApi {
 
   /** Answers a request of a follower. Rejects with `no-leader` if this server does not lead. */
   async serve(request: ServedRequest, from: NodeId): Promise<unknown> {
-    if (!this.#options.group.isLeader()) throw noLeader();
+    if (!this.#options.raft.isLeader()) throw noLeader();
     switch (request.kind) {
       case "writePiece":
         return this.#receiver.take(from, request);
       case "write":
         return this.#proposeStamped(request.command);
       case "readIndex":
-        return this.#freshness.readIndex(request.consistent);
+        return this.#readBarrier.readIndex(request.consistent);
       case "renewSession":
         return this.#renewHere(request.id);
       default:
@@ -282,13 +282,13 @@ export class ServerStore implements StoreApi {
 
   /** Called when another server leads, or none. */
   onLeader(): void {
-    this.#line.onLeader();
-    this.#freshness.onLeader();
+    this.#forwarder.onLeader();
+    this.#readBarrier.onLeader();
   }
 
   stop(): void {
     this.#receiver.stop();
-    this.#line.stop();
+    this.#forwarder.stop();
   }
 
   /**
@@ -304,10 +304,10 @@ export class ServerStore implements StoreApi {
 
   /** `data` is the encoded command. */
   async #propose(command: Command, data: Bytes): Promise<unknown> {
-    const { group, budget, clock, metrics } = this.#options;
+    const { raft, budget, clock, metrics } = this.#options;
     const admitted = budget.admit(command, data.length);
     const begun = clock.monotonic();
-    const result = await group.write(admitted, admitted === command ? data : encodeCommand(admitted));
+    const result = await raft.write(admitted, admitted === command ? data : encodeCommand(admitted));
     metrics.onRequest(command.kind, begun, clock.monotonic());
     return result;
   }
@@ -319,8 +319,8 @@ export class ServerStore implements StoreApi {
    * failed.
    */
   async #renewHere(id: string): Promise<boolean> {
-    const { sessions, group, clock, metrics } = this.#options;
-    if (!group.leaseValid()) await group.readIndex();
+    const { sessions, raft, clock, metrics } = this.#options;
+    if (!raft.leaseValid()) await raft.readIndex();
     const begun = clock.monotonic();
     const renewed = sessions.renew(id);
     metrics.renew.observe(clock.monotonic() - begun);
@@ -335,8 +335,8 @@ export class ServerStore implements StoreApi {
    * Returns the metadata of an answer. An answer that the leader has confirmed is as fresh as the
    * leader's own.
    */
-  #metaFor(consistency: Consistency, { index, isNarrowed }: { index: LogIndex; isNarrowed?: boolean | undefined }): ReadMeta {
-    return narrowedIf(isNarrowed, consistency === "stale" ? this.meta(index) : { index, knownLeader: true, lastContact: 0 });
+  #metaFor(consistency: Consistency, { index, isFiltered }: { index: LogIndex; isFiltered?: boolean | undefined }): ReadMeta {
+    return filteredIf(isFiltered, consistency === "stale" ? this.meta(index) : { index, knownLeader: true, lastContact: 0 });
   }
 
   /** Returns the store of another datacenter, and undefined for this one. */
@@ -347,24 +347,24 @@ export class ServerStore implements StoreApi {
   }
 }
 
-interface SharingOptions extends Pick<ServerStoreOptions, "catalog" | "clock" | "group" | "metrics"> {
+interface SharingOptions extends Pick<ServerStoreOptions, "catalog" | "clock" | "raft" | "metrics"> {
   readonly config: AgentConfig;
   readonly random: Random;
 }
 
 /** Makes the `shared` of {@link ServerStoreOptions}. */
-export function sharedReadsOf({ catalog, clock, group, metrics, config, random }: SharingOptions): SharedReads {
-  return new SharedReads({
+export function queryCacheOf({ catalog, clock, raft, metrics, config, random }: SharingOptions): QueryCache {
+  return new QueryCache({
     catalog,
     clock,
     random: random.fork("shared-reads"),
     limits: { defaultWait: config.defaultQueryTime, maxWait: config.maxQueryTime },
-    meta: (index) => metaOf(group, index),
+    meta: (index) => metaOf(raft, index),
     onQuery: (query, found) => metrics.onQuery(query, found),
   });
 }
 
-function metaOf(group: Group, index: LogIndex): ReadMeta {
-  const lastContact = Math.min(Math.floor(group.lastContact()), lastContactMax);
-  return { index, knownLeader: group.leader() !== undefined, lastContact };
+function metaOf(raft: RaftNode, index: LogIndex): ReadMeta {
+  const lastContact = Math.min(Math.floor(raft.lastContact()), lastContactMax);
+  return { index, knownLeader: raft.leader() !== undefined, lastContact };
 }

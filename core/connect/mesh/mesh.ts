@@ -22,7 +22,7 @@ import { type Destination, type Target, targetsOf } from "./targets.ts";
 /** For a connection, and again for its handshake. The same as in Consul. */
 export const timeoutDefault: Millis = 10_000;
 
-export interface MeshParts {
+export interface MeshOptions {
   readonly link: AgentLink;
   readonly clock: Clock;
   readonly random: Random;
@@ -54,25 +54,25 @@ export function leafPath(service: string): string {
 
 export class Mesh {
   readonly service: string;
-  readonly #parts: MeshParts;
+  readonly #options: MeshOptions;
   readonly #ask: AgentLink["ask"];
   readonly #leaf: () => Leaf;
   readonly #roots: () => Roots;
 
   /** Waits for the certificates, and follows them until `cancel`. Rejects only if cancelled. */
-  static async join(parts: MeshParts, service: string, cancel: Cancel): Promise<Mesh> {
+  static async join(options: MeshOptions, service: string, cancel: Cancel): Promise<Mesh> {
     const [leaf, roots] = await Promise.all([
-      latestOf<Leaf>(parts, leafPath(service), cancel, (body) => Boolean(body.CertPEM && body.PrivateKeyPEM)),
+      latestOf<Leaf>(options, leafPath(service), cancel, (body) => Boolean(body.CertPEM && body.PrivateKeyPEM)),
       // Without roots, TLS would trust the system's root CAs.
-      latestOf<Roots>(parts, "/v1/agent/connect/ca/roots", cancel, (body) => body.Roots?.length > 0),
+      latestOf<Roots>(options, "/v1/agent/connect/ca/roots", cancel, (body) => body.Roots?.length > 0),
     ]);
-    return new Mesh(parts, service, leaf, roots);
+    return new Mesh(options, service, leaf, roots);
   }
 
-  private constructor(parts: MeshParts, service: string, leaf: () => Leaf, roots: () => Roots) {
+  private constructor(options: MeshOptions, service: string, leaf: () => Leaf, roots: () => Roots) {
     this.service = service;
-    this.#parts = parts;
-    this.#ask = sharing(parts.link.ask);
+    this.#options = options;
+    this.#ask = sharing(options.link.ask);
     this.#leaf = leaf;
     this.#roots = roots;
   }
@@ -91,7 +91,7 @@ export class Mesh {
 
   /** A few healthy instances, in the order in which to try them. May be empty. */
   find(destination: Destination): Promise<readonly Target[]> {
-    return targetsOf(this.#ask, this.#parts.random, destination);
+    return targetsOf(this.#ask, this.#options.random, destination);
   }
 
   /** Connects to the first target that proves its name. Rejects with the first failure. */
@@ -117,7 +117,7 @@ export class Mesh {
   }
 
   async #dialOne(target: Target, timeout: Millis, cancel: Cancel): Promise<ByteStream> {
-    const { streams, tls } = this.#parts;
+    const { streams, tls } = this.#options;
     const plain = await streams.connect(target.address, { timeout, cancel, allowsHalfOpen: true });
     const abort = (): void => plain.abort(refused("the connection was given up"));
     cancel.addEventListener("abort", abort);

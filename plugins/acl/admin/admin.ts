@@ -25,7 +25,7 @@ import {
   keepsTokens,
   refused,
   type ServerContext,
-  tokenForElsewhere,
+  tokenForRemote,
   type TokenRecord,
   topics,
   unknownToken,
@@ -252,7 +252,7 @@ export class AclAdmin implements AclAdminApi {
   }
 
   async #forward(datacenter: string, request: AclRequest, options: Partial<ReadOptions>): Promise<unknown> {
-    const token = await tokenForElsewhere(this.#options.acl, options.token);
+    const token = await tokenForRemote(this.#options.acl, options.token);
     return this.#options.datacenters.store(datacenter).call(aclCall(request, token), { ...options, datacenter, token });
   }
 

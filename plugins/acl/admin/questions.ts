@@ -18,7 +18,7 @@ import {
   type NodeId,
   unreachable,
 } from "../../../core/plugin/mod.ts";
-import { Advice } from "../advice.ts";
+import { AclExplainer } from "../advice.ts";
 import { noSuchAccessor, type Suggestion } from "../questions.ts";
 import { find, type RecordOptions } from "../records.ts";
 import type { AclQuestion, AclRequestOf } from "../requests.ts";
@@ -34,7 +34,8 @@ interface QuestionOptions extends RecordOptions, Pick<ServerContext, "raft" | "c
 
 export async function answer(options: QuestionOptions, question: AclQuestion, secret: string): Promise<unknown> {
   const caller = await options.acl.resolve(secret);
-  if (question.kind === "authorize") return question.permissions.map((permission) => caller.access.decide(permission).isAllowed);
+  if (question.kind === "authorize")
+    return question.permissions.map((permission) => caller.authorizer.decide(permission).isAllowed);
   const accessor = question.accessor.toLowerCase();
   const isOwn = accessor === "" || accessor === caller.accessor.toLowerCase();
   // All strangers share the anonymous token, and its denials name what the others asked for.
@@ -53,8 +54,8 @@ export async function answer(options: QuestionOptions, question: AclQuestion, se
   }
 }
 
-function adviceAbout({ clock, config }: QuestionOptions, subject: Caller): Promise<Advice> {
-  return inTurns(clock, Advice.about(subject, config.datacenter));
+function adviceAbout({ clock, config }: QuestionOptions, subject: Caller): Promise<AclExplainer> {
+  return inTurns(clock, AclExplainer.about(subject, config.datacenter));
 }
 
 /** Asks all servers, because each one remembers only the requests that it has denied itself. */

@@ -13,11 +13,11 @@ import {
   type AclRecords,
   type AclRow,
   anonymous,
-  type Asking,
+  type ReplicationReadOptions,
   batchCall,
   type Call,
   changeOf,
-  type Copy,
+  type ReplicationRound,
   hashSecret,
   hiddenSecret,
   isPrimary,
@@ -85,15 +85,15 @@ export class AclReplicator {
   }
 }
 
-class AclCopy implements Copy<CopiedTable> {
+class AclCopy implements ReplicationRound<CopiedTable> {
   readonly tables: readonly CopiedTable[];
   readonly #options: AclReplicatorOptions;
   readonly #primary: Primary;
-  readonly #asking: Asking;
+  readonly #asking: ReplicationReadOptions;
   /** A record that cannot be stored fails the round at its end, so that it holds up no other. */
   #fault: string | undefined;
 
-  constructor(options: AclReplicatorOptions, asking: Asking) {
+  constructor(options: AclReplicatorOptions, asking: ReplicationReadOptions) {
     this.tables = options.config.acl.replicatesTokens ? ["policies", "roles", "tokens"] : ["policies", "roles"];
     this.#options = options;
     this.#primary = options.datacenters.store(asking.datacenter);
@@ -191,7 +191,7 @@ class AclCopy implements Copy<CopiedTable> {
 
   async #write<Item>(items: readonly Item[], commandOf: (item: Item) => AclCommand | undefined): Promise<void> {
     const { raft, clock } = this.#options;
-    this.#fault = (await writeAll({ group: raft, clock }, items, commandOf, this.#asking.cancel)) ?? this.#fault;
+    this.#fault = (await writeAll({ raft, clock }, items, commandOf, this.#asking.cancel)) ?? this.#fault;
   }
 
   #throwFault(): void {

@@ -104,12 +104,12 @@ function selects(rule: StoredRule, method: Schema, facts: Facts): boolean {
 /** Values are in lower case, as the names of identities must be. A missing fact is "". */
 function variablesOf(method: Schema, facts: Facts): ReadonlyMap<string, string> {
   const variables = new Map(method.variables.map((variable) => [variable, ""]));
-  for (const [group, named] of Object.entries(facts)) {
+  for (const [raft, named] of Object.entries(facts)) {
     for (const [name, fact] of Object.entries(named)) {
       // Unicode's own mapping would turn the Kelvin sign into "k", and so one name into another.
       if (typeof fact === "string")
         variables.set(
-          `${group}.${name}`,
+          `${raft}.${name}`,
           fact.replace(/[A-Z]+/g, (upper) => upper.toLowerCase()),
         );
     }

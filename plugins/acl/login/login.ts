@@ -18,7 +18,7 @@ import {
   inTurns,
   type JsonObject,
   type Millis,
-  strangerShare,
+  unauthenticatedShare,
   TimeBudget,
 } from "../../../core/plugin/mod.ts";
 import { bindAll, type BindingRule, type Bindings, checkRule, type StoredRule } from "./binding.ts";
@@ -42,13 +42,13 @@ const verifyingCost: Millis = 10;
 /** All methods throw `rejected`, in Consul's words. */
 export class Logins {
   readonly #ports: LoginPorts;
-  readonly #strangerTime: TimeBudget;
+  readonly #unauthenticatedTime: TimeBudget;
   /** By the immutable Config, so that fetched keys last until their method changes. */
   readonly #opened = new WeakMap<JsonObject, Opened>();
 
   constructor(ports: LoginPorts) {
     this.#ports = ports;
-    this.#strangerTime = new TimeBudget(ports.clock, strangerShare);
+    this.#unauthenticatedTime = new TimeBudget(ports.clock, unauthenticatedShare);
   }
 
   /** Checks the type and the Config. Fetches the keys if the Config names their address. */
@@ -64,7 +64,7 @@ export class Logins {
   async bind(method: Method, rules: readonly StoredRule[], bearer: string, datacenter: string, source = ""): Promise<Bindings> {
     if (bearer.length > bearerCharactersMax) refuse(`The bearer token is longer than ${bearerCharactersMax} characters`);
     const opened = this.#open(method);
-    const facts = await this.#strangerTime.spend(source, verifyingCost, (charge) => this.#verify(opened, bearer, charge));
+    const facts = await this.#unauthenticatedTime.spend(source, verifyingCost, (charge) => this.#verify(opened, bearer, charge));
     const own = rules.filter(({ authMethod }) => authMethod.toLowerCase() === method.id.toLowerCase());
     return inTurns(this.#ports.clock, bindAll(own, opened.validator, facts, datacenter));
   }

@@ -12,7 +12,7 @@ import {
   list,
   type Method,
   readDatacenter,
-  Refusal,
+  HttpError,
   type Route,
   slice,
   string,
@@ -70,7 +70,7 @@ async function authorize(context: RouteContext, request: HttpRequest): Promise<o
   const permissions = orBadRequest(() => permissionsOf(asked));
   const caller = readDatacenter(request, agent) === undefined ? await callerOf(agent, request) : undefined;
   const allowed = caller
-    ? permissions.map((permission) => caller.access.decide(permission).isAllowed)
+    ? permissions.map((permission) => caller.authorizer.decide(permission).isAllowed)
     : await ask(context, request, { kind: "authorize", permissions });
   return asked.map((question, at) => ({ ...question, Segment: question.Segment || undefined, Allow: allowed[at] === true }));
 }
@@ -78,8 +78,8 @@ async function authorize(context: RouteContext, request: HttpRequest): Promise<o
 /** An error of a server reaches other agents as a text without its code. */
 function ask<Question extends AclQuestion>(context: RouteContext, request: HttpRequest, question: Question) {
   return perform(context, request, question).catch((error: unknown) => {
-    if (messageOf(error).endsWith(noSuchAccessor)) throw new Refusal(404, noSuchAccessor);
-    if (failedWith(error, "unknown-method")) throw new Refusal(501, `Only servers that run Proconsul can ${question.kind}`);
+    if (messageOf(error).endsWith(noSuchAccessor)) throw new HttpError(404, noSuchAccessor);
+    if (failedWith(error, "unknown-method")) throw new HttpError(501, `Only servers that run Proconsul can ${question.kind}`);
     throw error;
   });
 }

@@ -31,7 +31,7 @@ import {
   list,
   map,
   number,
-  Refusal,
+  HttpError,
   slice,
   string,
   struct,
@@ -66,8 +66,8 @@ const jsonWriter: StructWriter<Json> = {
   json: (object) => JSON.parse(jsonValue(object)),
 };
 
-export function badRequest(reason: string): Refusal {
-  return new Refusal(400, `Bad request: ${reason}`);
+export function badRequest(reason: string): HttpError {
+  return new HttpError(400, `Bad request: ${reason}`);
 }
 
 /** Throws 400 with a text that begins with `failure`. */

@@ -9,7 +9,7 @@ import {
   jsonInOrder,
   jsonReply,
   readParameters,
-  Refusal,
+  HttpError,
   string,
   struct,
   textReply,
@@ -35,7 +35,7 @@ export const handlers = {
 
   async update(context, request) {
     const draft = await draftOf(request);
-    if (draft.secret === "") throw new Refusal(400, "ACL ID must be set");
+    if (draft.secret === "") throw new HttpError(400, "ACL ID must be set");
     return put(context, request, draft);
   },
 
@@ -70,7 +70,7 @@ export const handlers = {
     const { options } = parametersOf(context, request, "tokens");
     const { meta, answer } = await context.agent.store.read<"aclToken">({ kind: "aclToken", id: request.rest }, options);
     if (answer === undefined) throw unknownToken();
-    if (!answer.legacy?.rules) throw new Refusal(500, "The specified token does not have any rules set");
+    if (!answer.legacy?.rules) throw new HttpError(500, "The specified token does not have any rules set");
     return withIndex(await translated(context, answer.legacy.rules), meta.index);
   },
 } satisfies Record<string, (context: RouteContext, request: HttpRequest) => Promise<HttpReply>>;
@@ -90,7 +90,7 @@ function withIndex(answer: HttpReply, index: LogIndex): HttpReply {
 }
 
 function secretIn({ rest }: HttpRequest): string {
-  if (rest === "") throw new Refusal(400, "Missing ACL");
+  if (rest === "") throw new HttpError(400, "Missing ACL");
   return rest;
 }
 

@@ -7,7 +7,7 @@ import {
   jsonBodyBytesMax,
   type Method,
   readParameters,
-  Refusal,
+  HttpError,
   refuseNamespace,
   type Route,
   textReply,
@@ -152,7 +152,7 @@ async function bootstrap(context: RouteContext, request: HttpRequest): Promise<H
   const token = await perform(context, request, { kind: "bootstrap", secret }).catch((error: unknown) => {
     // In Consul, the agent adds these words, and not the server.
     const isUsedUp = error instanceof AgentError && error.code === "permission-denied";
-    throw isUsedUp ? new Refusal(403, `Permission denied: ${error.message}`) : error;
+    throw isUsedUp ? new HttpError(403, `Permission denied: ${error.message}`) : error;
   });
   return reply(context, request, { ID: token.secret, ...recordJson("tokens", token) });
 }

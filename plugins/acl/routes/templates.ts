@@ -7,7 +7,7 @@ import {
   jsonReply,
   type Method,
   readBody,
-  Refusal,
+  HttpError,
   type Route,
   string,
   struct,
@@ -45,7 +45,7 @@ async function preview(request: HttpRequest): Promise<object> {
   const { takesName, rules } = templateOf(template);
   const name = takesName ? text((await readBody(request, variables, { unknownFields: "refuse" }))["Name"]) : "";
   const fault = templateFault({ template, name });
-  if (fault !== undefined) throw new Refusal(400, fault);
+  if (fault !== undefined) throw new HttpError(400, fault);
   const Description = `synthetic policy generated from templated policy: ${template}`;
   return {
     ID: "",
@@ -60,6 +60,6 @@ async function preview(request: HttpRequest): Promise<object> {
 
 function templateOf(name: string): Template {
   const template = templates.get(name);
-  if (template === undefined) throw new Refusal(400, `Invalid templated policy Name: ${name}`);
+  if (template === undefined) throw new HttpError(400, `Invalid templated policy Name: ${name}`);
   return template;
 }

@@ -17,7 +17,7 @@ import {
   readHandlers,
   requestDatacenter,
   type RpcHandler,
-  type Served,
+  type HandlerContext,
   type Struct,
   unknownToken,
   wireNames,
@@ -26,7 +26,7 @@ import { type Clock, inTurns, type LogIndex, utf8 } from "../../../core/plugin/m
 import type { AclAdminApi, GrantsSource } from "../requests.ts";
 
 export function aclReadHandlers(
-  served: Served & { readonly clock: Clock },
+  served: HandlerContext & { readonly clock: Clock },
   admin: AclAdminApi & GrantsSource,
 ): readonly NamedHandler[] {
   const { aclToken, aclTokens, ...others } = aclReadMethods;
@@ -44,7 +44,11 @@ export function aclReadHandlers(
   ];
 }
 
-function batchHandler({ store, clock }: Served & { readonly clock: Clock }, table: BatchTable, kind: AclListKind): RpcHandler {
+function batchHandler(
+  { store, clock }: HandlerContext & { readonly clock: Clock },
+  table: BatchTable,
+  kind: AclListKind,
+): RpcHandler {
   const names = wireNames[table];
   return async (args, { cancel }) => {
     const { consistency, token } = decodeQueryOptions(args);
@@ -65,7 +69,7 @@ function batchHandler({ store, clock }: Served & { readonly clock: Clock }, tabl
 }
 
 /** A datacenter without tokens of its own reads those of the primary one. */
-function whereTokensAre({ config }: Served, handler: RpcHandler): RpcHandler {
+function whereTokensAre({ config }: HandlerContext, handler: RpcHandler): RpcHandler {
   return (args, call) =>
     handler(
       keepsTokens(config()) ? args : new Fields(new Map(args.map).set("Datacenter", utf8(config().acl.primaryDatacenter))),

@@ -17,7 +17,7 @@ import {
   readCall,
   refusing,
   type RpcMethod,
-  type Served,
+  type HandlerContext,
   timeField,
   type Value,
   wireNames,
@@ -86,7 +86,10 @@ export function aclCall(request: AclRequest, secret = ""): Call<unknown> {
 const openMethods = ["ACL.Get", "ACL.ReplicationStatus"];
 
 /** With ACLs off, each method says so. Consul's agents recognise that text. */
-export function aclMethods(served: Served & { readonly clock: Clock }, admin: AclAdminApi & GrantsSource): readonly RpcMethod[] {
+export function aclMethods(
+  served: HandlerContext & { readonly clock: Clock },
+  admin: AclAdminApi & GrantsSource,
+): readonly RpcMethod[] {
   const { acl } = served.config();
   const handlers: readonly NamedHandler[] = [
     ...requestHandlers(admin),

@@ -5,7 +5,7 @@ import type { NetworkAddress } from "../../../core/ports/host.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { Heard, type Question, type Sought } from "./heard.ts";
+import { DiscoveredInstances, type Question, type BrowseQuery } from "./heard.ts";
 import { mdnsPort, openLinks } from "./mdns.ts";
 
 /** Responders may hold an answer back for 120 ms (RFC 6762, section 6). */
@@ -21,10 +21,10 @@ const followUpsMax = 8;
 export async function browse(
   runtime: Runtime,
   interfaces: readonly NetworkAddress[],
-  sought: Sought & { readonly timeout: Millis },
+  sought: BrowseQuery & { readonly timeout: Millis },
   cancel: Cancel,
 ): Promise<readonly string[]> {
-  const heard = new Heard(sought);
+  const heard = new DiscoveredInstances(sought);
   const links = await openLinks(runtime, interfaces, ({ isResponse, answers, extras }, from) => {
     if (isResponse && from.port === mdnsPort) heard.add([...answers, ...extras], from);
   });

@@ -9,7 +9,7 @@ const instancesMax = 256;
 /** No address, groups, and link-local addresses, whose zone a record cannot tell. */
 const unreachable = networksOf(["0.0.0.0/8", "224.0.0.0/3", "::/128", "ff00::/8", "fe80::/10"]);
 
-export interface Sought {
+export interface BrowseQuery {
   /** With its domain, in lower case. */
   readonly service: string;
   /** An instance may lack these keys in its TXT record, but must not have other values. */
@@ -31,11 +31,11 @@ interface Instance {
   readonly hosts: { 4?: string; 6?: string };
 }
 
-export class Heard {
-  readonly #sought: Sought;
+export class DiscoveredInstances {
+  readonly #sought: BrowseQuery;
   readonly #instances = new Map<string, Instance>();
 
-  constructor(sought: Sought) {
+  constructor(sought: BrowseQuery) {
     this.#sought = sought;
   }
 

@@ -1,6 +1,6 @@
 /** `provider=srv`: hosts and ports from SRV records (RFC 2782). */
 import { addressesAmong } from "../../../core/dns/read-message.ts";
-import { abreast } from "../../../core/time/abreast.ts";
+import { mapConcurrently } from "../../../core/time/abreast.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
 import { parsePort, withPort } from "../port-key.ts";
@@ -31,7 +31,7 @@ Priorities and weights play no part, because an agent joins many targets.`,
     const { answers, extras } = await resolver.srv(name, signal);
     // The target "." says that the domain does not have the service.
     const records = answers.flatMap((record) => (record.kind === "srv" && record.target !== "" ? record : []));
-    const found = await abreast(records.slice(0, targetsMax), lookupsAtOnceMax, async ({ target, port: own }) => {
+    const found = await mapConcurrently(records.slice(0, targetsMax), lookupsAtOnceMax, async ({ target, port: own }) => {
       const attached = addressesAmong(extras.filter((extra) => extra.name === target));
       // A target that this server does not know is left to the machine's resolver, at the join.
       const hosts = attached.length > 0 ? attached : await resolver.resolve(`${target}.`, signal).catch(() => [target]);

@@ -12,7 +12,7 @@ import { linkOver, registrationPath } from "../proxy/link.ts";
 import { type Plan, planOfFlags, planOfRegistration, type Registered } from "../proxy/plan.ts";
 import { MeshProxy } from "../proxy/proxy.ts";
 import { stayRegistered } from "../proxy/registration.ts";
-import type { ProxyParts } from "../proxy/relay.ts";
+import type { ProxyOptions } from "../proxy/relay.ts";
 
 const text = { kind: "string", initial: "" } as const;
 const flags = {
@@ -118,33 +118,33 @@ async function sidecarOf(link: AgentLink, parent: string): Promise<string> {
 }
 
 /** A fault of the first plan ends the proxy. A later one must not end its connections. */
-async function followRegistration(parts: ProxyParts, proxy: MeshProxy, id: string, stop: Cancel): Promise<void> {
+async function followRegistration(options: ProxyOptions, proxy: MeshProxy, id: string, stop: Cancel): Promise<void> {
   let hasStarted = false;
-  for await (const registered of parts.link.watch(registrationPath + id, stop)) {
+  for await (const registered of options.link.watch(registrationPath + id, stop)) {
     try {
       const plan = planOfRegistration(registered as Registered);
-      await (hasStarted ? proxy.follow(plan) : start(parts, proxy, plan));
+      await (hasStarted ? proxy.follow(plan) : start(options, proxy, plan));
       hasStarted = true;
     } catch (error) {
       if (!hasStarted || stop.aborted) throw error;
-      parts.logger.log("error", "Keeping the earlier configuration", { error: messageOf(error) });
+      options.logger.log("error", "Keeping the earlier configuration", { error: messageOf(error) });
     }
   }
 }
 
 async function followFlags(
-  parts: ProxyParts,
+  options: ProxyOptions,
   proxy: MeshProxy,
   { plan, register, "register-id": suffix }: ProxyCall["flags"] & { readonly plan: Plan },
   stop: Cancel,
 ): Promise<void> {
   const stopped = new Promise<void>((resolve) => stop.addEventListener("abort", resolve));
-  await start(parts, proxy, plan);
+  await start(options, proxy, plan);
   const at = plan.entrances.find(({ kind }) => kind === "inbound")?.at;
-  await (register && at ? stayRegistered(parts, { service: plan.service, suffix, at }, stop) : stopped);
+  await (register && at ? stayRegistered(options, { service: plan.service, suffix, at }, stop) : stopped);
 }
 
-async function start({ logger }: ProxyParts, proxy: MeshProxy, plan: Plan): Promise<void> {
+async function start({ logger }: ProxyOptions, proxy: MeshProxy, plan: Plan): Promise<void> {
   const errors = await proxy.follow(plan);
   if (errors.length > 0) throw new CommandError(errors.join("; "));
   logger.log("info", "Proxy loaded config and ready to serve");

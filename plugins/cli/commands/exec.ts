@@ -66,7 +66,7 @@ async function run(call: ExecCall): Promise<number> {
   let session: LockSession | undefined;
   try {
     session = await orFail("Failed to create session", createSession(call, api, self));
-    tell(call, `Created remote execution session: ${session.id}`);
+    log(call, `Created remote execution session: ${session.id}`);
     const folder = joinKeyPath(flags.prefix, session.id);
     try {
       return await carryOut(call, api, folder, session, job, stop);
@@ -112,7 +112,7 @@ async function createSession(call: ExecCall, api: Api, self: ExactJson): Promise
   const [here, agent] = [String(config["Datacenter"] ?? ""), String(config["NodeName"] ?? "")];
   const own = flags.datacenter === "" || flags.datacenter === here;
   if (own) return createLockSession(api, context.clock, { name: "Remote Exec", behavior: "delete" });
-  tell(call, "Remote exec in foreign datacenter, using Session TTL");
+  log(call, "Remote exec in foreign datacenter, using Session TTL");
   const missing = "Failed to find Consul server in remote datacenter";
   const servers = await api.getJson("/v1/health/service/consul", { passing: "1" }).catch((error: unknown) => {
     throw new Error(`${missing}: ${messageOf(error)}`, { cause: error });
@@ -120,7 +120,7 @@ async function createSession(call: ExecCall, api: Api, self: ExactJson): Promise
   const [entry] = Array.isArray(servers) ? (servers as readonly ExactJson[]) : [];
   const found = isObject(entry) && isObject(entry["Node"]) ? entry["Node"]["Node"] : undefined;
   if (typeof found !== "string") throw new Error(missing);
-  tell(call, `Binding session to remote node ${found}@${flags.datacenter}`);
+  log(call, `Binding session to remote node ${found}@${flags.datacenter}`);
   const name = `Remote Exec via ${agent}@${here}`;
   return createLockSession(api, context.clock, { name, node: found, behavior: "delete", checks: [] });
 }
@@ -139,12 +139,12 @@ async function carryOut(
     writePair(api, `${folder}/job`, utf8(job), { acquire: session.id, flags: "0" }),
   );
   if (!written) throw new CommandError(`Failed to create job file: failed to acquire key ${folder}/job`);
-  tell(call, "Uploaded remote execution spec");
+  log(call, "Uploaded remote execution spec");
   await pause(context.clock, flags["wait-repl"], stop);
   if (stop.aborted) return 1;
   const payload = utf8(JSON.stringify({ Prefix: flags.prefix, Session: session.id }));
   const id = await orFail("Failed to fire event", fireEvent(api, "_rexec", payload, flags));
-  tell(call, `Fired remote execution event: ${id}`);
+  log(call, `Fired remote execution event: ${id}`);
   return follow(call, api, folder, stop);
 }
 
@@ -179,7 +179,7 @@ async function follow(call: ExecCall, api: Api, folder: string, stop: Cancel): P
   }
   if (stop.aborted) return 1;
   say(context, `${tally.completed} / ${tally.acknowledged} node(s) completed / acknowledged`);
-  tell(call, `Completed in ${((clock.monotonic() - begun) / 1000).toFixed(2)} seconds`);
+  log(call, `Completed in ${((clock.monotonic() - begun) / 1000).toFixed(2)} seconds`);
   return tally.failed > 0 || tally.completed < tally.acknowledged ? someFailed : 0;
 }
 
@@ -217,6 +217,6 @@ function show(call: ExecCall, result: ExecResult, tally: Tally): void {
   }
 }
 
-function tell({ context, flags }: ExecCall, line: string): void {
+function log({ context, flags }: ExecCall, line: string): void {
   if (flags.verbose) say(context, line);
 }

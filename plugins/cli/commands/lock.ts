@@ -13,7 +13,7 @@ import { openApi } from "../api/api.ts";
 import { childArgv, exitProblem } from "../child.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, complain, defineCommand, orFail, say, withoutLeadingSlash } from "../command.ts";
-import type { Contest } from "../lock/contest.ts";
+import type { Lockable } from "../lock/contest.ts";
 import { Lock } from "../lock/lock.ts";
 import { createLockSession, type LockSession } from "../lock/session.ts";
 import { Semaphore } from "../lock/semaphore.ts";
@@ -94,10 +94,7 @@ async function run(call: LockCall): Promise<number> {
       monitorRetries: flags["monitor-retry"],
     };
     const key = joinKeyPath(prefix, ".lock");
-    tell(
-      call,
-      flags.n === 1 ? `Setting up lock at path: ${key}` : `Setting up semaphore (limit ${flags.n}) at prefix: ${prefix}`,
-    );
+    log(call, flags.n === 1 ? `Setting up lock at path: ${key}` : `Setting up semaphore (limit ${flags.n}) at prefix: ${prefix}`);
     const contest = flags.n === 1 ? new Lock(options, key) : new Semaphore(options, prefix, flags.n);
     return await compete(call, contest, words as [string, ...string[]], stop, () => (session as LockSession).destroy());
   } finally {
@@ -108,19 +105,19 @@ async function run(call: LockCall): Promise<number> {
 
 async function compete(
   call: LockCall,
-  contest: Contest,
+  contest: Lockable,
   words: readonly [string, ...string[]],
   stop: Cancel,
   destroySession: () => Promise<void>,
 ): Promise<number> {
-  tell(call, "Attempting lock acquisition");
+  log(call, "Attempting lock acquisition");
   const held = await orFail("Lock acquisition failed", contest.acquire(stop));
   if (held === undefined) throw new CommandError("Shutdown triggered or timeout during lock acquisition");
   const code = stop.aborted ? 0 : await runChild(call, words, held.lost, stop);
   await orFail("Lock release failed", contest.release());
   await destroySession();
   const cleaned = await orFail("Lock cleanup failed", contest.cleanUp());
-  tell(call, cleaned === "removed" ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
+  log(call, cleaned === "removed" ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
   return call.flags["child-exit-code"] ? code : 0;
 }
 
@@ -132,7 +129,7 @@ async function runChild(
   stop: Cancel,
 ): Promise<number> {
   const { context, flags } = call;
-  tell(call, "Starting handler");
+  log(call, "Starting handler");
   const child = context.processes?.start({
     argv: childArgv(context, flags.shell, words),
     env: { CONSUL_LOCK_HELD: "true" },
@@ -145,33 +142,33 @@ async function runChild(
   if (first !== "lost" && first !== "stopped") {
     const problem = exitProblem(first);
     if (problem !== undefined) complain(context, `Error ${first.kind === "failed" ? "starting" : "running"} handler: ${problem}`);
-    tell(call, "Child terminated, releasing lock");
+    log(call, "Child terminated, releasing lock");
     return problem === undefined ? 0 : childFailed;
   }
-  tell(call, first === "lost" ? "Lock lost, killing child" : "Shutdown triggered, killing child");
+  log(call, first === "lost" ? "Lock lost, killing child" : "Shutdown triggered, killing child");
   await kill(call, child);
   return 0;
 }
 
 async function kill(call: LockCall, child: RunningCommand): Promise<void> {
   if (child.pid === undefined) return;
-  tell(call, `Terminating child pid ${child.pid}`);
+  log(call, `Terminating child pid ${child.pid}`);
   child.signal("SIGTERM");
-  const patience = new CancelSource();
+  const killTimer = new CancelSource();
   const ended = await Promise.race([
     child.ended.then(() => true),
-    pause(call.context.clock, killGrace, patience).then(() => false),
+    pause(call.context.clock, killGrace, killTimer).then(() => false),
   ]);
-  patience.abort();
+  killTimer.abort();
   if (ended) {
-    tell(call, "Child terminated");
+    log(call, "Child terminated");
     return;
   }
-  tell(call, `Child did not exit after grace period of ${killGrace / 1000}s, killing`);
+  log(call, `Child did not exit after grace period of ${killGrace / 1000}s, killing`);
   child.signal("SIGKILL");
   await child.ended;
 }
 
-function tell({ context, flags }: LockCall, line: string): void {
+function log({ context, flags }: LockCall, line: string): void {
   if (flags.verbose) say(context, line);
 }

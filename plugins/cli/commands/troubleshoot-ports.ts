@@ -1,7 +1,7 @@
 /** `consul troubleshoot ports`: tries to connect to the ports of an agent. */
 import type { Millis } from "../../../core/types/ids.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { abreast } from "../../../core/time/abreast.ts";
+import { mapConcurrently } from "../../../core/time/abreast.ts";
 import { type Call, CommandError, defineCommand, say } from "../command.ts";
 
 const flags = {
@@ -32,7 +32,7 @@ async function run({ context, flags: given }: Call<typeof flags>): Promise<numbe
   const wrong = ports.find((port) => !/^\d{1,5}$/.test(port) || Number(port) > 65_535);
   if (wrong !== undefined) throw new CommandError(`-ports: "${wrong}" is not a port`);
   const to = host.replace(/^\[|\]$/g, "");
-  const lines = await abreast(ports, atOnceMax, async (port) => {
+  const lines = await mapConcurrently(ports, atOnceMax, async (port) => {
     const state = (await isOpen(context, to, Number(port))) ? "open" : "closed, unreachable, or the connection timed out";
     return `TCP: Port ${port} on ${host} is ${state}.`;
   });

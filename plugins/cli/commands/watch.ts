@@ -12,7 +12,7 @@ import type { CommandResult } from "../../../core/ports/process-runner.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf, unreachable } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { followState, type News, WatchParameters, type WatchQuery, watchQuery } from "../../watches/extension.ts";
+import { followState, type WatchUpdate, WatchParameters, type WatchQuery, watchQuery } from "../../watches/extension.ts";
 import { type Api, noAgentAdvice, openApi } from "../api/api.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
@@ -154,7 +154,7 @@ function passingOnly(given: string): boolean {
 }
 
 /** Yields the current state, then every new one. Reports failures and tries again. */
-function changes(context: CliContext, api: Api, watch: WatchQuery, type: string, cancel: Cancel): AsyncGenerator<News> {
+function changes(context: CliContext, api: Api, watch: WatchQuery, type: string, cancel: Cancel): AsyncGenerator<WatchUpdate> {
   return followState({
     watch,
     clock: context.clock,

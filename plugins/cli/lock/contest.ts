@@ -8,7 +8,7 @@ import type { Millis } from "../../../core/types/ids.ts";
 import { type Api, ApiError } from "../api/api.ts";
 import type { LockSession } from "./session.ts";
 
-export interface Contest {
+export interface Lockable {
   /**
    * Waits until the lock or slot is acquired. Resolves with undefined if the time is up or `stop`
    * was aborted. Rejects if something fails.

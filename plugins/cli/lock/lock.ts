@@ -8,7 +8,7 @@ import { utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type Contest, type ContestOptions, type Held, nextWait, untilLost } from "./contest.ts";
+import { type Lockable, type ContestOptions, type Held, nextWait, untilLost } from "./contest.ts";
 import { deletePairs, type KvPair, readPairs, watchPairs, writePair } from "../api/kv.ts";
 
 /** The flags that mark a key as a lock. */
@@ -20,7 +20,7 @@ const lockFlag = 0x2ddccbc058a50c18n;
 const delayPause: Millis = 5_000;
 const conflict = "Existing key does not match lock use";
 
-export class Lock implements Contest {
+export class Lock implements Lockable {
   readonly #options: ContestOptions;
   readonly #key: string;
   readonly #released = new CancelSource();

@@ -9,7 +9,7 @@ import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { joinKeyPath } from "../../../core/types/key-path.ts";
-import { type Contest, type ContestOptions, type Held, nextWait, untilLost } from "./contest.ts";
+import { type Lockable, type ContestOptions, type Held, nextWait, untilLost } from "./contest.ts";
 import { isObject } from "../../../core/types/json.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
 import { deletePairs, type KvPair, readPairs, watchPairs, writePair } from "../api/kv.ts";
@@ -26,7 +26,7 @@ interface Slots {
   readonly holders: ReadonlySet<string>;
 }
 
-export class Semaphore implements Contest {
+export class Semaphore implements Lockable {
   readonly #options: ContestOptions;
   readonly #prefix: string;
   readonly #limit: number;

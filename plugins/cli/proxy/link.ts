@@ -2,7 +2,7 @@
 import type { AgentLink } from "../../../core/connect/mesh/link.ts";
 import type { Clock, Logger } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { inTime } from "../../../core/time/in-time.ts";
+import { withTimeout } from "../../../core/time/in-time.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -25,7 +25,7 @@ export function linkOver(api: Api, clock: Clock, logger: Logger): AgentLink {
       const cancel = new CancelSource();
       const asked = api.request({ ...question, cancel, ...(body && { body: utf8(JSON.stringify(body)) }) });
       const late = `the agent did not answer ${question.path} in time`;
-      const response = await inTime(clock, answerTimeMax, asked, late).finally(() => cancel.abort());
+      const response = await withTimeout(clock, answerTimeMax, asked, late).finally(() => cancel.abort());
       return response.body.length === 0 ? undefined : readBody(response);
     },
     async *watch(path, cancel) {

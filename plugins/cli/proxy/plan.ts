@@ -15,11 +15,11 @@ const everyAddress = "0.0.0.0";
 
 export interface Plan {
   readonly service: string;
-  readonly entrances: readonly Entrance[];
+  readonly entrances: readonly ProxyListener[];
 }
 
 /** A listener, the place to which it leads, and the time for connecting there. */
-export type Entrance = { readonly at: Address; readonly timeout: Millis } & (
+export type ProxyListener = { readonly at: Address; readonly timeout: Millis } & (
   | { readonly kind: "inbound"; readonly to: Address; readonly handshakeTimeout: Millis }
   | { readonly kind: "upstream"; readonly to: Destination }
 );
@@ -81,16 +81,16 @@ export function planOfFlags({ service, listen, "service-addr": local, upstream: 
 }
 
 /** As in Consul's log. */
-export function nameOf({ kind, at, to }: Entrance): string {
+export function nameOf({ kind, at, to }: ProxyListener): string {
   return kind === "inbound" ? "public listener" : `${formatAddress(at)}->${to.kind}:default/${to.name}`;
 }
 
-function inbound(ends: { readonly at: Address; readonly to: Address }, config?: JsonObject): Entrance {
+function inbound(ends: { readonly at: Address; readonly to: Address }, config?: JsonObject): ProxyListener {
   const timeout = millisOf(config, "local_connect_timeout_ms") || localTimeoutDefault;
   return { kind: "inbound", ...ends, timeout, handshakeTimeout: millisOf(config, "handshake_timeout_ms") || timeoutDefault };
 }
 
-function upstream(given: RegisteredUpstream): Entrance {
+function upstream(given: RegisteredUpstream): ProxyListener {
   return {
     kind: "upstream",
     at: { host: given.LocalBindAddress || loopback, port: given.LocalBindPort },

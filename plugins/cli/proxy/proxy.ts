@@ -16,20 +16,20 @@ import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type Entrance, nameOf, type Plan } from "./plan.ts";
-import { type ProxyParts, relay } from "./relay.ts";
+import { type ProxyListener, nameOf, type Plan } from "./plan.ts";
+import { type ProxyOptions, relay } from "./relay.ts";
 
 const listenAgainAfter: Millis = 5_000;
 
 interface Open {
   /** Replaced by each plan, for the connections that come afterwards. */
-  readonly current: { entrance: Entrance };
+  readonly current: { entrance: ProxyListener };
   readonly listener: StreamListener;
   readonly closing: CancelSource;
 }
 
 export class MeshProxy {
-  readonly #parts: ProxyParts;
+  readonly #options: ProxyOptions;
   readonly #cancel: Cancel;
   /** By address. */
   readonly #open = new Map<string, Open>();
@@ -37,8 +37,8 @@ export class MeshProxy {
   #changing: Promise<unknown> = Promise.resolve();
   #retry: Timer | undefined;
 
-  constructor(parts: ProxyParts, cancel: Cancel) {
-    this.#parts = parts;
+  constructor(options: ProxyOptions, cancel: Cancel) {
+    this.#options = options;
     this.#cancel = cancel;
   }
 
@@ -68,10 +68,10 @@ export class MeshProxy {
     for (const entrance of plan.entrances) {
       await this.#listen(mesh, entrance).catch((error: unknown) => {
         errors.push(messageOf(error));
-        this.#parts.logger.log("error", "Cannot start listener", { listener: nameOf(entrance), error: messageOf(error) });
+        this.#options.logger.log("error", "Cannot start listener", { listener: nameOf(entrance), error: messageOf(error) });
       });
     }
-    if (errors.length > 0) this.#retry = this.#parts.clock.after(listenAgainAfter, () => void this.follow(plan));
+    if (errors.length > 0) this.#retry = this.#options.clock.after(listenAgainAfter, () => void this.follow(plan));
     return errors;
   }
 
@@ -81,13 +81,13 @@ export class MeshProxy {
     await this.#keepOnly([]);
     const following = new CancelSource();
     const leave = abortWith(this.#cancel, following);
-    const mesh = await Mesh.join(this.#parts, service, following);
+    const mesh = await Mesh.join(this.#options, service, following);
     this.#joined = { mesh, leave };
-    this.#parts.logger.log("info", "Parsed TLS identity", { uri: mesh.uri });
+    this.#options.logger.log("info", "Parsed TLS identity", { uri: mesh.uri });
     return mesh;
   }
 
-  async #listen(mesh: Mesh, entrance: Entrance): Promise<void> {
+  async #listen(mesh: Mesh, entrance: ProxyListener): Promise<void> {
     const address = formatAddress(entrance.at);
     const open = this.#open.get(address);
     // An upstream at the public listener's address must fail to bind, and not take it over.
@@ -96,20 +96,23 @@ export class MeshProxy {
       return;
     }
     const [current, closing] = [{ entrance }, new CancelSource()];
-    const listener = await this.#parts.streams.listen(entrance.at, (stream) => {
-      void relay({ ...this.#parts, mesh, cancel: closing }, current.entrance, stream);
+    const listener = await this.#options.streams.listen(entrance.at, (stream) => {
+      void relay({ ...this.#options, mesh, cancel: closing }, current.entrance, stream);
     });
     this.#open.set(address, { current, listener, closing });
-    this.#parts.logger.log("info", "Starting listener", { listener: nameOf(entrance), bind_addr: formatAddress(listener.local) });
+    this.#options.logger.log("info", "Starting listener", {
+      listener: nameOf(entrance),
+      bind_addr: formatAddress(listener.local),
+    });
   }
 
-  async #keepOnly(wanted: readonly Entrance[]): Promise<void> {
+  async #keepOnly(wanted: readonly ProxyListener[]): Promise<void> {
     for (const [address, { current, listener, closing }] of this.#open) {
       if (wanted.some(({ kind, at }) => kind === current.entrance.kind && formatAddress(at) === address)) continue;
       this.#open.delete(address);
       closing.abort();
       await listener.close();
-      this.#parts.logger.log("info", "Stopped listener", { listener: nameOf(current.entrance) });
+      this.#options.logger.log("info", "Stopped listener", { listener: nameOf(current.entrance) });
     }
   }
 }

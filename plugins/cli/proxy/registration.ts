@@ -5,14 +5,14 @@ import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
-import type { ProxyParts } from "./relay.ts";
+import type { ProxyOptions } from "./relay.ts";
 
 const ttl: Millis = 30_000;
 const heartbeatsPerTtl = 3;
 
 /** Resolves after `cancel`, once the registration is removed. Logs failures and goes on. */
 export async function stayRegistered(
-  { link, clock, logger }: ProxyParts,
+  { link, clock, logger }: ProxyOptions,
   { service, suffix, at }: { readonly service: string; readonly suffix: string; readonly at: Address },
   cancel: Cancel,
 ): Promise<void> {

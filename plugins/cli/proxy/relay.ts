@@ -1,23 +1,23 @@
 /** One connection through the proxy, from its acceptance to its end. */
-import type { Mesh, MeshParts } from "../../../core/connect/mesh/mesh.ts";
+import type { Mesh, MeshOptions } from "../../../core/connect/mesh/mesh.ts";
 import { type ByteStream, formatAddress, type Logger } from "../../../core/ports/mod.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
-import type { Entrance } from "./plan.ts";
+import type { ProxyListener } from "./plan.ts";
 
-export interface ProxyParts extends MeshParts {
+export interface ProxyOptions extends MeshOptions {
   readonly logger: Logger;
 }
 
-interface RelayParts extends ProxyParts {
+interface RelayOptions extends ProxyOptions {
   readonly mesh: Mesh;
   readonly cancel: Cancel;
 }
 
 /** Never rejects: it logs a failure, and closes both sides. */
-export async function relay(parts: RelayParts, entrance: Entrance, accepted: ByteStream): Promise<void> {
-  const { mesh, streams, tls, logger, cancel } = parts;
+export async function relay(options: RelayOptions, entrance: ProxyListener, accepted: ByteStream): Promise<void> {
+  const { mesh, streams, tls, logger, cancel } = options;
   try {
     if (entrance.kind === "upstream")
       return await splice([accepted, await mesh.dial(await mesh.find(entrance.to), entrance.timeout, cancel)], cancel);

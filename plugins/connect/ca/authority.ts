@@ -25,12 +25,12 @@ import {
   sameData,
   uuid,
 } from "../../../core/plugin/mod.ts";
-import { founded, reconfigured, type Tools } from "./roots.ts";
+import { founded, reconfigured, type CaDependencies } from "./roots.ts";
 
 /** How often a change begins again because another one came first. */
 const attemptsMax = 4;
 
-export interface AuthorityOptions {
+export interface CaProviderOptions {
   readonly runtime: Pick<Runtime, "certificates" | "clock" | "crypto" | "name">;
   readonly currentConfig: () => AgentConfig;
   readonly logger: Logger;
@@ -39,12 +39,12 @@ export interface AuthorityOptions {
   readonly store: Pick<ServerContext["store"], "write" | "fresh">;
 }
 
-export class Authority {
-  readonly #options: AuthorityOptions;
+export class CaProvider {
+  readonly #options: CaProviderOptions;
   #creating: Promise<void> | undefined;
   #hasReaders = false;
 
-  constructor(options: AuthorityOptions) {
+  constructor(options: CaProviderOptions) {
     const { runtime, currentConfig, catalog } = options;
     if (runtime.certificates === undefined && currentConfig().autoEncrypt.allowTls)
       throw new AgentError("config-invalid", {
@@ -56,7 +56,7 @@ export class Authority {
   }
 
   /** Throws `rejected` if this server is no authority. */
-  tools(): Tools {
+  tools(): CaDependencies {
     const { certificates, clock, crypto, name } = this.#options.runtime;
     if (!this.#options.currentConfig().connect.isEnabled) throw refused("Connect must be enabled in order to use this endpoint");
     if (certificates === undefined) throw refused(`Connect needs certificates, which the runtime "${name}" cannot make`);

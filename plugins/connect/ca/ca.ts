@@ -33,11 +33,11 @@ import {
   type Millis,
   type ReadOptions,
   sameData,
-  strangerShare,
+  unauthenticatedShare,
   TimeBudget,
   type WriteOptions,
 } from "../../../core/plugin/mod.ts";
-import type { Authority, AuthorityOptions } from "./authority.ts";
+import type { CaProvider, CaProviderOptions } from "./authority.ts";
 import { leafNames, refusal, requestedId } from "./names.ts";
 import { leafValidity, newAuthorityNames, withColons } from "./roots.ts";
 import { type CaApi, type Issued, remoteCa, type ServedCa } from "./rpc.ts";
@@ -47,9 +47,9 @@ const requestLengthMax = 8 * 1024;
 /** Reading a request of that length can take this long, if its sender wants it to. */
 const readingTimeMax: Millis = 100;
 
-interface CaOptions extends AuthorityOptions {
+interface CaOptions extends CaProviderOptions {
   readonly acl: AclApi;
-  readonly authority: Authority;
+  readonly provider: CaProvider;
   readonly datacenters: { store(datacenter: string): Parameters<typeof remoteCa>[0] };
 }
 
@@ -57,12 +57,12 @@ interface CaOptions extends AuthorityOptions {
 export class Ca implements ServedCa {
   readonly #options: CaOptions;
   readonly #limit: SigningLimit;
-  readonly #strangerTime: TimeBudget;
+  readonly #unauthenticatedTime: TimeBudget;
 
   constructor(options: CaOptions) {
     this.#options = options;
     this.#limit = new SigningLimit(options.runtime.clock);
-    this.#strangerTime = new TimeBudget(options.runtime.clock, strangerShare);
+    this.#unauthenticatedTime = new TimeBudget(options.runtime.clock, unauthenticatedShare);
   }
 
   async sign(request: string, where: WriteOptions = {}): Promise<Issued> {
@@ -79,13 +79,13 @@ export class Ca implements ServedCa {
   }
 
   async signIntermediate(request: string, cancel: Cancel): Promise<string> {
-    const { authority, currentConfig, store, logger } = this.#options;
-    const tools = authority.tools();
+    const { provider, currentConfig, store, logger } = this.#options;
+    const tools = provider.tools();
     if (!isPrimary(currentConfig())) throw refusal("not the primary datacenter");
     return this.#withRequest(request, "secondary datacenters", async ({ publicKey, uris }, charge) => {
       charge.refund();
       await store.fresh("default", cancel);
-      const { root, key, configuration } = await authority.record();
+      const { root, key, configuration } = await provider.record();
       const own = authorityUri(trustDomainFor(root.clusterId));
       if (!sameData(uris, [own])) throw refusal(`incoming CSR must have the one URI ${own}, but has: ${uris.join(", ")}`);
       const validity = lasting(tools.clock.wall(), settingsOf(configuration).intermediateTtl);
@@ -96,15 +96,15 @@ export class Ca implements ServedCa {
   }
 
   async configuration(where: ReadOptions): ReturnType<CaApi["configuration"]> {
-    const { authority, store } = this.#options;
+    const { provider, store } = this.#options;
     const remote = this.#remote(where);
     if (remote !== undefined) return remote.configuration(where);
     await store.fresh(where.consistency, where.cancel);
-    return (await authority.record()).configuration;
+    return (await provider.record()).configuration;
   }
 
   configure(configuration: CaConfiguration, where: WriteOptions = {}): Promise<void> {
-    return this.#remote(where)?.configure(configuration, where) ?? this.#options.authority.configure(configuration);
+    return this.#remote(where)?.configure(configuration, where) ?? this.#options.provider.configure(configuration);
   }
 
   async #issue(
@@ -112,8 +112,8 @@ export class Ca implements ServedCa {
     { token, cancel }: WriteOptions,
     holder: "agent" | "anybody",
   ): Promise<{ readonly issued: Issued; readonly ca: CaRecord }> {
-    const { authority, currentConfig, acl, catalog, store, logger } = this.#options;
-    const tools = authority.tools();
+    const { provider, currentConfig, acl, catalog, store, logger } = this.#options;
+    const tools = provider.tools();
     const { certificates } = tools;
     const caller = await acl.resolve(token, cancel);
     if (!mayHaveCertificate(caller, holder)) {
@@ -134,8 +134,8 @@ export class Ca implements ServedCa {
       if (caller.accessor === "" ? holder !== "agent" : caller.accessor !== anonymous.accessor) charge.refund();
 
       // The clients of a secondary datacenter must get in even if the primary one signs nothing.
-      if (holder === "agent") await authority.create();
-      const ca = await authority.record();
+      if (holder === "agent") await provider.create();
+      const ca = await provider.record();
       const trustDomain = trustDomainFor(ca.root.clusterId);
       if (id.kind === "service" && id.trustDomain !== trustDomain)
         throw refusal(`SPIFFE ID in CSR from a different trust domain: ${id.trustDomain}, we are ${trustDomain}`);
@@ -163,14 +163,14 @@ export class Ca implements ServedCa {
     sender: string,
     act: (read: Awaited<ReturnType<Certificates["readRequest"]>>, charge: Charge) => Promise<Result>,
   ): Promise<Result> {
-    const { authority, catalog, currentConfig } = this.#options;
+    const { provider, catalog, currentConfig } = this.#options;
     // The copy of a snapshot has the key of the real cluster.
     requireWritable(currentConfig());
     if (request.length > requestLengthMax) throw refusal(`CSR is longer than ${requestLengthMax} characters`);
     const settings = settingsOf(catalog.ca?.configuration ?? defaultCaConfiguration);
-    const read = () => authority.tools().certificates.readRequest(request);
+    const read = () => provider.tools().certificates.readRequest(request);
     return this.#limit.run(sender, settings, () =>
-      this.#strangerTime.spend(sender, readingTimeMax, async (charge) => act(await charge.measure(read), charge)),
+      this.#unauthenticatedTime.spend(sender, readingTimeMax, async (charge) => act(await charge.measure(read), charge)),
     );
   }
 
@@ -181,7 +181,7 @@ export class Ca implements ServedCa {
 }
 
 /** False if the caller may write no name at all, so that its request need not be read. */
-function mayHaveCertificate({ access }: Caller, holder: "agent" | "anybody"): boolean {
+function mayHaveCertificate({ authorizer }: Caller, holder: "agent" | "anybody"): boolean {
   const resources = holder === "agent" ? (["node"] as const) : (["node", "service"] as const);
-  return resources.some((resource) => access.allows(resource, "write", "") || access.hasRuleBelow(resource, "write", ""));
+  return resources.some((resource) => authorizer.allows(resource, "write", "") || authorizer.hasRuleBelow(resource, "write", ""));
 }

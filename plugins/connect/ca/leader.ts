@@ -3,7 +3,7 @@
  * datacenter it follows the primary's root, and has the primary sign a key that never leaves here.
  */
 import {
-  type Asking,
+  type ReplicationReadOptions,
   type CaConfiguration,
   type CaFields,
   type CaRecord,
@@ -26,7 +26,7 @@ import {
   type Millis,
   type Timer,
 } from "../../../core/plugin/mod.ts";
-import type { Authority } from "./authority.ts";
+import type { CaProvider } from "./authority.ts";
 import { founded, newAuthorityNames, pruned, rootOf, succeeding, withColons } from "./roots.ts";
 import { signIntermediateCall } from "./rpc.ts";
 
@@ -34,7 +34,7 @@ const tidyInterval: Millis = 3_600_000;
 
 interface CaRoutineOptions extends ReplicationOptions, Pick<ServerContext, "catalog" | "datacenters"> {
   readonly config: AgentConfig;
-  readonly authority: Authority;
+  readonly provider: CaProvider;
 }
 
 export class CaRoutine implements LeaderRoutine {
@@ -54,14 +54,14 @@ export class CaRoutine implements LeaderRoutine {
   }
 
   start(): void {
-    const { config, authority } = this.#options;
+    const { config, provider } = this.#options;
     this.stop();
     if (!config.connect.isEnabled || config.snapshotCopy) return;
     this.#isLeading = true;
     this.#replication.start();
     this.#tidyAfter(0);
     // Even the first snapshots must hold the root that the clients depend on.
-    if (config.autoEncrypt.allowTls) authority.prepareSoon();
+    if (config.autoEncrypt.allowTls) provider.prepareSoon();
   }
 
   stop(): void {
@@ -73,13 +73,13 @@ export class CaRoutine implements LeaderRoutine {
 
   /** Sets a timer only while there is something to wait for. */
   #tidyAfter(delay: Millis): void {
-    const { catalog, clock, authority, logger } = this.#options;
+    const { catalog, clock, provider, logger } = this.#options;
     const { ca } = catalog;
     if (!this.#isLeading || ca === undefined) return;
     if (ca.retired.length === 0 && ca.root.notAfter !== 0 && !this.#isPromoted(ca)) return;
     this.#timer ??= clock.after(delay, () => {
       this.#timer = undefined;
-      void authority
+      void provider
         .change(async (before) => before && this.#tidied(before))
         .catch((error: unknown) => logger.log("error", "error pruning CA roots", { error: messageOf(error) }))
         .finally(() => this.#tidyAfter(tidyInterval));
@@ -87,7 +87,7 @@ export class CaRoutine implements LeaderRoutine {
   }
 
   async #tidied(before: CaRecord): Promise<CaFields> {
-    const tools = this.#options.authority.tools();
+    const tools = this.#options.provider.tools();
     const now = tools.clock.wall();
     const ca = pruned(before, now);
     if (this.#isPromoted(ca)) return succeeding(ca, await founded(tools, ca.root.clusterId, ca.configuration), now);
@@ -99,13 +99,13 @@ export class CaRoutine implements LeaderRoutine {
     return ca.intermediate !== "" && isPrimary(this.#options.config);
   }
 
-  async #follow(asking: Asking): Promise<LogIndex> {
-    const { authority, config, clock } = this.#options;
+  async #follow(asking: ReplicationReadOptions): Promise<LogIndex> {
+    const { provider, config, clock } = this.#options;
     const { root, index } = await this.#primaryRoot(asking);
-    await authority.change(async (before) => {
+    await provider.change(async (before) => {
       const configuration = before?.configuration ?? firstCaConfiguration(config.connect);
       const { cert, key } = (await this.#keptUnder(root, before)) ?? (await this.#signedUnder(root, configuration, asking));
-      const keyId = withColons((await authority.tools().certificates.describe(cert)).keyId);
+      const keyId = withColons((await provider.tools().certificates.describe(cert)).keyId);
       const own = { ...before?.root, ...root, keyId, intermediates: [...root.intermediates, cert] };
       const after = { ...before, root: own, key, intermediate: cert, retired: [], configuration };
       return asking.cancel.aborted ? before : succeeding(before, after, clock.wall());
@@ -113,7 +113,7 @@ export class CaRoutine implements LeaderRoutine {
     return index;
   }
 
-  async #primaryRoot(asking: Asking): Promise<{ readonly root: CaRoot; readonly index: LogIndex }> {
+  async #primaryRoot(asking: ReplicationReadOptions): Promise<{ readonly root: CaRoot; readonly index: LogIndex }> {
     const { meta, answer } = await this.#options.datacenters
       .store(asking.datacenter)
       .read<"caRoots">({ kind: "caRoots" }, asking);
@@ -125,14 +125,14 @@ export class CaRoutine implements LeaderRoutine {
 
   /** Undefined if the intermediate is missing, of another root, or past half of its life. */
   async #keptUnder(root: CaRoot, ca: CaRecord | undefined): Promise<Credential | undefined> {
-    const { certificates, clock } = this.#options.authority.tools();
+    const { certificates, clock } = this.#options.provider.tools();
     if (ca?.root.id !== root.id || ca.root.clusterId !== root.clusterId || ca.intermediate === "") return undefined;
     const { notBefore, notAfter } = await certificates.describe(ca.intermediate);
     return clock.wall() < (notBefore + notAfter) / 2 ? { cert: ca.intermediate, key: ca.key } : undefined;
   }
 
-  async #signedUnder(root: CaRoot, configuration: CaConfiguration, asking: Asking): Promise<Credential> {
-    const tools = this.#options.authority.tools();
+  async #signedUnder(root: CaRoot, configuration: CaConfiguration, asking: ReplicationReadOptions): Promise<Credential> {
+    const tools = this.#options.provider.tools();
     const { certificates } = tools;
     const keys = await certificates.createKeys(settingsOf(configuration).keyKind);
     const request = await certificates.createRequest(keys, newAuthorityNames(tools, root.clusterId, "sec"));

@@ -24,7 +24,7 @@ import {
 } from "../../../core/plugin/mod.ts";
 import { authorityNames, refusal } from "./names.ts";
 
-export interface Tools {
+export interface CaDependencies {
   readonly certificates: Certificates;
   readonly crypto: Crypto;
   readonly clock: Pick<Clock, "wall">;
@@ -39,7 +39,7 @@ const crossSignatureMin: Millis = 7 * 86_400_000;
 const retiredMax = 16;
 
 /** An authority with a root of its own, and no past. Rejects with `rejected`. */
-export async function founded(tools: Tools, clusterId: string, configuration: CaConfiguration): Promise<CaFields> {
+export async function founded(tools: CaDependencies, clusterId: string, configuration: CaConfiguration): Promise<CaFields> {
   const { cert, key } = await credentialFor(tools, clusterId, settingsOf(configuration)).catch((error: unknown) => {
     throw refusal(`error generating CA root certificate: ${messageOf(error)}`);
   });
@@ -47,7 +47,7 @@ export async function founded(tools: Tools, clusterId: string, configuration: Ca
 }
 
 /** Rotates the root if the configuration names another one. Rejects with `rejected`. */
-export async function reconfigured(tools: Tools, before: CaRecord, configuration: CaConfiguration): Promise<CaFields> {
+export async function reconfigured(tools: CaDependencies, before: CaRecord, configuration: CaConfiguration): Promise<CaFields> {
   const [old, next] = [settingsOf(before.configuration), settingsOf(configuration)];
   const isSecondary = before.intermediate !== "";
   if (isSecondary || (old.privateKey === next.privateKey && old.rootCert === next.rootCert)) return { ...before, configuration };
@@ -84,7 +84,7 @@ export function pruned(ca: CaRecord, now: EpochMillis): CaRecord {
  * A leaf ends no later than its signers, because its holder plans the renewal by that end. Rejects
  * with `rejected` if a signer has expired.
  */
-export async function leafValidity({ certificates, clock }: Tools, ca: CaFields): Promise<Validity> {
+export async function leafValidity({ certificates, clock }: CaDependencies, ca: CaFields): Promise<Validity> {
   const now = clock.wall();
   const { notBefore, notAfter } = lasting(now, settingsOf(ca.configuration).leafTtl);
   // A root of data format 1 has no end until the leader has read it.
@@ -96,14 +96,21 @@ export async function leafValidity({ certificates, clock }: Tools, ca: CaFields)
   return { notBefore, notAfter: Math.min(notAfter, rootEnd, signerEnd) };
 }
 
-export async function rootOf({ certificates }: Tools, { clusterId, cert }: Pick<CaRoot, "clusterId" | "cert">): Promise<CaRoot> {
+export async function rootOf(
+  { certificates }: CaDependencies,
+  { clusterId, cert }: Pick<CaRoot, "clusterId" | "cert">,
+): Promise<CaRoot> {
   const { fingerprint, keyId, serial, notBefore, notAfter, keyKind } = await certificates.describe(cert);
   const names = { id: withColons(fingerprint), name: rootName, keyId: withColons(keyId), clusterId };
   return { ...names, cert, intermediates: [], serial: String(BigInt(`0x0${serial.slice(-16)}`)), notBefore, notAfter, keyKind };
 }
 
 /** Each authority gets a subject of its own, because verifiers look an issuer up by it. */
-export function newAuthorityNames({ crypto }: Tools, clusterId: string, rank: "pri" | "sec"): ReturnType<typeof authorityNames> {
+export function newAuthorityNames(
+  { crypto }: CaDependencies,
+  clusterId: string,
+  rank: "pri" | "sec",
+): ReturnType<typeof authorityNames> {
   return authorityNames(trustDomainFor(clusterId), `${rank}-${toHex(crypto.randomBytes(4))}`);
 }
 
@@ -117,7 +124,7 @@ function overlapOf(before: CaFields, after: CaFields): Millis {
 }
 
 async function credentialFor(
-  tools: Tools,
+  tools: CaDependencies,
   clusterId: string,
   { privateKey, rootCert, keyKind }: CaSettings,
 ): Promise<Credential> {

@@ -3,7 +3,7 @@
  * take turns, because a request counts before its rights are known.
  */
 import type { CaSettings } from "../../../core/agent/extension.ts";
-import { AgentError, type Clock, type Millis, Places, RateLimit } from "../../../core/plugin/mod.ts";
+import { AgentError, type Clock, type Millis, FairSemaphore, RateLimit } from "../../../core/plugin/mod.ts";
 
 /** An ordinary request takes about a millisecond, and so many may share a turn. */
 const burstMax = 10;
@@ -30,7 +30,7 @@ export function signerIsBusy(): AgentError {
 export class SigningLimit {
   readonly #clock: Clock;
   readonly #rate: RateLimit;
-  readonly #places = new Places(waitingMax);
+  readonly #places = new FairSemaphore(waitingMax);
   /** By sender, the next one first. No queue is empty, and a timer runs while there is one. */
   readonly #queues = new Map<string, readonly Waiter[]>();
   #running = 0;

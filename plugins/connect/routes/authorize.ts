@@ -24,7 +24,7 @@ import {
   jsonReply,
   readBody,
   readToken,
-  Refusal,
+  HttpError,
   refuseNamespace,
   rejected,
   type Route,
@@ -48,7 +48,7 @@ export function authorizeRoutes(context: ApiContext): readonly Route[] {
 async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const body = await readBody(request, question, { unknownFields: "refuse" }).catch((error) => {
-    throw error instanceof Refusal && error.status === 400 ? badRequest(error.message) : error;
+    throw error instanceof HttpError && error.status === 400 ? badRequest(error.message) : error;
   });
   const target = text(body["Target"]);
   if (target === "") throw badRequest("Target service must be specified");
@@ -83,6 +83,6 @@ function reasonOf(deciding: Intention | undefined, acl: AclConfig): string {
   return acl.isEnabled ? "Default behavior configured by ACLs" : "ACLs disabled, access is allowed by default";
 }
 
-function badRequest(reason: string): Refusal {
-  return new Refusal(400, `Bad request: ${reason}`);
+function badRequest(reason: string): HttpError {
+  return new HttpError(400, `Bad request: ${reason}`);
 }

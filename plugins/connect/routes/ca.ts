@@ -25,7 +25,7 @@ import {
   metaHeaders,
   readBody,
   readParameters,
-  Refusal,
+  HttpError,
   refuseNamespace,
   rendered,
   type Route,
@@ -63,7 +63,7 @@ export function caRoutes(context: ApiContext, ca: CaApi, leaves: Pick<LeafCertif
 function roots(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const parameters = readParameters(request, context.agent);
   const asked = parseBool(request.query.get("pem") || "false");
-  if ("error" in asked) throw new Refusal(400, "Bad request: The 'pem' query parameter must be a boolean value");
+  if ("error" in asked) throw new HttpError(400, "Bad request: The 'pem' query parameter must be a boolean value");
   const isPem = asked.value;
   return serveShared<"caRoots">(context, request, {
     query: { kind: "caRoots" },
@@ -105,7 +105,7 @@ const configurationType = custom(
 
 async function configure({ agent }: ApiContext, ca: CaApi, request: HttpRequest): Promise<HttpReply> {
   const body = await readBody(request, configurationType, { unknownFields: "refuse" }).catch((error: unknown) => {
-    throw error instanceof Refusal && error.status === 400 ? new Refusal(400, `Bad request: ${error.message}`) : error;
+    throw error instanceof HttpError && error.status === 400 ? new HttpError(400, `Bad request: ${error.message}`) : error;
   });
   const wanted = {
     provider: text(body["Provider"]),
@@ -115,7 +115,7 @@ async function configure({ agent }: ApiContext, ca: CaApi, request: HttpRequest)
   };
   await ca.configure(wanted, writeOptions(request, agent)).catch((error: unknown) => {
     if (messageOf(error) !== stateIsReadOnly) throw error;
-    throw new Refusal(400, "Bad request: Provider State is read-only. It must be omitted or identical to the current value");
+    throw new HttpError(400, "Bad request: Provider State is read-only. It must be omitted or identical to the current value");
   });
   return emptyReply();
 }

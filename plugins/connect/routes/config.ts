@@ -5,7 +5,7 @@ import {
   entryShapes,
   isEntryKind,
   parseEntry,
-  type RoutingCommand,
+  type ConnectCommand,
   shapedJson,
   statedKind,
   storedName,
@@ -35,7 +35,7 @@ import {
   jsonBodyBytesMax,
   jsonReply,
   readParameters,
-  Refusal,
+  HttpError,
   refuseNamespace,
   rejected,
   rendered,
@@ -78,7 +78,7 @@ export function configRoutes(context: ApiContext, views: ReadonlyMap<string, Ent
       return booleanReply(isWritten, isPretty(request, context.agent));
     } catch (error) {
       if (!(error instanceof AgentError) || error.code !== "bad-request") throw error;
-      throw new Refusal(400, `Bad request: Request decoding failed: ${error.message}`);
+      throw new HttpError(400, `Bad request: Request decoding failed: ${error.message}`);
     }
   }
 
@@ -88,13 +88,13 @@ export function configRoutes(context: ApiContext, views: ReadonlyMap<string, Ent
       if (laterKinds.has(kind)) return emptyList(context, request);
       return kind === "" ? list(context, request, "") : viewOf(kind, "rejected").list(request);
     }
-    if (laterKinds.has(kind)) throw new Refusal(404, notFound(kind, name));
+    if (laterKinds.has(kind)) throw new HttpError(404, notFound(kind, name));
     return viewOf(kind, "rejected").get(request, name);
   }
 
   async function remove(request: HttpRequest): Promise<HttpReply> {
     const { kind, name } = targetOf(request);
-    if (name === undefined) throw new Refusal(404, "Must provide both a kind and name to delete");
+    if (name === undefined) throw new HttpError(404, "Must provide both a kind and name to delete");
     const index = casIndex(request);
     const isDeleted = await viewOf(kind, "bad-request").delete(request, name, index);
     return jsonReply(index === undefined ? "{}" : String(isDeleted), isPretty(request, context.agent));
@@ -122,7 +122,7 @@ function notFound(kind: string, name: string): string {
 
 function storedView(context: ApiContext, entryKind: EntryKind): EntryView {
   const { agent } = context;
-  async function write(request: HttpRequest, command: RoutingCommand, index: LogIndex | undefined): Promise<boolean> {
+  async function write(request: HttpRequest, command: ConnectCommand, index: LogIndex | undefined): Promise<boolean> {
     const result = await agent.store.write({ ...command, ...(index !== undefined && { index }) }, writeOptions(request, agent));
     if (result.kind === "rejected") throw rejected(result.message);
     return result.kind === "took" && result.effect;

@@ -7,7 +7,7 @@ import {
   type HttpRequest,
   jsonBody,
   readParameters,
-  Refusal,
+  HttpError,
   refuseNamespace,
   rendered,
   requiredName,
@@ -31,7 +31,7 @@ async function chain(context: ApiContext, request: HttpRequest): Promise<HttpRep
   refuseNamespace(request);
   const overrides = request.method === "POST" ? parseOverrides(text(await request.body(overridesBytesMax))) : {};
   if (!meshGatewayModes.has(overrides.OverrideMeshGateway?.Mode))
-    throw new Refusal(400, "Invalid OverrideMeshGateway.Mode parameter");
+    throw new HttpError(400, "Invalid OverrideMeshGateway.Mode parameter");
   const useIn = parameters.options.datacenter ?? context.agent.config.datacenter;
   return serveShared<"discoveryChain">(context, request, {
     query: { kind: "discoveryChain", service, compileIn: request.query.get("compile-dc") || useIn, useIn, overrides },
@@ -48,6 +48,6 @@ function parseOverrides(body: string): ChainOverrides {
   try {
     return decodeStruct(overridesShape, parseJson(body, { extent: "first", limits: jsonBodyMax }), "agent");
   } catch (error) {
-    throw new Refusal(400, `Bad request: Request decoding failed: ${messageOf(error)}`);
+    throw new HttpError(400, `Bad request: Request decoding failed: ${messageOf(error)}`);
   }
 }

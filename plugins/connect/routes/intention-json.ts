@@ -21,7 +21,7 @@ import {
   jsonStringMap,
   map,
   number,
-  Refusal,
+  HttpError,
   safeInt,
   string,
   stringMap,
@@ -79,8 +79,8 @@ export async function readDraft(request: HttpRequest): Promise<IntentionDraft> {
     };
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
-    if (request.method === "POST") throw new Refusal(500, `Failed to decode request body: ${error.message}`);
-    throw new Refusal(400, `Bad request: Request decode failed: ${error.message}`);
+    if (request.method === "POST") throw new HttpError(500, `Failed to decode request body: ${error.message}`);
+    throw new HttpError(400, `Bad request: Request decode failed: ${error.message}`);
   }
 }
 

@@ -41,7 +41,7 @@ import {
   listParts,
   type Method,
   readParameters,
-  Refusal,
+  HttpError,
   refuseNamespace,
   rejected,
   rendered,
@@ -127,13 +127,13 @@ async function check({ agent }: ApiContext, request: HttpRequest): Promise<HttpR
 async function get({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { options } = readParameters(request, agent);
   const fault = intentionIdFault(request.rest);
-  if (fault !== undefined) throw new Refusal(400, `Bad request: ${fault}`);
+  if (fault !== undefined) throw new HttpError(400, `Bad request: ${fault}`);
   const found = await agent.store.read<"intention">({ kind: "intention", id: request.rest }, options).catch((error) => {
     if (messageOf(error).endsWith(intentionNotFound)) return undefined;
     throw error;
   });
   const row = unlessHidden(found?.answer);
-  if (row === undefined) throw new Refusal(404, intentionNotFound);
+  if (row === undefined) throw new HttpError(404, intentionNotFound);
   return jsonReply(intentionJson(row), isPretty(request, agent));
 }
 

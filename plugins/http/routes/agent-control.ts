@@ -4,14 +4,14 @@ import { utf8 } from "../../../core/types/bytes.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { debugConfig } from "./agent-config.ts";
-import { agentRead, agentWrite, callerOf, narrowedHeaders } from "../access.ts";
+import { agentRead, agentWrite, callerOf, filteredHeaders } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonArray, jsonMap, jsonString, jsonStringMap, jsonValue } from "../../../core/go/json-write.ts";
 import { isReadable, metricsJson } from "./metrics.ts";
 import { prometheusText, prometheusType } from "./prometheus.ts";
 import { isPretty } from "../query.ts";
-import { emptyReply, jsonReply, Refusal } from "../reply.ts";
+import { emptyReply, jsonReply, HttpError } from "../reply.ts";
 import { coordinateJson, memberJson } from "../shapes.ts";
 import { agentEvidenceRoutes } from "./agent-evidence.ts";
 import { agentTokenRoute } from "./agent-token.ts";
@@ -74,7 +74,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
       needs: agentWrite,
       async handle(request) {
         if (isDiscovery(request.rest))
-          throw new Refusal(400, 'The API takes no providers, because they run programs and read files. Use "consul join".');
+          throw new HttpError(400, 'The API takes no providers, because they run programs and read files. Use "consul join".');
         await agent.cluster.join([request.rest], request.query.get("wan") === "" ? "lan" : "wan");
         return emptyReply();
       },
@@ -115,7 +115,7 @@ async function members(context: ApiContext, request: HttpRequest): Promise<HttpR
   const { query } = request;
   const wan = query.get("wan") !== "";
   const segment = query.get("segment");
-  if (wan && segment !== "" && segment !== "_all") throw new Refusal(400, "Cannot provide a segment with wan=true");
+  if (wan && segment !== "" && segment !== "_all") throw new HttpError(400, "Cannot provide a segment with wan=true");
   if (segment !== "" && segment !== "_all") {
     const told = agent.config.server
       ? "Network segments are not supported in this version of Consul"
@@ -125,11 +125,11 @@ async function members(context: ApiContext, request: HttpRequest): Promise<HttpR
   const keep = memberFilter(query.get("filter"));
   const caller = await callerOf(agent, request);
   const all = agent.cluster.members(wan ? "wan" : "lan");
-  const visible = all.filter(({ name }) => caller.access.allows("node", "read", name));
+  const visible = all.filter(({ name }) => caller.authorizer.allows("node", "read", name));
   const found = visible.filter((member) => keep === undefined || keep(member));
   // Consul answers with null if the agent is not in the WAN pool.
   const json = wan && all.length === 0 && keep === undefined ? "null" : jsonArray(found, memberJson);
-  return jsonReply(json, isPretty(request, agent), 200, narrowedHeaders(caller, visible.length < all.length));
+  return jsonReply(json, isPretty(request, agent), 200, filteredHeaders(caller, visible.length < all.length));
 }
 
 async function host(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
@@ -150,7 +150,7 @@ function metrics(context: ApiContext, request: HttpRequest): HttpReply {
   const prometheus = request.query.get("format") === "prometheus" || /openmetrics|version=0\.0\.4/.test(accept);
   const totals = prometheus && isReadable(readable) ? readable.totals() : undefined;
   if (totals !== undefined) return { status: 200, headers: ["Content-Type", prometheusType], body: utf8(prometheusText(totals)) };
-  if (prometheus) throw new Refusal(415, "Prometheus is not enabled since its retention time is not positive");
+  if (prometheus) throw new HttpError(415, "Prometheus is not enabled since its retention time is not positive");
   if (!isReadable(readable)) throw notSupported("/v1/agent/metrics on this runtime");
   return jsonReply(metricsJson(readable), isPretty(request, context.agent));
 }

@@ -2,15 +2,15 @@
  * /v1/agent/evidence: why a member was declared failed. Shows which members accused it, on what
  * grounds, which members confirmed that, and the result. Consul does not have this endpoint.
  */
-import type { Access } from "../../../core/acl/access.ts";
-import type { Accusation, AccusationGrounds, Evidence } from "../../../core/api/cluster.ts";
+import type { Authorizer } from "../../../core/acl/access.ts";
+import type { Accusation, AccusationCause, Evidence } from "../../../core/api/cluster.ts";
 import type { Discovered } from "../../../core/api/discovery.ts";
 import { agentRead, callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty } from "../query.ts";
-import { jsonReply, Refusal } from "../reply.ts";
+import { jsonReply, HttpError } from "../reply.ts";
 
 export function agentEvidenceRoutes(context: ApiContext): readonly Route[] {
   return [{ path: "/v1/agent/evidence", methods: ["GET"], needs: agentRead, handle: (request) => evidence(context, request) }];
@@ -19,20 +19,20 @@ export function agentEvidenceRoutes(context: ApiContext): readonly Route[] {
 /** `?node=NAME` selects one member. `?wan=1` selects the pool of the servers of all datacenters. */
 async function evidence({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { query } = request;
-  if (agent.cluster.evidence === undefined) throw new Refusal(501, "This agent is in no gossip pool");
+  if (agent.cluster.evidence === undefined) throw new HttpError(501, "This agent is in no gossip pool");
   const node = query.get("node");
   const pool = query.get("wan") === "" ? "lan" : "wan";
   const discovered = agent.discovered().filter((one) => one.pool === pool);
-  const { access } = await callerOf(agent, request);
-  const found = narrowed(agent.cluster.evidence(pool, node === "" ? undefined : node), access);
+  const { authorizer } = await callerOf(agent, request);
+  const found = narrowed(agent.cluster.evidence(pool, node === "" ? undefined : node), authorizer);
   return jsonReply(evidenceJson(found, discovered), isPretty(request, agent));
 }
 
 /** Keeps the accusations of members that the caller may read, and hides the names of all others. */
-function narrowed(found: Evidence, access: Access): Evidence {
-  const shown = (name: string): string => (access.allows("node", "read", name) ? name : "<hidden>");
+function narrowed(found: Evidence, authorizer: Authorizer): Evidence {
+  const shown = (name: string): string => (authorizer.allows("node", "read", name) ? name : "<hidden>");
   const accusations = found.accusations
-    .filter(({ node }) => access.allows("node", "read", node))
+    .filter(({ node }) => authorizer.allows("node", "read", node))
     .map(({ by, grounds, confirmations, settledBy, ...rest }) => ({
       ...rest,
       by: shown(by),
@@ -66,7 +66,7 @@ function accusationJson(accusation: Accusation): string {
   );
 }
 
-function groundsJson(grounds: AccusationGrounds): string {
+function groundsJson(grounds: AccusationCause): string {
   if (grounds.kind !== "probe") return `{"Kind":${jsonString(grounds.kind)}}`;
   const { sentAt, directTimeout, timeout, helpers, stream, health } = grounds;
   const indirect = jsonArray(helpers, ({ via, answer }) => `{"Via":${jsonString(via)},"Answer":${jsonString(answer)}}`);

@@ -10,7 +10,7 @@ import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
 import { isPretty, refuseNamespace } from "../query.ts";
-import { jsonReply, Refusal } from "../reply.ts";
+import { jsonReply, HttpError } from "../reply.ts";
 import { agentServiceJson, checkHead } from "../shapes.ts";
 
 export function agentHealthRoutes(context: ApiContext): readonly Route[] {
@@ -27,7 +27,7 @@ const codes: Readonly<Record<Status, number>> = { passing: 200, warning: 429, cr
 
 async function byId(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const id = request.rest;
-  if (id === "") throw new Refusal(500, "Bad request: Missing serviceID");
+  if (id === "") throw new HttpError(500, "Bad request: Missing serviceID");
   refuseNamespace(request);
   const caller = await callerOf(context.agent, request);
   const entry = context.agent.local.services.get(id);
@@ -43,7 +43,7 @@ async function byId(context: ApiContext, request: HttpRequest): Promise<HttpRepl
 
 async function byName(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const name = request.rest;
-  if (name === "") throw new Refusal(500, "Bad request: Missing service Name");
+  if (name === "") throw new HttpError(500, "Bad request: Missing service Name");
   refuseNamespace(request);
   context.agent.acl.demand(await callerOf(context.agent, request), { resource: "service", action: "read", name });
   const instances = [...context.agent.local.services.values()]

@@ -7,13 +7,13 @@ import type { Caller } from "../../../core/acl/acl.ts";
 import { servicePermission } from "../../../core/api/local-access.ts";
 import type { CheckRecord } from "../../../core/catalog/records.ts";
 import { inTurns } from "../../../core/time/turns.ts";
-import { callerOf, narrowedHeaders, seesCheck } from "../access.ts";
+import { callerOf, filteredHeaders, seesCheck } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonString, jsonStrings, sortByBytes } from "../../../core/go/json-write.ts";
 import { LocalChanges } from "./local-changes.ts";
 import { isPretty, parseWait, refuseNamespace } from "../query.ts";
-import { jsonHeaders, jsonReply, Refusal } from "../reply.ts";
+import { jsonHeaders, jsonReply, HttpError } from "../reply.ts";
 import { agentServiceJson, checkHead, checkKind } from "../shapes.ts";
 import { listBody } from "../shared.ts";
 import { contentHash } from "./content-hash.ts";
@@ -35,7 +35,7 @@ function services(context: ApiContext, request: HttpRequest): Promise<HttpReply>
   const keep = serviceFilter(request.query.get("filter"));
   return listReply(context, request, {
     entries: agent.local.services,
-    isVisible: ({ access }, entry) => access.allows("service", "read", entry.service.service),
+    isVisible: ({ authorizer }, entry) => authorizer.allows("service", "read", entry.service.service),
     keep: ({ service: fields }) => keep?.(fields) ?? true,
     write: ([id, entry]) => `${jsonString(id)}:${agentServiceJson(entry.service, "")}`,
   });
@@ -53,7 +53,7 @@ async function service(context: ApiContext, changes: LocalChanges, request: Http
     const caller = await callerOf(agent, request);
     const version = agent.local.version;
     const entry = agent.local.services.get(id);
-    if (entry === undefined) throw new Refusal(404, `unknown service ID: ${id}`);
+    if (entry === undefined) throw new HttpError(404, `unknown service ID: ${id}`);
     agent.acl.demand(caller, servicePermission(agent, "read", id));
     const current = contentHash(entry.service);
     if (current !== hash || changes.now() >= deadline || request.cancel.aborted) {
@@ -97,7 +97,7 @@ async function listReply<Entry>(
 ): Promise<HttpReply> {
   const caller = await callerOf(agent, request);
   const visible = sorted(entries).filter(([, entry]) => isVisible(caller, entry));
-  const headers = [...jsonHeaders, ...narrowedHeaders(caller, visible.length < entries.size)];
+  const headers = [...jsonHeaders, ...filteredHeaders(caller, visible.length < entries.size)];
   const shown = (function* () {
     for (const entry of visible) yield keep(entry[1]) ? entry : undefined;
   })();

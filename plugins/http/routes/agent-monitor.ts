@@ -5,7 +5,7 @@ import { emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest } from "../extension.ts";
 import { parseQueryString } from "../query-string.ts";
-import { Refusal } from "../reply.ts";
+import { HttpError } from "../reply.ts";
 import { notSupported } from "./left-out.ts";
 
 /**
@@ -25,7 +25,7 @@ export function isMonitored(method: string, rawQuery: string): boolean {
 export function monitor({ logFollow, logger }: ApiContext, request: HttpRequest): HttpReply {
   const given = request.query.get("loglevel");
   const level = levelOf(given);
-  if (level === undefined) throw new Refusal(400, `Bad request: Unknown log level: ${given}`);
+  if (level === undefined) throw new HttpError(400, `Bad request: Unknown log level: ${given}`);
   if (logFollow === undefined) throw notSupported("/v1/agent/monitor on this runtime");
   const lines = new FollowedLines();
   const unfollow = logFollow.follow({ level, json: request.query.has("logjson") }, (line) => lines.add(line));

@@ -22,7 +22,7 @@ import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { string, struct } from "../../../core/go/json-decode.ts";
 import { readToken, refuseNamespace, readEnable } from "../query.ts";
-import { emptyReply, Refusal } from "../reply.ts";
+import { emptyReply, HttpError } from "../reply.ts";
 import { requiredName } from "./selection.ts";
 
 export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
@@ -98,7 +98,7 @@ async function registerService(context: ApiContext, request: HttpRequest): Promi
   refuseNamespace(request);
   const definition = parseServiceRegistration(await readJsonBody(request));
   const problem = validateServiceDefinition(definition);
-  if (problem !== undefined) throw new Refusal(400, problem);
+  if (problem !== undefined) throw new HttpError(400, problem);
   const { query } = request;
   // The parameter without a value means true. An invalid value means false.
   const replaceExistingChecks =
@@ -118,7 +118,7 @@ async function registerCheck(context: ApiContext, request: HttpRequest): Promise
   refuseNamespace(request);
   const definition = parseCheckRegistration(await readJsonBody(request));
   const problem = validateCheckDefinition(definition);
-  if (problem !== undefined) throw new Refusal(400, problem);
+  if (problem !== undefined) throw new HttpError(400, problem);
   const permit = await demand(context, request, () => permissionsToRegisterCheck(context.agent, definition));
   await context.agent.local.registerCheck({ ...definition, token: readToken(request) ?? "" }, permit);
 }
@@ -133,7 +133,7 @@ async function serviceMaintenance(context: ApiContext, request: HttpRequest): Pr
   const enable = readEnable(request);
   refuseNamespace(request);
   const { agent } = context;
-  const unknown = () => new Refusal(404, `No service registered with ID ${goQuote(id)}`);
+  const unknown = () => new HttpError(404, `No service registered with ID ${goQuote(id)}`);
   const permit = await demand(context, request, () => {
     if (!agent.local.services.has(id)) throw unknown();
     return [servicePermission(agent, "write", id)];
@@ -148,7 +148,7 @@ async function updateCheck(context: ApiContext, request: HttpRequest): Promise<v
   const body = await readBody(request, checkUpdate, { unknownFields: "refuse" });
   const status = text(body["Status"]);
   if (status !== "passing" && status !== "warning" && status !== "critical")
-    throw new Refusal(400, `Invalid check status: '${status}'`);
+    throw new HttpError(400, `Invalid check status: '${status}'`);
   refuseNamespace(request);
   await demandCheck(context, request);
   await context.agent.local.updateTtl(request.rest, status, text(body["Output"]));

@@ -6,7 +6,7 @@ import { agentWrite } from "../access.ts";
 import { readBody, text } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { Route } from "../extension.ts";
-import { emptyReply, Refusal } from "../reply.ts";
+import { emptyReply, HttpError } from "../reply.ts";
 
 /** The names of all versions of Consul. */
 const kinds: ReadonlyMap<string, AgentTokenKind> = new Map([
@@ -31,10 +31,10 @@ export function agentTokenRoute({ agent, logger }: ApiContext): Route {
     methods: ["PUT"],
     needs: agentWrite,
     async handle(request) {
-      if (!agent.config.acl.isEnabled) throw new Refusal(401, "ACL support disabled");
+      if (!agent.config.acl.isEnabled) throw new HttpError(401, "ACL support disabled");
       const body = await readBody(request, agentToken, { unknownFields: "refuse" });
       const kind = kinds.get(request.rest);
-      if (kind === undefined) throw new Refusal(404, `Token ${goQuote(request.rest)} is unknown`);
+      if (kind === undefined) throw new HttpError(404, `Token ${goQuote(request.rest)} is unknown`);
       await agent.tokens.set(kind, text(body["Token"]));
       logger.log("info", "Updated agent's ACL token", { token: request.rest });
       return emptyReply();

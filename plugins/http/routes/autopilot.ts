@@ -1,7 +1,7 @@
 /** /v1/operator/autopilot/: the settings of autopilot, and the health of the servers. */
 import type { AutopilotRecord, AutopilotSettings } from "../../../core/catalog/records.ts";
 import { formatDuration, parseDuration } from "../../../core/go/duration.ts";
-import type { AutopilotApi, GroupHealth, ServerHealth } from "../../../core/api/autopilot.ts";
+import type { AutopilotApi, ClusterHealth, ServerHealth } from "../../../core/api/autopilot.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { fields, jsonBodyBytesMax, text } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
@@ -24,7 +24,7 @@ import { jsonArray, jsonString, jsonStringMap, jsonStrings } from "../../../core
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import { isPretty, readParameters, writeOptions } from "../query.ts";
-import { booleanReply, jsonBody, jsonReply, Refusal, textReply } from "../reply.ts";
+import { booleanReply, jsonBody, jsonReply, HttpError, textReply } from "../reply.ts";
 import { timeJson } from "../times.ts";
 import { notSupported } from "./left-out.ts";
 
@@ -101,7 +101,7 @@ async function configure(context: ApiContext, request: HttpRequest): Promise<Htt
     return booleanReply(true, pretty);
   }
   const index = parseUint64(query.get("cas"), 10);
-  if ("error" in index) throw new Refusal(400, `Bad request: Error parsing cas value: ${index.error}`);
+  if ("error" in index) throw new HttpError(400, `Bad request: Error parsing cas value: ${index.error}`);
   return booleanReply(await autopilotOf(context, request).configure(settings, { ...where, index: Number(index.value) }), pretty);
 }
 
@@ -109,7 +109,7 @@ async function readBody(request: HttpRequest): Promise<DecodedFields> {
   try {
     return fields(decode(configurationType, readJson(await request.body(jsonBodyBytesMax)), { unknownFields: "refuse" })) ?? {};
   } catch (error) {
-    if (error instanceof JsonError) throw new Refusal(400, `Bad request: Error parsing autopilot config: ${error.message}`);
+    if (error instanceof JsonError) throw new HttpError(400, `Bad request: Error parsing autopilot config: ${error.message}`);
     throw error;
   }
 }
@@ -141,7 +141,7 @@ async function health(context: ApiContext, request: HttpRequest): Promise<HttpRe
   return { ...textReply(429, "-"), body: jsonBody(json, pretty) };
 }
 
-function healthJson({ healthy, failureTolerance, servers }: GroupHealth): string {
+function healthJson({ healthy, failureTolerance, servers }: ClusterHealth): string {
   const judged = servers === undefined ? "null" : jsonArray(servers, serverJson);
   return `{"Healthy":${healthy},"FailureTolerance":${failureTolerance},"Servers":${judged}}`;
 }

@@ -21,7 +21,7 @@ import type { SharedBody } from "../gzip.ts";
 import { logError } from "../log.ts";
 import { isPretty, parseWait, readParameters, refuseNamespace } from "../query.ts";
 import { parseQueryString, type QueryValues } from "../query-string.ts";
-import { jsonHeaders, Refusal, type SharedReply } from "../reply.ts";
+import { jsonHeaders, HttpError, type SharedReply } from "../reply.ts";
 import { joined, listBody, metaHeaders } from "../shared.ts";
 import { UnsentBodies, type UnsentBody } from "../unsent-bodies.ts";
 
@@ -53,20 +53,20 @@ function wantsEvents(query: QueryValues | undefined, accept = ""): boolean {
 
 function readSelection(query: QueryValues): ChangeSelection {
   if (query.has("filter"))
-    throw new Refusal(400, "Changes take no filter expression. Select them by kind, prefix, service or node.");
+    throw new HttpError(400, "Changes take no filter expression. Select them by kind, prefix, service or node.");
   const single = (name: string): string | undefined => {
     if (query.all(name).length > 1)
-      throw new Refusal(400, `Changes can be selected by one ${name} only. Make a request for each.`);
+      throw new HttpError(400, `Changes can be selected by one ${name} only. Make a request for each.`);
     return query.all(name)[0];
   };
   const isOff = (name: string): boolean => {
     const parsed = parseBool(query.get(name) || "true");
-    if ("error" in parsed) throw new Refusal(400, `Invalid ${name} ${goQuote(query.get(name))}: expected true or false`);
+    if ("error" in parsed) throw new HttpError(400, `Invalid ${name} ${goQuote(query.get(name))}: expected true or false`);
     return !parsed.value;
   };
   const last = single("last");
   if (last !== undefined && !/^\d{1,9}$/.test(last))
-    throw new Refusal(400, `Invalid last ${goQuote(last)}: expected a number of changes`);
+    throw new HttpError(400, `Invalid last ${goQuote(last)}: expected a number of changes`);
   return {
     kinds: query.has("kind") ? requireKinds(query.all("kind").flatMap((kinds) => kinds.split(","))) : undefined,
     prefix: single("prefix")?.replace(/^\//, ""),

@@ -8,13 +8,13 @@ import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import type { Decoded } from "../../../core/go/json-decode.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters, writeOptions } from "../query.ts";
-import { emptyReply, jsonBody, jsonReply, Refusal } from "../reply.ts";
+import { emptyReply, jsonBody, jsonReply, HttpError } from "../reply.ts";
 import { coordinateEntryJson } from "../shapes.ts";
 import { rendered, renderedList, withoutIndex } from "../shared.ts";
 
 export function coordinateRoutes(context: ApiContext): readonly Route[] {
   const refuseDisabled = (): void => {
-    if (context.agent.config.disableCoordinates) throw new Refusal(401, "Coordinate support disabled");
+    if (context.agent.config.disableCoordinates) throw new HttpError(401, "Coordinate support disabled");
   };
   return [
     {

@@ -7,7 +7,7 @@ import type { Millis } from "../../../core/types/ids.ts";
 import type { Json } from "../../../core/types/json.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { jsonReply, Refusal } from "../reply.ts";
+import { jsonReply, HttpError } from "../reply.ts";
 import { notSupported } from "./left-out.ts";
 
 const secondsMax = 300;
@@ -46,16 +46,16 @@ export function debugRoutes(context: ApiContext): readonly Route[] {
 async function serve(context: ApiContext, running: Set<string>, request: HttpRequest): Promise<HttpReply> {
   const { config } = context.agent;
   const name = request.rest;
-  if (!config.enableDebug && !config.acl.isEnabled) throw new Refusal(401, "ACL support disabled");
+  if (!config.enableDebug && !config.acl.isEnabled) throw new HttpError(401, "ACL support disabled");
   const names = [...profiles.keys()];
   if (name === "") return jsonReply(JSON.stringify(names), false);
   const profile = profiles.get(name);
-  if (profile === undefined) throw new Refusal(404, `Unknown profile: this agent has ${names.join(", ")}`);
+  if (profile === undefined) throw new HttpError(404, `Unknown profile: this agent has ${names.join(", ")}`);
   const seconds = Number(request.query.get("seconds") || profile.secondsByDefault);
-  if (!(seconds > 0 && seconds <= secondsMax)) throw new Refusal(400, `seconds must be above 0, and at most ${secondsMax}`);
+  if (!(seconds > 0 && seconds <= secondsMax)) throw new HttpError(400, `seconds must be above 0, and at most ${secondsMax}`);
   const profiler = await context.host?.profiler?.();
   if (profiler === undefined) throw notSupported(`${request.path} on this runtime`);
-  if (running.has(name)) throw new Refusal(409, `Another request records "${name}": try again when it has ended`);
+  if (running.has(name)) throw new HttpError(409, `Another request records "${name}": try again when it has ended`);
   running.add(name);
   const cancel = new CancelSource();
   const releases = [request.cancel, context.closing].map((parent) => abortWith(parent, cancel));

@@ -4,14 +4,14 @@ import type { UserEvent } from "../../../core/api/events.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
-import { callerOf, narrowedHeaders } from "../access.ts";
+import { callerOf, filteredHeaders } from "../access.ts";
 import { optionalBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64 } from "../../../core/go/numbers.ts";
 import { jsonArray, jsonBytes, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, parseWait, refuseUnprintableName, writeOptions } from "../query.ts";
-import { jsonReply, Refusal } from "../reply.ts";
+import { jsonReply, HttpError } from "../reply.ts";
 
 /**
  * The maximum size of a payload that is read. Gossip allows much less, and refuses a larger event
@@ -29,7 +29,7 @@ export function eventRoutes(context: ApiContext): readonly Route[] {
 }
 
 async function fire({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  if (request.rest === "") throw new Refusal(400, "Missing name");
+  if (request.rest === "") throw new HttpError(400, "Missing name");
   refuseUnprintableName(request, agent.config);
   const event = await agent.events.fire(
     {
@@ -51,7 +51,7 @@ async function list(context: ApiContext, request: HttpRequest): Promise<HttpRepl
   const name = request.query.get("name");
   let caller = await callerOf(agent, request);
   const named = (): readonly UserEvent[] => agent.events.list().filter((event) => name === "" || event.name === name);
-  const find = (): readonly UserEvent[] => named().filter((event) => caller.access.allows("event", "read", event.name));
+  const find = (): readonly UserEvent[] => named().filter((event) => caller.authorizer.allows("event", "read", event.name));
   // Indexes are not ordered here. There is a new event if the index differs.
   const isNews = (): boolean => indexOf(find()) !== seen;
   if (seen !== 0n && !isNews()) {
@@ -62,9 +62,9 @@ async function list(context: ApiContext, request: HttpRequest): Promise<HttpRepl
   }
   const events = find();
   // With a name, the header would tell whether that very event was fired.
-  const isNarrowed = name === "" && events.length < named().length;
+  const isFiltered = name === "" && events.length < named().length;
   const index = indexOf(events);
-  const headers = ["X-Consul-Index", String(index === 0n ? 1n : index), ...narrowedHeaders(caller, isNarrowed)];
+  const headers = ["X-Consul-Index", String(index === 0n ? 1n : index), ...filteredHeaders(caller, isFiltered)];
   return jsonReply(jsonArray(events, eventJson), isPretty(request, agent), 200, headers);
 }
 
@@ -73,7 +73,7 @@ function readIndex(request: HttpRequest): bigint {
   const given = request.query.get("index");
   if (given === "") return 0n;
   const parsed = parseUint64(given, 10);
-  if ("error" in parsed) throw new Refusal(400, "Invalid index");
+  if ("error" in parsed) throw new HttpError(400, "Invalid index");
   return BigInt(parsed.value);
 }
 

@@ -6,7 +6,7 @@ import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 import { jsonArray, type JsonList } from "../../../core/go/json-write.ts";
 import { type ReadParameters, readParameters, refuseNamespace } from "../query.ts";
-import { jsonBody, Refusal } from "../reply.ts";
+import { jsonBody, HttpError } from "../reply.ts";
 import { checkedInstanceJson, checkJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
 import { translation } from "./translate.ts";
@@ -112,6 +112,6 @@ function readPassing(request: HttpRequest): boolean {
   const given = request.query.get("passing");
   if (given === "") return true;
   const passing = parseBool(given);
-  if ("error" in passing) throw new Refusal(400, "Invalid value for ?passing");
+  if ("error" in passing) throw new HttpError(400, "Invalid value for ?passing");
   return passing.value;
 }

@@ -10,7 +10,7 @@ import type { Steps } from "../../../core/types/steps.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { type ReadParameters, readParameters, refuseNamespace } from "../query.ts";
-import { jsonBody, Refusal } from "../reply.ts";
+import { jsonBody, HttpError } from "../reply.ts";
 import { nodeInfoJson, nodeInfoParts } from "../shapes.ts";
 import { rendered, renderedList, renderedObject, withoutIndex, type RenderLong, renderers } from "../shared.ts";
 import { catalogOverview } from "./catalog-overview.ts";
@@ -108,9 +108,9 @@ function overview(context: ApiContext, request: HttpRequest, parameters: ReadPar
 
 async function topology(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const name = requiredName(request, "Missing service name");
-  if (!request.query.has("kind")) throw new Refusal(400, "Missing service kind");
+  if (!request.query.has("kind")) throw new HttpError(400, "Missing service kind");
   const kind = request.query.get("kind");
-  if (kind !== "" && kind !== "ingress-gateway") throw new Refusal(400, `Unsupported service kind ${goQuote(kind)}`);
+  if (kind !== "" && kind !== "ingress-gateway") throw new HttpError(400, `Unsupported service kind ${goQuote(kind)}`);
   const { config, store } = context.agent;
   // The page must also work without a leader.
   const options = { ...parameters.options, consistency: "stale" } as const;

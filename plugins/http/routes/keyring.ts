@@ -9,7 +9,7 @@ import { parseBool, atoi } from "../../../core/go/numbers.ts";
 import { bool, type DecodedFields, string, struct, uint8 } from "../../../core/go/json-decode.ts";
 import { jsonArray, jsonMap, jsonString, jsonStringMap } from "../../../core/go/json-write.ts";
 import { isPretty, readToken } from "../query.ts";
-import { emptyReply, jsonReply, Refusal } from "../reply.ts";
+import { emptyReply, jsonReply, HttpError } from "../reply.ts";
 
 export function keyringRoutes(context: ApiContext): readonly Route[] {
   return [
@@ -60,7 +60,7 @@ async function bodyOf(request: HttpRequest): Promise<DecodedFields> {
   try {
     return await readBody(request, body, { unknownFields: "refuse" });
   } catch (error) {
-    throw error instanceof Refusal ? new Refusal(error.status, `Bad request: ${error.message}`) : error;
+    throw error instanceof HttpError ? new HttpError(error.status, `Bad request: ${error.message}`) : error;
   }
 }
 
@@ -69,9 +69,9 @@ function readRelayFactor(request: HttpRequest): number | undefined {
   const text = request.query.get("relay-factor");
   if (text === "") return undefined;
   const parsed = atoi(text);
-  if ("error" in parsed) throw new Refusal(400, `Bad request: Error parsing relay factor: ${parsed.error}`);
+  if ("error" in parsed) throw new HttpError(400, `Bad request: Error parsing relay factor: ${parsed.error}`);
   if (parsed.value < 0 || parsed.value > relayFactorMax)
-    throw new Refusal(400, `Bad request: Invalid relay-factor: Relay factor must be in range: [0, ${relayFactorMax}]`);
+    throw new HttpError(400, `Bad request: Invalid relay-factor: Relay factor must be in range: [0, ${relayFactorMax}]`);
   return Number(parsed.value);
 }
 
@@ -79,9 +79,9 @@ function readLocalOnly(request: HttpRequest): boolean {
   const text = request.query.get("local-only");
   if (text === "") return false;
   const parsed = parseBool(text);
-  if ("error" in parsed) throw new Refusal(400, `Bad request: Error parsing local-only: ${parsed.error}`);
+  if ("error" in parsed) throw new HttpError(400, `Bad request: Error parsing local-only: ${parsed.error}`);
   if (parsed.value && request.method !== "GET")
-    throw new Refusal(400, "Bad request: Invalid use of local-only: local-only can only be set for list requests");
+    throw new HttpError(400, "Bad request: Invalid use of local-only: local-only can only be set for list requests");
   return parsed.value;
 }
 

@@ -6,7 +6,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty, readParameters, refuseNamespace, writeOptions } from "../query.ts";
-import { booleanReply, jsonBody, Refusal } from "../reply.ts";
+import { booleanReply, jsonBody, HttpError } from "../reply.ts";
 import { rendered } from "../shared.ts";
 
 export function kvHistoryRoutes(context: ApiContext): readonly Route[] {
@@ -48,8 +48,8 @@ function prefixOf({ query }: HttpRequest): string {
   const [prefix = "", ...more] = query.all("prefix");
   const isAll = query.has("all");
   if (isAll && !["", "true"].includes(query.get("all")))
-    throw new Refusal(400, `Invalid all ${goQuote(query.get("all"))}: it takes no value`);
+    throw new HttpError(400, `Invalid all ${goQuote(query.get("all"))}: it takes no value`);
   if (isAll ? query.has("prefix") : prefix === "" || more.length > 0)
-    throw new Refusal(400, "Name the keys either by one prefix, as in ?prefix=config/, or by ?all");
+    throw new HttpError(400, "Name the keys either by one prefix, as in ?prefix=config/, or by ?all");
   return prefix;
 }

@@ -12,7 +12,7 @@ import { parseUint64 } from "../../../core/go/numbers.ts";
 import { jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters, refuseNamespace, refuseUnprintableName, writeOptions } from "../query.ts";
 import type { QueryValues } from "../query-string.ts";
-import { booleanReply, jsonBody, Refusal } from "../reply.ts";
+import { booleanReply, jsonBody, HttpError } from "../reply.ts";
 import { kvJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
 
@@ -37,7 +37,7 @@ export function kvRoutes(context: ApiContext): readonly Route[] {
 type Parameters = ReturnType<typeof readParameters>;
 
 function requireKey(request: HttpRequest): string {
-  if (request.rest === "") throw new Refusal(400, "Missing key name");
+  if (request.rest === "") throw new HttpError(400, "Missing key name");
   return request.rest;
 }
 
@@ -67,7 +67,7 @@ function history(context: ApiContext, request: HttpRequest, parameters: Paramete
   refuseConflicts(query, [query.has("version") ? "version" : "history", "keys", "recurse"]);
   const version = query.has("version") ? versionOf(query.get("version")) : undefined;
   const raw = query.has("raw");
-  if (raw && version === undefined) throw new Refusal(400, "Only one version can be raw. Name it with ?version=.");
+  if (raw && version === undefined) throw new HttpError(400, "Only one version can be raw. Name it with ?version=.");
   return serveShared<"kvHistory">(context, request, {
     query: { kind: "kvHistory", key: requireKey(request), version },
     layout: raw ? "raw" : "",
@@ -87,7 +87,7 @@ function history(context: ApiContext, request: HttpRequest, parameters: Paramete
 
 function versionOf(text: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text);
-  throw new Refusal(400, `Invalid version ${goQuote(text)}: expected one of the numbers that ?history lists`);
+  throw new HttpError(400, `Invalid version ${goQuote(text)}: expected one of the numbers that ?history lists`);
 }
 
 const kvWithValue = (record: KvRecord): string => kvJson(record);
@@ -167,7 +167,7 @@ async function kvBody(context: ApiContext, request: HttpRequest): Promise<Bytes>
     return await request.body(kvMaxValueSize);
   } catch (error) {
     if (error instanceof AgentError && error.code === "too-large") {
-      throw new Refusal(413, `${error.message} See https://www.consul.io/docs/agent/options.html#kv_max_value_size.`);
+      throw new HttpError(413, `${error.message} See https://www.consul.io/docs/agent/options.html#kv_max_value_size.`);
     }
     throw error;
   }
@@ -191,7 +191,7 @@ async function applyKv({ agent }: ApiContext, request: HttpRequest, op: KvOp): P
 }
 
 function refuseConflicts(query: QueryValues, names: readonly string[]): void {
-  if (names.filter((name) => query.has(name)).length > 1) throw new Refusal(400, `Conflicting flags: ${query.encode()}`);
+  if (names.filter((name) => query.has(name)).length > 1) throw new HttpError(400, `Conflicting flags: ${query.encode()}`);
 }
 
 function uint64(text: string): number | bigint {

@@ -10,7 +10,7 @@ import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters } from "../query.ts";
-import { emptyReply, jsonReply, Refusal } from "../reply.ts";
+import { emptyReply, jsonReply, HttpError } from "../reply.ts";
 import { notSupported } from "./left-out.ts";
 
 export function operatorRoutes(context: ApiContext): readonly Route[] {
@@ -42,11 +42,11 @@ async function removePeer({ agent }: ApiContext, request: HttpRequest): Promise<
   const byId = query.has("id");
   const byAddress = query.has("address");
   if (!byId && !byAddress)
-    throw new Refusal(
+    throw new HttpError(
       400,
       "Bad request: Must specify either ?id with the server's ID or ?address with IP:port of peer to remove",
     );
-  if (byId && byAddress) throw new Refusal(400, "Bad request: Must specify only one of ?id or ?address");
+  if (byId && byAddress) throw new HttpError(400, "Bad request: Must specify only one of ?id or ?address");
   const where = await admit(agent, readParameters(request, agent).options, permissionsTo.operate);
   const peer = (await peersOf({ agent }, { ...where, consistency: "default" })).find((server) =>
     byId ? server.id === query.get("id") : server.address === query.get("address"),

@@ -5,7 +5,7 @@ import type { Selection } from "../../../core/catalog/queries.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpRequest } from "../route.ts";
 import { type ReadParameters, readNear, readNodeMeta } from "../query.ts";
-import { Refusal } from "../reply.ts";
+import { HttpError } from "../reply.ts";
 
 export function readSelection(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Selection {
   const near = readNear(request, context.agent);
@@ -34,6 +34,6 @@ export function readInstances<Through extends string>(
  * Returns the part of the path after the route. Throws 400 with the text `problem` if it is empty.
  */
 export function requiredName(request: HttpRequest, problem: string): string {
-  if (request.rest === "") throw new Refusal(400, problem);
+  if (request.rest === "") throw new HttpError(400, problem);
   return request.rest;
 }

@@ -13,7 +13,7 @@ import { any, custom, type DecodedFields, slice, string, struct, uint64 } from "
 import { JsonError } from "../../../core/go/json.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters, refuseNamespace, writeOptions } from "../query.ts";
-import { booleanReply, jsonBody, jsonReply, Refusal } from "../reply.ts";
+import { booleanReply, jsonBody, jsonReply, HttpError } from "../reply.ts";
 import { sessionJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
 import { requiredName } from "./selection.ts";
@@ -184,7 +184,7 @@ async function renew(context: ApiContext, request: HttpRequest): Promise<HttpRep
   const session = await find(context, id, options);
   // Also asked for a session that was not found: it may be hidden, and the answer a denial.
   if (!(await agent.store.renewSession(id, options)) || session === undefined)
-    throw new Refusal(404, `Session id '${id}' not found`);
+    throw new HttpError(404, `Session id '${id}' not found`);
   return jsonReply(`[${sessionJson(session)}]`, isPretty(request, agent));
 }
 

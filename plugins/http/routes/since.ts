@@ -11,7 +11,7 @@ import { callerOf, seesCheck } from "../access.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Method, Route } from "../route.ts";
 import { isPretty, readDatacenter, readParameters, refuseNamespace } from "../query.ts";
-import { jsonBody, jsonReply, Refusal } from "../reply.ts";
+import { jsonBody, jsonReply, HttpError } from "../reply.ts";
 import { rendered } from "../shared.ts";
 import { requiredName } from "./selection.ts";
 
@@ -27,7 +27,7 @@ export function sinceRoutes(context: ApiContext): readonly Route[] {
     async handle(request) {
       refuseNamespace(request);
       if (readDatacenter(request, agent) !== undefined)
-        throw new Refusal(400, "These are the checks of this agent. For another datacenter, use /v1/agent/on/NODE/check/.");
+        throw new HttpError(400, "These are the checks of this agent. For another datacenter, use /v1/agent/on/NODE/check/.");
       return jsonReply(await json(request, await callerOf(agent, request)), isPretty(request, agent));
     },
   });

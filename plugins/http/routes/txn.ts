@@ -24,7 +24,7 @@ import { bytes, type Decoded, type DecodedFields, decode, slice, string, struct,
 import { JsonError, readJson } from "../../../core/go/json.ts";
 import { indentJson, jsonArray, jsonPieces, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters, writeOptions } from "../query.ts";
-import { jsonBody, jsonHeaders, jsonReply, Refusal } from "../reply.ts";
+import { jsonBody, jsonHeaders, jsonReply, HttpError } from "../reply.ts";
 import { txnResultJson } from "../shapes.ts";
 import { joined, leaderHeaders } from "../shared.ts";
 
@@ -125,7 +125,7 @@ async function readOps(context: ApiContext, request: HttpRequest): Promise<reado
   const bytesMax = Math.max(limits.txnMaxReqLen, limits.kvMaxValueSize);
   const given = await decodeOps(request, bytesMax);
   if (given.length > txnOpsMax)
-    throw new Refusal(413, `Transaction contains too many operations (${given.length} > ${txnOpsMax})`);
+    throw new HttpError(413, `Transaction contains too many operations (${given.length} > ${txnOpsMax})`);
   return given.flatMap((op) => txnOp(op, limits.kvMaxValueSize, context.agent.config.datacenter));
 }
 
@@ -134,9 +134,9 @@ async function decodeOps(request: HttpRequest, bytesMax: number): Promise<readon
     const decoded = decode(txnOps, readJson(await request.body(bytesMax)), { unknownFields: "refuse" });
     return Array.isArray(decoded) ? (decoded as readonly Decoded[]).map((op) => fields(op) ?? {}) : [];
   } catch (error) {
-    if (error instanceof JsonError) throw new Refusal(400, `Failed to parse body: ${error.message}`);
+    if (error instanceof JsonError) throw new HttpError(400, `Failed to parse body: ${error.message}`);
     if (error instanceof AgentError && error.code === "too-large") {
-      throw new Refusal(413, `${error.message} See https://www.consul.io/docs/agent/options.html#txn_max_req_len.`);
+      throw new HttpError(413, `${error.message} See https://www.consul.io/docs/agent/options.html#txn_max_req_len.`);
     }
     throw error;
   }
@@ -161,7 +161,7 @@ function kvTxnOp(given: DecodedFields, valueBytesMax: number): TxnOp {
   const value = given["Value"] instanceof Uint8Array ? given["Value"] : emptyBytes;
   const key = text(given["Key"]);
   if (value.length > valueBytesMax)
-    throw new Refusal(413, `Value for key ${jsonString(key)} is too large (${value.length} > ${valueBytesMax} bytes)`);
+    throw new HttpError(413, `Value for key ${jsonString(key)} is too large (${value.length} > ${valueBytesMax} bytes)`);
   return {
     on: "kv",
     verb: text(given["Verb"]) as TxnKvVerb,

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { createClock } from "../../../adapters/node-api/clock.ts";
 import { NodeDirectory } from "../../../adapters/node-api/directory.ts";
-import { lightBeacon } from "../../../adapters/node-api/beacon.ts";
+import { openLivenessSocket } from "../../../adapters/node-api/beacon.ts";
 import { lockDirectory } from "../../../adapters/node-api/directory-lock.ts";
 import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/file-system.ts";
 import { NodeFileStore } from "../../../adapters/node-api/files.ts";
@@ -84,7 +84,7 @@ describe("the lock of a data directory", () => {
   it("of another container is left alone as long as somebody lives there, and taken over afterwards", () =>
     inTemporary(async (directory) => {
       const path = join(directory, "lock");
-      const other = await lightBeacon(directory, nodeFileSystem);
+      const other = await openLivenessSocket(directory, nodeFileSystem);
       // The lock has our own process id, but another namespace and another start time. Without the
       // beacon, it would count as left by an earlier process.
       await writeFile(path, `${process.pid} boot:1 pid:[1] ${other.name}\n`);

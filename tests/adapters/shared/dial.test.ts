@@ -65,7 +65,7 @@ describe("a connection to a name with several addresses", () => {
     const addresses = { "10.0.0.1": "silent", "10.0.0.2": "silent", "10.0.0.3": 10 } as const;
     const expected = ["0 try 10.0.0.1", "3000 try 10.0.0.2", "6000 try 10.0.0.3", "6010 connected 10.0.0.3"];
     assert.deepEqual(await dialled(addresses, { timeout: 9_000 }), expected);
-    assert.deepEqual(await dialled(addresses, { timeout: 30_000, patience: 9_000 }), expected);
+    assert.deepEqual(await dialled(addresses, { timeout: 30_000, waitMax: 9_000 }), expected);
   });
 
   it("fails in time, with the reason of the first address", async () => {

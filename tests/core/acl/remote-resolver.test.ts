@@ -35,7 +35,7 @@ function resolving(more: Partial<AclConfig> = {}) {
   /** The caller's level for "operator", or the code of the error. */
   const level = (given = secret) =>
     resolver.resolve(given).then(
-      ({ access }) => (["write", "read"] as const).find((action) => access.allows("operator", action)),
+      ({ authorizer }) => (["write", "read"] as const).find((action) => authorizer.allows("operator", action)),
       (error: AgentError) => error.code,
     );
   return { clock, servers, resolver, level };
@@ -54,7 +54,7 @@ describe("an agent that asks servers about tokens", () => {
 
   it("does not compile unchanged policies again", async () => {
     const { resolver } = resolving({ tokenTtl: 0 });
-    assert.equal((await resolver.resolve(secret)).access, (await resolver.resolve(secret)).access);
+    assert.equal((await resolver.resolve(secret)).authorizer, (await resolver.resolve(secret)).authorizer);
   });
 
   it("gives the old answer once more with async-cache", async () => {
@@ -110,7 +110,7 @@ describe("an agent that asks servers about tokens", () => {
     }
     servers.failure = "connection-closed";
     assert.equal(await level("x".repeat(100_000)), "permission-denied");
-    assert.equal((await resolver.resolve("guess")).access.allows("acl", "read"), false);
+    assert.equal((await resolver.resolve("guess")).authorizer.allows("acl", "read"), false);
   });
 
   it("refreshes a known token during a flood of guesses", async () => {

@@ -10,7 +10,7 @@ import { damaged, permissions, policyTexts } from "../../support/acl-rules.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
-const accessBy = (...texts: string[]) => callerWith(grantsWith(texts)).access;
+const accessBy = (...texts: string[]) => callerWith(grantsWith(texts)).authorizer;
 
 describe("the rules of a policy", () => {
   it("mean the same in HCL and JSON, in any order of policies, and when repeated", () => {
@@ -74,11 +74,13 @@ describe("an Access", () => {
     const names = ["", "a", "ab", "abc", "ac", "b", "A"].flatMap((name) => [name, `${name}z`]);
     fc.assert(
       fc.property(policyTexts, fc.constantFrom("allow", "deny"), ({ hcl }, defaultPolicy) => {
-        const { access } = callerWith(grantsWith([hcl]), defaultPolicy);
+        const { authorizer } = callerWith(grantsWith([hcl]), defaultPolicy);
         for (const { resource, action, name = "" } of permissions) {
           if (action !== "read" && action !== "list") continue;
-          const each = [`${name}z`, ...names].every((other) => !other.startsWith(name) || access.allows(resource, action, other));
-          assert.equal(access.allowsAll(resource, action, name), each, `${resource}:${action} ${name}`);
+          const each = [`${name}z`, ...names].every(
+            (other) => !other.startsWith(name) || authorizer.allows(resource, action, other),
+          );
+          assert.equal(authorizer.allowsAll(resource, action, name), each, `${resource}:${action} ${name}`);
         }
       }),
     );
@@ -92,7 +94,7 @@ describe("an Access", () => {
         `${head} { policy = "deny" }`,
       ]),
     ];
-    const ids = texts.flatMap((text) => [accessBy(text).id, callerWith(grantsWith([text]), "allow").access.id]);
+    const ids = texts.flatMap((text) => [accessBy(text).id, callerWith(grantsWith([text]), "allow").authorizer.id]);
     assert.equal(new Set(ids).size, ids.length);
   });
 
@@ -101,9 +103,9 @@ describe("an Access", () => {
   });
 
   it("allows nothing if a policy cannot be parsed", () => {
-    const { access } = callerWith(grantsWith(['key "a" { policy = "write" }', '{"key":']), "allow");
+    const { authorizer } = callerWith(grantsWith(['key "a" { policy = "write" }', '{"key":']), "allow");
     assert.deepEqual(
-      permissions.filter((permission) => access.decide(permission).isAllowed),
+      permissions.filter((permission) => authorizer.decide(permission).isAllowed),
       [],
     );
   });
@@ -112,7 +114,7 @@ describe("an Access", () => {
 describe("identities and templated policies", () => {
   it("count only in their datacenters", () => {
     for (const datacenter of ["dc1", "dc2"]) {
-      const { access } = callerWith(
+      const { authorizer } = callerWith(
         grantsWith([], {
           serviceIdentities: [{ service: "web", datacenters: [datacenter] }],
           nodeIdentities: [{ node: "n1", datacenter }],
@@ -120,12 +122,12 @@ describe("identities and templated policies", () => {
         }),
       );
       const allowed = [
-        access.allows("service", "write", "web-sidecar-proxy"),
-        access.allows("node", "write", "n1"),
-        access.allows("query", "read", "q"),
+        authorizer.allows("service", "write", "web-sidecar-proxy"),
+        authorizer.allows("node", "write", "n1"),
+        authorizer.allows("query", "read", "q"),
       ];
       assert.deepEqual(allowed, Array(3).fill(datacenter === "dc1"));
-      assert.equal(access.allows("service", "write", "web2"), false);
+      assert.equal(authorizer.allows("service", "write", "web2"), false);
     }
   });
 
@@ -144,8 +146,8 @@ describe("identities and templated policies", () => {
       "session",
     ] as const;
     const writes = (template: string): string => {
-      const { access } = callerWith(grantsWith([], { templatedPolicies: [{ template, name: "own", datacenters: [] }] }));
-      const allowed = (name: string) => resources.filter((resource) => access.allows(resource, "write", name)).join();
+      const { authorizer } = callerWith(grantsWith([], { templatedPolicies: [{ template, name: "own", datacenters: [] }] }));
+      const allowed = (name: string) => resources.filter((resource) => authorizer.allows(resource, "write", name)).join();
       return `${template}: ${allowed("own")} / ${allowed("other")}`.trim();
     };
     assert.deepEqual([...templates.keys()].map(writes), [

@@ -303,7 +303,7 @@ describe("a fetched value", () => {
     const loads: ((outcome: string | Promise<string>) => void)[] = [];
     const load = () => new Promise<string>((resolve) => loads.push(resolve));
     const ask = async (wait: number, staleIfError = hour) => {
-      const asked = cache.fetch("a", { maxAge: 0, staleIfError, patience: 500 }, load);
+      const asked = cache.fetch("a", { maxAge: 0, staleIfError, waitMax: 500 }, load);
       const answer = asked.then(({ value }) => value, String);
       await settle();
       await clock.advance(wait);

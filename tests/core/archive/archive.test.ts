@@ -3,7 +3,7 @@
  * leaving restores of earlier leaders behind.
  */
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import type { LeaderDuties } from "../../../core/agent/leader/leader.ts";
+import type { Leader } from "../../../core/agent/leader/leader.ts";
 import { leaderDuties } from "../../support/leader-duties.ts";
 import { Archives } from "../../../core/archive/archive.ts";
 import type { ServerStore } from "../../../core/agent/server/store.ts";
@@ -28,7 +28,7 @@ class World {
   readonly clock = new VirtualClock();
   readonly catalog = new Catalog();
   readonly written: Command[] = [];
-  readonly leader: LeaderDuties;
+  readonly leader: Leader;
   readonly snapshots: Archives;
   /** Called before each write. It refuses the write by throwing. */
   allow: (command: Command) => void = () => {};

@@ -4,7 +4,7 @@ import { type Change, defaultRetention, type Retention } from "../../../core/cat
 import type { Command, KvOp } from "../../../core/catalog/commands.ts";
 import { isDeletion } from "../../../core/catalog/kv-history.ts";
 import type { QueryOf } from "../../../core/catalog/queries.ts";
-import { Sight } from "../../../core/catalog/sight.ts";
+import { ResultFilter } from "../../../core/catalog/sight.ts";
 import { frame } from "../../../core/catalog/snapshot.ts";
 import { decodeInPlace } from "../../../core/codec/cbor.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
@@ -320,8 +320,8 @@ describe("a change of the leader", () => {
   it("is shown only to a reader who may see that node", () => {
     const { catalog } = remembering();
     const seen = (isShown: boolean) => {
-      const sight = new Sight({ shows: () => isShown, showsKeysBelow: () => isShown, secretMask: "" });
-      const read = (resets: boolean) => catalog.evaluate<"changes">({ kind: "changes", resets }, sight).answer;
+      const resultFilter = new ResultFilter({ shows: () => isShown, showsKeysBelow: () => isShown, secretMask: "" });
+      const read = (resets: boolean) => catalog.evaluate<"changes">({ kind: "changes", resets }, resultFilter).answer;
       return [false, true].map((resets) => read(resets).some(({ kind }) => kind === "leader"));
     };
     assert.deepEqual(

@@ -42,7 +42,7 @@ class World {
       this.apply(part);
       this.removedMax = Math.max(this.removedMax, before - rows());
     };
-    for (let parts = this.catalog.preludeTo(command); parts.length > 0; parts = this.catalog.preludeTo(command))
+    for (let parts = this.catalog.splitCommand(command); parts.length > 0; parts = this.catalog.splitCommand(command))
       for (const part of parts) apply(part);
     apply(command);
   }
@@ -75,7 +75,7 @@ describe("a session with many locks", () => {
 
   it("takes no lock once it has begun to end, and others get none of those that it has", () => {
     const world = withLocks(1000);
-    const [first] = world.catalog.preludeTo({ kind: "sessionDestroy", id, now: 0 });
+    const [first] = world.catalog.splitCommand({ kind: "sessionDestroy", id, now: 0 });
     assert.deepEqual(world.apply(first as Command), { kind: "took", effect: false });
     assert.equal(world.catalog.sizes.keys, 500);
     assert.equal(world.lock("new", id), false);

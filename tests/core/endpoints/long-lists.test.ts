@@ -3,7 +3,7 @@
  * must be the same as if they were handled at once.
  */
 import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
-import { ServerAnswers } from "../../../core/agent/client/answers.ts";
+import { ResponseDecoder } from "../../../core/agent/client/answers.ts";
 import type { Command } from "../../../core/catalog/commands.ts";
 import type { Query, QueryKind } from "../../../core/catalog/queries.ts";
 import { Fields } from "../../../core/codec/fields.ts";
@@ -192,14 +192,14 @@ describe("a long list that a client agent takes from a server", () => {
       turn();
     };
     const clock = Object.assign(new VirtualClock(), { monotonic: () => ++looks, soon });
-    const { rendered } = await new ServerAnswers(clock).rendered(method, collecting(query))(new ValueReader(sourceOf(reply)));
+    const { rendered } = await new ResponseDecoder(clock).rendered(method, collecting(query))(new ValueReader(sourceOf(reply)));
     assert.deepEqual([(rendered as { items: unknown[] }).items.length, (rendered as { index: number }).index], [3000, 9]);
     assert.ok(turns > 5, `${turns} turns`);
   });
 
   it("is refused when too much is arriving already, and holds nothing afterwards", async () => {
     const clock = new VirtualClock();
-    const answers = new ServerAnswers(clock, 1.5 * reply.length);
+    const answers = new ResponseDecoder(clock, 1.5 * reply.length);
     const slow = answers.rendered(method, collecting(query));
     let release: (rest: Bytes | undefined) => void = () => {};
     const rest = new Promise<Bytes | undefined>((resolve) => {

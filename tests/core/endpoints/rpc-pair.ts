@@ -6,7 +6,7 @@ import { ClientStore } from "../../../core/agent/client/store.ts";
 import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
 import { ServerCalls } from "../../../core/agent/client/calls.ts";
 import { ServerList } from "../../../core/agent/client/server-list.ts";
-import { SharedReads } from "../../../core/agent/server/shared-reads.ts";
+import { QueryCache } from "../../../core/agent/server/shared-reads.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/commands.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
@@ -45,7 +45,7 @@ export interface ServedCatalog extends CatalogStore {
 }
 
 export interface CatalogStore {
-  readonly shared: SharedReads;
+  readonly shared: QueryCache;
   readonly catalog: Catalog;
   readonly store: StoreApi;
   leading: boolean;
@@ -64,7 +64,7 @@ export function catalogStore(clock: Clock): CatalogStore {
   };
   const meta = (at: number) => ({ index: at, knownLeader: true, lastContact: 0 });
   const limits = { defaultWait: 300_000, maxWait: 600_000 };
-  const shared = new SharedReads({ catalog, clock, random: { ...random, uint32: () => 0 }, limits, meta });
+  const shared = new QueryCache({ catalog, clock, random: { ...random, uint32: () => 0 }, limits, meta });
   const check = ({ datacenter }: Partial<ReadOptions>): void => {
     if ((datacenter ?? "dc1") !== "dc1") throw new AgentError("no-datacenter", { message: "No path to datacenter" });
     if (!served.leading) throw new AgentError("no-leader", { message: "No cluster leader" });

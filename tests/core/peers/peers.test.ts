@@ -4,7 +4,7 @@
  */
 import { fc } from "../../support/property.ts";
 import { encodeFrame, FrameReader, frameType, Outbox } from "../../../core/peers/frames.ts";
-import { decodeFailure, encodeFailure, encodeHello, protocolVersion, type Report } from "../../../core/peers/greeting.ts";
+import { decodeFailure, encodeFailure, encodeHello, protocolVersion, type ServerStatus } from "../../../core/peers/greeting.ts";
 import { encode } from "../../../core/codec/cbor.ts";
 import { Peers } from "../../../core/peers/peers.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
@@ -172,7 +172,7 @@ async function side(
   more: {
     readonly datacenter?: string;
     readonly life?: string;
-    readonly report?: Partial<Report>;
+    readonly report?: Partial<ServerStatus>;
     readonly log?: (message: string) => void;
     readonly answer?: (from: string, body: Bytes) => Promise<Bytes>;
   } = {},
@@ -404,7 +404,7 @@ describe("the end of a server", () => {
 
 describe("another address for a voter", () => {
   /** The server a is connected to b, for which gossip then claims 10.0.0.3. */
-  async function claimed(report: Partial<Report>, others: readonly string[] = []) {
+  async function claimed(report: Partial<ServerStatus>, others: readonly string[] = []) {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2");
@@ -424,7 +424,7 @@ describe("another address for a voter", () => {
     assert.deepEqual([a.peers.addressOf("b"), a.resets, a.messages], [at("10.0.0.2"), ["b"], []]);
   });
 
-  const cases: readonly (readonly [string, Partial<Report>, string])[] = [
+  const cases: readonly (readonly [string, Partial<ServerStatus>, string])[] = [
     ["is taken if it has the log", {}, "10.0.0.3 connected"],
     ["is not taken with an empty log", { lastIndex: 0 }, "10.0.0.2 replaced"],
     ["is not taken with an older log", { lastIndex: 8 }, "10.0.0.2 replaced"],

@@ -6,7 +6,7 @@ import { fc } from "../../support/property.ts";
 import type { HardState, LogEntry } from "../../../core/ports/storage.ts";
 import { type Configuration, entryCommand, type RaftMessage } from "../../../core/raft/messages.ts";
 import { RaftMachine } from "../../../core/raft/raft.ts";
-import { type Held, type Recovered, recoveryTerm } from "../../../core/raft/recovery.ts";
+import { type StoredState, type Recovered, recoveryTerm } from "../../../core/raft/recovery.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { seededRandom } from "../../support/raft-driver.ts";
@@ -115,7 +115,7 @@ class Group {
 }
 
 /** Copied, because the machine must not see the array change. */
-const held = ({ hardState, entries }: Server): Held => ({ hardState, entries: entries.slice(), snapshot: undefined });
+const held = ({ hardState, entries }: Server): StoredState => ({ hardState, entries: entries.slice(), snapshot: undefined });
 const shown = (entries: readonly LogEntry[]): string[] =>
   entries.map(({ index, term, type, data }) => `${index}/${term}:${type === entryCommand ? text(data) : type}`);
 

@@ -54,7 +54,7 @@ describe("unauthenticated callers at the server port", () => {
     let handshakes = 0;
     const secure = () => Promise.reject(new Error(`handshake ${++handshakes} failed`));
     const limits = { connectionsPerClientMax: () => 1000, handshakeTimeout: 5000 };
-    const { world } = await serving(ping, { limits, gate: { secure, refusal: () => undefined, onChange() {} } });
+    const { world } = await serving(ping, { limits, acceptor: { secure, refusal: () => undefined, onChange() {} } });
     for (let number = 0; number < 400; number++) {
       const type = number % 2 === 0 ? firstByte.tls : firstByte.tlsInsecure;
       void world

@@ -2,7 +2,7 @@
 import { webcrypto } from "node:crypto";
 import type { Crypto } from "../../../core/ports/mod.ts";
 import { type CallOutcome, Calls, callBytesMax } from "../../../core/serf/calls.ts";
-import type { CallSlip } from "../../../core/serf/inputs.ts";
+import type { CallFragment } from "../../../core/serf/inputs.ts";
 import { type Bytes, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom, VirtualClock } from "../../support/virtual-clock.ts";
@@ -10,7 +10,7 @@ import { constantRandom, VirtualClock } from "../../support/virtual-clock.ts";
 class Pair {
   readonly clock = new VirtualClock();
   readonly served: Bytes[] = [];
-  readonly sent: CallSlip[] = [];
+  readonly sent: CallFragment[] = [];
   /** One delay for each copy that arrives of the fragment with this number. */
   delays: (count: number) => readonly number[] = () => [1];
   workTime = 0;
@@ -22,8 +22,8 @@ class Pair {
       clock: this.clock,
       random: constantRandom(0.3),
       crypto: { randomBytes: (length: number) => webcrypto.getRandomValues(new Uint8Array(length)) } as unknown as Crypto,
-      send: (slip) => {
-        const arriving = { ...slip, partner: name };
+      send: (fragment) => {
+        const arriving = { ...fragment, partner: name };
         for (const delay of this.delays(this.sent.push(arriving)))
           this.clock.after(delay, () => (name === "caller" ? this.callee : this.caller).receive(arriving));
       },
@@ -81,14 +81,14 @@ describe("a call", () => {
     const pair = new Pair();
     await pair.call();
     const recorded = pair.sent.filter(({ way }) => way === "ask");
-    for (const callee of [pair.callee, pair.member("callee")]) for (const slip of recorded) callee.receive(slip);
+    for (const callee of [pair.callee, pair.member("callee")]) for (const fragment of recorded) callee.receive(fragment);
     assert.equal(pair.served.length, 1);
   });
 
   it("gets no answer to a fragment that was cut off", async () => {
     const pair = new Pair();
     await pair.call();
-    const [first] = pair.sent.splice(0) as [CallSlip];
+    const [first] = pair.sent.splice(0) as [CallFragment];
     for (const length of first.payload.keys())
       pair.member("callee").receive({ ...first, payload: first.payload.slice(0, length) });
     assert.deepEqual(pair.sent, []);

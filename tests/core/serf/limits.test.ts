@@ -42,12 +42,12 @@ function machine(name = "self", lastByte = 1): SerfMachine {
   return made;
 }
 
-function tell(to: SerfMachine, message: SwimMessage, from = attacker): void {
+function emit(to: SerfMachine, message: SwimMessage, from = attacker): void {
   to.step(0, { kind: "datagram", from, message });
 }
 
 function tellSerf(to: SerfMachine, message: SerfMessage): void {
-  tell(to, { kind: "user", payload: encodeSerf(message) });
+  emit(to, { kind: "user", payload: encodeSerf(message) });
 }
 
 /**
@@ -55,7 +55,7 @@ function tellSerf(to: SerfMachine, message: SerfMessage): void {
  * answer.
  */
 function gossipOf(from: SerfMachine): readonly SwimMessage[] {
-  tell(from, { kind: "ping", sequence: 1, node: "", origin: undefined });
+  emit(from, { kind: "ping", sequence: 1, node: "", origin: undefined });
   return from.takePackets(1400).flatMap(({ parts }) => parts.map(decodeMessage));
 }
 
@@ -153,19 +153,19 @@ describe("Lamport clocks that somebody moved far ahead", () => {
     for (const time of [lamportMax, farthest, Number.MAX_SAFE_INTEGER]) {
       const [victim, other] = [machine("a", 1), machine("b", 2)];
       const payload = utf8("x");
-      tell(victim, aliveOf("b", 2));
+      emit(victim, aliveOf("b", 2));
       for (const member of [victim, other]) {
-        tell(member, aliveOf("c", 3));
+        emit(member, aliveOf("c", 3));
         tellSerf(member, { kind: "userEvent", time, name: "far", payload, coalesce: false });
         tellSerf(member, { kind: "join", time, node: "c" });
         tellSerf(member, { kind: "join", time, node: "stranger" });
-        tell(member, { kind: "dead", node: "c", incarnation: 1, from: "b" });
+        emit(member, { kind: "dead", node: "c", incarnation: 1, from: "b" });
         member.takeEvents();
       }
       // Fire the same event twice. Only their times tell them apart.
       for (let round = 0; round < 2; round++) victim.step(0, { kind: "userEvent", name: "deploy", payload, coalesce: false });
       victim.step(0, { kind: "forceLeave", node: "c", prune: false });
-      for (const message of gossipOf(victim)) if (message.kind === "user") tell(other, message);
+      for (const message of gossipOf(victim)) if (message.kind === "user") emit(other, message);
       assert.deepEqual(
         eventsOf(other, "user").map(({ name }) => name),
         ["deploy", "deploy"],
@@ -177,7 +177,7 @@ describe("Lamport clocks that somebody moved far ahead", () => {
       newcomer.step(0, { kind: "remoteState", state: victim.localState(true), joining: true });
       newcomer.takeEvents();
       victim.step(0, { kind: "userEvent", name: "later", payload, coalesce: false });
-      for (const message of gossipOf(victim)) if (message.kind === "user") tell(newcomer, message);
+      for (const message of gossipOf(victim)) if (message.kind === "user") emit(newcomer, message);
       assert.ok(
         eventsOf(newcomer, "user").some(({ name }) => name === "later"),
         `${time}`,
@@ -251,15 +251,15 @@ describe("incarnations near the end of their 32 bits", () => {
   it("an accusation of the highest that is believed can still be refuted, and that is believed", () => {
     const accused = machine("b", 2);
     const observer = machine();
-    tell(observer, aliveOf("b", 2));
+    emit(observer, aliveOf("b", 2));
     for (const incarnation of [last, last + 1, last + 2]) {
       const suspect = { kind: "suspect" as const, node: "b", incarnation, from: "evil" };
-      tell(observer, suspect);
+      emit(observer, suspect);
       assert.equal(observer.swim.member("b")?.condition, "suspect");
-      tell(accused, suspect);
+      emit(accused, suspect);
       const refutation = gossipOf(accused).find((message) => message.kind === "alive" && message.incarnation > incarnation);
       assert.ok(refutation !== undefined, `${incarnation}`);
-      tell(observer, refutation);
+      emit(observer, refutation);
       assert.equal(observer.swim.member("b")?.condition, "alive");
       assert.equal(observer.swim.member("b")?.incarnation, incarnation + 1);
     }
@@ -267,11 +267,11 @@ describe("incarnations near the end of their 32 bits", () => {
 
   it("a claim beyond it is not believed of anybody who does not stand there, nor an accusation", () => {
     const observer = machine();
-    tell(observer, aliveOf("b", 2));
-    tell(observer, aliveOf("b", 2, 0xffffffff));
-    tell(observer, { kind: "suspect", node: "b", incarnation: 0xffffffff, from: "evil" });
-    tell(observer, { kind: "dead", node: "b", incarnation: last + 1, from: "evil" });
-    tell(observer, aliveOf("c", 3, last + 1000));
+    emit(observer, aliveOf("b", 2));
+    emit(observer, aliveOf("b", 2, 0xffffffff));
+    emit(observer, { kind: "suspect", node: "b", incarnation: 0xffffffff, from: "evil" });
+    emit(observer, { kind: "dead", node: "b", incarnation: last + 1, from: "evil" });
+    emit(observer, aliveOf("c", 3, last + 1000));
     assert.deepEqual([observer.swim.member("b")?.condition, observer.swim.member("b")?.incarnation], ["alive", 1]);
     assert.equal(observer.swim.member("c"), undefined);
   });
@@ -285,33 +285,33 @@ describe("incarnations near the end of their 32 bits", () => {
     ]) {
       const accused = machine("b", 2);
       const observer = machine();
-      tell(observer, aliveOf("b", 2));
-      tell(accused, forged);
+      emit(observer, aliveOf("b", 2));
+      emit(accused, forged);
       // Gossip is sent repeatedly.
-      for (let round = 0; round < 2; round++) for (const message of gossipOf(accused)) tell(observer, message);
+      for (let round = 0; round < 2; round++) for (const message of gossipOf(accused)) emit(observer, message);
       const known = (): number => observer.swim.member("b")?.incarnation ?? 0;
-      tell(observer, { kind: "suspect", node: "b", incarnation: known(), from: "c" });
+      emit(observer, { kind: "suspect", node: "b", incarnation: known(), from: "c" });
       assert.equal(observer.swim.member("b")?.condition, "suspect");
-      tell(accused, { kind: "suspect", node: "b", incarnation: known(), from: "c" });
-      for (let round = 0; round < 2; round++) for (const message of gossipOf(accused)) tell(observer, message);
+      emit(accused, { kind: "suspect", node: "b", incarnation: known(), from: "c" });
+      for (let round = 0; round < 2; round++) for (const message of gossipOf(accused)) emit(observer, message);
       assert.equal(observer.swim.member("b")?.condition, "alive", JSON.stringify(forged));
       assert.equal(known(), accused.swim.member("b")?.incarnation);
       // A member at the very end of the accepted range is accepted again only after it was
       // forgotten.
       if (known() > last + 256) continue;
       const restarted = machine("b", 2);
-      tell(observer, { kind: "dead", node: "b", incarnation: known(), from: "c" });
+      emit(observer, { kind: "dead", node: "b", incarnation: known(), from: "c" });
       restarted.step(0, { kind: "remoteState", state: observer.localState(true), joining: true });
-      for (let round = 0; round < 2; round++) for (const message of gossipOf(restarted)) tell(observer, message);
+      for (let round = 0; round < 2; round++) for (const message of gossipOf(restarted)) emit(observer, message);
       assert.equal(observer.swim.member("b")?.condition, "alive", JSON.stringify(forged));
     }
   });
 
   it("who stands there is found dead as anybody is", () => {
     const observer = machine();
-    tell(observer, aliveOf("b", 2, last));
-    tell(observer, aliveOf("b", 2, last + 5));
-    tell(observer, { kind: "dead", node: "b", incarnation: last + 5, from: "c" });
+    emit(observer, aliveOf("b", 2, last));
+    emit(observer, aliveOf("b", 2, last + 5));
+    emit(observer, { kind: "dead", node: "b", incarnation: last + 5, from: "c" });
     assert.equal(observer.swim.member("b")?.condition, "dead");
   });
 });
@@ -320,15 +320,15 @@ describe("packets from oneself, as a mirror or a forger sends them", () => {
   it("change nothing about oneself, and do not confirm one's own accusations", () => {
     const self = machine();
     const own = { host: "10.0.0.1", port: 7946 };
-    tell(self, aliveOf("b", 2));
-    for (const message of gossipOf(self)) tell(self, message, own);
+    emit(self, aliveOf("b", 2));
+    for (const message of gossipOf(self)) emit(self, message, own);
     assert.equal(self.swim.member("self")?.incarnation, 1);
     const accusation = { kind: "suspect" as const, node: "b", incarnation: 1, from: "self" };
-    for (let at = 0; at < 5; at++) tell(self, accusation, own);
+    for (let at = 0; at < 5; at++) emit(self, accusation, own);
     assert.equal(self.swim.evidence.accusations("b").at(-1)?.confirmations.length, 0);
     // If the member itself had sent this message, it would mean that it leaves. But it has not sent
     // it.
-    tell(self, { kind: "dead", node: "self", incarnation: 1, from: "self" }, own);
+    emit(self, { kind: "dead", node: "self", incarnation: 1, from: "self" }, own);
     assert.equal(self.swim.member("self")?.condition, "alive");
     assert.equal(self.swim.member("self")?.incarnation, 2);
     self.step(0, { kind: "remoteState", state: self.localState(true) });
@@ -342,9 +342,9 @@ describe("addresses", () => {
     const self = machine();
     const from = { host: "fe80::1%eth0", port: 7946 };
     self.takePackets(1400);
-    tell(self, { kind: "ping", sequence: 1, node: "self", origin: undefined }, from);
+    emit(self, { kind: "ping", sequence: 1, node: "self", origin: undefined }, from);
     const address = Uint8Array.of(0xfe, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2);
-    tell(self, { kind: "ping", sequence: 2, node: "self", origin: { address, port: 7000, node: "b" } }, from);
+    emit(self, { kind: "ping", sequence: 2, node: "self", origin: { address, port: 7000, node: "b" } }, from);
     assert.deepEqual(
       self.takePackets(1400).map(({ to }) => to),
       [from, { host: "fe80::2", port: 7000 }],
@@ -353,9 +353,9 @@ describe("addresses", () => {
 
   it("that two members claim under one name are both named, and the first keeps it", () => {
     const self = machine();
-    tell(self, aliveOf("b", 2));
+    emit(self, aliveOf("b", 2));
     self.takeEvents();
-    tell(self, aliveOf("b", 3, 9));
+    emit(self, aliveOf("b", 3, 9));
     const told = eventsOf(self, "log").map(({ message }) => message);
     assert.ok(told.includes("memberlist: Conflicting address for b. Mine: 10.0.0.2:7946 Theirs: 10.0.0.3:7946"), told.join("\n"));
     assert.equal(self.swim.member("b")?.host, "10.0.0.2");

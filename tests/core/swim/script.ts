@@ -29,7 +29,7 @@
  */
 import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import type { SwimDelegate } from "../../../core/swim/delegate.ts";
-import type { Grounds } from "../../../core/swim/evidence.ts";
+import type { SuspicionCause } from "../../../core/swim/evidence.ts";
 import { formatIp } from "../../../core/go/ip.ts";
 import type { MemberClaim, MemberCondition, SwimMessage } from "../../../core/swim/messages.ts";
 import { type SwimInput, SwimMachine } from "../../../core/swim/swim.ts";
@@ -296,7 +296,7 @@ export class SwimScript {
   }
 }
 
-function groundsText(grounds: Grounds): string {
+function groundsText(grounds: SuspicionCause): string {
   if (grounds.kind !== "probe") return `heard by ${grounds.kind}`;
   const helpers = grounds.helpers.map(({ via, answer }) => ` ${via}:${answer}`).join("");
   return `probed at ${grounds.sentAt}ms for ${grounds.timeout}ms, helpers${helpers || " none"}, stream ${grounds.stream}, own health ${grounds.health}`;

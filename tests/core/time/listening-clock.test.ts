@@ -1,5 +1,5 @@
 /** The process's own pause is not read as the silence of others. */
-import { ListeningClock } from "../../../core/time/listening-clock.ts";
+import { PauseAwareClock } from "../../../core/time/listening-clock.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
@@ -18,7 +18,7 @@ class StoppableClock extends VirtualClock {
 
 function listening() {
   const real = new StoppableClock();
-  const clock = new ListeningClock(real);
+  const clock = new PauseAwareClock(real);
   const fired: number[] = [];
   return { real, clock, fired, after: (delay: number) => clock.after(delay, () => fired.push(delay)) };
 }

@@ -1,13 +1,13 @@
 /** The slots and the time that callers get before they have proved anything. */
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { meteredHandshake } from "../../../core/time/metered-handshake.ts";
-import { placesWithin, StrangerPlaces, TimeBudget } from "../../../core/time/strangers.ts";
+import { slotsWithin, UnauthenticatedSlots, TimeBudget } from "../../../core/time/strangers.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 describe("the slots of unauthenticated callers", () => {
   function evictedAfter(placesMax: number, arrivals: string): string {
-    const places = new StrangerPlaces(placesMax);
+    const places = new UnauthenticatedSlots(placesMax);
     const evicted: string[] = [];
     for (const name of arrivals.split(" ")) {
       const leave = places.take(name.charAt(0), () => void evicted.push(name));
@@ -20,7 +20,7 @@ describe("the slots of unauthenticated callers", () => {
   it("are taken from the source that has the most", () => assert.equal(evictedAfter(3, "m x1 x2 x3 x4 y"), "x1 x2 x3"));
   it("are not held by one that has proved itself", () => assert.equal(evictedAfter(2, "m! n! a b c"), "a"));
   it("leave most file descriptors to others", () => {
-    assert.deepEqual([placesWithin(1024, 4096), placesWithin(undefined, 4096)], [128, 4096]);
+    assert.deepEqual([slotsWithin(1024, 4096), slotsWithin(undefined, 4096)], [128, 4096]);
   });
 });
 

@@ -1,18 +1,18 @@
 /** Each wait ends exactly once, for whichever reason comes first, and leaves nothing behind. */
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { type Terms, type Waiter, Waiters } from "../../../core/time/waiters.ts";
+import { type WaitOptions, type Waiter, Waiters } from "../../../core/time/waiters.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 interface Entry {
-  readonly waiters: Set<Waiter<Entry, Terms, string>>;
+  readonly waiters: Set<Waiter<Entry, WaitOptions, string>>;
 }
 
 function world(waitersMax?: number) {
   const clock = new VirtualClock();
   const entry: Entry = { waiters: new Set() };
-  const waiters: Waiters<Entry, Terms, string> = new Waiters({
+  const waiters: Waiters<Entry, WaitOptions, string> = new Waiters({
     clock,
     waitersMax,
     onDue: (now) => {

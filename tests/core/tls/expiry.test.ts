@@ -21,7 +21,7 @@ describe("the expiry of a certificate", () => {
     assert.deepEqual(expiry.stats(), { tls: { cert_expires: "1970-02-10T00:00:00Z (in 40 days)" } });
     for (const days of [9.5, 10, 10.5, 11, 39.5, 40, 40.5]) {
       now = days * day;
-      expiry.tell();
+      expiry.emitMetrics();
       assert.equal(seconds, (40 - days) * 86_400);
     }
     assert.deepEqual(lines, ["10 warn", "11 warn", "39.5 warn", "40 error"]);

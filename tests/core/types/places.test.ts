@@ -1,8 +1,8 @@
-import { Places } from "../../../core/types/places.ts";
+import { FairSemaphore } from "../../../core/types/places.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 /** Takes slots for a client until it gets no more. Returns how many it got. */
-function fill(places: Places, client: string): number {
+function fill(places: FairSemaphore, client: string): number {
   let taken = 0;
   while (places.take(client)) taken++;
   return taken;
@@ -10,7 +10,7 @@ function fill(places: Places, client: string): number {
 
 describe("slots for which clients compete", () => {
   it("are at most half taken by one client, and each further one finds half of the rest", () => {
-    const places = new Places(1000);
+    const places = new FairSemaphore(1000);
     assert.deepEqual(
       ["a", "b", "c", "d"].map((client) => fill(places, client)),
       [500, 250, 125, 63],
@@ -18,7 +18,7 @@ describe("slots for which clients compete", () => {
   });
 
   it("that a client leaves can be taken again, by it and by others", () => {
-    const places = new Places(10);
+    const places = new FairSemaphore(10);
     const taken = fill(places, "a");
     for (let left = 0; left < taken; left++) places.leave("a");
     assert.equal(fill(places, "b"), taken);
@@ -26,7 +26,7 @@ describe("slots for which clients compete", () => {
 
   it("have a limit for each client, which may change", () => {
     let limit = 3;
-    const places = new Places(1000, () => limit);
+    const places = new FairSemaphore(1000, () => limit);
     assert.equal(fill(places, "a"), 3);
     assert.equal(fill(places, "b"), 3);
     limit = 5;

@@ -1,5 +1,5 @@
 import type { Permission } from "../../../core/acl/access.ts";
-import { Advice } from "../../../plugins/acl/advice.ts";
+import { AclExplainer } from "../../../plugins/acl/advice.ts";
 import { Denials, denialsPerTokenMax } from "../../../core/acl/denials.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { callerWith, grantsWith } from "../../support/acl-grants.ts";
@@ -8,7 +8,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
-const adviceFor = (...texts: string[]) => finish(Advice.about(callerWith(grantsWith(texts)), "dc1"));
+const adviceFor = (...texts: string[]) => finish(AclExplainer.about(callerWith(grantsWith(texts)), "dc1"));
 const key = (action: Permission["action"], name: string): Permission => ({ resource: "key", action, name });
 
 describe("an explanation", () => {
@@ -40,7 +40,9 @@ describe("an explanation", () => {
 
   it("points at an identity for another datacenter, and at a broken policy", () => {
     const caller = callerWith(grantsWith([], { nodeIdentities: [{ node: "n1", datacenter: "dc2" }] }));
-    const { Notes } = finish(finish(Advice.about(caller, "dc1")).explain({ resource: "node", action: "write", name: "n1" }));
+    const { Notes } = finish(
+      finish(AclExplainer.about(caller, "dc1")).explain({ resource: "node", action: "write", name: "n1" }),
+    );
     assert.deepEqual(Notes, ['The node identity "n1" has a rule for this, but counts only in dc2.']);
     assert.match(finish(adviceFor("{").explain(key("read", "a"))).Reason, /policy "p0" cannot be parsed/);
   });
@@ -53,10 +55,10 @@ describe("a suggestion", () => {
     fc.assert(
       fc.property(policyTexts, wishes, fc.constantFrom("allow", "deny"), ({ hcl }, denied, defaultPolicy) => {
         const before = callerWith(grantsWith([hcl]), defaultPolicy);
-        const { Rules, Notes } = finish(finish(Advice.about(before, "dc1")).suggest(denied));
-        const { access } = callerWith(grantsWith([hcl, Rules]), defaultPolicy);
-        const wanted = [...denied, ...permissions.filter((permission) => before.access.decide(permission).isAllowed)];
-        const lacking = wanted.filter((permission) => !access.decide(permission).isAllowed);
+        const { Rules, Notes } = finish(finish(AclExplainer.about(before, "dc1")).suggest(denied));
+        const { authorizer } = callerWith(grantsWith([hcl, Rules]), defaultPolicy);
+        const wanted = [...denied, ...permissions.filter((permission) => before.authorizer.decide(permission).isAllowed)];
+        const lacking = wanted.filter((permission) => !authorizer.decide(permission).isAllowed);
         assert.ok(lacking.length === 0 || Notes.length > 0, `${Rules}\n${JSON.stringify(lacking)}\n${Notes}`);
       }),
       { numRuns: 300 },

@@ -1,7 +1,7 @@
 /** The lifetime of roots and intermediates, in virtual time and with real certificates. */
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { certificates } from "../../../adapters/shared/certificates.ts";
-import { Authority } from "../../../plugins/connect/ca/authority.ts";
+import { CaProvider } from "../../../plugins/connect/ca/authority.ts";
 import { Ca } from "../../../plugins/connect/ca/ca.ts";
 import { leafValidity } from "../../../plugins/connect/ca/roots.ts";
 import { SigningLimit } from "../../../plugins/connect/ca/signing-limit.ts";
@@ -22,7 +22,7 @@ const lifetimes = { LeafCertTTL: "1h", IntermediateCertTTL: "4h" };
 class Leader {
   readonly catalog = new Catalog();
   readonly acl = { isEnabled: false, primaryDatacenter: "dc1" };
-  readonly authority: Authority;
+  readonly provider: CaProvider;
   readonly routine: CaRoutine;
   readonly #ca: Ca;
   #wake: (() => void) | undefined;
@@ -47,9 +47,9 @@ class Leader {
       store: { fresh: async () => {}, write },
       datacenters: { store: () => primary },
     };
-    this.authority = new Authority(options as never);
-    this.routine = new CaRoutine({ ...options, authority: this.authority } as never);
-    this.#ca = new Ca({ ...options, authority: this.authority } as never);
+    this.provider = new CaProvider(options as never);
+    this.routine = new CaRoutine({ ...options, provider: this.provider } as never);
+    this.#ca = new Ca({ ...options, provider: this.provider } as never);
   }
 
   async read() {
@@ -75,7 +75,7 @@ class Leader {
   }
   async rotate(): Promise<void> {
     const config = { ...lifetimes, PrivateKey: (await certificates.createKeys()).privateKey };
-    await this.authority.configure({ provider: "consul", config, isForced: false });
+    await this.provider.configure({ provider: "consul", config, isForced: false });
   }
   get record(): CaRecord {
     return this.catalog.ca!;
@@ -88,7 +88,7 @@ describe("the leader's work for the CA", () => {
     const leader = new Leader(clock);
     leader.routine.start();
     assert.deepEqual([clock.pending, leader.catalog.ca], [0, undefined]);
-    await leader.authority.prepare();
+    await leader.provider.prepare();
     await leader.rotate();
     const counts = () => [leader.record.retired.length, leader.record.root.intermediates.length, clock.pending];
     await clock.advance(1.9 * hour);
@@ -101,8 +101,8 @@ describe("the leader's work for the CA", () => {
     const clock = new VirtualClock();
     const primary = new Leader(clock);
     const secondary = new Leader(clock, primary);
-    await assert.rejects(secondary.authority.record(), /CA is uninitialized/);
-    await Promise.all([primary.authority.prepare(), secondary.authority.create()]);
+    await assert.rejects(secondary.provider.record(), /CA is uninitialized/);
+    await Promise.all([primary.provider.prepare(), secondary.provider.create()]);
     const own = secondary.record.root.id;
     secondary.routine.start();
     await primary.round(clock, 1000);
@@ -133,10 +133,10 @@ describe("the leader's work for the CA", () => {
     const clock = new VirtualClock();
     const primary = new Leader(clock);
     const secondary = new Leader(clock, primary);
-    await primary.authority.prepare();
+    await primary.provider.prepare();
     secondary.routine.start();
     await primary.round(clock, 1000);
-    const validity = () => leafValidity(secondary.authority.tools(), secondary.record);
+    const validity = () => leafValidity(secondary.provider.tools(), secondary.record);
     await clock.advance(3.5 * hour);
     assert.equal((await validity()).notAfter, (await certificates.describe(secondary.record.intermediate)).notAfter);
     await clock.advance(hour);
@@ -146,7 +146,7 @@ describe("the leader's work for the CA", () => {
   for (const source of ["log", "snapshot"])
     it(`completes a root from a ${source} of data format 1`, async () => {
       const clock = new VirtualClock();
-      const { root, key } = await new Leader(clock).authority.record();
+      const { root, key } = await new Leader(clock).provider.record();
       const early = { root: { id: root.id, keyId: root.keyId, clusterId: root.clusterId, cert: root.cert }, key };
       const leader = new Leader(clock);
       if (source === "log") leader.catalog.apply(1, { kind: "caCreate", ...early });

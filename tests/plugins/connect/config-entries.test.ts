@@ -100,8 +100,8 @@ describe("a token for one service", () => {
     it(`wakes from ${query.kind} when the entry of ${removed} is removed`, async () => {
       const rig = filled();
       const request = { key: "k", query, options, render: () => ({}) };
-      const { index: minIndex } = (await rig.guard.readShared<typeof query.kind, object>(request)).meta;
-      const waiting = rig.guard.readShared<typeof query.kind, object>(request, { minIndex, wait: 60_000 });
+      const { index: minIndex } = (await rig.aclStore.readShared<typeof query.kind, object>(request)).meta;
+      const waiting = rig.aclStore.readShared<typeof query.kind, object>(request, { minIndex, wait: 60_000 });
       await settle();
       rig.apply(remove(removed));
       await rig.clock.advance(1000);
@@ -111,12 +111,12 @@ describe("a token for one service", () => {
   it("cannot steer the proxies of a service whose name differs in case", async () => {
     const rig = new Rig();
     rig.grant("t", "service:DB:write");
-    await rig.guard.write(putDefaults("DB"), options);
+    await rig.aclStore.write(putDefaults("DB"), options);
     assert.deepEqual(rig.catalog.evaluate({ kind: "serviceConfig", name: "db", upstreams: ["db"] }).answer, {});
   });
 
   it("cannot resolve the defaults of another, nor pose as replication", async () => {
-    const { guard } = filled();
+    const { aclStore: guard } = filled();
     const resolve = (name: string) => guard.read({ kind: "serviceConfig", name, upstreams: [] }, options);
     await assert.rejects(resolve("db"), /Permission denied/);
     assert.deepEqual((await resolve("DB")).answer, {});

@@ -16,7 +16,7 @@ import type { QueryExecutor } from "../../../core/api/prepared-queries.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import dnsPacket from "dns-packet";
 import type { AgentConfig } from "../../../core/config/config.ts";
-import type { Eventually } from "../../../plugins/dns/eventually.ts";
+import type { MaybePromise } from "../../../plugins/dns/eventually.ts";
 import { Lookup } from "../../../plugins/dns/lookup.ts";
 import { addressRecord, recordType } from "../../../plugins/dns/records.ts";
 import type { Recursors } from "../../../plugins/dns/recursors.ts";
@@ -41,7 +41,7 @@ export interface Bench {
   readonly executor: QueryExecutor;
   /** The addresses that the recursor returns, by name. */
   readonly recursor: Map<string, readonly string[]>;
-  answer(packet: Bytes, transport: "udp" | "tcp"): Eventually<Bytes | undefined>;
+  answer(packet: Bytes, transport: "udp" | "tcp"): MaybePromise<Bytes | undefined>;
 }
 
 export function bench(random = constantRandom(0), { executesQueries = true } = {}): Bench {

@@ -12,7 +12,7 @@ import { LocalState } from "../../../core/agent/local/local.ts";
 import { Archives, ArchiveFiles } from "../../../core/archive/archive.ts";
 import { Registrations } from "../../../core/agent/local/registrations.ts";
 import { RoutedArchives } from "../../../core/archive/remote.ts";
-import { SharedReads } from "../../../core/agent/server/shared-reads.ts";
+import { QueryCache } from "../../../core/agent/server/shared-reads.ts";
 import { iterateChanges } from "../../../core/api/changes.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/commands.ts";
@@ -53,7 +53,7 @@ export interface AgentUnderTest {
   readonly agent: AgentApi & { config: AgentConfig };
   readonly catalog: Catalog;
   readonly clock: VirtualClock;
-  readonly shared: SharedReads;
+  readonly shared: QueryCache;
   /** The lines of the log that have the level "error". */
   readonly errors: string[];
   /** Writes a line to everyone who follows the log. */
@@ -81,7 +81,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     return result;
   };
   const meta = (at: number) => ({ index: at, knownLeader: leading, lastContact: 0 });
-  const shared = new SharedReads({ catalog, clock, random, limits: { defaultWait: 300_000, maxWait: 600_000 }, meta });
+  const shared = new QueryCache({ catalog, clock, random, limits: { defaultWait: 300_000, maxWait: 600_000 }, meta });
   const store = createStore({ catalog, shared, apply, clock, isLeading: () => leading });
   const local = createLocal(config, clock, logger, apply);
   const events: Events = new Events({
@@ -170,7 +170,7 @@ const rank = (level: LogLevel): number => ["trace", "debug", "info", "warn", "er
 
 interface StoreParts {
   readonly catalog: Catalog;
-  readonly shared: SharedReads;
+  readonly shared: QueryCache;
   readonly clock: VirtualClock;
   readonly apply: (command: Command) => CommandResult;
   readonly isLeading: () => boolean;

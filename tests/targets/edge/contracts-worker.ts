@@ -1,6 +1,6 @@
 /** Runs the contracts inside a Durable Object, and answers with their outcomes. */
 import type { ObjectState } from "../../../adapters/edge/platform.ts";
-import { SqlAgenda } from "../../../adapters/edge/sql-agenda.ts";
+import { SqlAlarms } from "../../../adapters/edge/sql-agenda.ts";
 import { sqlCells } from "../../../adapters/edge/sql-cells.ts";
 import { agendaContract } from "../../contract/agenda.ts";
 import { assert, it } from "../../support/harness.ts";
@@ -15,12 +15,12 @@ export class Contracts {
 
   async fetch(): Promise<Response> {
     const { storage } = this.#state;
-    agendaContract("workerd", () => new SqlAgenda(storage));
+    agendaContract("workerd", () => new SqlAlarms(storage));
     it("a start drops the alarms that have no owner", async () => {
-      const agenda = new SqlAgenda(storage);
-      for (const name of ["owned", "orphan"]) agenda.set(name, {});
-      await agenda.droppingUnclaimed(async () => agenda.get("owned"));
-      assert.deepEqual([agenda.get("owned"), agenda.get("orphan")], [{}, undefined]);
+      const alarms = new SqlAlarms(storage);
+      for (const name of ["owned", "orphan"]) alarms.set(name, {});
+      await alarms.droppingUnclaimed(async () => alarms.get("owned"));
+      assert.deepEqual([alarms.get("owned"), alarms.get("orphan")], [{}, undefined]);
     });
     return Response.json(await runWebContracts("workerd", async () => sqlCells(storage)));
   }

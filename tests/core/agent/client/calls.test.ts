@@ -13,7 +13,7 @@ const second = 1000;
  * Three servers. The one with the number `answers` answers. The others hold each call for `held`
  * and then end the connection.
  */
-function createCalls(held: Millis, answers: number, elsewhere = false) {
+function createCalls(held: Millis, answers: number, remote = false) {
   const clock = new VirtualClock();
   const order: KnownServer[] = ["s1", "s2", "s3"].map((name) => ({ name, address: { host: name, port: 8300 } }));
   const asked: string[] = [];
@@ -22,7 +22,7 @@ function createCalls(held: Millis, answers: number, elsewhere = false) {
       asked.push(host);
       const answer = asked.length === answers;
       return new Promise((resolve, reject) => {
-        const failure = elsewhere
+        const failure = remote
           ? new AgentError("connection-refused", { message: "rpc error getting client: refused" })
           : new AgentError("connection-closed", { message: "rpc error making call: EOF" });
         clock.after(held, () => (answer ? resolve(true) : reject(failure)));
@@ -38,7 +38,7 @@ function createCalls(held: Millis, answers: number, elsewhere = false) {
   } as unknown as ServerList;
   const logger = { log: () => {} } as unknown as Logger;
   const random = { uint32: () => 0, fork: () => random };
-  const refusal = elsewhere ? () => undefined : undefined;
+  const refusal = remote ? () => undefined : undefined;
   const calls = new ServerCalls({ client, servers, clock, random, logger, holdTimeout: () => 7 * second, refusal });
   const ask = (isRead: boolean) =>
     calls

@@ -1,4 +1,4 @@
-import { MergedReads } from "../../../../core/agent/client/merged-reads.ts";
+import { CoalescedReads } from "../../../../core/agent/client/merged-reads.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../../core/types/cancel.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -6,7 +6,7 @@ import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
 /** Each call answers with its own number. */
 function setUp() {
-  const reads = new MergedReads<number>(new VirtualClock());
+  const reads = new CoalescedReads<number>(new VirtualClock());
   const calls: { readonly cancel: Cancel | undefined; readonly resolve: (answer: number) => void }[] = [];
   return {
     calls,

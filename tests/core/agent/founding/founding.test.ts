@@ -3,22 +3,22 @@
  * attempt at a time, and others go on if the initiator is silent. tests/sim/founding.test.ts has
  * whole groups under faults.
  */
-import { Founding, type FoundingOptions } from "../../../../core/agent/founding/founding.ts";
-import { answerClaim, answerFounding, type MemberView } from "../../../../core/agent/founding/member.ts";
+import { Bootstrap, type BootstrapOptions } from "../../../../core/agent/founding/founding.ts";
+import { answerClaim, answerBootstrap, type MemberView } from "../../../../core/agent/founding/member.ts";
 import {
   type Attempt,
   compareBallots,
-  type FoundingAnswer,
-  type FoundingMessage,
-  readFoundingAnswer,
-  readFoundingMessage,
+  type BootstrapAnswer,
+  type BootstrapMessage,
+  readBootstrapAnswer,
+  readBootstrapMessage,
 } from "../../../../core/agent/founding/messages.ts";
 import {
   decodeRecord,
   emptyRecord,
   encodeRecord,
-  foundingName,
-  type FoundingRecord,
+  recordName,
+  type BootstrapRecord,
 } from "../../../../core/agent/founding/record.ts";
 import { encode, tryDecode } from "../../../../core/codec/cbor.ts";
 import type { Member } from "../../../../core/api/cluster.ts";
@@ -49,18 +49,18 @@ const founding = (by: string, ids: string, number = 1): Attempt => ({
 
 interface Asked {
   readonly to: string;
-  readonly message: FoundingMessage;
-  readonly answer: (answer: FoundingAnswer) => void;
+  readonly message: BootstrapMessage;
+  readonly answer: (answer: BootstrapAnswer) => void;
 }
 
 /** A server in a pool of `pool`. Records what it asks, and what it bootstraps. */
-async function server(self: string, pool = "abc", more: Partial<FoundingOptions> & { readonly hasData?: boolean } = {}) {
+async function server(self: string, pool = "abc", more: Partial<BootstrapOptions> & { readonly hasData?: boolean } = {}) {
   const clock = new VirtualClock();
   const founded: string[] = [];
   const asked: Asked[] = [];
   const seen = { pool };
   const { hasData = false } = more;
-  const founder = new Founding({
+  const proposer = new Bootstrap({
     clock,
     random: constantRandom(),
     logger: silent,
@@ -68,28 +68,28 @@ async function server(self: string, pool = "abc", more: Partial<FoundingOptions>
     nodeId: self,
     config: { datacenter: "dc1", bootstrapExpect: 3, readReplica: false },
     members: { members: () => seen.pool.split("").map(member) },
-    group: { hasData, found: (servers) => founded.push(servers.map(({ id }) => id).join("")) },
+    raft: { hasData, bootstrap: (servers) => founded.push(servers.map(({ id }) => id).join("")) },
     requests: {
       ask: (to, { message }) =>
-        new Promise((resolve) => asked.push({ to, message: message as FoundingMessage, answer: resolve })),
+        new Promise((resolve) => asked.push({ to, message: message as BootstrapMessage, answer: resolve })),
     },
     ...more,
   });
-  await founder.load();
-  founder.start(() => {});
+  await proposer.load();
+  proposer.start(() => {});
   await settle();
   /** Answers all open questions in their order. Returns them. */
-  const reply = async (answer: (asked: Asked) => FoundingAnswer): Promise<string> => {
+  const reply = async (answer: (asked: Asked) => BootstrapAnswer): Promise<string> => {
     const questions = asked.splice(0);
     for (const question of questions) question.answer(answer(question));
     await settle();
     return questions.map(({ to, message }) => `${message.kind} ${to}`).join(", ");
   };
-  return { clock, founder, founded, asked, seen, reply };
+  return { clock, proposer, founded, asked, seen, reply };
 }
 
-const enrolled: FoundingAnswer = { kind: "enrolled", others: [] };
-const accepted: FoundingAnswer = { kind: "accepted" };
+const enrolled: BootstrapAnswer = { kind: "enrolled", others: [] };
+const accepted: BootstrapAnswer = { kind: "accepted" };
 
 describe("a server that bootstraps a cluster", () => {
   it("asks all others to enrol, then a majority to agree, and bootstraps", async () => {
@@ -175,7 +175,7 @@ describe("a server that bootstraps a cluster", () => {
     const store = files();
     const first = await server("a", "abc", { files: store });
     await first.reply(() => enrolled);
-    first.founder.stop();
+    first.proposer.stop();
     const second = await server("a", "abc", { files: store });
     assert.equal(second.asked[0]?.message.founding.number, 1);
     await second.reply(() => enrolled);
@@ -187,7 +187,7 @@ describe("a server that bootstraps a cluster", () => {
 describe("a server whose initiator is silent", () => {
   const orphan = async () => {
     const one = await server("b");
-    await one.founder.answer("a", { kind: "enrol", founding: founding("a", "abc") });
+    await one.proposer.answer("a", { kind: "enrol", founding: founding("a", "abc") });
     await one.clock.advance(4900);
     assert.equal(one.asked.length, 0);
     await one.clock.advance(200);
@@ -195,12 +195,12 @@ describe("a server whose initiator is silent", () => {
   };
 
   it("has the bootstrap attempt declared void, when nobody of a majority agreed to it", async () => {
-    const { reply, founded, founder } = await orphan();
-    const promised: FoundingAnswer = { kind: "promised", accepted: undefined };
+    const { reply, founded, proposer } = await orphan();
+    const promised: BootstrapAnswer = { kind: "promised", accepted: undefined };
     assert.equal(await reply(() => promised), "prepare a, prepare c");
     await reply(() => accepted);
     assert.deepEqual(founded, []);
-    assert.deepEqual(founder.enrolledWith, []);
+    assert.deepEqual(proposer.enrolledWith, []);
   });
 
   it("bootstraps in its place, when one did", async () => {
@@ -211,19 +211,19 @@ describe("a server whose initiator is silent", () => {
   });
 
   it("waits for a majority, however long it takes", async () => {
-    const { asked, founded, clock, founder } = await orphan();
+    const { asked, founded, clock, proposer } = await orphan();
     for (let times = 0; times < 20; times++) {
       for (const { answer } of asked.splice(0)) answer({ kind: "noted" });
       await clock.advance(10_000);
     }
     assert.deepEqual(founded, []);
-    assert.equal(founder.enrolledWith.length, 3);
+    assert.equal(proposer.enrolledWith.length, 3);
   });
 
   it("learns from one that is not of it that it failed", async () => {
-    const { reply, founded, founder } = await orphan();
+    const { reply, founded, proposer } = await orphan();
     await reply(() => ({ kind: "refused", highest: 7, hasData: false }));
-    assert.deepEqual([founded.length, founder.enrolledWith.length], [0, 0]);
+    assert.deepEqual([founded.length, proposer.enrolledWith.length], [0, 0]);
   });
 });
 
@@ -253,8 +253,8 @@ describe("on a disk or a network that is slower than any timeout, a server", () 
       writes++;
       return store.put(name, bytes);
     };
-    const { founder, clock, asked } = await server("b", "abc", { files: { ...store, put } });
-    await founder.answer("a", { kind: "enrol", founding: founding("a", "abc") });
+    const { proposer, clock, asked } = await server("b", "abc", { files: { ...store, put } });
+    await proposer.answer("a", { kind: "enrol", founding: founding("a", "abc") });
     await clock.advance(60_000);
     const ballots = new Set(asked.map(({ message }) => JSON.stringify("ballot" in message && message.ballot)));
     assert.deepEqual([...ballots], ['{"round":1,"by":"b"}']);
@@ -264,16 +264,16 @@ describe("on a disk or a network that is slower than any timeout, a server", () 
   it("stores a promise once, however often it is asked for it", async () => {
     const of = founding("a", "abc");
     const ballot = { round: 1, by: "c" };
-    const messages: readonly FoundingMessage[] = [
+    const messages: readonly BootstrapMessage[] = [
       { kind: "enrol", founding: of },
       { kind: "prepare", founding: of, ballot },
       { kind: "accept", founding: of, ballot, outcome: "void" },
     ];
     let record = emptyRecord;
     for (const message of messages) {
-      const once = answerFounding(record, message, { hasData: false, othersThan: () => [] });
+      const once = answerBootstrap(record, message, { hasData: false, othersThan: () => [] });
       assert.notEqual(once.record, record);
-      const again = answerFounding(once.record, message, { hasData: false, othersThan: () => [] });
+      const again = answerBootstrap(once.record, message, { hasData: false, othersThan: () => [] });
       assert.equal(again.record, once.record, message.kind);
       assert.equal(again.answer.kind, once.answer.kind);
       record = once.record;
@@ -283,8 +283,8 @@ describe("on a disk or a network that is slower than any timeout, a server", () 
 
 describe("what a server promised", () => {
   const free: MemberView = { hasData: false, othersThan: () => [] };
-  const enrol = (record: FoundingRecord, to: Attempt, view = free) =>
-    answerFounding(record, { kind: "enrol", founding: to }, view);
+  const enrol = (record: BootstrapRecord, to: Attempt, view = free) =>
+    answerBootstrap(record, { kind: "enrol", founding: to }, view);
 
   it("binds it to one bootstrap attempt, until that is void", () => {
     const first = enrol(emptyRecord, founding("a", "abc"));
@@ -292,7 +292,7 @@ describe("what a server promised", () => {
     assert.equal(enrol(first.record, founding("a", "abc")).answer.kind, "enrolled");
     const second = enrol(first.record, founding("d", "bde", 5));
     assert.deepEqual(second.answer, { kind: "refused", highest: 5, hasData: false });
-    const { record } = answerFounding(second.record, { kind: "voided", founding: founding("a", "abc") }, free);
+    const { record } = answerBootstrap(second.record, { kind: "voided", founding: founding("a", "abc") }, free);
     assert.equal(enrol(record, founding("d", "bde", 5)).answer.kind, "refused", "what it refused it never enrols in");
     assert.equal(enrol(record, founding("d", "bde", 6)).answer.kind, "enrolled");
   });
@@ -315,24 +315,24 @@ describe("what a server promised", () => {
   it("is not taken back for a lower ballot", () => {
     const of = founding("a", "abc");
     const { record } = enrol(emptyRecord, of);
-    const prepared = answerFounding(record, { kind: "prepare", founding: of, ballot: { round: 1, by: "b" } }, free);
+    const prepared = answerBootstrap(record, { kind: "prepare", founding: of, ballot: { round: 1, by: "b" } }, free);
     assert.deepEqual(prepared.answer, { kind: "promised", accepted: undefined });
-    const late: FoundingMessage = { kind: "accept", founding: of, ballot: { round: 0, by: "a" }, outcome: "found" };
-    assert.deepEqual(answerFounding(prepared.record, late, free).answer, { kind: "behind", promised: { round: 1, by: "b" } });
+    const late: BootstrapMessage = { kind: "accept", founding: of, ballot: { round: 0, by: "a" }, outcome: "found" };
+    assert.deepEqual(answerBootstrap(prepared.record, late, free).answer, { kind: "behind", promised: { round: 1, by: "b" } });
     assert.ok(compareBallots({ round: 1, by: "c" }, { round: 1, by: "b" }) > 0);
   });
 
   it("is heard from servers of the set only, each for itself", async () => {
-    const { founder } = await server("b");
+    const { proposer } = await server("b");
     const of = founding("a", "abc");
-    await assert.rejects(founder.answer("c", { kind: "enrol", founding: of }), { code: "bad-request" });
-    await assert.rejects(founder.answer("d", { kind: "voided", founding: of }), { code: "bad-request" });
-    await assert.rejects(founder.answer("a", { kind: "enrol", founding: founding("a", "acd") }), { code: "bad-request" });
+    await assert.rejects(proposer.answer("c", { kind: "enrol", founding: of }), { code: "bad-request" });
+    await assert.rejects(proposer.answer("d", { kind: "voided", founding: of }), { code: "bad-request" });
+    await assert.rejects(proposer.answer("a", { kind: "enrol", founding: founding("a", "acd") }), { code: "bad-request" });
   });
 });
 
 describe("the file of promises", () => {
-  const full: FoundingRecord = {
+  const full: BootstrapRecord = {
     highest: 3,
     claimed: ["x"],
     enrolment: {
@@ -357,10 +357,10 @@ describe("the file of promises", () => {
   });
 
   it("stops the start of a server without data when it is corrupt, and says what to do", async () => {
-    const store = files(new Map([[foundingName, new Uint8Array(20)]]));
+    const store = files(new Map([[recordName, new Uint8Array(20)]]));
     await assert.rejects(server("a", "abc", { files: store }), /raft\/founding in the data directory is corrupt/);
-    const { founder } = await server("a", "abc", { files: store, hasData: true });
-    await assert.rejects(founder.answer("b", { kind: "enrol", founding: founding("b", "abc") }), {
+    const { proposer } = await server("a", "abc", { files: store, hasData: true });
+    await assert.rejects(proposer.answer("b", { kind: "enrol", founding: founding("b", "abc") }), {
       code: "storage-failed",
     });
   });
@@ -369,15 +369,15 @@ describe("the file of promises", () => {
 describe("messages about a bootstrap attempt", () => {
   it("come back as they went out; anything else is none", () => {
     const of = founding("a", "ab");
-    const messages: FoundingMessage[] = [
+    const messages: BootstrapMessage[] = [
       { kind: "enrol", founding: of },
       { kind: "prepare", founding: of, ballot: { round: 1, by: "b" } },
       { kind: "accept", founding: of, ballot: { round: 0, by: "a" }, outcome: "found" },
       { kind: "voided", founding: of },
     ];
-    for (const message of messages) assert.deepEqual(readFoundingMessage(tryDecode(encode(message))?.value), message);
+    for (const message of messages) assert.deepEqual(readBootstrapMessage(tryDecode(encode(message))?.value), message);
     for (const bad of [undefined, { kind: "prepare", founding: of }, { kind: "enrol", founding: { ...of, by: "c" } }])
-      assert.equal(readFoundingMessage(bad), undefined);
+      assert.equal(readBootstrapMessage(bad), undefined);
   });
 
   it("are none, whatever they are", () => {
@@ -388,9 +388,9 @@ describe("messages about a bootstrap attempt", () => {
           fc.uint8Array().map((bytes) => tryDecode(bytes)?.value),
         ),
         (value) => {
-          readFoundingMessage(value);
-          readFoundingAnswer(value);
-          const message = readFoundingMessage({ kind: "accept", founding: value, ballot: value, outcome: value });
+          readBootstrapMessage(value);
+          readBootstrapAnswer(value);
+          const message = readBootstrapMessage({ kind: "accept", founding: value, ballot: value, outcome: value });
           return message === undefined;
         },
       ),

@@ -1,5 +1,5 @@
 /** Which server initiates the bootstrap, and with which others, given what each server sees. */
-import { decideFounding } from "../../../../core/agent/founding/set.ts";
+import { decideBootstrap } from "../../../../core/agent/founding/set.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { members } from "../described.ts";
 
@@ -19,7 +19,7 @@ describe("founding", () => {
   ];
   for (const [name, seen, more, expected] of cases)
     it(`${name}: ${expected}`, () => {
-      const decision = decideFounding({
+      const decision = decideBootstrap({
         self: "a",
         expect: 3,
         datacenter: "dc1",

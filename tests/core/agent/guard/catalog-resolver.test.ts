@@ -28,7 +28,7 @@ describe("a server's resolver", () => {
       });
       const readable = resolver
         .resolve(secret)
-        .then(({ access }) => (["acl", "agent"] as const).filter((kind) => access.allows(kind, "read")));
+        .then(({ authorizer }) => (["acl", "agent"] as const).filter((kind) => authorizer.allows(kind, "read")));
       assert.match(await readable.then(String, messageOf), outcome);
     });
   }

@@ -96,7 +96,7 @@ describe("the ACL layer decides about a command:", () => {
     it(title, async () => {
       const rig = rigWith(rules);
       const before = rig.catalog.lastIndex;
-      const said = await rig.guard
+      const said = await rig.aclStore
         .write(command, asT)
         .then(
           (result) => (result.kind === "txn" ? result.errors[0]?.what : result.kind === "rejected" ? result.message : undefined),
@@ -119,7 +119,7 @@ describe("a registration of the caller's own names enters the log once, and then
     it(`${title} is denied, and changes no row and no index`, async () => {
       const rig = rigWith(rules);
       const [before, entries] = [state(rig), rig.catalog.lastIndex];
-      await assert.rejects(rig.guard.write(command, asT), denial);
+      await assert.rejects(rig.aclStore.write(command, asT), denial);
       assert.deepEqual(state(rig), before);
       assert.equal(rig.catalog.lastIndex, entries + 1);
     });
@@ -127,7 +127,7 @@ describe("a registration of the caller's own names enters the log once, and then
 
   it("a service in place of one that the caller may write, too, is written", async () => {
     const rig = rigWith("node:n1:write service_prefix::write");
-    assert.deepEqual(await rig.guard.write(inPlaceOfDb, asT), { kind: "done" });
+    assert.deepEqual(await rig.aclStore.write(inPlaceOfDb, asT), { kind: "done" });
     assert.equal(rig.catalog.rows.service("n1", "db")?.service, "web");
   });
 });
@@ -151,12 +151,12 @@ describe("the ACL layer", () => {
     rig.grant("u", "key_prefix:a/:read");
     rig.grant("v", "key_prefix:b/:read");
     const { rendered } = await rig.read("t", list);
-    assert.equal(rig.guard.sharedNow(rig.keyOf(list), "default", "u")?.rendered, rendered);
+    assert.equal(rig.aclStore.sharedNow(rig.keyOf(list), "default", "u")?.rendered, rendered);
     const key = { kind: "kvGet", key: "b/1" } as const;
     await rig.read("v", key);
-    for (const token of ["v", "", "unknown"]) assert.equal(rig.guard.sharedNow(rig.keyOf(list), "default", token), undefined);
+    for (const token of ["v", "", "unknown"]) assert.equal(rig.aclStore.sharedNow(rig.keyOf(list), "default", token), undefined);
     for (const token of ["t", "u"]) {
-      assert.equal(rig.guard.sharedNow(rig.keyOf(key), "default", token), undefined);
+      assert.equal(rig.aclStore.sharedNow(rig.keyOf(key), "default", token), undefined);
       await assert.rejects(rig.read(token, key), new RegExp(`'id-${token}' lacks permission 'key:read'`));
     }
   });
@@ -190,8 +190,8 @@ describe("the ACL layer", () => {
     async function outcomes(get: TxnOp, ...past: Command[]) {
       const rig = rigWith("key:a/1:write service:web:read");
       rig.apply(...past);
-      const { answer, meta } = await rig.guard.read({ kind: "txnRead", ops: [get] }, asT);
-      return [answer, meta.isNarrowed, await rig.guard.write(txn(get, kvOp("set", "a/1")), asT)];
+      const { answer, meta } = await rig.aclStore.read({ kind: "txnRead", ops: [get] }, asT);
+      return [answer, meta.isFiltered, await rig.aclStore.write(txn(get, kvOp("set", "a/1")), asT)];
     }
     for (const get of gets) assert.deepEqual(await outcomes(get), await outcomes(get, removal()));
   });
@@ -200,15 +200,15 @@ describe("the ACL layer", () => {
     const rig = rigWith("");
     rig.apply(...Array.from({ length: 2000 }, (_, at) => onN1("n1", { service: serviceFields(`s${at}`) })));
     const command: Command = { ...removal(), premises: [["node", "n1", "", "n1"]] };
-    const parts = rig.catalog.preludeTo(command);
+    const parts = rig.catalog.splitCommand(command);
     assert.equal(rig.apply(registration("N1"), ...parts)?.kind, "rejected");
-    assert.deepEqual(rig.catalog.preludeTo(command), []);
+    assert.deepEqual(rig.catalog.splitCommand(command), []);
   });
 
   it("does not let a filter look at hidden rows", async () => {
     const filter = 'Services.Service == "db"';
     const dump = async (rules: string) =>
-      (await rigWith(rules).guard.read<"nodeDump">({ kind: "nodeDump", filter }, asT)).answer.length;
+      (await rigWith(rules).aclStore.read<"nodeDump">({ kind: "nodeDump", filter }, asT)).answer.length;
     assert.deepEqual([await dump("node:n1:read"), await dump("node:n1:read service:db:read")], [0, 1]);
     const { rendered } = await rigWith("service:db:read").read("t", { kind: "services", filter: 'Node == "n1"' });
     assert.deepEqual(rendered.answer, []);
@@ -220,7 +220,7 @@ describe("the ACL layer", () => {
     rig.apply(...Array.from({ length: 2500 }, (_, at) => set(`a/${at}`)), deleteTree("a/"));
     const query = { kind: "changes", after: { index: rig.catalog.lastIndex - 1 } } as const;
     const kinds = async (token: string) =>
-      (await rig.guard.read<"changes">(query, { ...asT, token })).answer.map(({ kind }) => kind);
+      (await rig.aclStore.read<"changes">(query, { ...asT, token })).answer.map(({ kind }) => kind);
     assert.deepEqual([await kinds("t"), await kinds("u")], [["horizon", "tree"], ["horizon"]]);
   });
 
@@ -237,7 +237,7 @@ describe("the ACL layer", () => {
     rig.grant("w", 'acl = "write"');
     rig.grant("old", "", { expires: rig.clock.wall() });
     const secrets = async (token: string) =>
-      (await rig.guard.read<"aclTokens">({ kind: "aclTokens" }, { ...asT, token })).answer.map(({ secret }) => secret);
+      (await rig.aclStore.read<"aclTokens">({ kind: "aclTokens" }, { ...asT, token })).answer.map(({ secret }) => secret);
     assert.deepEqual(
       [await secrets("w"), await secrets("t")],
       [
@@ -253,7 +253,7 @@ describe("the ACL layer", () => {
   it("keeps a local token in its datacenter (CVE-2020-13170)", async () => {
     const rig = rigWith("");
     rig.grant("local", "", { isLocal: true });
-    for (const token of ["t", "local", "local-there"]) await rig.guard.write(set("k"), { token, datacenter: "dc2" });
+    for (const token of ["t", "local", "local-there"]) await rig.aclStore.write(set("k"), { token, datacenter: "dc2" });
     assert.deepEqual(rig.sent, ["t", "", "local-there"]);
   });
 
@@ -261,10 +261,10 @@ describe("the ACL layer", () => {
     const rig = rigWith("key:a/1:write");
     rig.apply({ kind: "kvHistorySet", prefix: "a/", isEnabled: true });
     rig.grant("u", "key:a/1:write", { description: `${"x".repeat(127)}😀` });
-    await rig.guard.write({ ...set("a/1", "2"), author: "forged" } as Command, asT);
-    await rig.guard.write(txn(kvOp("delete", "a/1")), { token: "u" });
+    await rig.aclStore.write({ ...set("a/1", "2"), author: "forged" } as Command, asT);
+    await rig.aclStore.write(txn(kvOp("delete", "a/1")), { token: "u" });
     rig.apply(set("a/1", "3"));
-    for (const value of ["4", "5", "6"]) await rig.guard.write(set("a/1", value), asT);
+    for (const value of ["4", "5", "6"]) await rig.aclStore.write(set("a/1", value), asT);
     const copy = rig.peer().catalog;
     const authors = copy.evaluate({ kind: "kvHistory", key: "a/1" }).answer.map(({ author }) => author);
     assert.deepEqual(authors, ["id-t", "id-t", "id-t", undefined, "x".repeat(127), "id-t", undefined]);

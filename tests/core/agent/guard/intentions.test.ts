@@ -47,11 +47,12 @@ describe("intentions", () => {
 
   it("of db cannot be changed with the permission to DB", async () => {
     const rig = filled();
-    for (const command of byNames("db")) await assert.rejects(rig.guard.write(command, { token: "upper" }), /Permission denied/);
+    for (const command of byNames("db"))
+      await assert.rejects(rig.aclStore.write(command, { token: "upper" }), /Permission denied/);
     const before = rig.catalog.evaluate({ kind: "intentions" });
-    for (const command of byNames("DB")) await rig.guard.write(command, { token: "upper" });
+    for (const command of byNames("DB")) await rig.aclStore.write(command, { token: "upper" });
     assert.deepEqual(rig.catalog.evaluate({ kind: "intentions" }), before);
-    await rig.guard.write(putIntention("c", "* => DB"), { token: "upper" });
+    await rig.aclStore.write(putIntention("c", "* => DB"), { token: "upper" });
     assert.equal(idsIn(rig), "b,a,c");
     const check = { kind: "intentionCheck", source: endOf("x"), destination: endOf("db"), defaultAction: "allow" } as const;
     assert.equal(rig.catalog.evaluate<"intentionCheck">(check).answer, true);
@@ -60,7 +61,7 @@ describe("intentions", () => {
   it("are matched only with a permission to every name, and form entries only with one to the destination", async () => {
     const rig = filled();
     await assert.rejects(rig.read("web", matchOf("web", "db")), /'intention:read' on "db"/);
-    const found = await rig.guard.read<"intentions">(
+    const found = await rig.aclStore.read<"intentions">(
       { kind: "intentions", isForEntries: true },
       { consistency: "default", token: "web" },
     );

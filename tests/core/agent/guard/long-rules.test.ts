@@ -20,7 +20,9 @@ async function compiling() {
   const config = { datacenter: "dc1", acl: { defaultPolicy: "deny" } as AclConfig };
   const store = { isFresh: () => true, fresh: async () => {}, hasLeader: () => true };
   const resolver = new CatalogResolver({ clock, catalog, crypto, config, store });
-  const outcome = resolver.resolve("long").then(({ access }) => `allowed: ${access.allows("key", "read", "k999")}`, String);
+  const outcome = resolver
+    .resolve("long")
+    .then(({ authorizer }) => `allowed: ${authorizer.allows("key", "read", "k999")}`, String);
   await resolver.resolve("short");
   assert.ok(reads > 0);
   assert.equal(resolver.resolveNow("long"), undefined);

@@ -139,9 +139,13 @@ describe("for random permissions and catalogs, the ACL layer", () => {
           const wanted = expected(rig, rights, query);
           await rig.read("all", query);
           assert.deepEqual((await rig.read("t", query)).rendered.answer, wanted);
-          assert.deepEqual(rig.guard.sharedNow<{ answer: unknown }>(rig.keyOf(query), "default", "t")?.rendered.answer, wanted);
-          assert.deepEqual((await rig.guard.read<QueryKind>(query, { consistency: "stale", token: "t" })).answer, wanted);
-          if (!rig.catalog.isLong(query)) assert.deepEqual(rig.guard.readNow<QueryKind>(query, "default", "t")?.answer, wanted);
+          assert.deepEqual(
+            rig.aclStore.sharedNow<{ answer: unknown }>(rig.keyOf(query), "default", "t")?.rendered.answer,
+            wanted,
+          );
+          assert.deepEqual((await rig.aclStore.read<QueryKind>(query, { consistency: "stale", token: "t" })).answer, wanted);
+          if (!rig.catalog.isLong(query))
+            assert.deepEqual(rig.aclStore.readNow<QueryKind>(query, "default", "t")?.answer, wanted);
         }
       }),
       { numRuns: 60 },
@@ -179,7 +183,7 @@ describe("for random permissions and catalogs, the ACL layer", () => {
       fc.asyncProperty(anyRights, anyPast, async (given, past) => {
         const rig = rigWith(narrowed(given));
         const ask = (peer: Rig) =>
-          Promise.all(lists.map((query) => peer.guard.read<QueryKind>(query, { consistency: "stale", token: "t" })));
+          Promise.all(lists.map((query) => peer.aclStore.read<QueryKind>(query, { consistency: "stale", token: "t" })));
         const mayShow = (row?: object) =>
           row !== undefined && spellingsOf(row).some((node) => isVisible(given, { ...row, node }));
         let before = await ask(rig.peer());
@@ -213,7 +217,7 @@ describe("for random permissions and catalogs, the ACL layer", () => {
         for (const [at, command] of tried.filter(({ kind }) => kind !== "sessionCreate").entries()) {
           rig.ahead.push(...others.slice(at, at + 3));
           const index = rig.catalog.lastIndex + rig.ahead.length;
-          await Promise.allSettled([rig.guard.write(command, { token: "t" })]);
+          await Promise.allSettled([rig.aclStore.write(command, { token: "t" })]);
           if (rig.catalog.lastIndex > index) changes.push(...rig.catalog.evaluate({ kind: "changes", after: { index } }).answer);
         }
         const may = (kind: string, name: string) => levelOf(rights, kind, name) === "write";
@@ -254,6 +258,6 @@ describe("a long answer", () => {
       await settle();
       rig.apply(set(key));
     }
-    assert.deepEqual((await waiting).meta, { ...meta, index: rig.catalog.lastIndex, isNarrowed: true });
+    assert.deepEqual((await waiting).meta, { ...meta, index: rig.catalog.lastIndex, isFiltered: true });
   });
 });

@@ -7,8 +7,8 @@ import { Denials } from "../../../../core/acl/denials.ts";
 import { hashSecret } from "../../../../core/acl/secrets.ts";
 import { roleAcl } from "../../../../core/agent/guard/acl.ts";
 import { CatalogResolver } from "../../../../core/agent/guard/catalog-resolver.ts";
-import { GuardedStore } from "../../../../core/agent/guard/guard.ts";
-import { SharedReads } from "../../../../core/agent/server/shared-reads.ts";
+import { AclStore } from "../../../../core/agent/guard/guard.ts";
+import { QueryCache } from "../../../../core/agent/server/shared-reads.ts";
 import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
 import { StoreMetrics } from "../../../../core/agent/server/store-metrics.ts";
 import { readKey } from "../../../../core/api/read-key.ts";
@@ -46,9 +46,9 @@ export const hcl = (short: string): string => short.replace(/(\w+):(\S*):(\w+)/g
 export class Rig {
   readonly clock = new VirtualClock();
   readonly catalog = new Catalog();
-  readonly shared: SharedReads;
+  readonly shared: QueryCache;
   readonly store: ServerStore;
-  readonly guard: GuardedStore;
+  readonly aclStore: AclStore;
   /** The tokens of the writes that went to another datacenter. */
   readonly sent: (string | undefined)[] = [];
   /** These enter the log after the ACL layer's next decision, and ahead of its command. */
@@ -60,7 +60,7 @@ export class Rig {
     const { clock, catalog } = this;
     const config = { datacenter: "dc1", acl: { defaultPolicy: "deny", ...acl } as AclConfig };
     const limits = { defaultWait: waitMillis, maxWait: waitMillis };
-    this.shared = new SharedReads({ catalog, clock, limits, random: constantRandom(), meta: (index) => store.meta(index) });
+    this.shared = new QueryCache({ catalog, clock, limits, random: constantRandom(), meta: (index) => store.meta(index) });
     const leading = { isLeader: () => true, leaseValid: () => true, leader: () => "me", lastContact: () => 0 };
     const store = new ServerStore({
       budget: { admit: (command: Command) => command },
@@ -81,7 +81,7 @@ export class Rig {
     this.store = store;
     const parts = { clock, crypto, catalog, config, store };
     const resolver = new CatalogResolver(parts);
-    this.guard = new GuardedStore({ ...parts, resolver, acl: roleAcl(resolver, new Denials(clock)) });
+    this.aclStore = new AclStore({ ...parts, resolver, acl: roleAcl(resolver, new Denials(clock)) });
   }
 
   /** Applies one batch without the ACL layer. Returns the last result. */
@@ -112,7 +112,7 @@ export class Rig {
   }
 
   read(token: string, query: Query, minIndex = 0) {
-    return this.guard.readShared<QueryKind, { readonly answer: unknown; readonly isLong: boolean }>(
+    return this.aclStore.readShared<QueryKind, { readonly answer: unknown; readonly isLong: boolean }>(
       {
         key: this.keyOf(query),
         query,

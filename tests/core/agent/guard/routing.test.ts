@@ -30,13 +30,16 @@ describe("prepared queries, config entries and intentions", () => {
   });
 
   it("are shown by the reader's permissions, and without captured tokens", async () => {
-    const { guard } = filled();
-    const queries = await guard.read<"preparedQueries">({ kind: "preparedQueries" }, as("t"));
+    const { aclStore } = filled();
+    const queries = await aclStore.read<"preparedQueries">({ kind: "preparedQueries" }, as("t"));
     assert.equal(queries.answer.map(({ id, token }) => `${id} ${token}`).join(), "q <hidden>");
-    const entries = await guard.read<"configEntries">({ kind: "configEntries", entryKind: "" }, as("t"));
+    const entries = await aclStore.read<"configEntries">({ kind: "configEntries", entryKind: "" }, as("t"));
     assert.equal(entries.answer.map(({ entry }) => entry.Name).join(), "web");
-    await assert.rejects(guard.read({ kind: "configEntry", entryKind: "service-defaults", name: "DB" }, as("t")), /service:read/);
-    assert.equal((await guard.read<"intentions">({ kind: "intentions" }, as("t"))).answer.map(({ id }) => id).join(), "a");
+    await assert.rejects(
+      aclStore.read({ kind: "configEntry", entryKind: "service-defaults", name: "DB" }, as("t")),
+      /service:read/,
+    );
+    assert.equal((await aclStore.read<"intentions">({ kind: "intentions" }, as("t"))).answer.map(({ id }) => id).join(), "a");
   });
 
   it("are denied with the reader's own accessor and the permission, but without the hidden name", async () => {
@@ -50,13 +53,13 @@ describe("prepared queries, config entries and intentions", () => {
       for (const token of ["first", "second"]) {
         rig.grant(token, "key:a:read");
         const message = `Permission denied: token with AccessorID 'id-${token}' lacks permission '${resource}:read'`;
-        await assert.rejects(rig.guard.read(query, as(token)), { message });
-        await assert.rejects(rig.guard.readShared({ key: query.kind, query, options: as(token), render }), { message });
+        await assert.rejects(rig.aclStore.read(query, as(token)), { message });
+        await assert.rejects(rig.aclStore.readShared({ key: query.kind, query, options: as(token), render }), { message });
       }
   });
 
   it("are written only with permissions to all that they replace or name", async () => {
-    const { guard } = filled();
+    const { aclStore } = filled();
     const denied: readonly Command[] = [
       putDefaults("DB"),
       { kind: "configEntryPut", entry: { Kind: "service-resolver", Name: "web", Redirect: { Service: "db" } } },
@@ -64,8 +67,8 @@ describe("prepared queries, config entries and intentions", () => {
       { ...putQuery("q", { name: "own" }), mode: "update" },
       { kind: "intentionDelete", id: "a" },
     ];
-    for (const command of denied) await assert.rejects(guard.write(command, as("t")), /Permission denied/);
-    assert.deepEqual(await guard.write(putQuery("own"), as("t")), { kind: "stored", id: "own" });
+    for (const command of denied) await assert.rejects(aclStore.write(command, as("t")), /Permission denied/);
+    assert.deepEqual(await aclStore.write(putQuery("own"), as("t")), { kind: "stored", id: "own" });
   });
 });
 
@@ -73,7 +76,7 @@ describe("a secondary datacenter", () => {
   it("passes an entry to the primary one, without a local token", async () => {
     const rig = new Rig({ primaryDatacenter: "dc0" });
     rig.grant("local", "service:web:write", { isLocal: true });
-    await rig.guard.write(putDefaults("web"), as("local"));
+    await rig.aclStore.write(putDefaults("web"), as("local"));
     assert.deepEqual(rig.sent, [""]);
   });
 
@@ -83,8 +86,8 @@ describe("a secondary datacenter", () => {
     const parts = {
       clock: secondary.clock,
       store: secondary.store,
-      group: secondary.store,
-      datacenters: { store: () => primary.guard },
+      raft: secondary.store,
+      datacenters: { store: () => primary.aclStore },
     };
     const round = (token: string) =>
       tableCopy(parts, copiedIntentions, { ...as(token), datacenter: "", cancel: new CancelSource() }).update();

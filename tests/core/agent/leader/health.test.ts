@@ -3,7 +3,7 @@
  * harm.
  */
 import { fc } from "../../../support/property.ts";
-import { type HealthView, HealthWatch, judgeHealth } from "../../../../core/agent/leader/health.ts";
+import { type HealthView, HealthWatch, computeHealth } from "../../../../core/agent/leader/health.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import { type RaftStats, raftStatsCall, statusHandlers } from "../../../../core/endpoints/status.ts";
 import type { AutopilotSettings } from "../../../../core/catalog/records.ts";
@@ -11,7 +11,12 @@ import { Fields } from "../../../../core/codec/fields.ts";
 import { decode as unpack, encode as pack, Malformed } from "../../../../core/codec/msgpack.ts";
 import type { ClusterApi, Member } from "../../../../core/api/cluster.ts";
 import type { RpcCall } from "../../../../core/rpc/server.ts";
-import { decodeAutopilot, decodeGroupHealth, encodeAutopilot, encodeGroupHealth } from "../../../../core/endpoints/autopilot.ts";
+import {
+  decodeAutopilot,
+  decodeClusterHealth,
+  encodeAutopilot,
+  encodeClusterHealth,
+} from "../../../../core/endpoints/autopilot.ts";
 import { fromHex, toHex } from "../../../../core/types/bytes.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -75,7 +80,7 @@ const withStats = (id: string, stats: RaftStats | undefined): Partial<HealthView
 
 describe("the health of a group", () => {
   it("where all is well tolerates the loss of what is above a majority", () => {
-    const { healthy, failureTolerance, servers } = judgeHealth(view());
+    const { healthy, failureTolerance, servers } = computeHealth(view());
     assert.deepEqual([healthy, failureTolerance], [true, 1]);
     assert.deepEqual(servers?.[1], {
       id: "b",
@@ -103,25 +108,25 @@ describe("the health of a group", () => {
     ["is not known to gossip", { members: [memberOf("a", "alive"), memberOf("b", "alive")] }],
   ] as const)
     it(`is bad, and tolerates nothing more, where one of three ${problem}`, () => {
-      const { healthy, failureTolerance, servers } = judgeHealth(view(changes));
+      const { healthy, failureTolerance, servers } = computeHealth(view(changes));
       assert.deepEqual([healthy, failureTolerance, servers?.map((server) => server.healthy)], [false, 0, [true, true, false]]);
     });
 
   it("counts servers without a vote for health, not for tolerance", () => {
     const servers = view().servers.map((server) => ({ ...server, voter: server.id !== "c" }));
-    assert.equal(judgeHealth(view({ servers })).failureTolerance, 0);
-    assert.equal(judgeHealth(view({ servers, ...withStats("c", undefined) })).healthy, false);
+    assert.equal(computeHealth(view({ servers })).failureTolerance, 0);
+    assert.equal(computeHealth(view({ servers, ...withStats("c", undefined) })).healthy, false);
   });
 
   it("of a server that is in touch may be older by the time between two heartbeats", () => {
-    assert.ok(judgeHealth(view({ ...withStats("c", { ...well, lastContact: 900 }), contactGrace: 1000 })).healthy);
+    assert.ok(computeHealth(view({ ...withStats("c", { ...well, lastContact: 900 }), contactGrace: 1000 })).healthy);
   });
 
   it("says since when, and restarts only where it changes", () => {
-    const before = judgeHealth(view()).servers ?? [];
+    const before = computeHealth(view()).servers ?? [];
     const changes = withStats("c", { ...well, lastTerm: 2 });
     const since = (now: number, changed: Partial<HealthView>) =>
-      judgeHealth(view({ before, now, ...changed })).servers?.map(({ stableSince }) => stableSince);
+      computeHealth(view({ before, now, ...changed })).servers?.map(({ stableSince }) => stableSince);
     assert.deepEqual(since(9000, {}), [5000, 5000, 5000]);
     assert.deepEqual(since(9000, changes), [5000, 5000, 9000]);
     assert.deepEqual(since(9000, withStats("c", undefined)), [5000, 5000, undefined]);
@@ -138,7 +143,7 @@ function watchOver(raftStats: (id: string) => Promise<RaftStats>): { readonly cl
     config: { datacenter: "dc1", raftMultiplier: 1, devMode: false },
     currentConfig: () => ({ autopilot: { ...settings, maxTrailingLogs: 250, minQuorum: 0 } }),
     catalog: { autopilot: undefined },
-    group: { servers: () => servers, lastIndex, lastTerm },
+    raft: { servers: () => servers, lastIndex, lastTerm },
     identities: { servers: () => members },
     calls: { raftStats: ({ id }) => raftStats(id) },
   });
@@ -178,10 +183,10 @@ describe("a leader's watch over the health of its group", () => {
 });
 
 describe("what real Consul agents are told", () => {
-  const health = judgeHealth(view(withStats("c", undefined)));
+  const health = computeHealth(view(withStats("c", undefined)));
 
   it("comes back as it was told", () => {
-    assert.deepEqual(decodeGroupHealth(unpack(pack(encodeGroupHealth(health)))), health);
+    assert.deepEqual(decodeClusterHealth(unpack(pack(encodeClusterHealth(health)))), health);
     const record = { ...settings, maxTrailingLogs: 2n ** 64n - 1n, lastContactThreshold: 0.001, createIndex: 4, modifyIndex: 9 };
     assert.deepEqual(decodeAutopilot(new Fields(unpack(pack(encodeAutopilot(record))))), record);
   });
@@ -199,7 +204,7 @@ describe("what real Consul agents are told", () => {
     const told = (stableSince: number | undefined): string => {
       const [server] = health.servers ?? [];
       assert.ok(server !== undefined);
-      const written = unpack(pack(encodeGroupHealth({ ...health, servers: [{ ...server, stableSince }] })));
+      const written = unpack(pack(encodeClusterHealth({ ...health, servers: [{ ...server, stableSince }] })));
       const [first] = new Fields(written).list("Servers");
       return toHex(new Fields(first ?? null).bytes("StableSince") ?? new Uint8Array(0));
     };
@@ -207,14 +212,14 @@ describe("what real Consul agents are told", () => {
     assert.equal(told(Date.UTC(2026, 10, 20, 16, 38, 7, 987)), "010000000ee2926e6f3ad46cc0ffff");
     const recorded = fromHex("010000000ee2926e6f3af9e19e0000");
     const answer = new Map([["Servers", [new Map([["StableSince", recorded as Uint8Array]])]]]);
-    assert.equal(Math.floor((decodeGroupHealth(answer as never).servers?.[0]?.stableSince ?? 0) / 1000), 1_795_192_687);
+    assert.equal(Math.floor((decodeClusterHealth(answer as never).servers?.[0]?.stableSince ?? 0) / 1000), 1_795_192_687);
   });
 
   it("that is malformed is refused as such", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         try {
-          decodeGroupHealth(unpack(bytes));
+          decodeClusterHealth(unpack(bytes));
         } catch (error) {
           assert.ok(error instanceof Malformed);
         }

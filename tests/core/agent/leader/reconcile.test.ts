@@ -26,7 +26,7 @@ function world() {
     config: { datacenter: "dc1", nodeName: "s1" },
     members: { members: () => [...members] },
     identities: { objection: () => undefined },
-    group: { write },
+    raft: { write },
   });
   const establish = async (): Promise<void> => {
     reconciliation.start();

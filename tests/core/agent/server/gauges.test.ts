@@ -14,7 +14,7 @@ describe("the gauges of a server", () => {
       nodeId: "leader",
       group: { isLeader: () => true, servers: () => servers, progressOf: () => ({ lastContact: 29_960 }) },
       sessions: {},
-      shared: { counts: {} },
+      queryCache: { counts: {} },
       config: {},
       catalog: { sizes: {}, past: {}, evaluate: () => ({ answer: {} }) },
       members: { members: () => [] },

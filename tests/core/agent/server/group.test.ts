@@ -1,6 +1,6 @@
 /** A server of a group, seen by its peers and its own clients. */
 import { memoryStorage } from "../../../../adapters/shared/memory.ts";
-import { Group } from "../../../../core/agent/server/group.ts";
+import { RaftNode } from "../../../../core/agent/server/group.ts";
 import { StateMachine } from "../../../../core/agent/server/state-machine.ts";
 import { StoreMetrics } from "../../../../core/agent/server/store-metrics.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
@@ -19,7 +19,7 @@ async function follower(formats = new Map<string, number>()) {
   const runtime = { clock, random: constantRandom(), metrics: noMetrics } as unknown as Runtime;
   const sent: string[] = [];
   const leaders: (string | undefined)[] = [];
-  const group = new Group({
+  const group = new RaftNode({
     runtime,
     storage: memoryStorage(),
     config: { ...(await testConfig()), dataDir: undefined, devMode: false, bootstrap: false },
@@ -52,7 +52,7 @@ describe("a server of a group", () => {
   it("proposes no command that a server of an earlier release would not know", async () => {
     const formats = new Map([["b", 1]]);
     const { group, clock } = await follower(formats);
-    group.found(["a", "b"].map((id) => ({ id, address: `${id}:8300`, voter: true })));
+    group.bootstrap(["a", "b"].map((id) => ({ id, address: `${id}:8300`, voter: true })));
     await clock.advance(0);
     const later = { kind: "intentionDelete", id: "x" } as const;
     assert.match(JSON.stringify(await group.write(later)), /rejected.*server b at b:8300 runs an earlier release/);

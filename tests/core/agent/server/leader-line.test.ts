@@ -1,4 +1,4 @@
-import { LeaderLine } from "../../../../core/agent/server/leader-line.ts";
+import { LeaderForwarder } from "../../../../core/agent/server/leader-line.ts";
 import type { AgentConfig } from "../../../../core/config/config.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
@@ -8,18 +8,18 @@ describe("a read that waits for the leader's answer", () => {
     const clock = new VirtualClock();
     let leader = "old";
     const group = { leader: () => leader, isLeader: () => false };
-    const line = new LeaderLine({ clock, group, currentConfig: () => ({ rpcHoldTimeout: 7000 }) as AgentConfig });
+    const forwarder = new LeaderForwarder({ clock, raft: group, currentConfig: () => ({ rpcHoldTimeout: 7000 }) as AgentConfig });
     let answered: string | undefined;
-    void line
-      .act<string>({
+    void forwarder
+      .forward<string>({
         here: () => assert.fail("this server follows"),
-        there: (asked) => line.ask(asked, true, () => (asked === "old" ? new Promise(() => {}) : Promise.resolve(asked))),
+        there: (asked) => forwarder.ask(asked, true, () => (asked === "old" ? new Promise(() => {}) : Promise.resolve(asked))),
         repeatable: true,
         ends: undefined,
       })
       .then(({ value }) => (answered = value));
     leader = "new";
-    line.onLeader();
+    forwarder.onLeader();
     await settle();
     await clock.advance(100);
     assert.equal(answered, "new");

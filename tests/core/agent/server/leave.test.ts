@@ -88,7 +88,7 @@ describe("an operator who takes a server out", () => {
         config: { datacenter: "dc1", raftMultiplier: 1, devMode: false },
         currentConfig: () => assert.fail("not asked"),
         catalog: { autopilot: undefined },
-        group: {
+        raft: {
           servers: () => servers(raft),
           lastIndex: 0,
           progressOf: (id) => (heard[id] === undefined ? undefined : { match: 0, lastContact: heard[id] }),

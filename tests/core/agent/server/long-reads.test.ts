@@ -1,5 +1,5 @@
 /** Reads with long answers: they are made in turns, shared, and waited for like all others. */
-import { SharedReads } from "../../../../core/agent/server/shared-reads.ts";
+import { QueryCache } from "../../../../core/agent/server/shared-reads.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Blocking, SharedRead } from "../../../../core/api/store.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
@@ -19,14 +19,14 @@ class World {
   readonly catalog = new Catalog();
   readonly turns: (() => void)[] = [];
   readonly clock = new VirtualClock();
-  readonly shared: SharedReads;
+  readonly queryCache: QueryCache;
   rendered = 0;
   #index = 0;
   #looks = 0;
 
   constructor() {
     const { clock } = this;
-    this.shared = new SharedReads({
+    this.queryCache = new QueryCache({
       catalog: this.catalog,
       clock: {
         monotonic: () => clock.monotonic() + ++this.#looks / 10,
@@ -67,7 +67,7 @@ class World {
 
   begin(blocking?: Blocking) {
     const state: { keys?: number; index?: number; error?: unknown } = {};
-    this.shared.read(this.list, blocking).then(
+    this.queryCache.read(this.list, blocking).then(
       ({ rendered, meta }) => Object.assign(state, { keys: rendered.keys, index: meta.index }),
       (error: unknown) => Object.assign(state, { error }),
     );
@@ -97,7 +97,7 @@ describe("a read whose answer is long", () => {
       yield;
       return { keys: world.rendered++, bytes: 0 };
     }
-    for (let at = 0; at < 100; at++) void world.shared.read({ ...world.list, key: `list ${at}`, renderLong });
+    for (let at = 0; at < 100; at++) void world.queryCache.read({ ...world.list, key: `list ${at}`, renderLong });
     assert.ok((await world.finish()) > 10);
     assert.equal(world.rendered, 100);
   });
@@ -121,7 +121,7 @@ describe("a read whose answer is long", () => {
     assert.deepEqual([first, later], [first, first]);
     assert.equal(first.keys, rows);
     assert.equal(world.rendered, 1);
-    assert.equal(world.shared.now<Page>("list")?.rendered.keys, rows);
+    assert.equal(world.queryCache.now<Page>("list")?.rendered.keys, rows);
   });
 
   it("shows what was written before it was asked for, though the answer of before is still being made", async () => {
@@ -141,7 +141,7 @@ describe("a read whose answer is long", () => {
     const world = new World();
     const reads = [1, 2, 3].map(() => world.begin({ minIndex: rows, wait: 0 }));
     await world.finish();
-    assert.equal(world.shared.counts.waiters, 3);
+    assert.equal(world.queryCache.counts.waiters, 3);
     assert.equal(world.rendered, 1);
     world.set("other");
     assert.equal(await world.finish(), 0);
@@ -197,7 +197,7 @@ describe("a read whose answer is long", () => {
     await world.clock.advance(second);
     await world.finish();
     assert.deepEqual(read, {});
-    assert.equal(world.shared.counts.waiters, 1);
+    assert.equal(world.queryCache.counts.waiters, 1);
     await world.clock.advance(5 * second);
     await world.finish();
     assert.deepEqual(read, { keys: rows + 1, index: rows + 1 });
@@ -214,7 +214,7 @@ describe("a read whose answer is long", () => {
     });
     assert.equal((read.error as { code?: string }).code, "cancelled");
     assert.equal(world.rendered, 0);
-    assert.deepEqual(world.shared.counts, nothingHeld);
+    assert.deepEqual(world.queryCache.counts, nothingHeld);
     assert.equal(world.catalog.watches.topicCount, 0);
   });
 
@@ -222,10 +222,10 @@ describe("a read whose answer is long", () => {
     const world = new World();
     const reads = [world.begin(), world.begin({ minIndex: rows, wait: 0 })];
     await settle();
-    world.shared.stop();
+    world.queryCache.stop();
     await world.finish();
     for (const { error } of reads) assert.equal((error as { code?: string }).code, "closed");
-    assert.deepEqual(world.shared.counts, nothingHeld);
+    assert.deepEqual(world.queryCache.counts, nothingHeld);
     assert.equal(world.catalog.watches.topicCount, 0);
   });
 });

@@ -37,7 +37,7 @@ function server() {
   });
   const tickAfter = (millis: number) => {
     state.now += millis;
-    budget.tell();
+    budget.emitMetrics();
   };
   return { state, levels, catalog, budget, tickAfter };
 }

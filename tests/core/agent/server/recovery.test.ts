@@ -10,7 +10,7 @@ import { type Configuration, entryConfiguration, entryNoop } from "../../../../c
 import {
   decodeRecovered,
   encodeRecovered,
-  type Held,
+  type StoredState,
   isOutdated,
   recoveryTerm,
   recoveryTerms,
@@ -110,7 +110,7 @@ describe("the record of a recovery", () => {
 
 const logger: Logger = { log: () => {}, child: () => logger, enabled: () => true } as unknown as Logger;
 const configurationData = encodeConfiguration(known);
-const held: Held = {
+const held: StoredState = {
   hardState: { term: 4, votedFor: "b" },
   entries: [
     { index: 1, term: 1, type: entryConfiguration, data: configurationData },
@@ -118,7 +118,7 @@ const held: Held = {
   ],
   snapshot: undefined,
 };
-const nothing: Held = { hardState: { term: 0, votedFor: undefined }, entries: [], snapshot: undefined };
+const nothing: StoredState = { hardState: { term: 0, votedFor: undefined }, entries: [], snapshot: undefined };
 
 /** A disk that fails forever after `changes` changes. The earlier changes stay. */
 function stopping(files: FileStore, changes: number): FileStore {
@@ -190,7 +190,7 @@ describe("recovery", () => {
     await files.put(peersInfoName, utf8(""));
     const recovered = { configuration: { servers: [voter("b", 2)] }, term: recoveryTerms };
     await files.put(recoveredName, encodeRecovered(recovered));
-    const at = (term: number): Held => ({
+    const at = (term: number): StoredState => ({
       ...held,
       snapshot: { index: 2, term, configuration: configurationData, configurationIndex: 1 },
     });

@@ -1,5 +1,5 @@
 import { Catalog } from "../../../../core/catalog/catalog.ts";
-import { SharedReads, type SharedReadsOptions } from "../../../../core/agent/server/shared-reads.ts";
+import { QueryCache, type QueryCacheOptions } from "../../../../core/agent/server/shared-reads.ts";
 import type { SharedRead } from "../../../../core/api/store.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -13,14 +13,14 @@ interface Page {
 class World {
   readonly catalog = new Catalog();
   readonly clock: VirtualClock;
-  readonly shared: SharedReads;
+  readonly queryCache: QueryCache;
   lastContact = 0;
   rendered = 0;
   #index = 0;
 
-  constructor(limits: Partial<SharedReadsOptions["limits"]> = {}, jitter = 0, clock = new VirtualClock()) {
+  constructor(limits: Partial<QueryCacheOptions["limits"]> = {}, jitter = 0, clock = new VirtualClock()) {
     this.clock = clock;
-    this.shared = new SharedReads({
+    this.queryCache = new QueryCache({
       catalog: this.catalog,
       clock: this.clock,
       random: constantRandom(jitter),
@@ -53,7 +53,7 @@ class World {
       options.cancel === undefined
         ? { minIndex, wait: options.wait ?? 0 }
         : { minIndex, wait: options.wait ?? 0, cancel: options.cancel };
-    this.shared.read(request, blocking).then(
+    this.queryCache.read(request, blocking).then(
       ({ rendered, meta }) => {
         state.page = rendered;
         state.index = meta.index;
@@ -73,23 +73,23 @@ describe("shared reads", () => {
   it("answer at once and render once for all who ask between two changes", async () => {
     const world = new World();
     world.set("k", "v");
-    const first = await world.shared.read(world.key("k"));
-    const second = await world.shared.read(world.key("k"));
+    const first = await world.queryCache.read(world.key("k"));
+    const second = await world.queryCache.read(world.key("k"));
     assert.equal(first, second);
-    assert.equal(world.shared.now("kv/k"), first);
+    assert.equal(world.queryCache.now("kv/k"), first);
     assert.equal(world.rendered, 1);
     world.set("k", "vv");
-    assert.equal(world.shared.now("kv/k"), undefined);
-    assert.equal((await world.shared.read(world.key("k"))).rendered.shown, "2 bytes at 2");
+    assert.equal(world.queryCache.now("kv/k"), undefined);
+    assert.equal((await world.queryCache.read(world.key("k"))).rendered.shown, "2 bytes at 2");
     assert.equal(world.rendered, 2);
   });
 
   it("show how fresh the server is now, over the same rendering", async () => {
     const world = new World();
     world.set("k", "v");
-    const first = await world.shared.read(world.key("k"));
+    const first = await world.queryCache.read(world.key("k"));
     world.lastContact = 7;
-    const second = world.shared.now<Page>("kv/k");
+    const second = world.queryCache.now<Page>("kv/k");
     assert.equal(second?.meta.lastContact, 7);
     assert.equal(second?.rendered, first.rendered);
   });
@@ -100,13 +100,13 @@ describe("shared reads", () => {
     const reads = Array.from({ length: 2000 }, () => world.begin(world.key("k"), 1));
     await settle();
     assert.equal(world.rendered, 0);
-    assert.equal(world.shared.counts.waiters, 2000);
+    assert.equal(world.queryCache.counts.waiters, 2000);
     world.set("k", "vv");
     await settle();
     assert.equal(world.rendered, 1);
     assert.equal(new Set(reads.map((read) => read.page)).size, 1);
     assert.equal(reads[0]?.index, 2);
-    assert.equal(world.shared.counts.waiters, 0);
+    assert.equal(world.queryCache.counts.waiters, 0);
     assert.equal(world.catalog.watches.size, 1);
   });
 
@@ -129,7 +129,7 @@ describe("shared reads", () => {
     }
     assert.deepEqual(answered, [128, 256, 300]);
     assert.deepEqual(new Set(reads.map((read) => read.page?.shown)), new Set(["2 bytes at 2"]));
-    assert.equal(world.shared.counts.waiters, 0);
+    assert.equal(world.queryCache.counts.waiters, 0);
   });
 
   it("leave waiters of other keys alone", async () => {
@@ -148,12 +148,12 @@ describe("shared reads", () => {
   it("report the index of the table for a missing key to a new reader, without waking who waits", async () => {
     const world = new World();
     world.set("a", "v");
-    await world.shared.read(world.key("missing"));
+    await world.queryCache.read(world.key("missing"));
     const waiting = world.begin(world.key("missing"), 1);
     await settle();
     world.set("b", "v");
-    assert.equal(world.shared.now("kv/missing"), undefined);
-    assert.equal((await world.shared.read(world.key("missing"))).meta.index, 2);
+    assert.equal(world.queryCache.now("kv/missing"), undefined);
+    assert.equal((await world.queryCache.read(world.key("missing"))).meta.index, 2);
     assert.equal(world.rendered, 2);
     world.set("missing", "v");
     await settle();
@@ -205,12 +205,12 @@ describe("shared reads", () => {
     client.abort();
     await settle();
     assert.equal((read.error as { code?: string }).code, "cancelled");
-    assert.deepEqual(world.shared.counts, nothingHeld);
+    assert.deepEqual(world.queryCache.counts, nothingHeld);
     assert.equal(world.catalog.watches.topicCount, 0);
     const gone = world.begin(world.key("k"), 1, { cancel: client.signal });
     await settle();
     assert.equal((gone.error as { code?: string }).code, "cancelled");
-    assert.deepEqual(world.shared.counts, nothingHeld);
+    assert.deepEqual(world.queryCache.counts, nothingHeld);
   });
 
   it("listen to a client only while it waits", async () => {
@@ -227,7 +227,7 @@ describe("shared reads", () => {
         listeners--;
       },
     };
-    const read = world.shared.read(world.key("k"), { minIndex: 1, wait: 1000, cancel });
+    const read = world.queryCache.read(world.key("k"), { minIndex: 1, wait: 1000, cancel });
     await settle();
     assert.equal(listeners, 1);
     world.set("k", "vv");
@@ -238,25 +238,25 @@ describe("shared reads", () => {
   it("forget an entry that changed and that nobody waits for", async () => {
     const world = new World();
     world.set("k", "v");
-    await world.shared.read(world.key("k"));
-    assert.equal(world.shared.counts.entries, 1);
+    await world.queryCache.read(world.key("k"));
+    assert.equal(world.queryCache.counts.entries, 1);
     world.set("k", "vv");
-    assert.deepEqual(world.shared.counts, nothingHeld);
+    assert.deepEqual(world.queryCache.counts, nothingHeld);
     assert.equal(world.catalog.watches.topicCount, 0);
   });
 
   it("keep renderings within their number and bytes, those in use longest", async () => {
     const world = new World({ renderedMax: 3, renderedBytesMax: 1000 });
-    for (const key of ["a", "b", "c", "d"]) await world.shared.read(world.key(key));
-    assert.equal(world.shared.counts.rendered, 3);
-    world.shared.now("kv/b");
-    await world.shared.read(world.key("e"));
-    await world.shared.read(world.key("f"));
-    assert.ok(world.shared.counts.entries <= 3);
-    await world.shared.read(world.key("large", 950));
-    assert.ok(world.shared.counts.renderedBytes <= 1000);
-    await world.shared.read(world.key("larger than all", 5000));
-    assert.equal(world.shared.counts.rendered, 1);
+    for (const key of ["a", "b", "c", "d"]) await world.queryCache.read(world.key(key));
+    assert.equal(world.queryCache.counts.rendered, 3);
+    world.queryCache.now("kv/b");
+    await world.queryCache.read(world.key("e"));
+    await world.queryCache.read(world.key("f"));
+    assert.ok(world.queryCache.counts.entries <= 3);
+    await world.queryCache.read(world.key("large", 950));
+    assert.ok(world.queryCache.counts.renderedBytes <= 1000);
+    await world.queryCache.read(world.key("larger than all", 5000));
+    assert.equal(world.queryCache.counts.rendered, 1);
   });
 
   it("refuse a broken query, and keep nothing of it", async () => {
@@ -267,9 +267,9 @@ describe("shared reads", () => {
       options: { consistency: "default" },
       render: () => ({ shown: "", bytes: 0 }),
     };
-    await assert.rejects(world.shared.read(request), { code: "rejected" });
-    await assert.rejects(world.shared.read(request, { minIndex: 5, wait: 0 }), { code: "rejected" });
-    assert.deepEqual(world.shared.counts, nothingHeld);
+    await assert.rejects(world.queryCache.read(request), { code: "rejected" });
+    await assert.rejects(world.queryCache.read(request, { minIndex: 5, wait: 0 }), { code: "rejected" });
+    assert.deepEqual(world.queryCache.counts, nothingHeld);
   });
 
   it("tell all who wait when rendering fails, and go on for others", async () => {
@@ -317,10 +317,10 @@ describe("shared reads", () => {
     world.set("k", "v");
     const read = world.begin(world.key("k"), 1);
     await settle();
-    world.shared.stop();
+    world.queryCache.stop();
     await settle();
     assert.equal((read.error as { code?: string }).code, "closed");
-    assert.deepEqual(world.shared.counts, nothingHeld);
+    assert.deepEqual(world.queryCache.counts, nothingHeld);
     assert.equal(world.clock.pending, 0);
     assert.equal(world.catalog.watches.topicCount, 0);
   });

@@ -3,7 +3,7 @@
  * when it gives up.
  */
 import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
-import { SharedReads } from "../../../../core/agent/server/shared-reads.ts";
+import { QueryCache } from "../../../../core/agent/server/shared-reads.ts";
 import { decodeRequest, encodeRequest, type ServerRequest } from "../../../../core/agent/server/peer-requests.ts";
 import { StoreMetrics } from "../../../../core/agent/server/store-metrics.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
@@ -33,12 +33,12 @@ class Follower {
   readonly #behind: { readonly index: number; readonly resolve: () => void }[] = [];
   readonly store: ServerStore;
   /** The questions to the store of dc2, which answers each with the question itself. */
-  readonly elsewhere: unknown[] = [];
+  readonly remote: unknown[] = [];
   readonly dc2 = new Proxy({} as StoreApi, {
     get:
       (_, method) =>
       async (...args: readonly unknown[]) => {
-        this.elsewhere.push([method, ...args]);
+        this.remote.push([method, ...args]);
         return `dc2 ${String(method)}`;
       },
   });
@@ -58,7 +58,7 @@ class Follower {
         }),
     };
     const { catalog, clock } = this;
-    const shared = new SharedReads({
+    const queryCache = new QueryCache({
       catalog,
       clock,
       random: constantRandom(),
@@ -69,8 +69,8 @@ class Follower {
       budget: { admit: (command: Command) => command },
       catalog,
       clock,
-      shared,
-      group: raft as unknown as ServerStoreOptions["group"],
+      queryCache,
+      raft: raft as unknown as ServerStoreOptions["raft"],
       sessions: { renew: () => assert.fail("it does not lead") },
       datacenters: {
         store: (datacenter) => {
@@ -137,7 +137,7 @@ describe("a request for another datacenter", () => {
       const follower = new Follower();
       follower.leader = undefined;
       assert.equal(await act(follower.store), `dc2 ${method}`);
-      assert.deepEqual([follower.elsewhere, follower.asked], [[[method, ...args]], []]);
+      assert.deepEqual([follower.remote, follower.asked], [[[method, ...args]], []]);
     });
 
   it("that nobody knows is refused in Consul's words", async () => {
@@ -157,7 +157,7 @@ describe("a leader's renewal of a session", () => {
     const store = new ServerStore({
       budget: { admit: (command: Command) => command },
       clock,
-      group: group as unknown as ServerStoreOptions["group"],
+      group: group as unknown as ServerStoreOptions["raft"],
       sessions: { renew: (id: string) => renewed.push(id) > 0 },
       currentConfig,
       metrics: new StoreMetrics(),
@@ -211,7 +211,7 @@ describe("a write that reaches the leader through another server", () => {
           proposed.push(decode(data));
           return { kind: "took", effect: true };
         },
-      } as unknown as ServerStoreOptions["group"],
+      } as unknown as ServerStoreOptions["raft"],
     } as unknown as ServerStoreOptions);
     const ahead = clock.wall() + 3_600_000;
     await store.serve({ kind: "write", command: encode({ kind: "kv", op, now: ahead }) }, "follower");
@@ -480,8 +480,8 @@ describe("a leader whose disk is behind those of its followers", () => {
         budget: { admit: (command: Command) => command },
         catalog: follower.catalog,
         clock: follower.clock,
-        shared: {} as ServerStoreOptions["shared"],
-        group: raft as unknown as ServerStoreOptions["group"],
+        queryCache: {} as ServerStoreOptions["queryCache"],
+        raft: raft as unknown as ServerStoreOptions["raft"],
         sessions: { renew: () => assert.fail("not asked") },
         datacenters: { store: () => follower.dc2 },
         currentConfig,
