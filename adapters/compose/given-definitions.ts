@@ -2,7 +2,7 @@
  * Services and checks as a program gives them. The decoder of configuration files reads them,
  * because no compiler checks a caller in JavaScript.
  */
-import { decodeDefinition, type Settings } from "../../core/config/decode.ts";
+import { decodeDefinition, type Settings } from "../../core/config/schema/decode.ts";
 import { checkFromFile, serviceFromFile } from "../../core/config/definitions.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../core/definitions/definitions.ts";
 import { AgentError } from "../../core/types/errors.ts";

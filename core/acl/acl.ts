@@ -19,7 +19,7 @@
  *   join-code.ts  the text of a join code      join-code-exchange.ts   how it is redeemed
  *   denials.ts  the latest denials, for `consul acl suggest`
  */
-import type { Grants } from "../catalog/acl-records.ts";
+import type { Grants } from "../catalog/model/acl-records.ts";
 import { type Authorizer, unrestricted } from "./access.ts";
 
 /** The sender of a request, after its secret was resolved. It holds for that request only. */

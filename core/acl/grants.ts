@@ -1,5 +1,5 @@
 /** Collects the rules of a token from its policies, identities, templated policies and roles. */
-import type { Grants, PolicyRecord, RuleSources, TokenRecord } from "../catalog/acl-records.ts";
+import type { Grants, PolicyRecord, RuleSources, TokenRecord } from "../catalog/model/acl-records.ts";
 import { AgentError } from "../types/errors.ts";
 import { type Steps, visitAll } from "../types/steps.ts";
 import { hasNames, type Rule, resources } from "./access.ts";

@@ -19,7 +19,7 @@ import {
   type EnrollmentRejection,
   obstacles,
   type JoinCodeUse,
-} from "../catalog/join-code-records.ts";
+} from "../catalog/model/join-code-records.ts";
 
 /** All that a new agent needs to join. Texts that do not apply are empty. */
 export interface Grant {

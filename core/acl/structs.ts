@@ -2,7 +2,7 @@
  * The records of ACLs under Consul's field names. JSON, RPC and archives have the same structs,
  * and differ only in how they write times, durations, hashes and free-form data.
  */
-import type { AclFields, AclRecords, AclRow, AclTable, Link, RuleSources } from "../catalog/acl-records.ts";
+import type { AclFields, AclRecords, AclRow, AclTable, Link, RuleSources } from "../catalog/model/acl-records.ts";
 import { AgentError } from "../types/errors.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import { type JsonObject, withoutEmpty } from "../types/json.ts";

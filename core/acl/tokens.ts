@@ -1,5 +1,5 @@
 /** Makes the records of tokens, among them those that servers issue to agents. */
-import type { AclFields } from "../catalog/acl-records.ts";
+import type { AclFields } from "../catalog/model/acl-records.ts";
 import { jsonValue } from "../go/json-write.ts";
 import { type Clock, type Crypto, uuid } from "../ports/mod.ts";
 import { toBase64, toHex, utf8 } from "../types/bytes.ts";

@@ -60,7 +60,7 @@ import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { discoveryStats } from "./members/discovery.ts";
 import { Joins } from "./members/retry-join.ts";
 import { type ChangesOptions, iterateChanges } from "../api/changes.ts";
-import type { Change } from "../catalog/changes.ts";
+import type { Change } from "../catalog/model/changes.ts";
 import type { Role, RoleOptions } from "./role.ts";
 import type { RoleCluster } from "../api/cluster.ts";
 import { Server } from "./server/server.ts";

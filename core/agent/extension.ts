@@ -10,9 +10,9 @@ export * from "../plugin/server.ts";
 // RPC: calls, handlers, and the MessagePack values that they exchange.
 export { Fields } from "../codec/fields.ts";
 export { decode, encode, Float, Malformed, type Value } from "../codec/msgpack.ts";
-export { type Call, readCall, writeCall } from "../endpoints/method.ts";
-export type { RpcNeeds } from "../endpoints/needs.ts";
-export type { Struct } from "../endpoints/wire-values.ts";
+export { type Call, readCall, writeCall } from "../endpoints/dispatch/method.ts";
+export type { RpcNeeds } from "../endpoints/dispatch/needs.ts";
+export type { Struct } from "../endpoints/wire/values.ts";
 export type { RpcCall, RpcHandler } from "../rpc/server.ts";
 export { type CallOutcome, callBytesMax } from "../serf/calls.ts";
 
@@ -22,7 +22,7 @@ export { checkPermission, nodePermission, servicePermission } from "../api/local
 export { tokenOf } from "../api/local.ts";
 
 // The rules of the catalog and of checks.
-export { foldedKey } from "../catalog/table.ts";
+export { foldedKey } from "../catalog/tables/table.ts";
 export { keepFront } from "./checks/output.ts";
 
 // The token of a request that is no matter of the store.
@@ -31,9 +31,9 @@ export { tokenForRemote } from "../api/elsewhere.ts";
 
 // The structs that RPC methods share.
 export { encodeList } from "../codec/msgpack.ts";
-export type { ListCall } from "../endpoints/method.ts";
-export { decodeQueryMeta, decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../endpoints/query-options.ts";
-export { decodeCheckedInstance, encodeCheckedInstance } from "../endpoints/wire-records.ts";
+export type { ListCall } from "../endpoints/dispatch/method.ts";
+export { decodeQueryMeta, decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../endpoints/wire/query-options.ts";
+export { decodeCheckedInstance, encodeCheckedInstance } from "../endpoints/wire/records.ts";
 
 // The rules of prepared queries.
 export {
@@ -45,15 +45,15 @@ export {
   queryById,
   type QueryExecutor,
 } from "../api/prepared-queries.ts";
-export { listedDatacenters, queryFields, queryFrom } from "../catalog/prepared-query-fields.ts";
-export type { PreparedQuery, ServiceQuery } from "../catalog/routing-records.ts";
+export { listedDatacenters, queryFields, queryFrom } from "../catalog/model/prepared-query-fields.ts";
+export type { PreparedQuery, ServiceQuery } from "../catalog/model/connect-records.ts";
 export { laterQueryTarget } from "../definitions/later-fields.ts";
 export { decodeQuery, encodeQuery } from "../endpoints/prepared-query.ts";
 export { queryExecutors } from "../plugin/plugin.ts";
 // ACL records in RPC.
 export { aclReadMethods, batchCall, type BatchTable } from "../endpoints/acl-reads.ts";
 export { ownTokenCall } from "../endpoints/acl-resolve.ts";
-export { decodeAclRecord, decodeDraft, decodeIndexes, encodeAclRecord, encodeDraft, wireNames } from "../endpoints/acl-wire.ts";
+export { decodeAclRecord, decodeDraft, decodeIndexes, encodeAclRecord, encodeDraft, wireNames } from "../endpoints/wire/acl.ts";
 
 // ACL records, and how their rules are compiled.
 export { type Action, hasNames, resources, type Rule } from "../acl/access.ts";
@@ -84,9 +84,9 @@ export {
   type Link,
   type RuleSources,
   type TokenRecord,
-} from "../catalog/acl-records.ts";
-export { aclTableNames } from "../catalog/acl-tables.ts";
-export { bootstrapFault } from "../catalog/acl.ts";
+} from "../catalog/model/acl-records.ts";
+export { aclTableNames } from "../catalog/tables/acl-tables.ts";
+export { bootstrapFault } from "../catalog/apply/acl.ts";
 export { isPrimary, keepsTokens } from "../config/acl.ts";
 
 // Copying records from the primary datacenter.
@@ -102,18 +102,18 @@ export {
 // Handlers that read, and fields that many methods share.
 export type { Encodable } from "../codec/msgpack.ts";
 export { findBlock } from "../codec/pem.ts";
-export { type NamedHandler, refused, refusing, type HandlerContext } from "../endpoints/method.ts";
-export { readHandler, readHandlers } from "../endpoints/read-method.ts";
-export { encodeMap, encodeTime, indexField, structs, timeField } from "../endpoints/wire-values.ts";
+export { type NamedHandler, refused, refusing, type HandlerContext } from "../endpoints/dispatch/method.ts";
+export { readHandler, readHandlers } from "../endpoints/dispatch/read-method.ts";
+export { encodeMap, encodeTime, indexField, structs, timeField } from "../endpoints/wire/values.ts";
 
 // Reading and watching the catalog; filter expressions.
 export { readKey } from "../api/read-key.ts";
 export { waitOf } from "../api/store.ts";
 export type { Catalog } from "../catalog/catalog.ts";
-export type { Field, FieldTable } from "../catalog/filter-fields.ts";
-export { compileFilter, type Predicate, serverPrefix } from "../catalog/filter.ts";
-export { idFault, idLookupFault } from "../catalog/uuid.ts";
-export { topics, type Unwatch } from "../catalog/watch.ts";
+export type { Field, FieldTable } from "../catalog/filter/filter-fields.ts";
+export { compileFilter, type Predicate, serverPrefix } from "../catalog/filter/filter.ts";
+export { idFault, idLookupFault } from "../catalog/model/uuid.ts";
+export { topics, type Unwatch } from "../catalog/tables/watch.ts";
 // Permissions of operations outside the store, and what the configuration allows.
 export { permissionsTo } from "../acl/operations.ts";
 export { type AclConfig, defaultIntentionAction } from "../config/acl.ts";
@@ -181,24 +181,24 @@ export {
 } from "../connect/spiffe.ts";
 
 // The records of Connect in the catalog, and filters over them.
-export type { CaFields, CaRecord, CaRoot } from "../catalog/ca-records.ts";
-export { rootName, rootsOf } from "../catalog/connect-ca.ts";
-export { selectorsOf } from "../catalog/entry-fields.ts";
-export { checkMatchedNames } from "../catalog/evaluate-intentions.ts";
-export { entryIndexes } from "../catalog/intentions.ts";
-export { type ConfigEntryRecord, type IntentionRecord, type ConnectCommand, unlessHidden } from "../catalog/routing-records.ts";
+export type { CaFields, CaRecord, CaRoot } from "../catalog/model/ca-records.ts";
+export { rootName, rootsOf } from "../catalog/apply/connect-ca.ts";
+export { selectorsOf } from "../catalog/filter/entry-fields.ts";
+export { checkMatchedNames } from "../catalog/query/intentions.ts";
+export { entryIndexes } from "../catalog/apply/intentions.ts";
+export { type ConfigEntryRecord, type IntentionRecord, type ConnectCommand, unlessHidden } from "../catalog/model/connect-records.ts";
 export { laterIntention, tenancy } from "../definitions/later-fields.ts";
 
 // The CA and discovery chains in RPC.
 export { caRoots, decodeCaConfiguration, decodeRoots, writeRoots } from "../endpoints/connect-ca.ts";
 export { discoveryChain } from "../endpoints/discovery-chain.ts";
-export { encodeJsonObject } from "../endpoints/wire-values.ts";
+export { encodeJsonObject } from "../endpoints/wire/values.ts";
 
 // The configuration before it is checked, for `Plugin.configDefaults`.
-export type { Setting, Settings } from "../config/decode.ts";
-export { defaultSettings } from "../config/defaults.ts";
+export type { Setting, Settings } from "../config/schema/decode.ts";
+export { defaultSettings } from "../config/schema/defaults.ts";
 export { tlsOf } from "../config/tls.ts";
-export { refuse, Values } from "../config/values.ts";
+export { refuse, Values } from "../config/schema/values.ts";
 export type { ConfigDefaultsContext } from "../plugin/plugin.ts";
 
 // Calls to a server before there is an agent.
@@ -237,5 +237,5 @@ export {
   type EnrollmentRejection,
   termsFault,
   withUse,
-} from "../catalog/join-code-records.ts";
+} from "../catalog/model/join-code-records.ts";
 export { serverOf } from "./members/servers.ts";

@@ -6,8 +6,8 @@
  * - `limits.rpc_rate` applies. Consul limits what an agent asks of the servers, even if it is one.
  */
 import type { AgentTokensApi } from "../api/acl.ts";
-import type { Command, CommandResult } from "../catalog/commands.ts";
-import type { Answers, QueryKind, QueryOf } from "../catalog/queries.ts";
+import type { Command, CommandResult } from "../catalog/model/commands.ts";
+import type { Answers, QueryKind, QueryOf } from "../catalog/model/queries.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { Blocking, Consistency, ReadMeta, ReadOptions, Shared, SharedRead, StoreApi, WriteOptions } from "../api/store.ts";
 import type { Clock } from "../ports/clock.ts";

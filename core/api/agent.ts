@@ -13,7 +13,7 @@
  *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts
  */
 import type { StringMap } from "../types/json.ts";
-import type { Change } from "../catalog/changes.ts";
+import type { Change } from "../catalog/model/changes.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { AclApi, AgentTokensApi } from "./acl.ts";

@@ -1,5 +1,5 @@
 /** Autopilot: how the leader looks after the servers of its group. */
-import type { AutopilotRecord, AutopilotSettings } from "../catalog/records.ts";
+import type { AutopilotRecord, AutopilotSettings } from "../catalog/model/records.ts";
 import type { Member } from "./cluster.ts";
 import type { EpochMillis, LogIndex, Millis, Term } from "../types/ids.ts";
 import type { ReadOptions, WriteOptions } from "./store.ts";

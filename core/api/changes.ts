@@ -1,5 +1,5 @@
 /**
- * Reads the stream of changes (core/catalog/changes.ts) from a store. Each read may reach another
+ * Reads the stream of changes (core/catalog/model/changes.ts) from a store. Each read may reach another
  * server, and that server may be behind the reader.
  *
  *   read ──► news ─────────────────────────────────────────────► answer
@@ -7,9 +7,9 @@
  *     └────► server is behind the cursor ──► consistent read ──► still behind: the cursor is from
  *                                                                another cluster, so reset
  */
-import { type Change, type ChangeSelection, type Cursor, parseStart, requireKinds, type Start } from "../catalog/changes.ts";
-import type { ItemOf, QueryOf } from "../catalog/queries.ts";
-import { sizeOf } from "../catalog/size.ts";
+import { type Change, type ChangeSelection, type Cursor, parseStart, requireKinds, type Start } from "../catalog/model/changes.ts";
+import type { ItemOf, QueryOf } from "../catalog/model/queries.ts";
+import { sizeOf } from "../catalog/model/size.ts";
 import { type Clock, pause } from "../ports/clock.ts";
 import { abortWith, CancelSource } from "../time/cancel-source.ts";
 import { Turns } from "../time/turns.ts";

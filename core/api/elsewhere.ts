@@ -1,8 +1,8 @@
 /** The requests that go to another datacenter, and their token. */
 import type { Caller } from "../acl/acl.ts";
 import { unknownToken } from "../acl/denial.ts";
-import type { Command } from "../catalog/commands.ts";
-import { isGlobal } from "../catalog/routing.ts";
+import type { Command } from "../catalog/model/commands.ts";
+import { isGlobal } from "../catalog/connect-commands.ts";
 import type { AgentConfig } from "../config/config.ts";
 import { messageOf } from "../types/errors.ts";
 import type { WriteOptions } from "./store.ts";

@@ -1,6 +1,6 @@
 /** Turns requests about intentions into commands, for the HTTP API and the server port alike. */
-import type { ConnectCommandOf } from "../catalog/routing-records.ts";
-import { idLookupFault } from "../catalog/uuid.ts";
+import type { ConnectCommandOf } from "../catalog/model/connect-records.ts";
+import { idLookupFault } from "../catalog/model/uuid.ts";
 import { type IntentionDraft, intentionOf } from "../connect/intention-rules.ts";
 import type { Intention } from "../connect/intentions.ts";
 import type { DestinationDraft } from "../connect/service-intentions.ts";

@@ -5,7 +5,7 @@
 import type { Permission } from "../acl/access.ts";
 import type { Caller } from "../acl/acl.ts";
 import { permissionsForService } from "../acl/services.ts";
-import { reservedFor } from "../catalog/check-ids.ts";
+import { reservedFor } from "../catalog/model/check-ids.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../definitions/definitions.ts";
 import type { AgentApi } from "./agent.ts";
 import { type Permit, unknownId } from "./local.ts";

@@ -1,5 +1,5 @@
 /** The services and checks that were registered with this agent. */
-import type { CheckFields, ServiceFields } from "../catalog/records.ts";
+import type { CheckFields, ServiceFields } from "../catalog/model/records.ts";
 import type { CheckDefinition, ServiceDefinition } from "../definitions/definitions.ts";
 import { goQuote } from "../go/text.ts";
 import { AgentError } from "../types/errors.ts";

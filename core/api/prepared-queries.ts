@@ -2,18 +2,18 @@
  * Prepared queries. The store keeps and explains them. Executing one is more than a read of the
  * store, because it takes chance and other datacenters: a plugin does that (`queryExecutors`).
  */
-import { filledIn } from "../catalog/prepared-query-template.ts";
-import type { Answers, QueryOf } from "../catalog/queries.ts";
-import type { CheckedInstance } from "../catalog/records.ts";
-import { nonExistent } from "../catalog/refusal.ts";
+import { filledIn } from "../catalog/model/prepared-query-template.ts";
+import type { Answers, QueryOf } from "../catalog/model/queries.ts";
+import type { CheckedInstance } from "../catalog/model/records.ts";
+import { nonExistent } from "../catalog/model/command-rejected.ts";
 import {
   type PreparedQuery,
   type PreparedQueryRecord,
   isNamed,
   type ConnectCommand,
   unlessHidden,
-} from "../catalog/routing-records.ts";
-import { idLookupFault } from "../catalog/uuid.ts";
+} from "../catalog/model/connect-records.ts";
+import { idLookupFault } from "../catalog/model/uuid.ts";
 import { metadataProblem } from "../definitions/validate.ts";
 import { parseDuration } from "../go/duration.ts";
 import { type Crypto, uuid } from "../ports/mod.ts";

@@ -1,5 +1,5 @@
 /** The key under which the store shares a read (see `SharedRead` in store.ts). */
-import type { Query } from "../catalog/queries.ts";
+import type { Query } from "../catalog/model/queries.ts";
 import type { ReadOptions } from "./store.ts";
 
 type Part = string | boolean;

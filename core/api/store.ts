@@ -1,6 +1,6 @@
 /** Queries and commands of the catalog, in this datacenter or in another. */
-import type { Command, CommandResult } from "../catalog/commands.ts";
-import type { Answers, Evaluation, ItemOf, LongEvaluation, Query, QueryKind, QueryOf } from "../catalog/queries.ts";
+import type { Command, CommandResult } from "../catalog/model/commands.ts";
+import type { Answers, Evaluation, ItemOf, LongEvaluation, Query, QueryKind, QueryOf } from "../catalog/model/queries.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 

@@ -6,7 +6,7 @@
  *
  * A restore goes through the Raft log like any write. So it is durable, has the same result on
  * every server, and is ordered with the writes of clients. The catalog replaces its tables when it
- * applies the last entry (core/catalog/restoring.ts). Each chunk is sent only after the previous
+ * applies the last entry (core/catalog/snapshot/restore.ts). Each chunk is sent only after the previous
  * one was acknowledged, so that the log holds only a small part of a large state at a time.
  */
 import type { RestoreOptions, SavedSnapshot, SnapshotApi } from "../api/archive.ts";
@@ -14,9 +14,9 @@ import type { ReadMeta, StoreApi } from "../api/store.ts";
 import type { RaftServer } from "../raft/messages.ts";
 import type { LogIndex, Term } from "../types/ids.ts";
 import type { Catalog } from "../catalog/catalog.ts";
-import type { Command, CommandResult } from "../catalog/commands.ts";
-import { restoreBytesMax, restoreChunkBytesMax } from "../catalog/restoring.ts";
-import type { CatalogSnapshot } from "../catalog/snapshot.ts";
+import type { Command, CommandResult } from "../catalog/model/commands.ts";
+import { restoreBytesMax, restoreChunkBytesMax } from "../catalog/snapshot/restore.ts";
+import type { CatalogSnapshot } from "../catalog/snapshot/snapshot.ts";
 import { inPieces } from "../codec/byte-transform.ts";
 import type { Compression } from "../ports/compression.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../ports/mod.ts";

@@ -1,10 +1,10 @@
 /** Collects the CA in a snapshot of Consul, so that leaf certificates stay valid. */
-import type { CaRecord, CaRootRecord } from "../catalog/ca-records.ts";
+import type { CaRecord, CaRootRecord } from "../catalog/model/ca-records.ts";
 import { Fields } from "../codec/fields.ts";
 import { Malformed, type Value } from "../codec/msgpack.ts";
 import { configurationFault, settingsOf } from "../connect/ca-settings.ts";
 import { decodeCaConfiguration, decodeRoot } from "../endpoints/connect-ca.ts";
-import { indexField, timeField } from "../endpoints/wire-values.ts";
+import { indexField, timeField } from "../endpoints/wire/values.ts";
 
 const recordType = { root: 13, key: 14, configuration: 15 } as const;
 export const caTypes: ReadonlySet<number> = new Set(Object.values(recordType));

@@ -9,22 +9,22 @@
  * that a large state is never in memory as a whole.
  */
 import { hashSecret } from "../acl/secrets.ts";
-import type { AclTable, TokenRecord } from "../catalog/acl-records.ts";
-import type { CaRecord } from "../catalog/ca-records.ts";
-import type { Topic } from "../catalog/queries.ts";
-import type { AutopilotRecord } from "../catalog/records.ts";
-import { SnapshotWriter } from "../catalog/snapshot-writer.ts";
-import { topics } from "../catalog/watch.ts";
+import type { AclTable, TokenRecord } from "../catalog/model/acl-records.ts";
+import type { CaRecord } from "../catalog/model/ca-records.ts";
+import type { Topic } from "../catalog/model/queries.ts";
+import type { AutopilotRecord } from "../catalog/model/records.ts";
+import { SnapshotWriter } from "../catalog/snapshot/writer.ts";
+import { topics } from "../catalog/tables/watch.ts";
 import { Fields } from "../codec/fields.ts";
 import { Malformed, type Value } from "../codec/msgpack.ts";
 import { type ByteSource, ValueReader } from "../codec/value-stream.ts";
-import { decodeAclRecord } from "../endpoints/acl-wire.ts";
+import { decodeAclRecord } from "../endpoints/wire/acl.ts";
 import { decodeAutopilot } from "../endpoints/autopilot.ts";
-import { requestedEntry } from "../endpoints/entry-wire.ts";
-import { decodeIntention } from "../endpoints/intention-wire.ts";
+import { requestedEntry } from "../endpoints/wire/config-entry.ts";
+import { decodeIntention } from "../endpoints/wire/intention.ts";
 import { decodeQueryRecord } from "../endpoints/prepared-query.ts";
-import { indexField, stringMapField } from "../endpoints/wire-values.ts";
-import { decodeCheck, decodeCoordinateEntry, decodeKv, decodeServiceRecord, decodeSession } from "../endpoints/wire-records.ts";
+import { indexField, stringMapField } from "../endpoints/wire/values.ts";
+import { decodeCheck, decodeCoordinateEntry, decodeKv, decodeServiceRecord, decodeSession } from "../endpoints/wire/records.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import { unpackedArgs } from "../rpc/packed.ts";
 import { type Bytes, concat, utf8 } from "../types/bytes.ts";

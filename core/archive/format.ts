@@ -5,7 +5,7 @@
  *
  * The container is the same as Consul's, so either program can inspect and verify the other's
  * archives. `state.bin` differs: Consul writes its tables in msgpack, Proconsul writes the stream
- * of its catalog (core/catalog/snapshot.ts).
+ * of its catalog (core/catalog/snapshot/snapshot.ts).
  *
  * Archives are written and read as streams. The caller compresses and decompresses them with what
  * its platform offers. This file handles the bytes inside, and reports errors with Consul's texts.

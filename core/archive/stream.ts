@@ -15,7 +15,7 @@ import type { ByteStream } from "../ports/streams.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { decodeQueryMeta, encodeQueryMeta } from "../endpoints/query-options.ts";
+import { decodeQueryMeta, encodeQueryMeta } from "../endpoints/wire/query-options.ts";
 import { firstByte } from "../rpc/first-byte.ts";
 
 const operation = { save: 0, restore: 1 } as const;

@@ -1,8 +1,8 @@
 /** Reads the state inside an archive and verifies it, for a restore and for the command line. */
-import { restoreBytesMax } from "../catalog/restoring.ts";
-import { snapshotFormat, SnapshotReader } from "../catalog/snapshot.ts";
-import { Tables } from "../catalog/tables.ts";
-import { Watches } from "../catalog/watch.ts";
+import { restoreBytesMax } from "../catalog/snapshot/restore.ts";
+import { snapshotFormat, SnapshotReader } from "../catalog/snapshot/snapshot.ts";
+import { Tables } from "../catalog/tables/tables.ts";
+import { Watches } from "../catalog/tables/watch.ts";
 import type { ByteSource } from "../codec/value-stream.ts";
 import type { Crypto } from "../ports/mod.ts";
 import { type Bytes, concat, text } from "../types/bytes.ts";

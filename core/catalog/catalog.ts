@@ -26,40 +26,40 @@
  * operator's snapshot that arrives through the log), changes (the change history), sight,
  * preconditions, departures (for ACLs). Tests: tests/core/catalog, tests/cases/catalog.
  */
-import type { JoinCodeRecord } from "./join-code-records.ts";
+import type { JoinCodeRecord } from "./model/join-code-records.ts";
 import { AgentError, assert } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
-import { applyAcl } from "./acl.ts";
-import { setAutopilot } from "./autopilot.ts";
-import type { Retention } from "./changes.ts";
-import type { Command, CommandResult, RestoreCommand } from "./commands.ts";
-import { updateCoordinates } from "./coordinates.ts";
-import type { RemovalLog } from "./departures.ts";
-import { evaluate, evaluateLong, isLong } from "./definitions.ts";
-import { refusalOf } from "./excess.ts";
-import { growsState } from "./growth.ts";
-import { applyJoinCode } from "./join-codes.ts";
-import { applyKv } from "./kv.ts";
-import { deregister, findNodeById, register } from "./nodes.ts";
-import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "./queries.ts";
-import type { CaRecord } from "./ca-records.ts";
-import type { AutopilotRecord, NodeRecord } from "./records.ts";
-import { CommandRejected } from "./refusal.ts";
-import { purgeHistory, recordChanges, setHistory, recordLeader } from "./remember.ts";
-import { splitCommand } from "./prelude.ts";
-import { RecordingRows, preconditionsHold } from "./premises.ts";
-import { createSession, endSession } from "./sessions.ts";
-import { PendingRestore } from "./restoring.ts";
-import { type CatalogSnapshot, SnapshotReader, stateHash, takeSnapshot } from "./snapshot.ts";
-import { foldedKey } from "./table.ts";
-import { Tables } from "./tables.ts";
-import { runTxn, TreeReadBudget } from "./txn.ts";
+import { applyAcl } from "./apply/acl.ts";
+import { setAutopilot } from "./apply/autopilot.ts";
+import type { Retention } from "./model/changes.ts";
+import type { Command, CommandResult, RestoreCommand } from "./model/commands.ts";
+import { updateCoordinates } from "./apply/coordinates.ts";
+import type { RemovalLog } from "./tables/removal-log.ts";
+import { evaluate, evaluateLong, isLong } from "./query/definitions.ts";
+import { refusalOf } from "./apply/command-limits.ts";
+import { growsState } from "./apply/growth.ts";
+import { applyJoinCode } from "./apply/join-codes.ts";
+import { applyKv } from "./apply/kv.ts";
+import { deregister, findNodeById, register } from "./apply/nodes.ts";
+import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "./model/queries.ts";
+import type { CaRecord } from "./model/ca-records.ts";
+import type { AutopilotRecord, NodeRecord } from "./model/records.ts";
+import { CommandRejected } from "./model/command-rejected.ts";
+import { purgeHistory, recordChanges, setHistory, recordLeader } from "./apply/record-changes.ts";
+import { splitCommand } from "./apply/split.ts";
+import { RecordingRows, preconditionsHold } from "./apply/preconditions.ts";
+import { createSession, endSession } from "./apply/sessions.ts";
+import { PendingRestore } from "./snapshot/restore.ts";
+import { type CatalogSnapshot, SnapshotReader, stateHash, takeSnapshot } from "./snapshot/snapshot.ts";
+import { foldedKey } from "./tables/table.ts";
+import { Tables } from "./tables/tables.ts";
+import { runTxn, TreeReadBudget } from "./apply/txn.ts";
 import { appliedTreesMax } from "../types/work-limits.ts";
-import { topics, Watches } from "./watch.ts";
-import type { ResultFilter } from "./sight.ts";
-import { applyConnect } from "./routing.ts";
-import type { Rows } from "./rows.ts";
-import { rowsOf } from "./table-rows.ts";
+import { topics, Watches } from "./tables/watch.ts";
+import type { ResultFilter } from "./model/result-filter.ts";
+import { applyConnect } from "./connect-commands.ts";
+import type { Rows } from "./model/rows.ts";
+import { rowsOf } from "./apply/table-rows.ts";
 
 /**
  * The maximum number of snapshots that are read at the same time. Each of them makes writes a

@@ -1,6 +1,6 @@
 /** The section `acl`, and the flat keys from before Consul 1.4, over which it wins. */
 import type { Millis } from "../types/ids.ts";
-import type { Values } from "./values.ts";
+import type { Values } from "./schema/values.ts";
 
 export type AgentTokenKind =
   | "default" //        requests that bring no token

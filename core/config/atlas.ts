@@ -2,7 +2,7 @@
 import type { Host } from "../ports/host.ts";
 import { endpointUrl, infrastructureForm } from "./atlas-names.ts";
 import { formatDiscovery } from "./discovery-text.ts";
-import { refuse, type Values } from "./values.ts";
+import { refuse, type Values } from "./schema/values.ts";
 
 export interface AtlasOptions {
   readonly host: Partial<Pick<Host, "env">>;

@@ -5,7 +5,7 @@ import { parseEntry } from "../connect/entry-rules.ts";
 import { type DestinationDraft, decodeServiceIntentions, intentionsKind } from "../connect/service-intentions.ts";
 import { messageOf } from "../types/errors.ts";
 import { isEmpty, type Json, type JsonObject } from "../types/json.ts";
-import { refuse } from "./values.ts";
+import { refuse } from "./schema/values.ts";
 
 /** Kinds of later versions, for features that this agent does not have. */
 const laterKinds: ReadonlySet<string> = new Set(

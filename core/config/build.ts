@@ -15,19 +15,19 @@ import { consulVersion } from "../version.ts";
 import { aclOf } from "./acl.ts";
 import { connectOf } from "./connect.ts";
 import { tlsOf } from "./tls.ts";
-import { type Expander, listenAddresses } from "./addresses.ts";
+import { type Expander, listenAddresses } from "./addresses/addresses.ts";
 import { atlasEntries, type AtlasOptions } from "./atlas.ts";
 import type { AgentConfig, DnsConfig, TelemetryConfig } from "./config.ts";
 import type { GossipConfig } from "../swim/config.ts";
-import type { Settings } from "./decode.ts";
+import type { Settings } from "./schema/decode.ts";
 import { fillCheck, fillService } from "./definition-addresses.ts";
 import { checkFromFile, serviceFromFile } from "./definitions.ts";
 import { addressesOf, portMax, portsOf } from "./network.ts";
-import { expandTemplate } from "./sockaddr.ts";
+import { expandTemplate } from "./addresses/sockaddr.ts";
 import { messageOf } from "../types/errors.ts";
 import { isDiscovery, parseDiscovery } from "./discovery-text.ts";
 import { retentionOf } from "./retention.ts";
-import { refuse, Values } from "./values.ts";
+import { refuse, Values } from "./schema/values.ts";
 
 export interface BuildOptions {
   readonly host: Expander & AtlasOptions["host"] & { hostname(): string };

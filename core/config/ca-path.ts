@@ -1,6 +1,6 @@
 /** The meaning of `ca_path` and `-ca-path`. */
 import type { Host } from "../ports/host.ts";
-import { refuse } from "./values.ts";
+import { refuse } from "./schema/values.ts";
 
 /** Files and directories. The bound also ends a circle of links. */
 const entriesMax = 4096;

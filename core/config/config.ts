@@ -1,17 +1,17 @@
 /**
  * The agent's configuration after all sources are merged, defaults are filled in and every value is
  * checked. Each field is named after its key in the configuration file, in camelCase;
- * core/config/keys.ts lists all keys. Durations are in milliseconds.
+ * core/config/schema/keys.ts lists all keys. Durations are in milliseconds.
  */
 import type { GossipConfig } from "../swim/config.ts";
 import type { ConfigEntry } from "../connect/config-entries.ts";
 import type { DestinationDraft } from "../connect/service-intentions.ts";
 import type { AclConfig } from "./acl.ts";
-import type { ListenAddress } from "./addresses.ts";
+import type { ListenAddress } from "./addresses/addresses.ts";
 import type { ConnectConfig } from "./connect.ts";
 import type { AutoEncryptConfig, TlsConfig } from "./tls.ts";
 import type { PluginEntry } from "./plugins.ts";
-import type { Retention } from "../catalog/changes.ts";
+import type { Retention } from "../catalog/model/changes.ts";
 import type { SocketAccess } from "../ports/http.ts";
 import type { StringMap } from "../types/json.ts";
 import type { Millis } from "../types/ids.ts";

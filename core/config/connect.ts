@@ -1,9 +1,9 @@
 /** The block `connect`. */
-import { idFault } from "../catalog/uuid.ts";
+import { idFault } from "../catalog/model/uuid.ts";
 import { type CaKeys, configurationFault, firstCaConfiguration } from "../connect/ca-settings.ts";
 import { AgentError } from "../types/errors.ts";
 import type { JsonObject } from "../types/json.ts";
-import type { Values } from "./values.ts";
+import type { Values } from "./schema/values.ts";
 
 export interface ConnectConfig extends CaKeys {
   /** Only the servers' setting counts. `auto_encrypt.allow_tls` implies it. */

@@ -1,8 +1,8 @@
 /** Turns services and checks that were decoded from a configuration file into definitions. */
-import type { ServiceAddress } from "../catalog/records.ts";
+import type { ServiceAddress } from "../catalog/model/records.ts";
 import type { JsonObject } from "../types/json.ts";
 import type { Millis } from "../types/ids.ts";
-import type { Setting, Settings } from "./decode.ts";
+import type { Setting, Settings } from "./schema/decode.ts";
 import type { CheckDefinition, ServiceDefinition } from "../definitions/definitions.ts";
 import { metadataProblem, weightsProblem } from "../definitions/validate.ts";
 import { parseDuration } from "../go/duration.ts";

@@ -4,7 +4,7 @@
  * that core/config/load.ts reads.
  */
 import { AgentError } from "../types/errors.ts";
-import type { Setting, Settings } from "./decode.ts";
+import type { Setting, Settings } from "./schema/decode.ts";
 import { setOwn } from "../go/text.ts";
 import type { ConfigSources } from "./load.ts";
 import { atoi, parseBool, strconvFailure } from "../go/numbers.ts";

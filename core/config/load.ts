@@ -4,7 +4,7 @@
  *
  *   built-in defaults ─▶ -dev defaults ─▶ list flags ─▶ files and directories, as given ─▶ other flags ─▶ -hcl fragments ─▶ fixed values
  *        each source:  text ── core/hcl, core/go/json.ts ──▶ values ── decode.ts (keys.ts) ──▶ settings
- *        all together: ── merge.ts ──▶ settings ── build.ts ──▶ AgentConfig ── validate.ts, left-out.ts ──▶ accepted
+ *        all together: ── merge.ts ──▶ settings ── build.ts ──▶ AgentConfig ── validate.ts, unsupported.ts ──▶ accepted
  *
  * Sources are merged in that order: lists are concatenated, maps are merged by key, and of single
  * values the last one wins. The order and the error texts are those of Consul 1.8. The scripts in
@@ -15,20 +15,20 @@ import { type Bytes, strictText, text } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import { buildConfig } from "./build.ts";
 import type { AgentConfig } from "./config.ts";
-import { decodeConfig, type Settings } from "./decode.ts";
-import { defaultSettings, devSettings, fixedSettings } from "./defaults.ts";
+import { decodeConfig, type Settings } from "./schema/decode.ts";
+import { defaultSettings, devSettings, fixedSettings } from "./schema/defaults.ts";
 import type { ServiceDefinition } from "../definitions/definitions.ts";
-import { expandWithin } from "./addresses.ts";
+import { expandWithin } from "./addresses/addresses.ts";
 import { fillService } from "./definition-addresses.ts";
 import { serviceFromFile } from "./definitions.ts";
 import { errorList } from "../go/text.ts";
 import { type HclObject, parseHcl, sourceCharactersMax } from "../hcl/hcl.ts";
 import { parseLiteralJson } from "../go/json.ts";
 import { any, decode, map } from "../go/json-decode.ts";
-import { renamedKeys } from "./keys.ts";
-import { mergeSettings } from "./merge.ts";
+import { renamedKeys } from "./schema/keys.ts";
+import { mergeSettings } from "./schema/merge.ts";
 import { type PluginEntry, pluginOfFlag, readPlugins } from "./plugins.ts";
-import { reportLeftOut, warnEnterprise } from "./left-out.ts";
+import { reportLeftOut, warnEnterprise } from "./schema/unsupported.ts";
 import { validateConfig } from "./validate.ts";
 
 /**

@@ -2,9 +2,9 @@
 import { parseIp } from "../go/ip.ts";
 import { goQuote } from "../go/text.ts";
 import type { StringMap } from "../types/json.ts";
-import { detectAddress, type Expander, expandAddresses } from "./addresses.ts";
+import { detectAddress, type Expander, expandAddresses } from "./addresses/addresses.ts";
 import type { AgentConfig } from "./config.ts";
-import { refuse, type Values } from "./values.ts";
+import { refuse, type Values } from "./schema/values.ts";
 
 export const portMax = 65535;
 

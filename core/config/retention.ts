@@ -1,8 +1,8 @@
 /** The sections `changes` and `kv_history`: how much history the servers keep. */
-import type { Retention } from "../catalog/changes.ts";
+import type { Retention } from "../catalog/model/changes.ts";
 import { goQuote } from "../go/text.ts";
 import { historyPrefixesMax, rememberedBytesMax, rememberedChangesMax, versionsPerKeyMax } from "../types/work-limits.ts";
-import { refuse, type Values } from "./values.ts";
+import { refuse, type Values } from "./schema/values.ts";
 
 /** Throws `config-invalid`. */
 export function retentionOf(values: Values, isDevMode: boolean): Retention {

@@ -5,7 +5,7 @@
 import { parseIp } from "../go/ip.ts";
 import { goQuote } from "../go/text.ts";
 import type { TlsVersion } from "../ports/streams.ts";
-import type { Values } from "./values.ts";
+import type { Values } from "./schema/values.ts";
 
 export interface TlsConfig {
   /** The server port in both directions, and health checks. */

@@ -6,11 +6,11 @@ import type { Host } from "../ports/host.ts";
 import { fromBase64 } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import { isPrimary } from "./acl.ts";
-import { formatListen } from "./addresses.ts";
+import { formatListen } from "./addresses/addresses.ts";
 import { isAny } from "./network.ts";
 import type { AgentConfig, ListenAddress } from "./config.ts";
 import { checkSnapshotCopy } from "./snapshot-copy.ts";
-import type { Settings } from "./decode.ts";
+import type { Settings } from "./schema/decode.ts";
 import { metadataProblem } from "../definitions/validate.ts";
 import { goQuote } from "../go/text.ts";
 

@@ -7,7 +7,7 @@
  *
  * Durations are in milliseconds. Defaults that depend on the agent are not filled in yet.
  */
-import type { ServiceAddress, ServicePort, Weights } from "../catalog/records.ts";
+import type { ServiceAddress, ServicePort, Weights } from "../catalog/model/records.ts";
 import type { JsonObject, StringMap } from "../types/json.ts";
 import type { Millis } from "../types/ids.ts";
 

@@ -3,7 +3,7 @@
  * Accepts what Consul 1.8 accepts: the fields of its Go structs, most of them in CamelCase and in
  * snake_case (go-structs.ts). core/config/definitions.ts does the same for configuration files.
  */
-import type { ServiceAddress, ServicePort } from "../catalog/records.ts";
+import type { ServiceAddress, ServicePort } from "../catalog/model/records.ts";
 import type { JsonObject } from "../types/json.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";

@@ -1,5 +1,5 @@
 /** `connect.sidecar_service`: the short form of a second service, the proxy of the first. */
-import { defaultPort } from "../catalog/ports.ts";
+import { defaultPort } from "../catalog/model/ports.ts";
 import { formatAddress } from "../ports/net.ts";
 import type { Millis } from "../types/ids.ts";
 import { checkDefinition } from "./defaults.ts";

@@ -2,8 +2,8 @@
  * Checks whether the values of a definition make sense together. Each function returns Consul's
  * error text, or undefined if there is no problem.
  */
-import { portsFault } from "../catalog/ports.ts";
-import type { Weights } from "../catalog/records.ts";
+import { portsFault } from "../catalog/model/ports.ts";
+import type { Weights } from "../catalog/model/records.ts";
 import { proxyProblems } from "../connect/proxy-rules.ts";
 import type { StringMap } from "../types/json.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";

@@ -1,11 +1,11 @@
 /** The methods of ACL that read records for a caller with "acl:read": one, all, or those named. */
-import { type AclListKind, type AclRecordKind, type AclRecords, aclRecordQuery, type AclTable } from "../catalog/acl-records.ts";
-import type { QueryOf } from "../catalog/queries.ts";
+import { type AclListKind, type AclRecordKind, type AclRecords, aclRecordQuery, type AclTable } from "../catalog/model/acl-records.ts";
+import type { QueryOf } from "../catalog/model/queries.ts";
 import { Fields } from "../codec/fields.ts";
-import { decodeAclRecord, encodeAclRecord, wireNames } from "./acl-wire.ts";
-import { type Call, readCall } from "./method.ts";
-import { listAnswers, type ReadMethod } from "./read-method.ts";
-import { pointer, structs } from "./wire-values.ts";
+import { decodeAclRecord, encodeAclRecord, wireNames } from "./wire/acl.ts";
+import { type Call, readCall } from "./dispatch/method.ts";
+import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
+import { pointer, structs } from "./wire/values.ts";
 
 export const aclReadMethods: { readonly [Kind in AclRecordKind | AclListKind]: ReadMethod<Kind> } = {
   aclToken: recordMethod("aclToken", "tokens"),

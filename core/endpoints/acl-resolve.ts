@@ -1,15 +1,15 @@
 /** The methods of ACL with which an agent learns the rights behind a secret. They need only that. */
 import { unknownToken } from "../acl/denial.ts";
 import type { ReadOptions } from "../api/store.ts";
-import type { AclRecords, Grants, Link, TokenRecord } from "../catalog/acl-records.ts";
+import type { AclRecords, Grants, Link, TokenRecord } from "../catalog/model/acl-records.ts";
 import { Fields } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { batchCall } from "./acl-reads.ts";
-import { decodeAclRecord, wireNames } from "./acl-wire.ts";
-import { type Call, readCall } from "./method.ts";
-import { indexField, pointer } from "./wire-values.ts";
+import { decodeAclRecord, wireNames } from "./wire/acl.ts";
+import { type Call, readCall } from "./dispatch/method.ts";
+import { indexField, pointer } from "./wire/values.ts";
 
 type LinkedTable = "policies" | "roles";
 type CallServer = <Reply>(call: Call<Reply>, options: Pick<ReadOptions, "token" | "consistency">) => Promise<Reply>;

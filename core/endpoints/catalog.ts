@@ -1,15 +1,15 @@
 /** Catalog.…: nodes and services as they were registered. */
 import type { ClusterApi } from "../api/cluster.ts";
 import { catalogCheckType } from "../definitions/check-kind.ts";
-import type { CommandResult, DeregisterCommand, RegisterCommand } from "../catalog/commands.ts";
-import type { ItemOf, Selection } from "../catalog/queries.ts";
-import type { CheckFields, LeaderTime, ServiceRecord } from "../catalog/records.ts";
+import type { CommandResult, DeregisterCommand, RegisterCommand } from "../catalog/model/commands.ts";
+import type { ItemOf, Selection } from "../catalog/model/queries.ts";
+import type { CheckFields, LeaderTime, ServiceRecord } from "../catalog/model/records.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, encodeList } from "../codec/msgpack.ts";
 import { compareAsUtf8 } from "../types/bytes.ts";
-import { type Call, done, type NamedHandler, readCall, refused, type HandlerContext, write, writeCall } from "./method.ts";
-import { filteredList, listAnswers, type ReadMethod, readHandler, readHandlers } from "./read-method.ts";
-import { decodeFilter, decodeSelection, decodeServiceSelection, encodeSelection, encodeServiceSelection } from "./selection.ts";
+import { type Call, done, type NamedHandler, readCall, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import { filteredList, listAnswers, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
+import { decodeFilter, decodeSelection, decodeServiceSelection, encodeSelection, encodeServiceSelection } from "./dispatch/selection.ts";
 import {
   decodeCheck,
   decodeInstance,
@@ -21,8 +21,8 @@ import {
   encodeNode,
   encodeService,
   withoutIndexes,
-} from "./wire-records.ts";
-import { encodeMap, listOrNil, pointer, stringMapField, type Struct, structs, textList } from "./wire-values.ts";
+} from "./wire/records.ts";
+import { encodeMap, listOrNil, pointer, stringMapField, type Struct, structs, textList } from "./wire/values.ts";
 
 export function catalogHandlers(served: HandlerContext, cluster: ClusterApi): readonly NamedHandler[] {
   const byService = readHandler(served, serviceInstances);

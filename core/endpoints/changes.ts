@@ -1,11 +1,11 @@
 /** Internal.Changes and KVS.History…: the catalog's memory. Consul has none of these methods. */
-import { type Change, type ChangedRecords, type ChangeKind, type Horizon, requireKinds } from "../catalog/changes.ts";
-import type { CommandResult } from "../catalog/commands.ts";
-import type { HistoryRule } from "../catalog/kv-history.ts";
-import type { KvRecord } from "../catalog/records.ts";
+import { type Change, type ChangedRecords, type ChangeKind, type Horizon, requireKinds } from "../catalog/model/changes.ts";
+import type { CommandResult } from "../catalog/model/commands.ts";
+import type { HistoryRule } from "../catalog/tables/kv-history.ts";
+import type { KvRecord } from "../catalog/model/records.ts";
 import type { Fields } from "../codec/fields.ts";
-import { type Call, done, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./method.ts";
-import { listAnswers, type ReadMethod } from "./read-method.ts";
+import { type Call, done, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import {
   decodeCheck,
   decodeKv,
@@ -17,9 +17,9 @@ import {
   encodeNode,
   encodeService,
   encodeSession,
-} from "./wire-records.ts";
-import { exactText, pointer, type Struct } from "./wire-values.ts";
-import { signed } from "../catalog/authors.ts";
+} from "./wire/records.ts";
+import { exactText, pointer, type Struct } from "./wire/values.ts";
+import { signed } from "../catalog/tables/authors.ts";
 
 export const changes: ReadMethod<"changes"> = {
   method: "Internal.Changes",

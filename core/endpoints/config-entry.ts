@@ -6,9 +6,9 @@
  *   ListAll                count, (kind, entry)…, meta
  *   ResolveServiceConfig   struct
  */
-import type { Command, CommandResult } from "../catalog/commands.ts";
-import type { QueryOf } from "../catalog/queries.ts";
-import { type ConfigEntryRecord, type ConnectCommandOf, unlessHidden } from "../catalog/routing-records.ts";
+import type { Command, CommandResult } from "../catalog/model/commands.ts";
+import type { QueryOf } from "../catalog/model/queries.ts";
+import { type ConfigEntryRecord, type ConnectCommandOf, unlessHidden } from "../catalog/model/connect-records.ts";
 import { Fields, textOf } from "../codec/fields.ts";
 import { type Encodable, Encoded, encode, encodePieces, itemsOf, Malformed } from "../codec/msgpack.ts";
 import { type ConfigEntry, storedName } from "../connect/config-entries.ts";
@@ -18,10 +18,10 @@ import { serviceConfigShape } from "../connect/entry-schema.ts";
 import { packed } from "../rpc/packed.ts";
 import type { RpcCall } from "../rpc/server.ts";
 import { shortRowsMax } from "../types/work-limits.ts";
-import { decodeEntryRecord, decodeShaped, encodeEntryRecord, encodeShaped, requestedEntry } from "./entry-wire.ts";
-import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./method.ts";
-import { type ReadMethod, readHandlers } from "./read-method.ts";
-import { type Struct, structs } from "./wire-values.ts";
+import { decodeEntryRecord, decodeShaped, encodeEntryRecord, encodeShaped, requestedEntry } from "./wire/config-entry.ts";
+import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import { type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { type Struct, structs } from "./wire/values.ts";
 
 export function configEntryHandlers(served: HandlerContext): readonly NamedHandler[] {
   const took = async (command: Command, args: Fields, call: RpcCall): Promise<boolean> => {

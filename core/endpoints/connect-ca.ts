@@ -1,13 +1,13 @@
 /** The records of the CA on the wire. Consul's snapshots hold the same structs. */
-import type { CaRootRecord } from "../catalog/ca-records.ts";
-import type { Answers } from "../catalog/queries.ts";
-import type { Indexed } from "../catalog/records.ts";
+import type { CaRootRecord } from "../catalog/model/ca-records.ts";
+import type { Answers } from "../catalog/model/queries.ts";
+import type { Indexed } from "../catalog/model/records.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { CaConfiguration } from "../connect/ca-settings.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import { isObject } from "../types/json.ts";
-import type { ReadMethod } from "./read-method.ts";
-import { decodeJson, encodeTime, indexField, stringMapField, structs, timeField } from "./wire-values.ts";
+import type { ReadMethod } from "./dispatch/read-method.ts";
+import { decodeJson, encodeTime, indexField, stringMapField, structs, timeField } from "./wire/values.ts";
 
 type Roots = Answers["caRoots"];
 

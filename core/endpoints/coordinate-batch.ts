@@ -3,8 +3,8 @@
  * sends its own every few seconds, and only the latest one of each node is written. Consul 1.8 does
  * the same (coordinate_endpoint.go).
  */
-import type { Command, CommandResult } from "../catalog/commands.ts";
-import type { CoordinateEntry } from "../catalog/queries.ts";
+import type { Command, CommandResult } from "../catalog/model/commands.ts";
+import type { CoordinateEntry } from "../catalog/model/queries.ts";
 import type { Clock, Logger, Timer } from "../ports/mod.ts";
 import { messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";

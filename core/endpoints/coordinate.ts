@@ -1,17 +1,17 @@
 /** Coordinate.…: the round-trip times between nodes and between datacenters, as places on a map. */
 import type { ClusterApi, DatacenterMap } from "../api/cluster.ts";
 import type { WriteOptions } from "../api/store.ts";
-import type { Command, CommandResult } from "../catalog/commands.ts";
-import type { CoordinateEntry } from "../catalog/queries.ts";
+import type { Command, CommandResult } from "../catalog/model/commands.ts";
+import type { CoordinateEntry } from "../catalog/model/queries.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { Encodable, Value } from "../codec/msgpack.ts";
 import type { CoordinateBatch } from "./coordinate-batch.ts";
-import { type Call, done, type NamedHandler, readCall, refused, type HandlerContext, write, writeCall } from "./method.ts";
-import { requestDatacenter } from "./query-options.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
-import { encodeSelection } from "./selection.ts";
-import { decodeCoordinate, decodeCoordinateEntry, encodeCoordinate, encodeCoordinateEntry } from "./wire-records.ts";
-import { structList, structs } from "./wire-values.ts";
+import { type Call, done, type NamedHandler, readCall, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import { requestDatacenter } from "./wire/query-options.ts";
+import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { encodeSelection } from "./dispatch/selection.ts";
+import { decodeCoordinate, decodeCoordinateEntry, encodeCoordinate, encodeCoordinateEntry } from "./wire/records.ts";
+import { structList, structs } from "./wire/values.ts";
 
 export interface CoordinateServer extends HandlerContext {
   readonly cluster: ClusterApi;

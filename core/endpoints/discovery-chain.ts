@@ -1,8 +1,8 @@
 /** DiscoveryChain.Get. */
 import { chainShape, type DiscoveryChain, overridesShape } from "../connect/discovery-chain.ts";
 import { AgentError } from "../types/errors.ts";
-import { decodeShaped, encodeShaped } from "./entry-wire.ts";
-import type { ReadMethod } from "./read-method.ts";
+import { decodeShaped, encodeShaped } from "./wire/config-entry.ts";
+import type { ReadMethod } from "./dispatch/read-method.ts";
 
 export const discoveryChain: ReadMethod<"discoveryChain"> = {
   method: "DiscoveryChain.Get",

@@ -13,11 +13,11 @@
  *   methods.ts      the methods that a client calls for a query or a command
  *   read-method.ts  methods that read, and how a server answers them
  *   method.ts       methods that write, and what all methods have in common
- *   query-options.ts · selection.ts · wire-records.ts · wire-values.ts   structs that methods share
+ *   query-options.ts · selection.ts · records.ts · values.ts   structs that methods share
  *   changes.ts      the stream of changes and the history of keys, which Consul lacks
  *   needs.ts        the rights that each method needs
  *   forwarding.ts   passes calls on to other datacenters
- *   left-out.ts     methods that are refused
+ *   unsupported.ts     methods that are refused
  *
  * Handlers throw errors with Consul's text, and the RPC server writes that text into the reply.
  */
@@ -37,15 +37,15 @@ import { intentionHandlers } from "./intention.ts";
 import { type InternalServer, internalHandlers } from "./internal.ts";
 import { keyringHandlers } from "./keyring.ts";
 import { kvHandlers } from "./kvs.ts";
-import type { NamedHandler } from "./method.ts";
-import { checked, needsOf } from "./needs.ts";
+import type { NamedHandler } from "./dispatch/method.ts";
+import { checked, needsOf } from "./dispatch/needs.ts";
 import { operatorHandlers } from "./operator.ts";
 import { preparedQueryHandlers } from "./prepared-query.ts";
-import { readHandlers } from "./read-method.ts";
+import { readHandlers } from "./dispatch/read-method.ts";
 import { type SessionServer, sessionHandlers } from "./session.ts";
 import { type StatusServer, statusHandlers } from "./status.ts";
 import { txnHandlers } from "./txn.ts";
-import { leftOutHandlers } from "./left-out.ts";
+import { leftOutHandlers } from "./dispatch/unsupported.ts";
 import { usage } from "./usage.ts";
 
 export interface RpcEndpointsOptions extends SessionServer, StatusServer, InternalServer, Omit<CoordinateServer, "coordinates"> {

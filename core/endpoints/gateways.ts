@@ -1,12 +1,12 @@
 /** Catalog.GatewayServices and Internal.GatewayServiceDump: the services behind a gateway. */
-import type { GatewayInstance, GatewayLinkRecord } from "../catalog/routing-records.ts";
+import type { GatewayInstance, GatewayLinkRecord } from "../catalog/model/connect-records.ts";
 import type { Fields } from "../codec/fields.ts";
 import { Malformed } from "../codec/msgpack.ts";
 import { type GatewayLink, linkShape } from "../connect/gateways.ts";
-import { decodeShaped, encodeShaped } from "./entry-wire.ts";
-import { listAnswers, type ReadMethod } from "./read-method.ts";
-import { decodeCheckedInstance, encodeCheckedInstance } from "./wire-records.ts";
-import { indexField, type Struct } from "./wire-values.ts";
+import { decodeShaped, encodeShaped } from "./wire/config-entry.ts";
+import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
+import { decodeCheckedInstance, encodeCheckedInstance } from "./wire/records.ts";
+import { indexField, type Struct } from "./wire/values.ts";
 
 export const gatewayServices: ReadMethod<"gatewayServices"> = {
   method: "Catalog.GatewayServices",

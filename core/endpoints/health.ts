@@ -1,10 +1,10 @@
 /** Health.…: checks, and the instances of services with their checks. */
-import { passingInstances } from "../catalog/evaluate-instances.ts";
-import type { CheckSince } from "../catalog/records.ts";
-import type { NamedHandler, HandlerContext } from "./method.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
-import { decodeFilter, decodeSelection, decodeServiceSelection, encodeSelection, encodeServiceSelection } from "./selection.ts";
-import { decodeCheck, decodeCheckedInstance, encodeCheck, encodeCheckedInstance } from "./wire-records.ts";
+import { passingInstances } from "../catalog/query/instances.ts";
+import type { CheckSince } from "../catalog/model/records.ts";
+import type { NamedHandler, HandlerContext } from "./dispatch/method.ts";
+import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { decodeFilter, decodeSelection, decodeServiceSelection, encodeSelection, encodeServiceSelection } from "./dispatch/selection.ts";
+import { decodeCheck, decodeCheckedInstance, encodeCheck, encodeCheckedInstance } from "./wire/records.ts";
 
 export function healthHandlers(served: HandlerContext): readonly NamedHandler[] {
   return readHandlers(served, nodeChecks, serviceChecks, checksInState, checkedInstances, checksSince);

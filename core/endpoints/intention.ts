@@ -9,9 +9,9 @@ import {
   notDeleted,
   type IdAndTimeSource,
 } from "../api/intentions.ts";
-import type { Command, CommandResult } from "../catalog/commands.ts";
-import { checkMatchedNames } from "../catalog/evaluate-intentions.ts";
-import { type IntentionRecord, type ConnectCommandOf, unlessHidden } from "../catalog/routing-records.ts";
+import type { Command, CommandResult } from "../catalog/model/commands.ts";
+import { checkMatchedNames } from "../catalog/query/intentions.ts";
+import { type IntentionRecord, type ConnectCommandOf, unlessHidden } from "../catalog/model/connect-records.ts";
 import { type Fields, textOf } from "../codec/fields.ts";
 import { encodeList, type Value } from "../codec/msgpack.ts";
 import { defaultIntentionAction } from "../config/acl.ts";
@@ -19,11 +19,11 @@ import { endFields } from "../connect/intentions.ts";
 import { checkSourceCount } from "../connect/service-intentions.ts";
 import type { RpcCall, RpcHandler } from "../rpc/server.ts";
 import { unreachable } from "../types/errors.ts";
-import { decodeDraft, decodeEnd, decodeEnds, decodeIntention, encodeEnd, encodeIntention } from "./intention-wire.ts";
-import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./method.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
-import { decodeFilter } from "./selection.ts";
-import { indexField, listOrNil, pointer, structList, structs } from "./wire-values.ts";
+import { decodeDraft, decodeEnd, decodeEnds, decodeIntention, encodeEnd, encodeIntention } from "./wire/intention.ts";
+import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { decodeFilter } from "./dispatch/selection.ts";
+import { indexField, listOrNil, pointer, structList, structs } from "./wire/values.ts";
 
 const intention: ReadMethod<"intention"> = {
   method: "Intention.Get",

@@ -1,15 +1,15 @@
 /**
  * Internal.…: the lists that Consul's web UI shows, and user events. The keyring is in keyring.ts.
  */
-import type { NodeInfo } from "../catalog/records.ts";
+import type { NodeInfo } from "../catalog/model/records.ts";
 import type { Fields } from "../codec/fields.ts";
 import { encodeList } from "../codec/msgpack.ts";
 import type { Steps } from "../types/steps.ts";
 import type { Bytes } from "../types/bytes.ts";
-import { type Call, type NamedHandler, readCall, type HandlerContext } from "./method.ts";
-import { encodeQueryMeta, requestDatacenter } from "./query-options.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
-import { decodeFilter, encodeSelection, encodeSource } from "./selection.ts";
+import { type Call, type NamedHandler, readCall, type HandlerContext } from "./dispatch/method.ts";
+import { encodeQueryMeta, requestDatacenter } from "./wire/query-options.ts";
+import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { decodeFilter, encodeSelection, encodeSource } from "./dispatch/selection.ts";
 import {
   decodeCheck,
   decodeCheckedInstance,
@@ -17,8 +17,8 @@ import {
   encodeCheck,
   encodeCheckedInstance,
   encodeService,
-} from "./wire-records.ts";
-import { encodeMap, listOrNil, stringMapField, type Struct, structs } from "./wire-values.ts";
+} from "./wire/records.ts";
+import { encodeMap, listOrNil, stringMapField, type Struct, structs } from "./wire/values.ts";
 
 export interface InternalServer extends HandlerContext {
   /**

@@ -2,9 +2,9 @@
 import type { KeyringAnswer, KeyringApi, KeyringRequest } from "../api/keyring.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
-import type { NamedHandler } from "./method.ts";
-import { encodeQueryMeta, encodeQueryOptions } from "./query-options.ts";
-import { encodeMap } from "./wire-values.ts";
+import type { NamedHandler } from "./dispatch/method.ts";
+import { encodeQueryMeta, encodeQueryOptions } from "./wire/query-options.ts";
+import { encodeMap } from "./wire/values.ts";
 
 const operations: readonly KeyringRequest["operation"][] = ["list", "install", "use", "remove"];
 const relayFactorMax = 255;

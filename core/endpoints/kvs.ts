@@ -1,15 +1,15 @@
 /** KVS.…: the key-value store. */
-import type { CommandResult, KvOp } from "../catalog/commands.ts";
-import type { KvRecord } from "../catalog/records.ts";
+import type { CommandResult, KvOp } from "../catalog/model/commands.ts";
+import type { KvRecord } from "../catalog/model/records.ts";
 import { type Fields, textOf } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
 import { emptyBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
-import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./method.ts";
-import { requestDatacenter } from "./query-options.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
-import { decodeKv, encodeKv } from "./wire-records.ts";
-import { exactText, listOrNil, type Struct, structs } from "./wire-values.ts";
+import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import { requestDatacenter } from "./wire/query-options.ts";
+import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { decodeKv, encodeKv } from "./wire/records.ts";
+import { exactText, listOrNil, type Struct, structs } from "./wire/values.ts";
 
 export const kvGet: ReadMethod<"kvGet"> = {
   method: "KVS.Get",

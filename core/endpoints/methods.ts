@@ -1,5 +1,5 @@
-import type { Command, CommandResult } from "../catalog/commands.ts";
-import type { QueryKind } from "../catalog/queries.ts";
+import type { Command, CommandResult } from "../catalog/model/commands.ts";
+import type { QueryKind } from "../catalog/model/queries.ts";
 import { AgentError } from "../types/errors.ts";
 import { aclReadMethods } from "./acl-reads.ts";
 import { caRoots } from "./connect-ca.ts";
@@ -13,9 +13,9 @@ import { checkedInstances, checksInState, checksSince, nodeChecks, serviceChecks
 import { intentionCall, intentionReadMethods } from "./intention.ts";
 import { nodeDump, nodeInfo, serviceDump } from "./internal.ts";
 import { kvCall, kvGet, kvKeys, kvList } from "./kvs.ts";
-import type { Call } from "./method.ts";
+import type { Call } from "./dispatch/method.ts";
 import { preparedQueryCall, preparedReadMethods } from "./prepared-query.ts";
-import type { ReadMethod } from "./read-method.ts";
+import type { ReadMethod } from "./dispatch/read-method.ts";
 import { createSessionCall, destroySessionCall, nodeSessions, session, sessions } from "./session.ts";
 import { txnCall, txnRead } from "./txn.ts";
 import { usage } from "./usage.ts";

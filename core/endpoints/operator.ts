@@ -7,9 +7,9 @@ import type { ReadOptions } from "../api/store.ts";
 import { Fields } from "../codec/fields.ts";
 import { goQuote } from "../go/text.ts";
 import type { NodeId } from "../types/ids.ts";
-import { type Call, type NamedHandler, readCall, refused, writeCall } from "./method.ts";
-import { decodeQueryOptions, requestDatacenter } from "./query-options.ts";
-import { type Struct, structs } from "./wire-values.ts";
+import { type Call, type NamedHandler, readCall, refused, writeCall } from "./dispatch/method.ts";
+import { decodeQueryOptions, requestDatacenter } from "./wire/query-options.ts";
+import { type Struct, structs } from "./wire/values.ts";
 
 export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
   return [

@@ -1,15 +1,15 @@
 /** PreparedQuery.…: keeping and explaining queries. A plugin executes them. */
 import { changeQuery, foundQuery, queryById } from "../api/prepared-queries.ts";
-import type { CommandResult } from "../catalog/commands.ts";
-import { listedDatacenters, queryFields, queryFrom } from "../catalog/prepared-query-fields.ts";
-import type { PreparedQuery, PreparedQueryRecord, ConnectCommandOf } from "../catalog/routing-records.ts";
+import type { CommandResult } from "../catalog/model/commands.ts";
+import { listedDatacenters, queryFields, queryFrom } from "../catalog/model/prepared-query-fields.ts";
+import type { PreparedQuery, PreparedQueryRecord, ConnectCommandOf } from "../catalog/model/connect-records.ts";
 import { type Fields, textOf } from "../codec/fields.ts";
 import type { Crypto } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
-import { type Call, type NamedHandler, type HandlerContext, writeCall } from "./method.ts";
-import { requestDatacenter } from "./query-options.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
-import { decodeJson, indexField, type Struct, structs } from "./wire-values.ts";
+import { type Call, type NamedHandler, type HandlerContext, writeCall } from "./dispatch/method.ts";
+import { requestDatacenter } from "./wire/query-options.ts";
+import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { decodeJson, indexField, type Struct, structs } from "./wire/values.ts";
 
 const preparedQuery: ReadMethod<"preparedQuery"> = {
   method: "PreparedQuery.Get",

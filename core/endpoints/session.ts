@@ -1,14 +1,14 @@
 /** Session.…: sessions, which hold locks. */
-import type { CommandResult, NewSession } from "../catalog/commands.ts";
-import { sessionFault } from "../catalog/validate-session.ts";
+import type { CommandResult, NewSession } from "../catalog/model/commands.ts";
+import { sessionFault } from "../catalog/model/validate-session.ts";
 import { Fields, textOf } from "../codec/fields.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
 import type { RpcCall } from "../rpc/server.ts";
-import { type Call, done, type NamedHandler, readCall, refused, type HandlerContext, write, writeCall } from "./method.ts";
-import { encodeQueryMeta, requestDatacenter } from "./query-options.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./read-method.ts";
-import { decodeSession, encodeSession, withoutIndexes } from "./wire-records.ts";
-import { type Struct, structs } from "./wire-values.ts";
+import { type Call, done, type NamedHandler, readCall, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import { encodeQueryMeta, requestDatacenter } from "./wire/query-options.ts";
+import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { decodeSession, encodeSession, withoutIndexes } from "./wire/records.ts";
+import { type Struct, structs } from "./wire/values.ts";
 
 /** Old servers read `Session`, and new ones read `SessionID`. */
 function encodeId(id: string): Struct {

@@ -6,8 +6,8 @@ import { Fields, textOf } from "../codec/fields.ts";
 import { Malformed } from "../codec/msgpack.ts";
 import { formatDuration, parseDuration } from "../go/duration.ts";
 import type { LogIndex, Millis, Term } from "../types/ids.ts";
-import { type Call, type NamedHandler, readCall } from "./method.ts";
-import { indexField, textList } from "./wire-values.ts";
+import { type Call, type NamedHandler, readCall } from "./dispatch/method.ts";
+import { indexField, textList } from "./wire/values.ts";
 
 /** The state of a server's log. */
 export interface RaftStats {

@@ -3,12 +3,12 @@
  */
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
-import type { Command, CommandResult, TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../catalog/commands.ts";
-import type { KvRecord, LeaderTime } from "../catalog/records.ts";
-import { cutMessage, type TxnOutcome, txnOpsMax } from "../catalog/txn.ts";
+import type { Command, CommandResult, TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../catalog/model/commands.ts";
+import type { KvRecord, LeaderTime } from "../catalog/model/records.ts";
+import { cutMessage, type TxnOutcome, txnOpsMax } from "../catalog/apply/txn.ts";
 import { AgentError, unreachable } from "../types/errors.ts";
-import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./method.ts";
-import { type ReadMethod, readHandlers } from "./read-method.ts";
+import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import { type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
 import {
   decodeCheck,
   decodeKv,
@@ -19,8 +19,8 @@ import {
   encodeKv,
   encodeNode,
   encodeService,
-} from "./wire-records.ts";
-import { listOrNil, pointer, type Struct, structs } from "./wire-values.ts";
+} from "./wire/records.ts";
+import { listOrNil, pointer, type Struct, structs } from "./wire/values.ts";
 
 export function txnHandlers(served: HandlerContext): readonly NamedHandler[] {
   return [

@@ -1,8 +1,8 @@
 /** Operator.Usage: how many nodes, services and instances a datacenter has. Consul has it since 1.15. */
-import type { Answers } from "../catalog/queries.ts";
+import type { Answers } from "../catalog/model/queries.ts";
 import type { Fields } from "../codec/fields.ts";
-import type { ReadMethod } from "./read-method.ts";
-import type { Struct } from "./wire-values.ts";
+import type { ReadMethod } from "./dispatch/read-method.ts";
+import type { Struct } from "./wire/values.ts";
 
 type Usage = Answers["usage"];
 

@@ -11,7 +11,7 @@
  *
  * If a key is given twice, lists and blocks are appended, and a literal replaces the earlier one.
  * Readers of the result must accept a list with one element where they expect a single value (see
- * core/config/decode.ts). A file that begins with "{" is parsed as JSON.
+ * core/config/schema/decode.ts). A file that begins with "{" is parsed as JSON.
  *
  * Accepted input and error texts are those of Consul 1.8. The examples in
  * tests/cases/config/files.txt test them.

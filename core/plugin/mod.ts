@@ -28,11 +28,11 @@ export type { Caller } from "../acl/acl.ts";
 export type { AgentConfig } from "../config/config.ts";
 
 // Queries, commands and records of the catalog.
-export type { Change, ChangeKind, ChangeSelection } from "../catalog/changes.ts";
-export type * from "../catalog/commands.ts";
-export type { Command, CommandResult } from "../catalog/commands.ts"; // not those of the port ProcessRunner
-export type * from "../catalog/queries.ts";
-export type * from "../catalog/records.ts";
+export type { Change, ChangeKind, ChangeSelection } from "../catalog/model/changes.ts";
+export type * from "../catalog/model/commands.ts";
+export type { Command, CommandResult } from "../catalog/model/commands.ts"; // not those of the port ProcessRunner
+export type * from "../catalog/model/queries.ts";
+export type * from "../catalog/model/records.ts";
 
 // Services and checks to register. Both functions fill in Consul's defaults.
 export { checkDefinition, serviceDefinition } from "../definitions/defaults.ts";

@@ -10,7 +10,7 @@ import type { Millis } from "../types/ids.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { OpenSource } from "../api/discovery.ts";
 import type { QueryExecutor } from "../api/prepared-queries.ts";
-import type { Settings } from "../config/decode.ts";
+import type { Settings } from "../config/schema/decode.ts";
 import type { ConfigSources } from "../config/load.ts";
 import type { Hooks } from "./hooks.ts";
 import type { RepairApi } from "../api/repair.ts";

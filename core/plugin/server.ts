@@ -1,6 +1,6 @@
 /** The extension points of servers and of RPC. `proconsul/server` exports them. */
-import type { QueryKind } from "../catalog/queries.ts";
-import type { RpcNeeds } from "../endpoints/needs.ts";
+import type { QueryKind } from "../catalog/model/queries.ts";
+import type { RpcNeeds } from "../endpoints/dispatch/needs.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";

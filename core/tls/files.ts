@@ -3,7 +3,7 @@ import { splitCertificates } from "../codec/pem.ts";
 import { filesBelow } from "../config/ca-path.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { SurfaceTls, TlsConfig } from "../config/tls.ts";
-import { refuse } from "../config/values.ts";
+import { refuse } from "../config/schema/values.ts";
 import type { Host, Runtime, Tls } from "../ports/mod.ts";
 import type { TlsSide } from "../ports/streams.ts";
 import { text } from "../types/bytes.ts";

@@ -1,5 +1,5 @@
 /** The keys of an entry, as its provider declares them. */
-import { type Expander, expandWithin } from "../../core/config/addresses.ts";
+import { type Expander, expandWithin } from "../../core/config/addresses/addresses.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { StringMap } from "../../core/types/json.ts";
 import type { DiscoveryOptions, DiscoveryProvider } from "./extension.ts";

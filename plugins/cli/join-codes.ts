@@ -7,7 +7,7 @@ import {
   type JoinCodeTerms,
   type ListedJoinCode,
   termsFault,
-} from "../../core/catalog/join-code-records.ts";
+} from "../../core/catalog/model/join-code-records.ts";
 import { type Call, CommandError, complain, orFail, say } from "./command.ts";
 import { table } from "./table.ts";
 

@@ -7,10 +7,10 @@
  * to build and hash one.
  */
 import { type Executed, type Execution, executionKey, type QueryExecutor } from "../../core/api/prepared-queries.ts";
-import type { Answers, QueryKind, QueryOf } from "../../core/catalog/queries.ts";
+import type { Answers, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
-import type { NodeRecord } from "../../core/catalog/records.ts";
-import { sizeOf } from "../../core/catalog/size.ts";
+import type { NodeRecord } from "../../core/catalog/model/records.ts";
+import { sizeOf } from "../../core/catalog/model/size.ts";
 import { stalenessOf } from "../../core/api/cache.ts";
 import type { Consistency } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";

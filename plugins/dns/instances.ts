@@ -5,7 +5,7 @@
  *   ServiceView ── entries(SRV) ──► per instance: one SRV record, its address, and the metadata of its node
  *              └── entries(A)   ──► per instance: one address, or a host name that must be resolved
  */
-import type { CheckedInstance, NodeRecord, ServiceFields } from "../../core/catalog/records.ts";
+import type { CheckedInstance, NodeRecord, ServiceFields } from "../../core/catalog/model/records.ts";
 import type { Clock } from "../../core/ports/mod.ts";
 import { inTurns } from "../../core/time/turns.ts";
 import { type Bytes, toHex } from "../../core/types/bytes.ts";

@@ -6,7 +6,7 @@
  *                                       └── the instances of a service are kept as a ServiceView until the catalog changes
  */
 import type { QueryExecutor } from "../../core/api/prepared-queries.ts";
-import type { NodeRecord } from "../../core/catalog/records.ts";
+import type { NodeRecord } from "../../core/catalog/model/records.ts";
 import type { Clock, Random } from "../../core/ports/mod.ts";
 import { below } from "../../core/ports/random.ts";
 import { inTurns } from "../../core/time/turns.ts";

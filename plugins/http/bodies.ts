@@ -1,8 +1,8 @@
 /** Request bodies: Go's structs as {@link GoType}s, and the errors of decoding them. */
-import { defaultPort } from "../../core/catalog/ports.ts";
+import { defaultPort } from "../../core/catalog/model/ports.ts";
 import { formatDuration, parseDuration } from "../../core/go/duration.ts";
 import { setOwn } from "../../core/go/text.ts";
-import type { CheckFields, ServiceAddress, ServiceFields, Weights } from "../../core/catalog/records.ts";
+import type { CheckFields, ServiceAddress, ServiceFields, Weights } from "../../core/catalog/model/records.ts";
 import { type JsonObject, type StringMap, withoutEmpty } from "../../core/types/json.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import {

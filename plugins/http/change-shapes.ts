@@ -1,7 +1,7 @@
 /** The JSON of changes and of versions of keys. Their records look as in the rest of the API. */
-import type { Change, ChangedRecords, ChangeKind } from "../../core/catalog/changes.ts";
-import { isDeletion } from "../../core/catalog/kv-history.ts";
-import type { KvRecord, LeaderTime } from "../../core/catalog/records.ts";
+import type { Change, ChangedRecords, ChangeKind } from "../../core/catalog/model/changes.ts";
+import { isDeletion } from "../../core/catalog/tables/kv-history.ts";
+import type { KvRecord, LeaderTime } from "../../core/catalog/model/records.ts";
 import { jsonString } from "../../core/go/json-write.ts";
 import { localTime, utc } from "../../core/types/time-zone.ts";
 import { checkJson, kvJson, nodeJson, nodeServiceJson, sessionJson } from "./shapes.ts";

@@ -1,6 +1,6 @@
 /** The parts that every route needs, and the way in which routes answer shared reads. */
 import type { Cancel } from "../../core/types/cancel.ts";
-import type { Answers, ItemOf, QueryKind, QueryOf } from "../../core/catalog/queries.ts";
+import type { Answers, ItemOf, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import { stalenessOf } from "../../core/api/cache.ts";
 import { readKey } from "../../core/api/read-key.ts";

@@ -3,8 +3,8 @@
  * empty field is left out, written as empty or written as null, as Consul does it. All functions
  * return compact JSON.
  */
-import type { TxnResult } from "../../core/catalog/commands.ts";
-import type { CoordinateEntry } from "../../core/catalog/queries.ts";
+import type { TxnResult } from "../../core/catalog/model/commands.ts";
+import type { CoordinateEntry } from "../../core/catalog/model/queries.ts";
 import type {
   CheckedInstance,
   CheckFields,
@@ -20,7 +20,7 @@ import type {
   ServiceRecord,
   SessionRecord,
   Weights,
-} from "../../core/catalog/records.ts";
+} from "../../core/catalog/model/records.ts";
 import type { Coordinate } from "../../core/types/coordinate.ts";
 import type { Json, JsonObject, StringMap } from "../../core/types/json.ts";
 import type { Member } from "../../core/api/cluster.ts";

@@ -3,7 +3,7 @@
  * between two changes get the same bytes. Only the index headers are checked for each reply,
  * because they also show how fresh the server is.
  */
-import type { QueryKind } from "../../core/catalog/queries.ts";
+import type { QueryKind } from "../../core/catalog/model/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { Cached } from "../../core/api/cache.ts";
 import type { Blocking, Consistency, ReadMeta, Shared, SharedRead } from "../../core/api/store.ts";

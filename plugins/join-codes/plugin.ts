@@ -4,7 +4,7 @@
  *   /v1/operator/invites ──────────────► wire.ts ──► issuer.ts ──► the catalog, client-tokens.ts
  *   a new agent: enroll.ts ──► redeem.ts ───┘
  *
- * core/catalog/join-code-records.ts has the invariants.
+ * core/catalog/model/join-code-records.ts has the invariants.
  */
 import { admit, defaultTerms, type JoinCodeTerms, permissionsTo, rpcMethods, termsFault } from "../../core/agent/extension.ts";
 import { AgentError, parseDuration, type Permission, type Plugin, type PluginContext } from "../../core/plugin/mod.ts";

@@ -2,7 +2,7 @@
  * Turns the type and the parameters of a watch into a query of the HTTP API, as Consul 1.8's
  * package api/watch does.
  */
-import { parseStart, requireKinds } from "../../core/catalog/changes.ts";
+import { parseStart, requireKinds } from "../../core/catalog/model/changes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { type ExactJson, isObject } from "../../core/types/json.ts";
 import type { QueryParameters } from "../../core/go/url.ts";

@@ -6,7 +6,7 @@ import { AntiEntropy } from "../../core/agent/local/anti-entropy.ts";
 import { ClientCluster } from "../../core/agent/client/cluster.ts";
 import { ClientServers } from "../../core/agent/client/servers.ts";
 import { LocalState } from "../../core/agent/local/local.ts";
-import type { Command, TxnOp } from "../../core/catalog/commands.ts";
+import type { Command, TxnOp } from "../../core/catalog/model/commands.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Runtime, Storage } from "../../core/ports/mod.ts";
 import { Members } from "../../core/agent/members/members.ts";

@@ -8,7 +8,7 @@ import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
 import { checkArchive } from "../../core/archive/verify.ts";
 import { type Encodable, Float } from "../../core/codec/msgpack.ts";
-import { encodeTime } from "../../core/endpoints/wire-values.ts";
+import { encodeTime } from "../../core/endpoints/wire/values.ts";
 import { RpcClient } from "../../core/rpc/client.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";

@@ -1,6 +1,6 @@
 /** Free-form data that a server accepts must not spoil the answers that hold it. */
 import { decode, encode, Float } from "../../core/codec/msgpack.ts";
-import { decodeJson } from "../../core/endpoints/wire-values.ts";
+import { decodeJson } from "../../core/endpoints/wire/values.ts";
 import type { Json } from "../../core/types/json.ts";
 import { freeDepthMax } from "../../core/types/work-limits.ts";
 import { createCluster } from "../support/embedded.ts";

@@ -9,7 +9,7 @@ import { override, tokens } from "../../adapters/compose/tokens.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { formatCode, parseCode } from "../../core/acl/join-code.ts";
 import { createCode, sealDeposit } from "../../core/acl/join-code-exchange.ts";
-import { defaultTerms, type JoinCodeTerms, type ListedJoinCode } from "../../core/catalog/join-code-records.ts";
+import { defaultTerms, type JoinCodeTerms, type ListedJoinCode } from "../../core/catalog/model/join-code-records.ts";
 import { toHex } from "../../core/types/bytes.ts";
 import { createRendezvous, memoryStorage } from "../../plugins/auto-join/rendezvous/extension.ts";
 import { createAgent } from "../support/embedded.ts";

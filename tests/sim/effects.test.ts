@@ -9,7 +9,7 @@ import { load, type Mutation } from "./mutants.ts";
 
 const unlimitedTrees: Mutation = {
   name: "a transaction reads trees without a limit",
-  file: "core/catalog/txn.ts",
+  file: "core/catalog/apply/txn.ts",
   edits: [["return this.#rows < 0 || this.#bytes < 0;", "return false;"]],
 };
 

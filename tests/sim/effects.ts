@@ -6,10 +6,10 @@
  *   effect ≤ effectFactor × size of the command + effectBytesMax
  */
 import { Catalog } from "../../core/catalog/catalog.ts";
-import type { Command, TxnKvVerb, TxnOp } from "../../core/catalog/commands.ts";
-import { completeCa } from "../../core/catalog/connect-ca.ts";
-import { restoreChunkBytesMax } from "../../core/catalog/restoring.ts";
-import { txnOpsMax } from "../../core/catalog/txn.ts";
+import type { Command, TxnKvVerb, TxnOp } from "../../core/catalog/model/commands.ts";
+import { completeCa } from "../../core/catalog/apply/connect-ca.ts";
+import { restoreChunkBytesMax } from "../../core/catalog/snapshot/restore.ts";
+import { txnOpsMax } from "../../core/catalog/apply/txn.ts";
 import { encodeCommand, StateMachine } from "../../core/agent/server/state-machine.ts";
 import { StoreMetrics } from "../../core/agent/server/store-metrics.ts";
 import { endOf } from "../../core/connect/intentions.ts";

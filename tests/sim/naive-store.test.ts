@@ -4,7 +4,7 @@
  */
 import { NaiveStore } from "../../adapters/sim/judges/naive-store.ts";
 import { Catalog } from "../../core/catalog/catalog.ts";
-import type { Command } from "../../core/catalog/commands.ts";
+import type { Command } from "../../core/catalog/model/commands.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";
 import { describe, it } from "../support/harness.ts";
 import { registration } from "../support/registration.ts";

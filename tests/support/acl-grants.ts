@@ -3,7 +3,7 @@ import { webCrypto } from "../../adapters/web/crypto.ts";
 import type { Caller } from "../../core/acl/acl.ts";
 import { accessOf } from "../../core/acl/compile.ts";
 import { rulesOf } from "../../core/acl/grants.ts";
-import type { AclFields, Grants } from "../../core/catalog/acl-records.ts";
+import type { AclFields, Grants } from "../../core/catalog/model/acl-records.ts";
 import { finish } from "../../core/types/steps.ts";
 import { linksTo, tokenOf } from "./acl-records.ts";
 

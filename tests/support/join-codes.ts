@@ -1,6 +1,6 @@
 /** Manages join codes through an agent's HTTP API. */
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
-import { defaultTerms, type JoinCodeTerms, type ListedJoinCode } from "../../core/catalog/join-code-records.ts";
+import { defaultTerms, type JoinCodeTerms, type ListedJoinCode } from "../../core/catalog/model/join-code-records.ts";
 
 /** The methods reject with the status and the text of an error. */
 export function joinCodesAt(agent: Pick<AgentHandle, "fetch">, token = "") {

@@ -1,7 +1,7 @@
 /** Registrations for the catalog. A test names only the fields that matter to it. */
 import { registerNode } from "../../adapters/sim/group/workload.ts";
-import type { RegisterCommand } from "../../core/catalog/commands.ts";
-import type { CheckFields, ServiceFields } from "../../core/catalog/records.ts";
+import type { RegisterCommand } from "../../core/catalog/model/commands.ts";
+import type { CheckFields, ServiceFields } from "../../core/catalog/model/records.ts";
 
 /** Registers a node, with `service` and `checks` if they are given. */
 export function registration(node: string, more: Partial<Omit<RegisterCommand, "kind" | "node">> = {}): RegisterCommand {

@@ -3,8 +3,8 @@
  * another one if that is wrong, and gives up after a while. Its calls and their answers go into the
  * history.
  */
-import type { Command, CommandResult, KvOp, TxnOp } from "../../../core/catalog/commands.ts";
-import type { KvRecord } from "../../../core/catalog/records.ts";
+import type { Command, CommandResult, KvOp, TxnOp } from "../../../core/catalog/model/commands.ts";
+import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import { below, between, type Random } from "../../../core/ports/random.ts";
 import { emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";

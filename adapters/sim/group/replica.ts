@@ -12,9 +12,9 @@
 import { Leader } from "../../../core/agent/leader/leader.ts";
 import { Sessions } from "../../../core/agent/leader/sessions.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import { defaultRetention } from "../../../core/catalog/changes.ts";
-import type { Command, CommandResult } from "../../../core/catalog/commands.ts";
-import type { KvRecord } from "../../../core/catalog/records.ts";
+import { defaultRetention } from "../../../core/catalog/model/changes.ts";
+import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
+import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { decode, encode } from "../../../core/codec/cbor.ts";
 import type { Clock } from "../../../core/ports/clock.ts";

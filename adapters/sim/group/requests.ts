@@ -1,6 +1,6 @@
 /** The requests of clients to a server, and its answers. */
-import type { Command, CommandResult } from "../../../core/catalog/commands.ts";
-import type { KvRecord } from "../../../core/catalog/records.ts";
+import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
+import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import type { LogIndex, Millis, NodeId } from "../../../core/types/ids.ts";
 
 export type Consistency = "default" | "consistent" | "stale";

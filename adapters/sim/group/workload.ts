@@ -4,7 +4,7 @@
  * which may end by its TTL. They write several keys together in transactions. Values are unique,
  * and keys are few, so that operations meet.
  */
-import type { RegisterCommand } from "../../../core/catalog/commands.ts";
+import type { RegisterCommand } from "../../../core/catalog/model/commands.ts";
 import { below, between, type Random } from "../../../core/ports/random.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import {

@@ -3,9 +3,9 @@
  * answer. Its changes must be those that the naive store has noted: all of them, once, in order.
  */
 import type { Catalog } from "../../../core/catalog/catalog.ts";
-import { type Change, type Cursor, parseStart } from "../../../core/catalog/changes.ts";
-import { isDeletion } from "../../../core/catalog/kv-history.ts";
-import type { KvRecord } from "../../../core/catalog/records.ts";
+import { type Change, type Cursor, parseStart } from "../../../core/catalog/model/changes.ts";
+import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
+import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
 import { sameData } from "../../../core/types/same.ts";
 import type { NaiveStore } from "./naive-store.ts";

@@ -33,8 +33,8 @@
  */
 import { decode } from "../../../core/codec/cbor.ts";
 import type { Catalog } from "../../../core/catalog/catalog.ts";
-import type { Command, CommandResult } from "../../../core/catalog/commands.ts";
-import type { KvRecord } from "../../../core/catalog/records.ts";
+import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
+import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import type { HardState, LogEntry } from "../../../core/ports/storage.ts";
 import { decodeConfiguration } from "../../../core/raft/membership.ts";
 import { entryCommand, entryConfiguration, type RaftMessage } from "../../../core/raft/messages.ts";

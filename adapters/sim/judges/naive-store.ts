@@ -4,9 +4,9 @@
  * only the commands that the simulator's clients give.
  */
 import type { Catalog } from "../../../core/catalog/catalog.ts";
-import type { Command, KvOp, TxnOp } from "../../../core/catalog/commands.ts";
-import { lockDelayMax } from "../../../core/catalog/lock-delays.ts";
-import type { KvRecord } from "../../../core/catalog/records.ts";
+import type { Command, KvOp, TxnOp } from "../../../core/catalog/model/commands.ts";
+import { lockDelayMax } from "../../../core/catalog/tables/lock-delays.ts";
+import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import { text } from "../../../core/types/bytes.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
 import { check } from "./violation.ts";

@@ -1,6 +1,6 @@
 /** Values that no watch can follow. Each grows old until a caller asks for a younger one. */
 import type { FetchOptions, CacheMeta } from "../../api/cache.ts";
-import { sizeOf } from "../../catalog/size.ts";
+import { sizeOf } from "../../catalog/model/size.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { withTimeout } from "../../time/in-time.ts";
 import { failedWith } from "../../types/errors.ts";

@@ -1,6 +1,6 @@
 /** Follows one read of the store with blocking queries, through errors and restores. */
 import type { Shared, SharedRead, StoreApi } from "../../api/store.ts";
-import type { QueryKind } from "../../catalog/queries.ts";
+import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { type Clock, pause } from "../../ports/clock.ts";
 import { between, type Random } from "../../ports/random.ts";

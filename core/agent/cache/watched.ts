@@ -7,7 +7,7 @@
 import type { AclApi } from "../../api/acl.ts";
 import type { Cached } from "../../api/cache.ts";
 import { type Blocking, type Shared, type SharedRead, waitOf } from "../../api/store.ts";
-import type { QueryKind } from "../../catalog/queries.ts";
+import type { QueryKind } from "../../catalog/model/queries.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { Turns } from "../../time/turns.ts";
 import { type WaitOptions, type Waiter, Waiters } from "../../time/waiters.ts";

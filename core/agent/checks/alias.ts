@@ -1,4 +1,4 @@
-import type { CheckFields } from "../../catalog/records.ts";
+import type { CheckFields } from "../../catalog/model/records.ts";
 import type { CheckOutcome } from "./checks.ts";
 
 /** The parts of the agent's local state that aliases depend on. */

@@ -22,7 +22,7 @@
  *
  * tests/cases/checks tests the machine in virtual time.
  */
-import type { CheckStatus } from "../../catalog/records.ts";
+import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { Machine } from "../../machine.ts";
 import { between, type Random } from "../../ports/random.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";

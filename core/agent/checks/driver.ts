@@ -3,7 +3,7 @@
  * datagrams and processes.
  */
 import { CancelSource } from "../../time/cancel-source.ts";
-import type { CheckFields, CheckStatus } from "../../catalog/records.ts";
+import type { CheckFields, CheckStatus } from "../../catalog/model/records.ts";
 import { ignoredKinds } from "../../definitions/check-kind.ts";
 import type { CheckDefinition } from "../../definitions/definitions.ts";
 import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";

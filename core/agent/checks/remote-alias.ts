@@ -1,5 +1,5 @@
 /** An alias of another node, or of a service there. It follows that node in the catalog. */
-import type { NodeInfo } from "../../catalog/records.ts";
+import type { NodeInfo } from "../../catalog/model/records.ts";
 import { messageOf } from "../../types/errors.ts";
 import { type AliasTarget, aliasOutcome, settled, targetMissing } from "./alias.ts";
 import type { CheckOutcome } from "./checks.ts";

@@ -1,5 +1,5 @@
 /** The status of a check, and how it is persisted with its alarm while the agent does not run. */
-import type { CheckStatus } from "../../catalog/records.ts";
+import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { Alarms, Clock } from "../../ports/mod.ts";
 import type { Millis } from "../../types/ids.ts";
 

@@ -7,18 +7,18 @@
  *
  * If a list is rendered while it arrives, only the rendering is kept in memory.
  */
-import type { Answers, Query, QueryKind } from "../../catalog/queries.ts";
+import type { Answers, Query, QueryKind } from "../../catalog/model/queries.ts";
 import { ByteBudget, HeldBytes } from "../../codec/byte-budget.ts";
 import { Fields, textOf } from "../../codec/fields.ts";
 import { encode, type Value } from "../../codec/msgpack.ts";
 import { sourceOf, ValueReader } from "../../codec/value-stream.ts";
 import type { ReadMeta, Shared, SharedRead } from "../../api/store.ts";
-import type { ListCall } from "../../endpoints/method.ts";
+import type { ListCall } from "../../endpoints/dispatch/method.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { bodyBytesMax, type ReadBody, readWhole } from "../../rpc/codec.ts";
 import { Unpacker } from "../../rpc/packed.ts";
-import { decodeQueryMeta } from "../../endpoints/query-options.ts";
-import type { ListField, ReadMethod } from "../../endpoints/read-method.ts";
+import { decodeQueryMeta } from "../../endpoints/wire/query-options.ts";
+import type { ListField, ReadMethod } from "../../endpoints/dispatch/read-method.ts";
 import { AgentError, assert } from "../../types/errors.ts";
 import { inTurns, Turns } from "../../time/turns.ts";
 

@@ -22,7 +22,7 @@ import { RemoteResolver } from "../guard/remote-resolver.ts";
 import { ClientCluster } from "./cluster.ts";
 import { fromBindAddress } from "./source-address.ts";
 import { ClientServers } from "./servers.ts";
-import { argsOf } from "../../endpoints/method.ts";
+import { argsOf } from "../../endpoints/dispatch/method.ts";
 import type { ClientContext, Rpc } from "../../plugin/rpc.ts";
 import { dialPrerequisites } from "../../plugin/server.ts";
 import { callOnce } from "../../rpc/client.ts";

@@ -16,7 +16,7 @@
  *
  * Invariant: every entry has at least one waiter.
  */
-import type { QueryKind } from "../../catalog/queries.ts";
+import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { Blocking, Shared, SharedRead } from "../../api/store.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";

@@ -3,7 +3,7 @@ import type { Authorizer } from "../../acl/access.ts";
 import { anonymous, type Caller } from "../../acl/acl.ts";
 import { accessOf } from "../../acl/compile.ts";
 import { ownRulesOf, rulesOf } from "../../acl/grants.ts";
-import type { Grants, PolicyRecord, TokenRecord } from "../../catalog/acl-records.ts";
+import type { Grants, PolicyRecord, TokenRecord } from "../../catalog/model/acl-records.ts";
 import type { AclConfig } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";

@@ -5,15 +5,15 @@
 import type { Authorizer, Permission } from "../../acl/access.ts";
 import { permissionsForService } from "../../acl/services.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import { reservedFor } from "../../catalog/check-ids.ts";
-import type { Command, CommandResult, DeregisterCommand, RegisterCommand, TxnOp } from "../../catalog/commands.ts";
-import { sameCheck, sameNode } from "../../catalog/equal.ts";
-import { nodeOf } from "../../catalog/nodes.ts";
-import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/records.ts";
-import { nonExistent } from "../../catalog/refusal.ts";
-import { isNamed, type ConnectCommand } from "../../catalog/routing-records.ts";
-import type { Rows } from "../../catalog/rows.ts";
-import { foldedKey } from "../../catalog/table.ts";
+import { reservedFor } from "../../catalog/model/check-ids.ts";
+import type { Command, CommandResult, DeregisterCommand, RegisterCommand, TxnOp } from "../../catalog/model/commands.ts";
+import { sameCheck, sameNode } from "../../catalog/model/equal.ts";
+import { nodeOf } from "../../catalog/apply/nodes.ts";
+import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/model/records.ts";
+import { nonExistent } from "../../catalog/model/command-rejected.ts";
+import { isNamed, type ConnectCommand } from "../../catalog/model/connect-records.ts";
+import type { Rows } from "../../catalog/model/rows.ts";
+import { foldedKey } from "../../catalog/tables/table.ts";
 import { type EntryKind, servicesNamedBy } from "../../connect/config-entries.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
 

@@ -1,7 +1,7 @@
 /** Finds the latest removal (catalog/departures.ts) that a reader may have seen in an answer. */
-import type { RemovalKind, RemovalLog } from "../../catalog/departures.ts";
-import type { Query } from "../../catalog/queries.ts";
-import type { Visibility } from "../../catalog/sight.ts";
+import type { RemovalKind, RemovalLog } from "../../catalog/tables/removal-log.ts";
+import type { Query } from "../../catalog/model/queries.ts";
+import type { Visibility } from "../../catalog/model/result-filter.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { requiredPermissions } from "./queries.ts";

@@ -6,9 +6,9 @@
  *   otherwise                   "doesn't exist"
  */
 import type { Authorizer, Permission } from "../../acl/access.ts";
-import type { TxnOp, TxnResult } from "../../catalog/commands.ts";
-import type { Rows } from "../../catalog/rows.ts";
-import { ResultFilter, type Visibility } from "../../catalog/sight.ts";
+import type { TxnOp, TxnResult } from "../../catalog/model/commands.ts";
+import type { Rows } from "../../catalog/model/rows.ts";
+import { ResultFilter, type Visibility } from "../../catalog/model/result-filter.ts";
 
 /** The permission to learn whether the key or node that an operation names exists. */
 export function needsOfGet(op: TxnOp): readonly Permission[] {

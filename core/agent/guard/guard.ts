@@ -30,9 +30,9 @@ import type {
   StoreApi,
   WriteOptions,
 } from "../../api/store.ts";
-import type { Command, CommandResult } from "../../catalog/commands.ts";
-import type { Answers, Query, QueryKind, QueryOf } from "../../catalog/queries.ts";
-import { unlessHidden } from "../../catalog/routing-records.ts";
+import type { Command, CommandResult } from "../../catalog/model/commands.ts";
+import type { Answers, Query, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
+import { unlessHidden } from "../../catalog/model/connect-records.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";

@@ -1,9 +1,9 @@
 /** The permissions that each query needs, and the kinds of rows in its answer. */
 import type { Authorizer, Permission } from "../../acl/access.ts";
-import type { Query } from "../../catalog/queries.ts";
-import type { ConnectQuery } from "../../catalog/routing-records.ts";
-import type { Subject } from "../../catalog/sight.ts";
-import { underlying } from "../../catalog/since.ts";
+import type { Query } from "../../catalog/model/queries.ts";
+import type { ConnectQuery } from "../../catalog/model/connect-records.ts";
+import type { Subject } from "../../catalog/model/result-filter.ts";
+import { underlying } from "../../catalog/query/since.ts";
 import { unreachable } from "../../types/errors.ts";
 
 export interface RequiredPermissions {

@@ -1,6 +1,6 @@
 /** Takes expired tokens out of answers, and secrets unless the reader may write ACLs. */
 import type { Authorizer } from "../../acl/access.ts";
-import type { AuthMethodRecord, Grants, TokenRecord } from "../../catalog/acl-records.ts";
+import type { AuthMethodRecord, Grants, TokenRecord } from "../../catalog/model/acl-records.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { hasExpired } from "./callers.ts";
 import { hiddenSecret } from "../../acl/secrets.ts";

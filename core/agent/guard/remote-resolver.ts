@@ -10,7 +10,7 @@
 import { anonymous, type Caller } from "../../acl/acl.ts";
 import { unknownToken } from "../../acl/denial.ts";
 import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
-import type { Grants, PolicyRecord } from "../../catalog/acl-records.ts";
+import type { Grants, PolicyRecord } from "../../catalog/model/acl-records.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
 import { withTimeout } from "../../time/in-time.ts";

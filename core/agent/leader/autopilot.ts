@@ -16,7 +16,7 @@
  */
 import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { AutopilotSettings } from "../../catalog/records.ts";
+import type { AutopilotSettings } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Peers } from "../../peers/peers.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";

@@ -8,7 +8,7 @@
  * lost.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { AutopilotSettings } from "../../catalog/records.ts";
+import type { AutopilotSettings } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { ClusterHealth, ServerHealth } from "../../api/autopilot.ts";
 import type { RaftStats } from "../../endpoints/status.ts";

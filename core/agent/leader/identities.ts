@@ -9,8 +9,8 @@
  */
 import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { Command } from "../../catalog/commands.ts";
-import type { NodeRecord } from "../../catalog/records.ts";
+import type { Command } from "../../catalog/model/commands.ts";
+import type { NodeRecord } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { formatIp, parseIp } from "../../go/ip.ts";
 import type { Peers } from "../../peers/peers.ts";

@@ -19,7 +19,7 @@
  */
 import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { BarrierCommand, Command, CommandResult } from "../../catalog/commands.ts";
+import type { BarrierCommand, Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import {
   type Alarms,

@@ -1,5 +1,5 @@
 /** The group as the leader's duties see it; core/agent/server/group.ts implements it. */
-import type { Command, CommandResult } from "../../catalog/commands.ts";
+import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { MembershipChange, RaftServer } from "../../raft/messages.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../types/ids.ts";
 

@@ -13,7 +13,7 @@
  */
 import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { CheckFields, CheckStatus, NodeRecord, ServiceFields } from "../../catalog/records.ts";
+import type { CheckFields, CheckStatus, NodeRecord, ServiceFields } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { type Clock, type Logger, type Metrics, noMetrics, type Sample, type Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";

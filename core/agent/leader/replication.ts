@@ -8,8 +8,8 @@
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ReadOptions, StoreApi } from "../../api/store.ts";
-import type { Command } from "../../catalog/commands.ts";
-import type { Query, QueryKind } from "../../catalog/queries.ts";
+import type { Command } from "../../catalog/model/commands.ts";
+import type { Query, QueryKind } from "../../catalog/model/queries.ts";
 import { isPrimary } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { pause } from "../../ports/clock.ts";

@@ -7,7 +7,7 @@
  * all sessions.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { SessionRecord } from "../../catalog/records.ts";
+import type { SessionRecord } from "../../catalog/model/records.ts";
 import { parseDuration } from "../../go/duration.ts";
 import { type Alarms, type Clock, type Logger, type Metrics, noMetrics, type Timer } from "../../ports/mod.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";

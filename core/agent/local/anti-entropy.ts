@@ -20,9 +20,9 @@
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
 import type { StoreApi } from "../../api/store.ts";
-import { maintenanceIdOf } from "../../catalog/check-ids.ts";
-import type { Command } from "../../catalog/commands.ts";
-import type { CheckRecord, NodeRecord, ServiceFields, ServiceRecord } from "../../catalog/records.ts";
+import { maintenanceIdOf } from "../../catalog/model/check-ids.ts";
+import type { Command } from "../../catalog/model/commands.ts";
+import type { CheckRecord, NodeRecord, ServiceFields, ServiceRecord } from "../../catalog/model/records.ts";
 import type { StringMap } from "../../types/json.ts";
 import { type LocalCheck, type LocalService, tokenOf } from "../../api/local.ts";
 import { runNext } from "../../ports/clock.ts";

@@ -9,8 +9,8 @@
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { CacheApi } from "../../api/cache.ts";
 import { type RegistrationSource, tokenOf } from "../../api/local.ts";
-import type { QueryOf } from "../../catalog/queries.ts";
-import type { ServiceFields } from "../../catalog/records.ts";
+import type { QueryOf } from "../../catalog/model/queries.ts";
+import type { ServiceFields } from "../../catalog/model/records.ts";
 import { type ServiceConfig, upstreamServices, withServiceConfig } from "../../connect/service-config.ts";
 import { pause } from "../../ports/clock.ts";
 import type { Clock, Logger } from "../../ports/mod.ts";

@@ -3,8 +3,8 @@
  * 1.8. Also decides which definitions this agent refuses.
  */
 import { checkType } from "../../definitions/check-kind.ts";
-import { defaultPort } from "../../catalog/ports.ts";
-import type { CheckFields, ServiceAddress, ServiceFields } from "../../catalog/records.ts";
+import { defaultPort } from "../../catalog/model/ports.ts";
+import type { CheckFields, ServiceAddress, ServiceFields } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../definitions/definitions.ts";
 import { formatDuration } from "../../go/duration.ts";

@@ -6,7 +6,7 @@
  * The ID of a removed service or check is kept until the catalog has confirmed the deletion. This
  * file only holds data. It never waits and has no timers.
  */
-import type { CheckFields, ServiceFields } from "../../catalog/records.ts";
+import type { CheckFields, ServiceFields } from "../../catalog/model/records.ts";
 import type { LocalCheck, LocalService } from "../../api/local.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { EpochMillis } from "../../types/ids.ts";

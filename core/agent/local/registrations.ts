@@ -9,8 +9,8 @@
  * Consul 1.8: agent.AddService, AddCheck, loadServices, loadChecks.
  */
 import { type CheckRuns, type LocalApi, type LocalCheck, type LocalService, type Permit, unknownId } from "../../api/local.ts";
-import { nodeMaintenanceId, serviceMaintenanceId } from "../../catalog/check-ids.ts";
-import type { CheckFields, ServiceFields } from "../../catalog/records.ts";
+import { nodeMaintenanceId, serviceMaintenanceId } from "../../catalog/model/check-ids.ts";
+import type { CheckFields, ServiceFields } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
 import { checkDefinition } from "../../definitions/defaults.ts";
@@ -22,7 +22,7 @@ import type { Clock, Random, Timer } from "../../ports/mod.ts";
 import { between } from "../../ports/random.ts";
 import type { Logger } from "../../ports/telemetry.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
-import { sizeOf } from "../../catalog/size.ts";
+import { sizeOf } from "../../catalog/model/size.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import type { CentralConfig } from "./central-config.ts";
 import { checkFields, checksOf, requireAllowed, serviceFields } from "./definition.ts";

@@ -11,7 +11,7 @@
 import type { AutopilotApi, ClusterHealth } from "../../api/autopilot.ts";
 import type { ReadOptions, WriteOptions } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { AutopilotRecord, AutopilotSettings } from "../../catalog/records.ts";
+import type { AutopilotRecord, AutopilotSettings } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { clusterHealthCall } from "../../endpoints/autopilot.ts";
 import { AgentError } from "../../types/errors.ts";

@@ -22,7 +22,7 @@ import type { KeyringAnswer, KeyringRequest } from "../../api/keyring.ts";
 import { decodeKeyringAnswers, encodeKeyringRequest } from "../../endpoints/keyring.ts";
 import type { Clock, Logger, Random, Streams } from "../../ports/mod.ts";
 import { readToPass } from "../../rpc/codec.ts";
-import { decodeQueryOptions } from "../../endpoints/query-options.ts";
+import { decodeQueryOptions } from "../../endpoints/wire/query-options.ts";
 import { distance } from "../../serf/coordinates.ts";
 import type { MemberEventKind } from "../../serf/members.ts";
 import type { Pool } from "../../serf/pool.ts";

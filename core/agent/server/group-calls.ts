@@ -6,7 +6,7 @@
  * Everything that clients wait for goes over core/peers instead. peer-requests.ts gives the reason.
  */
 import type { AgentConfig } from "../../config/config.ts";
-import { argsOf, type Call } from "../../endpoints/method.ts";
+import { argsOf, type Call } from "../../endpoints/dispatch/method.ts";
 import { type RaftStats, raftStatsCall } from "../../endpoints/status.ts";
 import type { Peers } from "../../peers/peers.ts";
 import type { Clock, Streams } from "../../ports/mod.ts";

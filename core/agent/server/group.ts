@@ -12,7 +12,7 @@
  * other server waits until its group is bootstrapped (core/agent/founding), or until a leader adds
  * it. Without a configuration, a Raft machine votes but never campaigns.
  */
-import type { Command, CommandResult } from "../../catalog/commands.ts";
+import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Peers } from "../../peers/peers.ts";
 import { type Address, formatAddress, type Logger, type Runtime, type Storage } from "../../ports/mod.ts";

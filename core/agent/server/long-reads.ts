@@ -13,8 +13,8 @@
  * pause.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
-import { answerOf, type LongEvaluation, type QueryKind } from "../../catalog/queries.ts";
-import type { Subscription } from "../../catalog/watch.ts";
+import { answerOf, type LongEvaluation, type QueryKind } from "../../catalog/model/queries.ts";
+import type { Subscription } from "../../catalog/tables/watch.ts";
 import { filteredIf, type ReadMeta, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
 import { type Cancel, clientGone } from "../../types/cancel.ts";

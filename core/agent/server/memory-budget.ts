@@ -9,9 +9,9 @@
  */
 import { archiveBytesMax } from "../../archive/format.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { Retention } from "../../catalog/changes.ts";
-import type { Command } from "../../catalog/commands.ts";
-import { withShortOutputs } from "../../catalog/growth.ts";
+import type { Retention } from "../../catalog/model/changes.ts";
+import type { Command } from "../../catalog/model/commands.ts";
+import { withShortOutputs } from "../../catalog/apply/growth.ts";
 import type { Memory, MemorySizes } from "../../ports/memory.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";

@@ -1,5 +1,5 @@
 /** Keeps commands out of the log that would stop a server of an earlier release. */
-import type { Command, CommandResult } from "../../catalog/commands.ts";
+import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { Peers } from "../../peers/peers.ts";
 import type { RaftServer } from "../../raft/messages.ts";
 import { dataFormat } from "../../version.ts";

@@ -17,8 +17,8 @@
  * Invariant: every answer was the catalog's state at some moment between question and answer.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { Answers, QueryKind, QueryOf, Topic } from "../../catalog/queries.ts";
-import type { Subscription, Unwatch } from "../../catalog/watch.ts";
+import type { Answers, QueryKind, QueryOf, Topic } from "../../catalog/model/queries.ts";
+import type { Subscription, Unwatch } from "../../catalog/tables/watch.ts";
 import { filteredIf, type Blocking, type ReadMeta, type Shared, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import { between, type Random } from "../../ports/random.ts";

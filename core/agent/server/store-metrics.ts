@@ -2,8 +2,8 @@
  * Measures the requests that a server answers and the entries that it applies, under the names of
  * Consul 1.8.
  */
-import type { Command, KvOp } from "../../catalog/commands.ts";
-import type { QueryKind, QueryOf } from "../../catalog/queries.ts";
+import type { Command, KvOp } from "../../catalog/model/commands.ts";
+import type { QueryKind, QueryOf } from "../../catalog/model/queries.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { type Counter, type Metrics, noMetrics, type Sample } from "../../ports/telemetry.ts";
 import { BoundedSeries } from "../../structures/bounded-series.ts";

@@ -22,8 +22,8 @@ import {
   type WriteOptions,
 } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { Command, CommandResult } from "../../catalog/commands.ts";
-import { answerOf, type Answers, type ItemOf, type QueryKind, type QueryOf } from "../../catalog/queries.ts";
+import type { Command, CommandResult } from "../../catalog/model/commands.ts";
+import { answerOf, type Answers, type ItemOf, type QueryKind, type QueryOf } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
 import type { Clock, Random } from "../../ports/mod.ts";

@@ -13,7 +13,7 @@ import {
   termsFault,
   tooManyJoinCodes,
   withUse,
-} from "../../../core/catalog/join-code-records.ts";
+} from "../../../core/catalog/model/join-code-records.ts";
 import type { WebCrypto } from "../../../core/ports/web-crypto.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
 import type { JsonObject } from "../../../core/types/json.ts";

@@ -1,9 +1,9 @@
 /** `consul rendezvous invite`: makes, lists and revokes the join codes of a rendezvous server. */
-import { detectAddress } from "../../../core/config/addresses.ts";
+import { detectAddress } from "../../../core/config/addresses/addresses.ts";
 import { endpointUrl } from "../../../core/config/atlas-names.ts";
 import { urlCharactersMax } from "../../../core/acl/join-code.ts";
 import { createCode, sealDeposit } from "../../../core/acl/join-code-exchange.ts";
-import type { JoinCodeTerms, ListedJoinCode } from "../../../core/catalog/join-code-records.ts";
+import type { JoinCodeTerms, ListedJoinCode } from "../../../core/catalog/model/join-code-records.ts";
 import { fromBase64, text } from "../../../core/types/bytes.ts";
 import { type Call, CommandError, defineCommand, refuseArguments } from "../command.ts";
 import { type JoinCodeIssuer, inviteFlags, runInvite } from "../join-codes.ts";

@@ -1,5 +1,5 @@
 /** `consul rendezvous`: hosts the rendezvous server at which agents find each other. */
-import { expandIp } from "../../../core/config/addresses.ts";
+import { expandIp } from "../../../core/config/addresses/addresses.ts";
 import { inNetworks, parseUnmappedIp, parseNetwork } from "../../../core/go/ip.ts";
 import { type Address, formatAddress, type HttpListener, type HttpServeOptions } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";

@@ -1,5 +1,5 @@
 /** `consul rtt`: estimates the round-trip time between two nodes from their network coordinates. */
-import { distance } from "../../../core/catalog/coordinates.ts";
+import { distance } from "../../../core/catalog/apply/coordinates.ts";
 import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";

@@ -5,7 +5,7 @@ import { whileRightsLast } from "../../../core/api/acl.ts";
 import { waitOf } from "../../../core/api/store.ts";
 import type { Caller } from "../../../core/acl/acl.ts";
 import { servicePermission } from "../../../core/api/local-access.ts";
-import type { CheckRecord } from "../../../core/catalog/records.ts";
+import type { CheckRecord } from "../../../core/catalog/model/records.ts";
 import { inTurns } from "../../../core/time/turns.ts";
 import { callerOf, filteredHeaders, seesCheck } from "../access.ts";
 import type { ApiContext } from "../context.ts";

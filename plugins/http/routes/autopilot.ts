@@ -1,5 +1,5 @@
 /** /v1/operator/autopilot/: the settings of autopilot, and the health of the servers. */
-import type { AutopilotRecord, AutopilotSettings } from "../../../core/catalog/records.ts";
+import type { AutopilotRecord, AutopilotSettings } from "../../../core/catalog/model/records.ts";
 import { formatDuration, parseDuration } from "../../../core/go/duration.ts";
 import type { AutopilotApi, ClusterHealth, ServerHealth } from "../../../core/api/autopilot.ts";
 import type { Millis } from "../../../core/types/ids.ts";

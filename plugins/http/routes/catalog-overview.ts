@@ -1,5 +1,5 @@
 /** /v1/internal/ui/catalog-overview: how many nodes, instances and checks have each status. */
-import type { NodeInfo } from "../../../core/catalog/records.ts";
+import type { NodeInfo } from "../../../core/catalog/model/records.ts";
 import { jsonInOrder, type JsonParts, listParts } from "../../../core/go/json-write.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import { rowsBetweenPauses, sorted, type Steps } from "../../../core/types/steps.ts";

@@ -1,7 +1,7 @@
 /** /v1/catalog/: nodes and services, and registering them without an agent. */
 import { catalogCheckType } from "../../../core/definitions/check-kind.ts";
-import type { Answers, ItemOf } from "../../../core/catalog/queries.ts";
-import type { ServiceInstance } from "../../../core/catalog/records.ts";
+import type { Answers, ItemOf } from "../../../core/catalog/model/queries.ts";
+import type { ServiceInstance } from "../../../core/catalog/model/records.ts";
 import { shapedJson } from "../../../core/connect/entry-json.ts";
 import { linkShape } from "../../../core/connect/gateways.ts";
 import type { WriteOptions } from "../../../core/api/store.ts";

@@ -1,9 +1,9 @@
 /** /v1/changes: the stream of changes, as a blocking query or as server-sent events. */
 import { type ChangeReader, nextChanges, readChanges } from "../../../core/api/changes.ts";
 import type { Shared } from "../../../core/api/store.ts";
-import { type Change, type ChangeSelection, parseStart, requireKinds, type Start } from "../../../core/catalog/changes.ts";
-import type { ItemOf } from "../../../core/catalog/queries.ts";
-import type { LeaderTime } from "../../../core/catalog/records.ts";
+import { type Change, type ChangeSelection, parseStart, requireKinds, type Start } from "../../../core/catalog/model/changes.ts";
+import type { ItemOf } from "../../../core/catalog/model/queries.ts";
+import type { LeaderTime } from "../../../core/catalog/model/records.ts";
 import { textPieces } from "../../../core/go/json-write.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 import { goQuote } from "../../../core/go/text.ts";

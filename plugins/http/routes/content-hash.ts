@@ -1,5 +1,5 @@
 /** The `ContentHash` of a service: the hash of the struct into which Go would read our reply. */
-import type { ServiceFields } from "../../../core/catalog/records.ts";
+import type { ServiceFields } from "../../../core/catalog/model/records.ts";
 import { formatHash, type Hash, hashInt, hashJson, hashList, hashMap, hashString } from "../../../core/go/hash-structure.ts";
 import { isObject, type Json, type JsonObject } from "../../../core/types/json.ts";
 import { agentServiceJson } from "../shapes.ts";

@@ -1,5 +1,5 @@
 /** /v1/coordinate/: the places of nodes on the map of round-trip times. */
-import type { CoordinateEntry } from "../../../core/catalog/queries.ts";
+import type { CoordinateEntry } from "../../../core/catalog/model/queries.ts";
 import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
 import { coordinateUpdate, fields, number, readBody, rejected, text } from "../bodies.ts";

@@ -2,9 +2,9 @@
  * Filters for what was registered with this agent, and for members. The catalog applies the filters
  * of queries itself.
  */
-import { compileFilter } from "../../../core/catalog/filter.ts";
-import { checkFields, type FieldTable, serviceFields } from "../../../core/catalog/filter-fields.ts";
-import type { CheckRecord, ServiceFields } from "../../../core/catalog/records.ts";
+import { compileFilter } from "../../../core/catalog/filter/filter.ts";
+import { checkFields, type FieldTable, serviceFields } from "../../../core/catalog/filter/filter-fields.ts";
+import type { CheckRecord, ServiceFields } from "../../../core/catalog/model/records.ts";
 import type { Member } from "../../../core/api/cluster.ts";
 import { memberStatus } from "../shapes.ts";
 import { filterBudget } from "../../../core/types/budget.ts";

@@ -1,6 +1,6 @@
 /** /v1/health/: checks, and instances of services with their checks. */
-import type { ItemOf, QueryOf } from "../../../core/catalog/queries.ts";
-import type { CheckRecord } from "../../../core/catalog/records.ts";
+import type { ItemOf, QueryOf } from "../../../core/catalog/model/queries.ts";
+import type { CheckRecord } from "../../../core/catalog/model/records.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseBool } from "../../../core/go/numbers.ts";

@@ -1,6 +1,6 @@
 /** /v1/internal/ui/: the lists that the web UI shows. */
-import type { CheckedInstance } from "../../../core/catalog/records.ts";
-import type { GatewayInstance } from "../../../core/catalog/routing-records.ts";
+import type { CheckedInstance } from "../../../core/catalog/model/records.ts";
+import type { GatewayInstance } from "../../../core/catalog/model/connect-records.ts";
 import { defaultIntentionAction } from "../../../core/config/acl.ts";
 import { endOf, type Side } from "../../../core/connect/intentions.ts";
 import { jsonArray, jsonInOrder, type JsonParts } from "../../../core/go/json-write.ts";

@@ -1,7 +1,7 @@
 /** /v1/kv/: the key-value store. */
-import type { KvOp } from "../../../core/catalog/commands.ts";
-import { isDeletion } from "../../../core/catalog/kv-history.ts";
-import type { KvRecord } from "../../../core/catalog/records.ts";
+import type { KvOp } from "../../../core/catalog/model/commands.ts";
+import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
+import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { goQuote } from "../../../core/go/text.ts";

@@ -1,7 +1,7 @@
 /**
  * The parameters that catalog and health reads have in common: `filter`, `near` and `node-meta`.
  */
-import type { Selection } from "../../../core/catalog/queries.ts";
+import type { Selection } from "../../../core/catalog/model/queries.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpRequest } from "../route.ts";
 import { type ReadParameters, readNear, readNodeMeta } from "../query.ts";

@@ -1,6 +1,6 @@
 /** Sums up the instances of each service, for the lists of /v1/internal/ui/. */
-import type { CheckedInstance, ServiceRecord } from "../../../core/catalog/records.ts";
-import type { GatewayInstance } from "../../../core/catalog/routing-records.ts";
+import type { CheckedInstance, ServiceRecord } from "../../../core/catalog/model/records.ts";
+import type { GatewayInstance } from "../../../core/catalog/model/connect-records.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
 import { rowsBetweenPauses, sorted } from "../../../core/types/steps.ts";

@@ -3,7 +3,7 @@
  *
  * The registrations of proxies name the calls, and the intentions judge them.
  */
-import type { CheckedInstance, ServiceRecord } from "../../../core/catalog/records.ts";
+import type { CheckedInstance, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import { decidingFor, type Ends, endOf, type Intention, type Side, sameEnds } from "../../../core/connect/intentions.ts";
 import { jsonInOrder, type JsonParts, listParts } from "../../../core/go/json-write.ts";
 import { isObject, type Json, type JsonObject } from "../../../core/types/json.ts";

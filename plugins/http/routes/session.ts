@@ -1,8 +1,8 @@
 /** /v1/session/: creates, destroys, renews and lists sessions. */
 import { parseDuration } from "../../../core/go/duration.ts";
-import type { NewSession } from "../../../core/catalog/commands.ts";
-import type { SessionRecord } from "../../../core/catalog/records.ts";
-import { sessionFault } from "../../../core/catalog/validate-session.ts";
+import type { NewSession } from "../../../core/catalog/model/commands.ts";
+import type { SessionRecord } from "../../../core/catalog/model/records.ts";
+import { sessionFault } from "../../../core/catalog/model/validate-session.ts";
 import type { WriteOptions } from "../../../core/api/store.ts";
 import { uuid } from "../../../core/ports/crypto.ts";
 import type { Millis } from "../../../core/types/ids.ts";

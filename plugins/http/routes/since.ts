@@ -2,7 +2,7 @@
 import type { Caller } from "../../../core/acl/acl.ts";
 import { checkPermission } from "../../../core/api/local-access.ts";
 import type { CheckRuns } from "../../../core/api/local.ts";
-import type { CheckSince } from "../../../core/catalog/records.ts";
+import type { CheckSince } from "../../../core/catalog/model/records.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
 import { jsonArray, jsonInOrder, jsonString } from "../../../core/go/json-write.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";

@@ -1,6 +1,6 @@
 /** /v1/txn: several operations that succeed or fail together. */
-import type { TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../../../core/catalog/commands.ts";
-import { cutMessage, isReadOnly, isTreeRead, txnOpsMax } from "../../../core/catalog/txn.ts";
+import type { TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../../../core/catalog/model/commands.ts";
+import { cutMessage, isReadOnly, isTreeRead, txnOpsMax } from "../../../core/catalog/apply/txn.ts";
 import { readKey } from "../../../core/api/read-key.ts";
 import type { ReadMeta } from "../../../core/api/store.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";

@@ -1,5 +1,5 @@
 /** /v1/operator/usage: how many nodes, services and instances there are. */
-import type { Answers } from "../../../core/catalog/queries.ts";
+import type { Answers } from "../../../core/catalog/model/queries.ts";
 import { jsonMap, jsonString } from "../../../core/go/json-write.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";

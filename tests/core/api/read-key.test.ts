@@ -1,6 +1,6 @@
 import { readKey } from "../../../core/api/read-key.ts";
 import type { Consistency, ReadOptions } from "../../../core/api/store.ts";
-import type { Query } from "../../../core/catalog/queries.ts";
+import type { Query } from "../../../core/catalog/model/queries.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 

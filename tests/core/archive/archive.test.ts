@@ -8,7 +8,7 @@ import { leaderDuties } from "../../support/leader-duties.ts";
 import { Archives } from "../../../core/archive/archive.ts";
 import type { ServerStore } from "../../../core/agent/server/store.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import type { Command, CommandResult } from "../../../core/catalog/commands.ts";
+import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
 import type { SavedSnapshot } from "../../../core/api/archive.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { type Bytes, concat, utf8 } from "../../../core/types/bytes.ts";

@@ -1,7 +1,7 @@
 /** Odd CAs in archives. tests/interop/connect-ca.test.ts has real ones. */
 import { ConsulCa } from "../../../core/archive/consul-ca.ts";
-import type { CaRecord } from "../../../core/catalog/ca-records.ts";
-import { faultOf } from "../../../core/catalog/snapshot-rows.ts";
+import type { CaRecord } from "../../../core/catalog/model/ca-records.ts";
+import { faultOf } from "../../../core/catalog/snapshot/rows.ts";
 import { decode, encode } from "../../../core/codec/msgpack.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

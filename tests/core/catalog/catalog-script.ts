@@ -15,8 +15,8 @@
  */
 import type { OrderedMap } from "../../../core/structures/ordered-map.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import type { Command, CommandResult, RegisterCommand, TxnKvVerb, TxnOp, TxnResult } from "../../../core/catalog/commands.ts";
-import type { Evaluation, Query, Selection } from "../../../core/catalog/queries.ts";
+import type { Command, CommandResult, RegisterCommand, TxnKvVerb, TxnOp, TxnResult } from "../../../core/catalog/model/commands.ts";
+import type { Evaluation, Query, Selection } from "../../../core/catalog/model/queries.ts";
 import type {
   CheckRecord,
   KvRecord,
@@ -24,7 +24,7 @@ import type {
   ServiceFields,
   ServiceRecord,
   SessionRecord,
-} from "../../../core/catalog/records.ts";
+} from "../../../core/catalog/model/records.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 

@@ -1,4 +1,4 @@
-import { ChangeQueue } from "../../../core/catalog/change-queue.ts";
+import { ChangeQueue } from "../../../core/catalog/tables/change-queue.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("a queue of changes", () => {

@@ -1,11 +1,11 @@
 /** The log of changes, and the history of keys. */
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import { type Change, defaultRetention, type Retention } from "../../../core/catalog/changes.ts";
-import type { Command, KvOp } from "../../../core/catalog/commands.ts";
-import { isDeletion } from "../../../core/catalog/kv-history.ts";
-import type { QueryOf } from "../../../core/catalog/queries.ts";
-import { ResultFilter } from "../../../core/catalog/sight.ts";
-import { frame } from "../../../core/catalog/snapshot.ts";
+import { type Change, defaultRetention, type Retention } from "../../../core/catalog/model/changes.ts";
+import type { Command, KvOp } from "../../../core/catalog/model/commands.ts";
+import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
+import type { QueryOf } from "../../../core/catalog/model/queries.ts";
+import { ResultFilter } from "../../../core/catalog/model/result-filter.ts";
+import { frame } from "../../../core/catalog/snapshot/snapshot.ts";
 import { decodeInPlace } from "../../../core/codec/cbor.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";

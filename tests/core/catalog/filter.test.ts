@@ -2,10 +2,10 @@ import { filterBudget } from "../../../core/types/budget.ts";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fc } from "../../support/property.ts";
-import { compileFilter } from "../../../core/catalog/filter.ts";
-import { checkedInstanceFields, instanceFields, nodeFields } from "../../../core/catalog/filter-fields.ts";
-import { parseFilter } from "../../../core/catalog/filter-parser.ts";
-import type { ServiceInstance } from "../../../core/catalog/records.ts";
+import { compileFilter } from "../../../core/catalog/filter/filter.ts";
+import { checkedInstanceFields, instanceFields, nodeFields } from "../../../core/catalog/filter/filter-fields.ts";
+import { parseFilter } from "../../../core/catalog/filter/filter-parser.ts";
+import type { ServiceInstance } from "../../../core/catalog/model/records.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

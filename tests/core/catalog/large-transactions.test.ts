@@ -3,7 +3,7 @@
  * depend on that bound.
  */
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import type { Command, TxnOp } from "../../../core/catalog/commands.ts";
+import type { Command, TxnOp } from "../../../core/catalog/model/commands.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -2,7 +2,7 @@
  * A catalog that takes long to list: three thousand keys in thirty folders, and three thousand
  * nodes with a service and a check each.
  */
-import type { Command } from "../../../core/catalog/commands.ts";
+import type { Command } from "../../../core/catalog/model/commands.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { checkFields, registration, serviceFields } from "../../support/registration.ts";
 

@@ -1,11 +1,11 @@
 /** Properties that hold after any sequence of commands. */
 import { fc } from "../../support/property.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import type { Command } from "../../../core/catalog/commands.ts";
-import type { Query, Topic } from "../../../core/catalog/queries.ts";
-import { SnapshotReader } from "../../../core/catalog/snapshot.ts";
-import { Tables } from "../../../core/catalog/tables.ts";
-import { Watches } from "../../../core/catalog/watch.ts";
+import type { Command } from "../../../core/catalog/model/commands.ts";
+import type { Query, Topic } from "../../../core/catalog/model/queries.ts";
+import { SnapshotReader } from "../../../core/catalog/snapshot/snapshot.ts";
+import { Tables } from "../../../core/catalog/tables/tables.ts";
+import { Watches } from "../../../core/catalog/tables/watch.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { type Bytes, compareAsUtf8, concat, equalBytes } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -3,7 +3,7 @@
  * after any sequence of commands.
  */
 import { fc } from "../../support/property.ts";
-import type { Command, KvOp, TxnOp } from "../../../core/catalog/commands.ts";
+import type { Command, KvOp, TxnOp } from "../../../core/catalog/model/commands.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 
 const anyKey = fc.constantFrom("a", "a/", "a/b", "a/b/c", "a/c", "b", "b/a", "é", "😀");

@@ -4,7 +4,7 @@
  */
 import { fc } from "../../support/property.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import type { Command, CommandResult } from "../../../core/catalog/commands.ts";
+import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
 import { encode } from "../../../core/codec/cbor.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -3,10 +3,10 @@
  * grow forever.
  */
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import { type Command, commandDepthMax, type RegisterCommand } from "../../../core/catalog/commands.ts";
-import type { ServiceFields } from "../../../core/catalog/records.ts";
+import { type Command, commandDepthMax, type RegisterCommand } from "../../../core/catalog/model/commands.ts";
+import type { ServiceFields } from "../../../core/catalog/model/records.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
-import { frameBytesAim } from "../../../core/catalog/snapshot.ts";
+import { frameBytesAim } from "../../../core/catalog/snapshot/snapshot.ts";
 import { decode, encode } from "../../../core/codec/cbor.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";

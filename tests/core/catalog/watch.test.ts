@@ -1,5 +1,5 @@
 import { fc } from "../../support/property.ts";
-import { topics, Watches } from "../../../core/catalog/watch.ts";
+import { topics, Watches } from "../../../core/catalog/tables/watch.ts";
 import { OrderedMap } from "../../../core/structures/ordered-map.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

@@ -2,7 +2,7 @@
 import * as cbor from "../../../core/codec/cbor.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import * as msgpack from "../../../core/codec/msgpack.ts";
-import { exactText } from "../../../core/endpoints/wire-values.ts";
+import { exactText } from "../../../core/endpoints/wire/values.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const names = [0, 1, 58, 59, 61, 62, 300, 70_000].flatMap((length) =>

@@ -2,8 +2,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NetworkAddress } from "../../../core/ports/host.ts";
 import { fc } from "../../support/property.ts";
-import { expandWithin } from "../../../core/config/addresses.ts";
-import { expandTemplate } from "../../../core/config/sockaddr.ts";
+import { expandWithin } from "../../../core/config/addresses/addresses.ts";
+import { expandTemplate } from "../../../core/config/addresses/sockaddr.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { configHost } from "./host.ts";
 

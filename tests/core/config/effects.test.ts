@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { configKeys, type KeyRow } from "../../../core/config/keys.ts";
+import { configKeys, type KeyRow } from "../../../core/config/schema/keys.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";

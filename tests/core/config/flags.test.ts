@@ -1,5 +1,5 @@
 import { AGENT_FLAGS, type GivenFlag, sourcesFromFlags } from "../../../core/config/flags.ts";
-import { configKeys } from "../../../core/config/keys.ts";
+import { configKeys } from "../../../core/config/schema/keys.ts";
 import { loadConfig } from "../../../core/config/load.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -1,7 +1,7 @@
 /** Walks the table of keys: each has an effect (effects.test.ts), or the documents say why not. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { configKeys } from "../../../core/config/keys.ts";
+import { configKeys } from "../../../core/config/schema/keys.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const document = readFileSync(join(process.env["TEST_ROOT"] as string, "docs/differences.md"), "utf8");

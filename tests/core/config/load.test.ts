@@ -1,7 +1,7 @@
 import type { AgentConfig } from "../../../core/config/config.ts";
-import { configKeys } from "../../../core/config/keys.ts";
+import { configKeys } from "../../../core/config/schema/keys.ts";
 import { type ConfigSources, emptySources, loadConfig, loadServices } from "../../../core/config/load.ts";
-import { gaps } from "../../../core/config/left-out.ts";
+import { gaps } from "../../../core/config/schema/unsupported.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { readCases } from "./cases.ts";

@@ -1,6 +1,6 @@
 import { decode, encode } from "../../../core/codec/msgpack.ts";
 import { isStoredEntry, parseEntry } from "../../../core/connect/entry-rules.ts";
-import { decodeEntryRecord, encodeEntryRecord } from "../../../core/endpoints/entry-wire.ts";
+import { decodeEntryRecord, encodeEntryRecord } from "../../../core/endpoints/wire/config-entry.ts";
 import type { Json } from "../../../core/types/json.ts";
 import { sampleEntries } from "../../support/config-entries.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -8,8 +8,8 @@
  * After each write, all earlier reads are repeated. A changed answer must have woken its readers,
  * and must have a higher index.
  */
-import type { Command } from "../../../core/catalog/commands.ts";
-import type { Query, QueryKind } from "../../../core/catalog/queries.ts";
+import type { Command } from "../../../core/catalog/model/commands.ts";
+import type { Query, QueryKind } from "../../../core/catalog/model/queries.ts";
 import type { EntryKind } from "../../../core/connect/config-entries.ts";
 import { type DiscoveryChain, overridesShape } from "../../../core/connect/discovery-chain.ts";
 import { decodeStruct } from "../../../core/connect/entry-decode.ts";

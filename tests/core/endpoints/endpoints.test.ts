@@ -1,6 +1,6 @@
 import { fc } from "../../support/property.ts";
 import { CoordinateBatch } from "../../../core/endpoints/coordinate-batch.ts";
-import type { Command } from "../../../core/catalog/commands.ts";
+import type { Command } from "../../../core/catalog/model/commands.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, type Encodable, encode, Malformed, type Value } from "../../../core/codec/msgpack.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";

@@ -4,8 +4,8 @@
  */
 import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
 import { ResponseDecoder } from "../../../core/agent/client/answers.ts";
-import type { Command } from "../../../core/catalog/commands.ts";
-import type { Query, QueryKind } from "../../../core/catalog/queries.ts";
+import type { Command } from "../../../core/catalog/model/commands.ts";
+import type { Query, QueryKind } from "../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, type Encodable, encode, type Encoded } from "../../../core/codec/msgpack.ts";
 import { sourceOf, ValueReader } from "../../../core/codec/value-stream.ts";

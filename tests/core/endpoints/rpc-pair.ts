@@ -8,7 +8,7 @@ import { ServerCalls } from "../../../core/agent/client/calls.ts";
 import { ServerList } from "../../../core/agent/client/server-list.ts";
 import { QueryCache } from "../../../core/agent/server/shared-reads.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import type { Command, CommandResult } from "../../../core/catalog/commands.ts";
+import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import type { ClusterApi } from "../../../core/api/cluster.ts";

@@ -2,7 +2,7 @@
  * Decodes calls that were recorded between a client agent and a server of Consul 1.8.7. Encoding
  * the result must give the recorded bytes again.
  */
-import type { Answers, QueryKind, QueryOf } from "../../../core/catalog/queries.ts";
+import type { Answers, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, type Encodable, encode, type Value, type ValueMap } from "../../../core/codec/msgpack.ts";
 import { sourceOf, ValueReader } from "../../../core/codec/value-stream.ts";
@@ -12,15 +12,15 @@ import {
   decodeQueryOptions,
   encodeQueryMeta,
   encodeQueryOptions,
-} from "../../../core/endpoints/query-options.ts";
+} from "../../../core/endpoints/wire/query-options.ts";
 import { decodeDeregister, decodeRegister, nodeServiceList } from "../../../core/endpoints/catalog.ts";
 import { decodeCoordinateUpdate } from "../../../core/endpoints/coordinate.ts";
 import { decodeKvOp, encodeKvResult } from "../../../core/endpoints/kvs.ts";
 import { callsFor, readMethods } from "../../../core/endpoints/methods.ts";
-import type { ReadMethod } from "../../../core/endpoints/read-method.ts";
+import type { ReadMethod } from "../../../core/endpoints/dispatch/read-method.ts";
 import { decodeSessionOp } from "../../../core/endpoints/session.ts";
 import { decodeTxn, encodeTxnResult } from "../../../core/endpoints/txn.ts";
-import type { Command } from "../../../core/catalog/commands.ts";
+import type { Command } from "../../../core/catalog/model/commands.ts";
 import { toHex } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { bytesOf, vectors } from "../swim/support.ts";

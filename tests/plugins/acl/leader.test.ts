@@ -2,7 +2,7 @@
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { AclRoutine } from "../../../plugins/acl/leader/leader.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import type { Command } from "../../../core/catalog/commands.ts";
+import type { Command } from "../../../core/catalog/model/commands.ts";
 import type { AclConfig } from "../../../core/config/acl.ts";
 import { putAuthMethod, putToken } from "../../support/acl-records.ts";
 import { assert, describe, it } from "../../support/harness.ts";

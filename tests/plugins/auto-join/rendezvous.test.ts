@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { openDiskStorage } from "../../../adapters/compose/rendezvous-disk.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { createCode, createKeyPair, sealRequest } from "../../../core/acl/join-code-exchange.ts";
-import { defaultTerms } from "../../../core/catalog/join-code-records.ts";
+import { defaultTerms } from "../../../core/catalog/model/join-code-records.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import {
   createRendezvous,

@@ -2,8 +2,8 @@
  * An agent whose catalog consists of three lists. It implements as much of the store's interface as
  * DNS needs, in the simplest way.
  */
-import type { Answers, QueryKind, QueryOf } from "../../../core/catalog/queries.ts";
-import type { CheckedInstance, CheckRecord, NodeRecord, ServiceRecord } from "../../../core/catalog/records.ts";
+import type { Answers, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
+import type { CheckedInstance, CheckRecord, NodeRecord, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import type { AgentConfig, DnsConfig } from "../../../core/config/config.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
 import type { Consistency, Shared, SharedRead, StoreApi } from "../../../core/api/store.ts";

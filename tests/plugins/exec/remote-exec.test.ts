@@ -1,5 +1,5 @@
 import { RemoteExec } from "../../../plugins/exec/remote-exec.ts";
-import type { Command, KvOp } from "../../../core/catalog/commands.ts";
+import type { Command, KvOp } from "../../../core/catalog/model/commands.ts";
 import type { UserEvent } from "../../../core/api/events.ts";
 import type { StoreApi } from "../../../core/api/store.ts";
 import type { CommandEnd, LiveCommand, Logger, ProcessRunner } from "../../../core/ports/mod.ts";

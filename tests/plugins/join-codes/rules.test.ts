@@ -2,10 +2,10 @@
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { redeem } from "../../../plugins/join-codes/redeem.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import type { Command } from "../../../core/catalog/commands.ts";
+import type { Command } from "../../../core/catalog/model/commands.ts";
 import { createCode, createKeyPair, openAnswer, openRequest, seal, sealRequest } from "../../../core/acl/join-code-exchange.ts";
 import { formatCode, type Issuer, parseCode } from "../../../core/acl/join-code.ts";
-import { joinCodesMax } from "../../../core/catalog/join-code-records.ts";
+import { joinCodesMax } from "../../../core/catalog/model/join-code-records.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const web = createCrypto().web();

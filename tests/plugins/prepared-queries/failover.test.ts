@@ -1,7 +1,7 @@
 /** The calls that a prepared query makes to other datacenters. */
 import { ServerExecutor, type ServerExecutorOptions } from "../../../plugins/prepared-queries/executor.ts";
 import type { ReadOptions } from "../../../core/api/store.ts";
-import { queryFrom } from "../../../core/catalog/prepared-query-fields.ts";
+import { queryFrom } from "../../../core/catalog/model/prepared-query-fields.ts";
 import { noMetrics } from "../../../core/ports/telemetry.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";

@@ -1,6 +1,6 @@
 /** The facts about nodes that gossip and Raft know. */
 import { useMemo } from "preact/hooks";
-import { distance } from "../../../../core/catalog/coordinates.ts";
+import { distance } from "../../../../core/catalog/apply/coordinates.ts";
 import { parseDuration } from "../../../../core/go/duration.ts";
 import { contact, self, versionText } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { call } from "../base/api.ts";
-import { distance } from "../../../../core/catalog/coordinates.ts";
+import { distance } from "../../../../core/catalog/apply/coordinates.ts";
 import { self } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { datacenter, href } from "../base/router.ts";

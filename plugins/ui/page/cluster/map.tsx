@@ -1,5 +1,5 @@
 import { useMemo } from "preact/hooks";
-import { distance } from "../../../../core/catalog/coordinates.ts";
+import { distance } from "../../../../core/catalog/apply/coordinates.ts";
 import { self } from "../base/agent.ts";
 import { route, setQuery } from "../base/router.ts";
 import { visible } from "../base/words.ts";

@@ -14,7 +14,7 @@
  *
  * There is no randomness in these tests: a check first runs half an interval after it was added.
  */
-import type { CheckStatus } from "../../../../core/catalog/records.ts";
+import type { CheckStatus } from "../../../../core/catalog/model/records.ts";
 import { checkDefinition } from "../../../../core/definitions/defaults.ts";
 import type { CheckDefinition } from "../../../../core/definitions/definitions.ts";
 import { formatDuration, parseDuration } from "../../../../core/go/duration.ts";

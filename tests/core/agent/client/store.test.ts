@@ -1,6 +1,6 @@
-import type { Command, TxnOp } from "../../../../core/catalog/commands.ts";
-import type { Answers, Query } from "../../../../core/catalog/queries.ts";
-import type { ServiceFields } from "../../../../core/catalog/records.ts";
+import type { Command, TxnOp } from "../../../../core/catalog/model/commands.ts";
+import type { Answers, Query } from "../../../../core/catalog/model/queries.ts";
+import type { ServiceFields } from "../../../../core/catalog/model/records.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { withoutSince } from "../../../support/without-since.ts";

@@ -1,6 +1,6 @@
-import type { Command, TxnOp } from "../../../../core/catalog/commands.ts";
-import { departuresMax } from "../../../../core/catalog/departures.ts";
-import type { Query } from "../../../../core/catalog/queries.ts";
+import type { Command, TxnOp } from "../../../../core/catalog/model/commands.ts";
+import { departuresMax } from "../../../../core/catalog/tables/removal-log.ts";
+import type { Query } from "../../../../core/catalog/model/queries.ts";
 import { messageOf } from "../../../../core/types/errors.ts";
 import { putPolicy } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

@@ -1,10 +1,10 @@
 import { copiedIntentions } from "../../../../plugins/connect/config-entries.ts";
-import type { Command } from "../../../../core/catalog/commands.ts";
-import type { Query } from "../../../../core/catalog/queries.ts";
+import type { Command } from "../../../../core/catalog/model/commands.ts";
+import type { Query } from "../../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, encode } from "../../../../core/codec/msgpack.ts";
 import { endOf } from "../../../../core/connect/intentions.ts";
-import { decodeIntention, encodeIntention } from "../../../../core/endpoints/intention-wire.ts";
+import { decodeIntention, encodeIntention } from "../../../../core/endpoints/wire/intention.ts";
 import { sameData } from "../../../../core/types/same.ts";
 import { intentionsPerDestinationMax } from "../../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

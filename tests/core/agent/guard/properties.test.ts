@@ -1,8 +1,8 @@
 /** Guarded reads and writes against a model that decides and filters row by row. */
 import { isDeepStrictEqual } from "node:util";
-import type { Change, Horizon } from "../../../../core/catalog/changes.ts";
-import type { Answers, Query, QueryKind } from "../../../../core/catalog/queries.ts";
-import type { NodeInfo } from "../../../../core/catalog/records.ts";
+import type { Change, Horizon } from "../../../../core/catalog/model/changes.ts";
+import type { Answers, Query, QueryKind } from "../../../../core/catalog/model/queries.ts";
+import type { NodeInfo } from "../../../../core/catalog/model/records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
 import { checkFields, registration, serviceFields } from "../../../support/registration.ts";

@@ -1,7 +1,7 @@
 /** The ACL layer checks a command before earlier ones in the log are applied. */
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
-import type { Command } from "../../../../core/catalog/commands.ts";
+import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { checksPerEntryMax } from "../../../../core/types/work-limits.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts";
 import { createAgent } from "../../../support/embedded.ts";

@@ -13,10 +13,10 @@ import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/ser
 import { StoreMetrics } from "../../../../core/agent/server/store-metrics.ts";
 import { readKey } from "../../../../core/api/read-key.ts";
 import type { WriteOptions } from "../../../../core/api/store.ts";
-import type { AclFields } from "../../../../core/catalog/acl-records.ts";
+import type { AclFields } from "../../../../core/catalog/model/acl-records.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
-import type { Command, TxnKvVerb, TxnOp } from "../../../../core/catalog/commands.ts";
-import { answerOf, type Query, type QueryKind } from "../../../../core/catalog/queries.ts";
+import type { Command, TxnKvVerb, TxnOp } from "../../../../core/catalog/model/commands.ts";
+import { answerOf, type Query, type QueryKind } from "../../../../core/catalog/model/queries.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";

@@ -1,8 +1,8 @@
 import { copiedIntentions } from "../../../../plugins/connect/config-entries.ts";
 import { tableCopy } from "../../../../plugins/connect/table-copy.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
-import type { Command } from "../../../../core/catalog/commands.ts";
-import { unlessHidden } from "../../../../core/catalog/routing-records.ts";
+import type { Command } from "../../../../core/catalog/model/commands.ts";
+import { unlessHidden } from "../../../../core/catalog/model/connect-records.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { putDefaults, putIntention, putQuery } from "../../../support/routing-records.ts";

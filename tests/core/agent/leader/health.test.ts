@@ -6,7 +6,7 @@ import { fc } from "../../../support/property.ts";
 import { type HealthView, HealthWatch, computeHealth } from "../../../../core/agent/leader/health.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import { type RaftStats, raftStatsCall, statusHandlers } from "../../../../core/endpoints/status.ts";
-import type { AutopilotSettings } from "../../../../core/catalog/records.ts";
+import type { AutopilotSettings } from "../../../../core/catalog/model/records.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode as unpack, encode as pack, Malformed } from "../../../../core/codec/msgpack.ts";
 import type { ClusterApi, Member } from "../../../../core/api/cluster.ts";

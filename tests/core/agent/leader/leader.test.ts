@@ -1,6 +1,6 @@
 /** The leader routines: failed steps are retried, and all work ends when leadership is lost. */
 import { Catalog } from "../../../../core/catalog/catalog.ts";
-import type { Command, CommandResult } from "../../../../core/catalog/commands.ts";
+import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { registration } from "../../../support/registration.ts";

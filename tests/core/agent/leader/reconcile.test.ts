@@ -1,7 +1,7 @@
 /** How a leader registers the members in the catalog. */
 import { Reconciliation } from "../../../../core/agent/leader/reconcile.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
-import type { Command, CommandResult } from "../../../../core/catalog/commands.ts";
+import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
 import type { Member } from "../../../../core/api/cluster.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { registration } from "../../../support/registration.ts";

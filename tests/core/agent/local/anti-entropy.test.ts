@@ -1,8 +1,8 @@
 import { AntiEntropy } from "../../../../core/agent/local/anti-entropy.ts";
 import { LocalState } from "../../../../core/agent/local/local.ts";
-import type { Command, CommandResult } from "../../../../core/catalog/commands.ts";
-import type { Query } from "../../../../core/catalog/queries.ts";
-import type { CheckRecord, NodeRecord, ServiceRecord } from "../../../../core/catalog/records.ts";
+import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
+import type { Query } from "../../../../core/catalog/model/queries.ts";
+import type { CheckRecord, NodeRecord, ServiceRecord } from "../../../../core/catalog/model/records.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

@@ -1,7 +1,7 @@
 /** The budget of a server's memory, on a runtime whose garbage the test controls. */
 import { MemoryBudget } from "../../../../core/agent/server/memory-budget.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
-import type { Command } from "../../../../core/catalog/commands.ts";
+import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { type Logger, noMetrics } from "../../../../core/ports/mod.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

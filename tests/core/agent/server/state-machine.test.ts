@@ -1,5 +1,5 @@
 import { decodeCommand, encodeCommand } from "../../../../core/agent/server/state-machine.ts";
-import type { Command } from "../../../../core/catalog/commands.ts";
+import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { toHex } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 

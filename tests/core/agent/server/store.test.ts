@@ -8,7 +8,7 @@ import { decodeRequest, encodeRequest, type ServerRequest } from "../../../../co
 import { StoreMetrics } from "../../../../core/agent/server/store-metrics.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { StoreApi } from "../../../../core/api/store.ts";
-import type { Command } from "../../../../core/catalog/commands.ts";
+import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { decode, encode } from "../../../../core/codec/cbor.ts";
 import { AgentError, type ErrorCode, leadershipLost } from "../../../../core/types/errors.ts";
 import { cut, pieceBytesMax, wholeBytesMax } from "../../../../core/raft/pieces.ts";

@@ -1,0 +1,98 @@
+/**
+ * Applies the commands of ACLs. The proposer validates a record. This file checks only what two
+ * proposers at once could break: names and secrets are unique, and an auth method outlives its
+ * binding rules and its tokens. Links may be dead, because replication keeps no order.
+ */
+import { goQuote } from "../../go/text.ts";
+import { unreachable } from "../../types/errors.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import type { AclCommand, AclRow } from "../model/acl-records.ts";
+import { type AclTables, putAclRecord } from "../tables/acl-tables.ts";
+import { successorOf } from "../tables/plain-table.ts";
+import { CommandRejected } from "../model/command-rejected.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { topics } from "../tables/watch.ts";
+
+type Deletion = Extract<AclCommand, { readonly kind: "aclDelete" }>;
+
+/** False if the record has another index than expected, or if there is nothing to delete. */
+export function applyAcl(tables: Tables, index: LogIndex, command: AclCommand): boolean {
+  switch (command.kind) {
+    case "aclPut":
+      return put(tables, index, command, command.index);
+    case "aclDelete":
+      if (tables.acl[command.table].delete(foldedKey(command.id)) === undefined) return false;
+      for (const dependent of dependentsOf(tables.acl, command)) applyAcl(tables, index, dependent);
+      tables.bump(topics.acl(command.table), index);
+      return true;
+    case "aclBootstrap": {
+      const last = tables.maxIndex(topics.aclBootstrap);
+      if (command.resetIndex !== last) throw new CommandRejected(bootstrapFault(command.resetIndex, last));
+      if (!put(tables, index, { table: "tokens", record: command.token }, 0)) return false;
+      tables.bump(topics.aclBootstrap, index);
+      return true;
+    }
+    default:
+      return unreachable(command);
+  }
+}
+
+/** The deletions that go with this one, at most `rowsMax`. */
+export function dependentsOf(acl: AclTables, deletion: Deletion, rowsMax = Number.POSITIVE_INFINITY): readonly Deletion[] {
+  if (deletion.table !== "authMethods") return [];
+  const found: Deletion[] = [];
+  const isSpared = (row: object): boolean => deletion.sparesGlobal === true && "isLocal" in row && !row.isLocal;
+  // The rules go first, so that no login adds tokens meanwhile.
+  for (const table of ["bindingRules", "tokens"] as const)
+    acl[table].scanBy(
+      "authMethod",
+      `${foldedKey(deletion.id)}\0`,
+      (row) => isSpared(row) || found.push({ kind: "aclDelete", table, id: row.id }) < rowsMax,
+    );
+  return found.slice(0, rowsMax);
+}
+
+export function bootstrapFault(given: LogIndex, last: LogIndex): string {
+  return given === 0
+    ? `ACL bootstrap no longer allowed (reset index: ${last})`
+    : `Invalid bootstrap reset index (specified ${given}, reset index: ${last})`;
+}
+
+function put(tables: Tables, index: LogIndex, row: AclRow, expected: LogIndex | undefined): boolean {
+  const before = tables.acl[row.table].get(foldedKey(row.record.id));
+  if (expected !== undefined && expected !== (before?.modifyIndex ?? 0)) return false;
+  const conflict = conflictOf(tables.acl, row, expected === 0);
+  if (conflict !== undefined) throw new CommandRejected(conflict);
+  const after = successorOf(before, row.record, index);
+  if (after === undefined) return true;
+  putAclRecord(tables.acl, row.table, after);
+  tables.bump(topics.acl(row.table), index);
+  return true;
+}
+
+/** Consul's text if the record does not fit the others. */
+export function conflictOf(acl: AclTables, { table, record }: AclRow, isMadeHere = false): string | undefined {
+  const isOther = ({ id }: { readonly id: string }): boolean => foldedKey(id) !== foldedKey(record.id);
+  const missing = (method: string): string | undefined =>
+    acl.authMethods.get(foldedKey(method)) === undefined ? `cannot find auth method with name ${goQuote(method)}` : undefined;
+  switch (table) {
+    case "tokens":
+      if (acl.tokens.by("secretHash", foldedKey(record.secretHash)).some(isOther))
+        return "Invalid Token: SecretID is already in use";
+      // A global token may come from the primary datacenter, whose auth methods stay there.
+      return (record.isLocal || isMadeHere) && record.authMethod !== "" ? missing(record.authMethod) : undefined;
+    case "policies":
+    case "roles": {
+      if (!acl[table].by("name", foldedKey(record.name)).some(isOther)) return undefined;
+      const noun = table === "roles" ? "Role" : "Policy";
+      return `Invalid ${noun}: A ${noun} with Name ${goQuote(record.name)} already exists`;
+    }
+    case "bindingRules":
+      return missing(record.authMethod);
+    case "authMethods":
+      return undefined;
+    default:
+      return unreachable(table);
+  }
+}

@@ -1,0 +1,64 @@
+/** The servers' own certificate authority: one record, whose key no query can read. */
+import { defaultCaConfiguration } from "../../connect/ca-settings.ts";
+import { trustDomainFor } from "../../connect/spiffe.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import type { CaFields, CaRecord, EarlyCaFields } from "../model/ca-records.ts";
+import { successorOf, underTopic } from "../tables/plain-table.ts";
+import type { Answers, Evaluation } from "../model/queries.ts";
+import type { Indexed } from "../model/records.ts";
+import type { Tables } from "../tables/tables.ts";
+import { topics } from "../tables/watch.ts";
+
+export const rootName = "Consul CA Root Cert";
+
+/** False if there is one already. Of several servers that try at once, the first wins. */
+export function createCa(tables: Tables, index: LogIndex, fields: EarlyCaFields): boolean {
+  if (tables.ca.size > 0) return false;
+  tables.ca.put(completeCa({ ...fields, createIndex: index, modifyIndex: index }));
+  tables.bump(topics.ca, index);
+  return true;
+}
+
+/** False unless the record still has the ModifyIndex `expected`. */
+export function replaceCa(tables: Tables, index: LogIndex, fields: CaFields, expected: LogIndex): boolean {
+  const before = tables.ca.get("");
+  if (before?.modifyIndex !== expected) return false;
+  const root = successorOf(before.root.id === fields.root.id ? before.root : undefined, fields.root, index) ?? before.root;
+  const configuration = successorOf(before.configuration, fields.configuration, index) ?? before.configuration;
+  const after = successorOf(before, { ...fields, root, configuration }, index);
+  if (after === undefined) return true;
+  tables.ca.put(after);
+  tables.bump(topics.ca, index);
+  return true;
+}
+
+/** Fills in the fields that data format 1 lacks. */
+export function completeCa(given: EarlyCaFields & Indexed): CaRecord {
+  const { root, key, intermediate = "", retired = [], configuration = defaultCaConfiguration } = given;
+  const indexes = { createIndex: given.createIndex, modifyIndex: given.modifyIndex };
+  const unread = { serial: "0", notBefore: 0, notAfter: 0, keyKind: { type: "ec", bits: 256 } };
+  return {
+    root: { name: rootName, intermediates: [], ...unread, ...indexes, ...root },
+    key,
+    intermediate,
+    retired,
+    configuration: { ...indexes, ...configuration },
+    ...indexes,
+  };
+}
+
+export function caRoots(tables: Tables): Evaluation<Answers["caRoots"]> {
+  return underTopic(tables, topics.ca, rootsOf(tables.ca.get("")));
+}
+
+/** The public part of the record. Roots are sorted by ID. */
+export function rootsOf(ca: CaRecord | undefined): Answers["caRoots"] {
+  if (ca === undefined) return { roots: [], activeId: "", trustDomain: "" };
+  const roots = [ca.root, ...ca.retired.map(({ root }) => root)].sort((left, right) => (left.id < right.id ? -1 : 1));
+  return { roots, activeId: ca.root.id, trustDomain: trustDomainFor(ca.root.clusterId) };
+}
+
+/** "" while there is no CA. It changes under `topics.ca`. */
+export function trustDomainOf(tables: Tables): string {
+  return rootsOf(tables.ca.get("")).trustDomain;
+}

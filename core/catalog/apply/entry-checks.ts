@@ -1,0 +1,111 @@
+/** Checks that config entries still fit together after one of them has changed. */
+import type { ConfigEntry } from "../../connect/config-entries.ts";
+import type { DiscoveryChain } from "../../connect/discovery-chain.ts";
+import { compileChain } from "../../connect/discovery-chain-compiler.ts";
+import { statedLinks, wildcard } from "../../connect/gateways.ts";
+import { goQuote } from "../../go/text.ts";
+import { AgentError } from "../../types/errors.ts";
+import { sameData } from "../../types/same.ts";
+import { entryCheckStepsMax } from "../../types/work-limits.ts";
+import { entryFinder } from "../query/discovery-chain.ts";
+import { CommandRejected } from "../model/command-rejected.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+
+export interface EntryChange {
+  readonly before: ConfigEntry | undefined;
+  readonly after: ConfigEntry | undefined;
+}
+
+/** Call this when the table has the change already. Throws `Refusal`. */
+export function checkEntries(tables: Tables, { before, after }: EntryChange): void {
+  const check = new EntryCheck(tables);
+  const kind = (after ?? before)?.Kind;
+  if (kind === "ingress-gateway" || kind === "terminating-gateway") {
+    if (after !== undefined) check.gateway(after);
+    return;
+  }
+  if (sameData(decisivePart(before), decisivePart(after))) return;
+  const changed = kind === "proxy-defaults" ? tables.configEntries.rows().map(({ entry }) => entry) : [after, before];
+  check.chainsThrough(changed.filter((entry) => entry !== undefined));
+}
+
+/** The part of an entry that can make a chain invalid. Most changes of defaults cannot. */
+function decisivePart(entry: ConfigEntry | undefined): unknown {
+  if (entry?.Kind === "proxy-defaults") return entry.Config?.["protocol"];
+  return entry?.Kind === "service-defaults" ? [entry.Name, entry.Protocol, entry.ExternalSNI] : entry;
+}
+
+class EntryCheck {
+  readonly #tables: Tables;
+  readonly #chains = new Map<string, DiscoveryChain>();
+  #steps = 0;
+
+  constructor(tables: Tables) {
+    this.#tables = tables;
+  }
+
+  gateway(entry: ConfigEntry): void {
+    const { Kind, Name } = entry;
+    const other = Kind === "ingress-gateway" ? "terminating-gateway" : "ingress-gateway";
+    if (this.#tables.configEntries.get(foldedKey(other, Name)) !== undefined)
+      throw new CommandRejected(
+        `cannot create a "${Kind}" config entry with name ${goQuote(Name)}, a "${other}" config entry with that name already exists`,
+      );
+    if (Kind === "ingress-gateway") this.#listeners(entry, "exactly");
+  }
+
+  /** Checks all chains and ingress gateways that lead to these entries, also indirectly. */
+  chainsThrough(changed: readonly ConfigEntry[]): void {
+    const reached = new Set(changed);
+    const gateways: ConfigEntry[] = [];
+    for (const entry of reached) {
+      if (entry.Kind === "ingress-gateway") gateways.push(entry);
+      if (!entry.Kind.startsWith("service-") || this.#chains.has(entry.Name)) continue;
+      this.#chainOf(entry.Name);
+      const naming = this.#tables.configEntries.by("named", foldedKey(entry.Name));
+      this.#spend(naming.length);
+      for (const row of naming) reached.add(row.entry);
+    }
+    for (const gateway of gateways) this.#listeners(gateway, "or-as-tcp");
+  }
+
+  /**
+   * A TCP listener can carry any protocol as long as nothing routes or splits its requests. So a
+   * service can change its protocol first, and the listener afterwards.
+   */
+  #listeners(gateway: ConfigEntry, matching: "exactly" | "or-as-tcp"): void {
+    for (const { Service, Protocol = "tcp" } of statedLinks(gateway)) {
+      this.#spend(1);
+      if (Service.Name === wildcard) continue;
+      const chain = this.#chainOf(Service.Name);
+      const isCarried = matching === "or-as-tcp" && Protocol === "tcp" && chain.Nodes[chain.StartNode]?.Type === "resolver";
+      if (chain.Protocol === Protocol || isCarried) continue;
+      const found = `service ${goQuote(Service.Name)} has protocol ${goQuote(chain.Protocol)}`;
+      throw new CommandRejected(`${found}, which does not match defined listener protocol ${goQuote(Protocol)}`);
+    }
+  }
+
+  #chainOf(service: string): DiscoveryChain {
+    const known = this.#chains.get(service);
+    if (known !== undefined) return known;
+    try {
+      // Entries hold in all datacenters, so any name serves. Consul's errors have this one.
+      const request = { service, compileIn: "dc1", useIn: "dc1", overrides: {} };
+      const { chain, steps } = compileChain(request, { find: entryFinder(this.#tables), trustDomain: "" });
+      this.#spend(steps);
+      this.#chains.set(service, chain);
+      return chain;
+    } catch (error) {
+      throw error instanceof AgentError ? new CommandRejected(error.message) : error;
+    }
+  }
+
+  #spend(steps: number): void {
+    this.#steps += steps;
+    if (this.#steps > entryCheckStepsMax)
+      throw new CommandRejected(
+        "the change affects too many discovery chains to be checked at once; change the services one by one",
+      );
+  }
+}

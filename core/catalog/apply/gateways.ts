@@ -1,0 +1,134 @@
+/**
+ * The links between gateways and services. They are derived from config entries when they are read,
+ * so a wildcard costs a registration nothing.
+ */
+import { protocolOf } from "../../connect/discovery-chain.ts";
+import { type GatewayKind, type GatewayLink, gatewayKinds, statedLinks, wildcard } from "../../connect/gateways.ts";
+import { compareAsUtf8 } from "../../types/bytes.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import { filtered, rowsBetweenPauses, sorted, type Steps } from "../../types/steps.ts";
+import { shortLinksMax } from "../../types/work-limits.ts";
+import { atLeastOne } from "../model/at-least-one.ts";
+import { entryFinder } from "../query/discovery-chain.ts";
+import type { Selecting, Topic } from "../model/queries.ts";
+import type { ServiceRecord } from "../model/records.ts";
+import type { ConfigEntryRecord, GatewayLinkRecord } from "../model/connect-records.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { topics } from "../tables/watch.ts";
+import type { ConfigEntry } from "../../connect/config-entries.ts";
+
+/** Ordered by service and port. */
+export function gatewayServices(
+  tables: Tables,
+  gateway: string,
+  resultFilter?: ResultFilter,
+): Selecting<readonly GatewayLinkRecord[]> {
+  const row = gatewayEntry(tables, gateway);
+  const stated = row === undefined || resultFilter?.configEntry(row) === false ? [] : statedLinks(row.entry);
+  const wider = stated.some(isWildcard) ? [topics.services, topics.configEntries] : [];
+  const index = row?.modifyIndex ?? 0;
+  return {
+    index: atLeastOne(Math.max(index, tables.maxIndex(topics.gateways, ...wider))),
+    answer: linkRecords(tables, stated, index, resultFilter),
+    wakes: [topics.entriesOf(gateway), ...wider],
+    stales: [topics.gateways],
+  };
+}
+
+/** `withInstances` counts the instances of the linked services, too. */
+export function areLinksLong(tables: Tables, gateway: string, withInstances: boolean): boolean {
+  const row = gatewayEntry(tables, gateway);
+  const stated = row === undefined ? [] : statedLinks(row.entry);
+  const expanding = withInstances ? stated : stated.filter(isWildcard);
+  return stated.length + expanding.length * tables.services.size > shortLinksMax;
+}
+
+/** The gateways in front of a service. */
+export interface Gateways {
+  readonly entries: readonly ConfigEntryRecord[];
+  /** A gateway or an instance of one may come or go when one of these changes. */
+  readonly wakes: readonly Topic[];
+  /** The latest index of these rises whenever that happens. */
+  readonly indexed: readonly Topic[];
+}
+
+export function gatewaysOf(tables: Tables, service: string, kind: GatewayKind): Gateways {
+  const naming = tables.configEntries.by("named", foldedKey(service), kind);
+  const open = tables.configEntries.by("named", wildcard, kind);
+  const entries = open.length > 0 && isUnderWildcard(tables, service) ? [...new Set([...naming, ...open])] : naming;
+  entries.sort((left, right) => compareAsUtf8(foldedKey(left.entry.Name), foldedKey(right.entry.Name)));
+  const deciding = [...entries.map(({ entry }) => entry.Name), ...(open.length > 0 ? [service] : [])];
+  return {
+    entries,
+    wakes: [topics.gatewaysOf(service), topics.gatewaysOf(wildcard), ...deciding.map(topics.instances)],
+    indexed: [topics.gateways, ...deciding.map(topics.service), ...(deciding.length > 0 ? [topics.extinctions] : [])],
+  };
+}
+
+/** Call this for the old and for the new form of a config entry. */
+export function markLinks(tables: Tables, entry: ConfigEntry, index: LogIndex): void {
+  if (gatewayKinds.some((kind) => kind === entry.Kind)) tables.bump(topics.gateways, index);
+  for (const { Service } of statedLinks(entry)) tables.touch(topics.gatewaysOf(Service.Name));
+}
+
+function gatewayEntry(tables: Tables, gateway: string): ConfigEntryRecord | undefined {
+  return gatewayKinds.flatMap((kind) => tables.configEntries.get(foldedKey(kind, gateway)) ?? [])[0];
+}
+
+function* linkRecords(
+  tables: Tables,
+  stated: readonly GatewayLink[],
+  index: LogIndex,
+  resultFilter?: ResultFilter,
+): Steps<readonly GatewayLinkRecord[]> {
+  const keyOf = ({ Service, Port = 0 }: GatewayLink): string => foldedKey(Service.Name, String(Port).padStart(5));
+  const links = new Map<string, GatewayLinkRecord>();
+  // A link that names its service comes last, and so replaces that of a wildcard.
+  for (const link of [...(yield* expanded(tables, stated.filter(isWildcard))), ...stated.filter((link) => !isWildcard(link))]) {
+    links.set(keyOf(link), { link, createIndex: index, modifyIndex: index });
+    yield;
+  }
+  const ordered = yield* sorted([...links], ([left], [right]) => compareAsUtf8(left, right));
+  return yield* filtered(
+    ordered.map(([, record]) => record),
+    (record) => resultFilter?.gatewayLink(record) !== false,
+  );
+}
+
+/** The wildcard of a listener stands only for services with the listener's protocol. */
+function* expanded(tables: Tables, wildcards: readonly GatewayLink[]): Steps<readonly GatewayLink[]> {
+  if (wildcards.length === 0) return [];
+  const names = new Set<string>();
+  for (const [at, row] of tables.services.rows().entries()) {
+    if (at % rowsBetweenPauses === 0) yield;
+    if (isTypical(row)) names.add(row.service);
+  }
+  const links: GatewayLink[] = [];
+  const find = entryFinder(tables);
+  for (const Name of names) {
+    const protocol = protocolOf(find, Name);
+    for (const link of wildcards)
+      if ((link.Protocol ?? protocol) === protocol) links.push({ ...link, Service: { Name }, FromWildcard: true });
+    yield;
+  }
+  return links;
+}
+
+function isUnderWildcard(tables: Tables, service: string): boolean {
+  let isFound = false;
+  tables.services.scanBy("name", `${foldedKey(service)}\0`, (row) => {
+    isFound = isTypical(row);
+    return !isFound;
+  });
+  return isFound;
+}
+
+function isTypical({ kind, service }: ServiceRecord): boolean {
+  return kind === "" && service !== "consul";
+}
+
+function isWildcard({ Service }: GatewayLink): boolean {
+  return Service.Name === wildcard;
+}

@@ -1,0 +1,201 @@
+/**
+ * Keys, values and locks.
+ *
+ *              ┌─ acquire: lockIndex + 1 ─┐
+ *   unlocked ──┘                          └──► locked by a session ──┐ acquire by the holder: value only
+ *       ▲                                        │        │          └───────────────────────────────
+ *       └── release, or the session ends ────────┘        └ set, cas: value only, lockIndex back to 0
+ *
+ * A write that changes nothing is skipped: the index does not move, and nobody is woken.
+ */
+import { hasOwnSlab } from "../../structures/packed-rows.ts";
+import { equalBytes, type Bytes } from "../../types/bytes.ts";
+import { unreachable } from "../../types/errors.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import { goQuote } from "../../go/text.ts";
+import type { KvOp } from "../model/commands.ts";
+import type { KvRecord, LeaderTime, SessionRecord } from "../model/records.ts";
+import { CommandRejected } from "../model/command-rejected.ts";
+import type { Tables } from "../tables/tables.ts";
+import { topics } from "../tables/watch.ts";
+import { idKey, idLookupFault } from "../model/uuid.ts";
+import { signed } from "../tables/authors.ts";
+
+export type KvWrite = { readonly key: string; readonly value: Bytes; readonly flags: number | bigint };
+
+/**
+ * Applies one operation. True when it took effect. A {@link Refusal} is thrown before anything is
+ * changed.
+ */
+export function applyKv(tables: Tables, index: LogIndex, op: KvOp, now: LeaderTime): boolean {
+  if (op.op !== "deleteTree" && op.key === "") throw new CommandRejected("Must provide key");
+  switch (op.op) {
+    case "set":
+      setKey(tables, index, op);
+      return true;
+    case "cas":
+      return setKeyIf(tables, index, op, op.index);
+    case "acquire":
+      if (tables.lockDelays.holds(op.key, now)) return false;
+      return lockKey(tables, index, op, op.session);
+    case "release":
+      return unlockKey(tables, index, op, op.session);
+    case "delete":
+      deleteKey(tables, index, op.key);
+      return true;
+    case "deleteCas":
+      return deleteKeyIf(tables, index, op.key, op.index);
+    case "deleteTree":
+      deleteTree(tables, index, op.prefix);
+      return true;
+    default:
+      return unreachable(op);
+  }
+}
+
+/**
+ * Sets a key. Returns its new record, or the existing one when nothing changed. The lock keeps its
+ * holder, but the lock index becomes 0.
+ */
+export function setKey(tables: Tables, index: LogIndex, write: KvWrite): KvRecord {
+  const before = tables.kv.get(write.key);
+  return store(tables, index, before, write, before?.session, 0);
+}
+
+/** Sets a key only if its ModifyIndex is `expected`; 0 means that the key must not exist. */
+export function setKeyIf(tables: Tables, index: LogIndex, write: KvWrite, expected: LogIndex): boolean {
+  if ((tables.kv.get(write.key)?.modifyIndex ?? 0) !== expected) return false;
+  setKey(tables, index, write);
+  return true;
+}
+
+/** Locks a key. False when another session holds it. The caller must check the lock delay. */
+export function lockKey(tables: Tables, index: LogIndex, write: KvWrite, session: string): boolean {
+  const holder = existingSession(tables, session);
+  const before = tables.kv.get(write.key);
+  if (before?.session === holder.id) {
+    store(tables, index, before, write, holder.id, before.lockIndex);
+    return true;
+  }
+  if (before?.session !== undefined) return false;
+  store(tables, index, before, write, holder.id, (before?.lockIndex ?? 0) + 1);
+  return true;
+}
+
+/** Unlocks a key. False when the key does not exist, or when `session` does not hold it. */
+export function unlockKey(tables: Tables, index: LogIndex, write: KvWrite, session: string): boolean {
+  if (session === "") throw new CommandRejected("missing session");
+  const before = tables.kv.get(write.key);
+  if (before?.session === undefined || idKey(before.session) !== idKey(session)) return false;
+  store(tables, index, before, write, undefined, before.lockIndex);
+  return true;
+}
+
+/** Unlocks a key whose session has ended. Its value and lock index stay. */
+export function dropLock(tables: Tables, index: LogIndex, key: string): void {
+  const before = tables.kv.get(key);
+  if (before !== undefined) store(tables, index, before, before, undefined, before.lockIndex);
+}
+
+export function deleteKey(tables: Tables, index: LogIndex, key: string): void {
+  const before = tables.kv.get(key);
+  if (before === undefined) return;
+  tables.note({ kind: "key", before, after: undefined });
+  bury(tables, key, index);
+  tables.kv.delete(key);
+  tables.keyChanged(key, index);
+}
+
+/** Deletes a key only if its ModifyIndex is `expected`. True also when there is no such key. */
+export function deleteKeyIf(tables: Tables, index: LogIndex, key: string, expected: LogIndex): boolean {
+  const before = tables.kv.get(key);
+  if (before === undefined) return true;
+  if (before.modifyIndex !== expected) return false;
+  deleteKey(tables, index, key);
+  return true;
+}
+
+/**
+ * Adds a tombstone. Listings with a longer prefix report its index, too, even if they have lost no
+ * key. Touching the topic makes them stale without waking anybody.
+ */
+function bury(tables: Tables, key: string, index: LogIndex): void {
+  tables.kv.bury(key, index);
+  tables.touch(topics.tombstones);
+}
+
+/** Deletes all keys with `prefix`. A single tombstone, for the prefix, stands for all of them. */
+export function deleteTree(tables: Tables, index: LogIndex, prefix: string): void {
+  noteTree(tables, prefix);
+  const deleted = tables.kv.deleteTree(prefix);
+  if (deleted === undefined) return;
+  // Without a prefix, everything is gone. Every listing then reports the index of the whole table,
+  // which needs no tombstone.
+  if (prefix !== "") bury(tables, prefix, index);
+  tables.treeDeleted(prefix, deleted, index);
+}
+
+/** Notes each key of a tree that is about to be deleted, as long as the command has room. */
+function noteTree(tables: Tables, prefix: string): void {
+  const room = tables.treeReadBudget;
+  if (tables.kv.exceeds(prefix, room)) {
+    tables.note({ kind: "tree", before: { prefix }, after: undefined });
+    tables.treeReadBudget = { rows: 0, bytes: 0 };
+    return;
+  }
+  let { rows, bytes } = room;
+  tables.kv.scan(prefix, (before) => {
+    rows--;
+    bytes -= before.value.length;
+    tables.note({ kind: "key", before, after: undefined });
+  });
+  tables.treeReadBudget = { rows, bytes };
+}
+
+/** Finds a session by its ID, however that is spelled. */
+export function findSession(tables: Tables, id: string): SessionRecord | undefined {
+  const fault = idLookupFault(id);
+  if (fault !== undefined) throw new CommandRejected(`failed session lookup: index error: ${fault}`);
+  return tables.sessions.get(idKey(id));
+}
+
+function existingSession(tables: Tables, id: string): SessionRecord {
+  if (id === "") throw new CommandRejected("missing session");
+  const session = findSession(tables, id);
+  if (session === undefined || session.isEnding === true) throw new CommandRejected(`invalid session ${goQuote(id)}`);
+  return session;
+}
+
+function store(
+  tables: Tables,
+  index: LogIndex,
+  before: KvRecord | undefined,
+  write: KvWrite,
+  session: string | undefined,
+  lockIndex: number,
+): KvRecord {
+  if (
+    before !== undefined &&
+    before.lockIndex === lockIndex &&
+    before.session === session &&
+    before.flags === write.flags &&
+    equalBytes(before.value, write.value)
+  ) {
+    return before;
+  }
+  const record = signed(tables.author, {
+    key: write.key,
+    value: write.value,
+    flags: write.flags,
+    lockIndex,
+    session,
+    createIndex: before?.createIndex ?? index,
+    modifyIndex: index,
+    time: tables.now,
+  });
+  tables.kv.put(record, before);
+  // A large value is kept without a copy. So it must be the table's, and not a part of the log.
+  tables.note({ kind: "key", before, after: hasOwnSlab(write.value.length) ? tables.kv.get(write.key) : record });
+  tables.keyChanged(write.key, index);
+  return record;
+}

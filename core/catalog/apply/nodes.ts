@@ -1,0 +1,155 @@
+/**
+ * Nodes in the catalog, and whole registrations.
+ *
+ * A node is identified by its name, without regard to case. Its ID, if it has one, outlives the
+ * name: registering a known ID under another name renames the node. Everything that was registered
+ * under the old name is then forgotten.
+ */
+import { goQuote } from "../../go/text.ts";
+import { extended } from "../../types/extended.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import { serfHealth } from "../model/check-ids.ts";
+import { deleteCheck, putCheck } from "./checks.ts";
+import type { DeregisterCommand, RegisterCommand } from "../model/commands.ts";
+import { sameNode } from "../model/equal.ts";
+import { markNode } from "../tables/invalidation.ts";
+import type { LeaderTime, NodeRecord, ServiceFields } from "../model/records.ts";
+import { CommandRejected, refusingWith } from "../model/command-rejected.ts";
+import { deleteService, putService } from "./services.ts";
+import { endSessionsOfNode } from "./sessions.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { idFault, idKey } from "../model/uuid.ts";
+import { serviceFault } from "../model/validate-service.ts";
+import { topics } from "../tables/watch.ts";
+
+export type NodeFields = Omit<NodeRecord, "createIndex" | "modifyIndex">;
+
+/** Registers a node, a service and any number of checks together: all of them or none. */
+export function register(tables: Tables, index: LogIndex, command: RegisterCommand): void {
+  checkNodeFields(command.node, command.id);
+  if (command.address === "" && !command.skipNodeUpdate) {
+    throw new CommandRejected("Must provide address if SkipNodeUpdate is not set");
+  }
+  const service = command.service === undefined ? undefined : withServiceId(command.service);
+
+  const node = nodeOf(command);
+  const known = tables.nodes.get(foldedKey(command.node));
+  const changes = known === undefined || (!command.skipNodeUpdate && !sameNode(known, node));
+  if (changes)
+    refusingWith(
+      (text) => `failed inserting node: ${text}`,
+      () => putNode(tables, index, node, command.now),
+    );
+  if (service !== undefined) {
+    refusingWith(
+      (text) => `failed inserting service: ${text}`,
+      () => putService(tables, index, command.node, service),
+    );
+  }
+  for (const check of command.checks) {
+    const owner = check.node ?? command.node;
+    if (owner !== command.node)
+      throw new CommandRejected(`check node ${goQuote(owner)} does not match node ${goQuote(command.node)}`);
+    const checkId = check.checkId === "" ? check.name : check.checkId;
+    refusingWith(
+      (text) => `failed inserting check: ${text} on node ${goQuote(owner)}`,
+      () => putCheck(tables, index, command.node, { ...check, checkId }, command.now),
+    );
+  }
+}
+
+/** The node as a registration describes it. */
+export function nodeOf({ id, node, address, datacenter, taggedAddresses, nodeMeta }: RegisterCommand): NodeFields {
+  return { id, node, address, datacenter, taggedAddresses, meta: nodeMeta };
+}
+
+export function deregister(tables: Tables, index: LogIndex, command: DeregisterCommand): void {
+  if (command.node === "") throw new CommandRejected("Must provide node");
+  const { node, serviceId, checkId, now } = command;
+  if (serviceId !== undefined && serviceId !== "") deleteService(tables, index, node, serviceId, now);
+  else if (checkId !== undefined && checkId !== "") deleteCheck(tables, index, node, checkId, now);
+  else deleteNode(tables, index, node, now);
+}
+
+/** Registers or updates a node. The same registration again changes nothing. */
+export function putNode(tables: Tables, index: LogIndex, node: NodeFields, now: LeaderTime): void {
+  let before = tables.nodes.get(foldedKey(node.node));
+  if (node.id !== "") {
+    const owner = findNodeById(tables, node.id);
+    if (owner !== undefined && owner.node !== node.node) {
+      const taken = nameTaken(tables, node, false);
+      if (taken !== undefined)
+        throw new CommandRejected(`Error while renaming Node ID: ${goQuote(node.id)} (${node.address}): ${taken}`);
+      deleteNode(tables, index, owner.node, now);
+      before = owner;
+    } else if (owner !== undefined) before = owner;
+    else {
+      const taken = nameTaken(tables, node, true);
+      if (taken !== undefined) throw new CommandRejected(`Error while renaming Node ID: ${goQuote(node.id)}: ${taken}`);
+    }
+  }
+  if (before !== undefined && sameNode(before, node) && tables.nodes.get(foldedKey(node.node)) !== undefined) return;
+  // Readers that found the node by the beginning of its old ID no longer find it. To them, the node
+  // is gone.
+  if (before !== undefined && before.id !== "" && before.id !== node.id) tables.bump(topics.nodeExtinctions, index);
+  const after = extended(node, { createIndex: before?.createIndex ?? index, modifyIndex: index });
+  tables.note({ kind: "node", before: tables.nodes.get(foldedKey(node.node)), after });
+  tables.nodes.put(after);
+  markNode(tables, node.node, index);
+}
+
+/** Deletes a node with everything on it. Harmless for an unknown node. */
+export function deleteNode(tables: Tables, index: LogIndex, name: string, now: LeaderTime): void {
+  const folded = foldedKey(name);
+  const node = tables.nodes.get(folded);
+  if (node === undefined) return;
+  for (const service of tables.services.rows(folded)) deleteService(tables, index, name, service.id, now);
+  for (const check of tables.checks.rows(folded)) deleteCheck(tables, index, name, check.checkId, now);
+  for (const entry of tables.coordinates.rows(folded)) {
+    tables.coordinates.delete(foldedKey(entry.node, entry.segment));
+    tables.bump(topics.coordinates, index);
+    tables.touch(topics.coordinate(entry.node));
+  }
+  tables.nodes.delete(foldedKey(name));
+  tables.note({ kind: "node", before: node, after: undefined });
+  tables.bump(topics.nodeExtinctions, index);
+  markNode(tables, name, index);
+  endSessionsOfNode(tables, index, name, now);
+}
+
+export function findNodeById(tables: Tables, id: string): NodeRecord | undefined {
+  return tables.nodes.by("id", idKey(id))[0];
+}
+
+/** Throws Consul's refusals that do not depend on the catalog's content. */
+export function checkNodeFields(name: string, id: string): void {
+  if (name === "") throw new CommandRejected("Must provide node");
+  const fault = id === "" ? undefined : idFault(id);
+  if (fault !== undefined) throw new CommandRejected(`Bad node ID: ${fault}`);
+}
+
+/**
+ * Throws Consul's refusals of a service. Returns the service with its ID, which defaults to its
+ * name.
+ */
+export function withServiceId<Fields extends ServiceFields>(service: Fields): Fields {
+  const fault = serviceFault(service);
+  if (fault !== undefined) throw new CommandRejected(fault);
+  return service.id === "" ? { ...service, id: service.service } : service;
+}
+
+/**
+ * Why `node` may not take its name: another node has it and is healthy. `fromNameless`: a node
+ * without an ID may lose its name.
+ */
+function nameTaken(tables: Tables, node: NodeFields, fromNameless: boolean): string | undefined {
+  const holder = tables.nodes.get(foldedKey(node.node));
+  if (holder === undefined || holder.id === node.id) return undefined;
+  if (holder.id === "" && fromNameless) return undefined;
+  const health = tables.checks.get(foldedKey(holder.node, serfHealth));
+  // A node without that check is an external one, and one whose check is critical is gone. Their
+  // names may be reused.
+  if (health === undefined || health.status === "critical") return undefined;
+  return `Node name ${node.node} is reserved by node ${holder.id} with name ${holder.node} (${holder.address})`;
+}

@@ -1,0 +1,56 @@
+/** Prepared queries. Names are unique without regard to case, and a query ends with its session. */
+import { goQuote } from "../../go/text.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import { queriesPerSessionMax } from "../../types/work-limits.ts";
+import { successorOf } from "../tables/plain-table.ts";
+import { nonExistent, CommandRejected } from "../model/command-rejected.ts";
+import { isNamed, type PreparedQuery, type PreparedQueryRecord, type ConnectCommandOf } from "../model/connect-records.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { idKey, idLookupFault } from "../model/uuid.ts";
+import { topics } from "../tables/watch.ts";
+
+/** Returns the ID. */
+export function putPreparedQuery(tables: Tables, index: LogIndex, { mode, query }: ConnectCommandOf<"preparedQueryPut">): string {
+  const { id } = query;
+  const before = tables.preparedQueries.get(idKey(id));
+  if (mode === "update" && before === undefined) throw new CommandRejected(nonExistent("prepared query", id));
+  if (mode === "create" && before !== undefined) throw new CommandRejected(`prepared query ${id} exists`);
+  const conflict = conflictOfQuery(tables, query);
+  if (conflict !== undefined) throw new CommandRejected(conflict);
+  const after = successorOf(before, query, index);
+  if (after === undefined) return id;
+  tables.preparedQueries.put(after);
+  if (query.session !== "" && tables.preparedQueries.exceeds(queriesPerSessionMax, "session", idKey(query.session)))
+    throw new CommandRejected(
+      `A session can hold at most ${queriesPerSessionMax} prepared queries: delete one, or use a template`,
+    );
+  tables.bump(topics.preparedQueries, index);
+  return id;
+}
+
+/** Consul's text if the query does not fit the other records. */
+export function conflictOfQuery(tables: Tables, query: PreparedQuery): string | undefined {
+  const { preparedQueries, sessions } = tables;
+  const { id, name, session } = query;
+  if (isNamed(query) && idKey(queryNamed(tables, name)?.id ?? id) !== idKey(id))
+    return name === "" ? "a query template with an empty name already exists" : `name '${name}' aliases an existing query name`;
+  if (idLookupFault(name) === undefined && preparedQueries.get(idKey(name))) return `name '${name}' aliases an existing query ID`;
+  if (session === "") return undefined;
+  const fault = idLookupFault(session);
+  if (fault !== undefined) return `invalid session: index error: ${fault}`;
+  return sessions.get(idKey(session)) === undefined ? `invalid session ${goQuote(session)}` : undefined;
+}
+
+/** False if there is no such query. */
+export function deletePreparedQuery(tables: Tables, index: LogIndex, id: string): boolean {
+  if (tables.preparedQueries.delete(idKey(id)) === undefined) return false;
+  tables.bump(topics.preparedQueries, index);
+  return true;
+}
+
+/** "" finds the template without a name. */
+export function queryNamed(tables: Tables, name: string): PreparedQueryRecord | undefined {
+  const folded = name.toLowerCase();
+  return tables.preparedQueries.by("name", foldedKey(name)).find((query) => query.name.toLowerCase() === folded);
+}

@@ -1,0 +1,92 @@
+/** Puts the effects of a command into the log of changes and the history of keys (changes.ts). */
+import { goQuote } from "../../go/text.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import { sameData } from "../../types/same.ts";
+import { forgottenPerEntryMax, historyPrefixesMax, historyPrefixLengthMax } from "../../types/work-limits.ts";
+import type { Effect } from "../model/changes.ts";
+import type { BarrierCommand } from "../model/commands.ts";
+import { RemovalLog } from "../tables/removal-log.ts";
+import { deletion, type HistoryRule, isEnabledBy, longestFirst, versionsMaxOf } from "../tables/kv-history.ts";
+import type { KvRecord } from "../model/records.ts";
+import { CommandRejected } from "../model/command-rejected.ts";
+import type { Rows } from "../model/rows.ts";
+import type { Tables } from "../tables/tables.ts";
+import { signed } from "../tables/authors.ts";
+import { topics } from "../tables/watch.ts";
+
+/** Called after each command. A command that was undone has left no effects. */
+export function recordChanges(tables: Tables, rows: Rows): void {
+  const { effects, changes, history, lastIndex, now } = tables;
+  if (changes.departures === undefined && tables.acl.policies.size > 0) changes.departures = RemovalLog.after(lastIndex);
+  if (effects.length === 0) return;
+  for (let position = 0; position < effects.length; position++) {
+    const effect = effects[position] as Effect;
+    if (effect.kind === "key") {
+      const versionsMax = versionsMaxOf(tables, keyOf(effect));
+      const sharedKey = versionsMax > 0 ? keepVersion(tables, effect, versionsMax) : undefined;
+      changes.add(lastIndex, position, now, effect, versionsMax > 0, sharedKey);
+    } else changes.add(lastIndex, position, now, effect, false);
+    changes.departures?.note(effect, lastIndex, rows);
+  }
+  const rowsMax = 2 * effects.length + forgottenPerEntryMax;
+  changes.trim(rowsMax);
+  history.trim(changes.retention.versionsBytesMax, rowsMax);
+  tables.effects = [];
+}
+
+function keyOf({ before, after }: Effect<"key">): string {
+  return ((after ?? before) as KvRecord).key;
+}
+
+/** Returns the history's string for the key, if the effect has replaced a version. */
+function keepVersion(tables: Tables, { before, after }: Effect<"key">, versionsMax: number): string | undefined {
+  const { history, lastIndex, now } = tables;
+  // A transaction may write a key several times. Nobody ever saw the versions in between.
+  if (before === undefined || before.modifyIndex === lastIndex) return undefined;
+  const { retention } = tables.changes;
+  const sharedKey = history.add(before, versionsMax - 1, retention.versionsBytesMax);
+  const current = tables.effects.length === 1 ? after : tables.kv.get(before.key);
+  if (current === undefined)
+    history.add(signed(tables.author, deletion(before.key, lastIndex, now)), versionsMax, retention.versionsBytesMax);
+  return sharedKey;
+}
+
+/** Notes the leader, and how much history it wants to be kept. */
+export function recordLeader(tables: Tables, { office }: BarrierCommand): void {
+  if (office === undefined) return;
+  const { changes } = tables;
+  const hasNewLimits = !sameData(changes.retention, office.retention);
+  changes.retention = office.retention;
+  if (hasNewLimits) purgeHistory(tables);
+  if (changes.leader?.term === office.leader.term) return;
+  tables.now = office.time;
+  tables.note({ kind: "leader", before: changes.leader, after: office.leader });
+  changes.leader = office.leader;
+}
+
+/**
+ * Switching a prefix off removes all rules below it. Switching it on keeps them, so that it never
+ * undoes an exception for secrets.
+ */
+export function setHistory(tables: Tables, index: LogIndex, { prefix, isEnabled }: HistoryRule): void {
+  if (prefix.length > historyPrefixLengthMax)
+    throw new CommandRejected(`Cannot switch the history: a prefix has at most ${historyPrefixLengthMax} characters`);
+  const { history, changes } = tables;
+  const others = history.rules.filter((rule) => (isEnabled ? rule.prefix !== prefix : !rule.prefix.startsWith(prefix)));
+  const needsRule = isEnabled || (isEnabledBy(others, prefix) ?? changes.retention.isOnByDefault) === true;
+  const rules = needsRule ? longestFirst([...others, { prefix, isEnabled }]) : others;
+  if (rules.length > historyPrefixesMax)
+    throw new CommandRejected(
+      `Cannot switch the history of ${goQuote(prefix)}: there are ${historyPrefixesMax} prefixes already. Switch another one off`,
+    );
+  if (sameData(rules, history.rules)) return;
+  history.rules = rules;
+  tables.bump(topics.historyRules, index);
+  if (!isEnabled) purgeHistory(tables);
+}
+
+/** Forgets the old values that the rules and the limits no longer allow. */
+export function purgeHistory(tables: Tables): void {
+  tables.history.purge((key) => versionsMaxOf(tables, key) - (tables.kv.get(key) === undefined ? 0 : 1));
+  tables.changes.tracks.key.queue.purgeValues((key) => versionsMaxOf(tables, key) === 0);
+}

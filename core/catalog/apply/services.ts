@@ -1,0 +1,79 @@
+/** Services in the catalog: instances, each of them on a node. */
+import type { LogIndex } from "../../types/ids.ts";
+import { deleteCheck } from "./checks.ts";
+import { sameService } from "../model/equal.ts";
+import { markService } from "../tables/invalidation.ts";
+import type { LeaderTime, ServiceFields, ServiceRecord } from "../model/records.ts";
+import { missingNode, CommandRejected } from "../model/command-rejected.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { metaFault } from "../model/validate-service.ts";
+import { topics } from "../tables/watch.ts";
+
+/** Registers or updates a service. The same registration again changes nothing. */
+export function putService(tables: Tables, index: LogIndex, node: string, fields: ServiceFields): void {
+  if (tables.nodes.get(foldedKey(node)) === undefined) throw new CommandRejected(missingNode);
+  const fault = metaFault(fields.meta);
+  if (fault !== undefined)
+    throw new CommandRejected(`Invalid Service Meta for node ${node} and serviceID ${fields.id}: ${fault}`);
+  // The checks of a service without an ID would be those of its node, and would go with it.
+  if (fields.id === "") throw new CommandRejected("failed inserting service: object missing primary index");
+  const before = tables.services.get(foldedKey(node, fields.id));
+  if (before !== undefined && before.node === node && sameService(before, fields)) return;
+  const service: ServiceRecord = {
+    node,
+    kind: fields.kind,
+    id: fields.id,
+    service: fields.service,
+    tags: fields.tags,
+    address: fields.address,
+    taggedAddresses: fields.taggedAddresses,
+    meta: fields.meta,
+    port: fields.port,
+    ports: fields.ports,
+    weights: fields.weights,
+    enableTagOverride: fields.enableTagOverride,
+    proxy: fields.proxy,
+    connectNative: fields.connectNative,
+    createIndex: before?.createIndex ?? index,
+    modifyIndex: index,
+  };
+  tables.services.put(service);
+  tables.note({ kind: "service", before, after: service });
+  if (before !== undefined && before.service.toLowerCase() !== service.service.toLowerCase()) afterLoss(tables, before, index);
+  // This also marks the mesh name that the instance has represented until now.
+  if (before !== undefined) markService(tables, before, index);
+  tables.bump(topics.service(service.service), index);
+  markService(tables, service, index);
+}
+
+/**
+ * Deletes a service with its checks, which ends the sessions that depend on them. Harmless for an
+ * unknown service.
+ */
+export function deleteService(tables: Tables, index: LogIndex, node: string, id: string, now: LeaderTime): void {
+  const service = tables.services.get(foldedKey(node, id));
+  if (service === undefined) return;
+  for (const check of tables.checks.by("instance", foldedKey(node), foldedKey(id))) {
+    deleteCheck(tables, index, node, check.checkId, now);
+  }
+  // Consul 1.8 raises the index of the checks here even when there were none.
+  tables.bump(topics.checks, index);
+  tables.services.delete(foldedKey(node, id));
+  tables.note({ kind: "service", before: service, after: undefined });
+  afterLoss(tables, service, index);
+  markService(tables, service, index);
+}
+
+/**
+ * Updates the index of a service name that has lost an instance. The index rises or, after the last
+ * instance, is forgotten.
+ */
+function afterLoss(tables: Tables, lost: ServiceRecord, index: LogIndex): void {
+  if (tables.services.hasBy("name", foldedKey(lost.service))) {
+    tables.bump(topics.service(lost.service), index);
+    return;
+  }
+  tables.forget(topics.service(lost.service));
+  tables.bump(topics.extinctions, index);
+}

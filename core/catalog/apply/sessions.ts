@@ -1,0 +1,130 @@
+/**
+ * Sessions: a claim on keys that lasts while a node and its checks are healthy.
+ *
+ *   created (node registered, checks not critical) ──► alive ──► ended: explicitly, by its TTL, with its node,
+ *                                                               with a check that goes or turns critical
+ *   ended: the keys it held are released or deleted, and may not be locked for its lock delay
+ *
+ * A check of the type "session" passes while a session with the name that it gives is alive on its
+ * node, and is critical when it has ended.
+ */
+import type { LogIndex } from "../../types/ids.ts";
+import type { NewSession } from "../model/commands.ts";
+import { deleteKey, dropLock, findSession } from "./kv.ts";
+import { lockDelayMax } from "../tables/lock-delays.ts";
+import { markCheck } from "../tables/invalidation.ts";
+import { deletePreparedQuery } from "./prepared-queries.ts";
+import type { CheckRecord, CheckStatus, LeaderTime, SessionRecord } from "../model/records.ts";
+import { missingNode, CommandRejected } from "../model/command-rejected.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { idKey, idLookupFault } from "../model/uuid.ts";
+import { topics } from "../tables/watch.ts";
+
+export function createSession(tables: Tables, index: LogIndex, fields: NewSession): SessionRecord {
+  const fault = idLookupFault(fields.id);
+  if (fault !== undefined) throw new CommandRejected(`failed inserting session: index error: ${fault}`);
+  if (tables.sessions.get(idKey(fields.id)) !== undefined) throw new CommandRejected(`session ${fields.id} exists`);
+  if (fields.behavior !== "release" && fields.behavior !== "delete") {
+    throw new CommandRejected(`Invalid session behavior: ${String(fields.behavior)}`);
+  }
+  if (tables.nodes.get(foldedKey(fields.node)) === undefined) throw new CommandRejected(missingNode);
+  const checkIds = checksOf(fields);
+  for (const checkId of checkIds) {
+    const check = tables.checks.get(foldedKey(fields.node, checkId));
+    if (check === undefined) throw new CommandRejected(`Missing check '${checkId}' registration`);
+    if (check.status === "critical" && check.type !== sessionType)
+      throw new CommandRejected(`Check '${checkId}' is in ${check.status} state`);
+  }
+  const session: SessionRecord = { ...fields, createIndex: index, modifyIndex: index };
+  tables.sessions.put(session);
+  tables.note({ kind: "session", before: undefined, after: session });
+  for (const checkId of checkIds) tables.sessionChecks.put({ node: session.node, checkId, session: session.id });
+  markSession(tables, session, index);
+  setSessionChecks(tables, index, session, "passing", `Session '${session.id}' in force`);
+  return session;
+}
+
+const sessionType = "session";
+
+/** Returns the checks whose status changed. */
+function setSessionChecks(
+  tables: Tables,
+  index: LogIndex,
+  { name, node }: SessionRecord,
+  status: CheckStatus,
+  output: string,
+): readonly CheckRecord[] {
+  if (name === "") return [];
+  const before = [...tables.checks.rows(foldedKey(node))].filter(
+    (check) => check.type === sessionType && check.definition["SessionName"] === name && check.status !== status,
+  );
+  return before.map((old) => {
+    const check = { ...old, status, since: tables.now, output, modifyIndex: index };
+    tables.checks.put(check);
+    tables.note({ kind: "check", before: old, after: check });
+    markCheck(tables, old, index);
+    markCheck(tables, check, index);
+    return check;
+  });
+}
+
+/**
+ * Ends a session. Harmless for an unknown session. False when it held more than `locksMax` locks:
+ * so many are released, and the session is still there.
+ */
+export function endSession(
+  tables: Tables,
+  index: LogIndex,
+  id: string,
+  now: LeaderTime,
+  locksMax = Number.POSITIVE_INFINITY,
+): boolean {
+  const session = findSession(tables, id);
+  if (session === undefined) return true;
+  const held = tables.kv.heldBy(session.id, locksMax + 1);
+  if (held.length > locksMax) {
+    if (session.isEnding !== true) tables.sessions.put({ ...session, isEnding: true });
+    releaseLocks(tables, index, session, held.slice(0, locksMax), now);
+    return false;
+  }
+  tables.sessions.delete(idKey(session.id));
+  tables.note({ kind: "session", before: session, after: undefined });
+  for (const checkId of checksOf(session)) tables.sessionChecks.delete(foldedKey(session.node, checkId, session.id));
+  markSession(tables, session, index);
+  releaseLocks(tables, index, session, held, now);
+  for (const query of tables.preparedQueries.by("session", idKey(session.id))) deletePreparedQuery(tables, index, query.id);
+  for (const check of setSessionChecks(tables, index, session, "critical", `Session '${session.id}' is invalid`))
+    endSessionsOfCheck(tables, index, check.node, check.checkId, now);
+  return true;
+}
+
+function releaseLocks(tables: Tables, index: LogIndex, session: SessionRecord, held: readonly string[], now: LeaderTime): void {
+  const delay = Math.min(session.lockDelay, lockDelayMax);
+  for (const key of held) {
+    if (session.behavior === "delete") deleteKey(tables, index, key);
+    else dropLock(tables, index, key);
+    if (delay > 0) tables.lockDelays.set(key, now + delay);
+  }
+}
+
+/** Ends the sessions that depend on this check. */
+export function endSessionsOfCheck(tables: Tables, index: LogIndex, node: string, checkId: string, now: LeaderTime): void {
+  for (const row of tables.sessionChecks.rows(foldedKey(node), foldedKey(checkId))) endSession(tables, index, row.session, now);
+}
+
+export function endSessionsOfNode(tables: Tables, index: LogIndex, node: string, now: LeaderTime): void {
+  for (const session of tables.sessions.by("node", foldedKey(node))) endSession(tables, index, session.id, now);
+}
+
+/** All checks that a session depends on, from each of the fields that can name them. */
+export function checksOf(session: NewSession): readonly string[] {
+  const services = session.serviceChecks?.map((check) => check.id) ?? [];
+  return [...(session.checks ?? []), ...session.nodeChecks, ...services];
+}
+
+function markSession(tables: Tables, session: SessionRecord, index: LogIndex): void {
+  tables.bump(topics.sessions, index);
+  tables.touch(topics.session(idKey(session.id)));
+  tables.touch(topics.nodeSessions(session.node));
+}

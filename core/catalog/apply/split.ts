@@ -1,0 +1,91 @@
+/**
+ * Commands whose effect is too large for one entry of the log.
+ *
+ *   the end of a session with 50,000 locks    first the locks, a thousand with each entry
+ *   the end of a node with 10,000 services    first the sessions, services and checks on it
+ *   a check that turns critical               first the sessions that end with it
+ *   the end of an auth method                 first its binding rules and tokens
+ *
+ * A server applies an entry without yielding, so each has to be short. The command itself
+ * finds little left to do. A session that has begun to end takes no new locks and cannot be
+ * renewed, so nobody relies on those that it still has.
+ */
+import { dependentsOf } from "./acl.ts";
+import type { Command } from "../model/commands.ts";
+import type { CheckFields, LeaderTime, SessionRecord } from "../model/records.ts";
+import { locksPerEntryMax, rowsPerEntryMax } from "../../types/work-limits.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { idKey } from "../model/uuid.ts";
+
+const none: readonly never[] = [];
+/** Commands that go into the log together. */
+const commandsMax = 256;
+
+/**
+ * The next commands that must be applied before `command`; none when it may follow itself. They
+ * depend on the state, so the caller asks again after they were applied.
+ */
+export function splitCommand(tables: Tables, command: Command): readonly Command[] {
+  switch (command.kind) {
+    case "sessionDestroy": {
+      const session = tables.sessions.get(idKey(command.id));
+      return session === undefined ? [] : endingsOf(tables, [session], command.now);
+    }
+    case "register":
+      return endingsOf(tables, sessionsOf(tables, command.node, command.checks), command.now);
+    case "deregister": {
+      const { node, serviceId = "", checkId = "", now } = command;
+      if (serviceId !== "") {
+        const checks = tables.checks.by("instance", foldedKey(node), foldedKey(serviceId));
+        return endingsOf(tables, endedBy(tables, node, checks), now);
+      }
+      return checkId !== "" ? endingsOf(tables, endedBy(tables, node, [{ checkId }]), now) : partsOfNode(tables, node, now);
+    }
+    case "aclDelete": {
+      const dependents = dependentsOf(tables.acl, command, commandsMax);
+      return dependents.length < commandsMax ? none : dependents;
+    }
+    default:
+      return none;
+  }
+}
+
+/** The sessions that end when these checks are registered. */
+function sessionsOf(tables: Tables, node: string, checks: readonly CheckFields[]): readonly SessionRecord[] {
+  if (tables.sessions.size === 0) return none;
+  const critical = checks.filter(({ status }) => status === "critical" || status === "");
+  return critical.length === 0 ? none : endedBy(tables, node, critical);
+}
+
+/** The sessions that end when these checks fail or go. */
+export function endedBy(tables: Tables, node: string, checks: readonly { readonly checkId: string }[]): readonly SessionRecord[] {
+  if (tables.sessions.size === 0) return none;
+  return checks.flatMap(({ checkId }) =>
+    tables.sessionChecks
+      .rows(foldedKey(node), foldedKey(checkId))
+      .flatMap((row) => tables.sessions.get(idKey(row.session)) ?? []),
+  );
+}
+
+/** Ends the sessions one by one if there are many of them, or if they hold many locks. */
+function endingsOf(tables: Tables, sessions: readonly SessionRecord[], now: LeaderTime): readonly Command[] {
+  if (sessions.length === 0) return none;
+  const isHeavy = ({ id }: SessionRecord): boolean => tables.kv.holdsMoreThan(id, locksPerEntryMax);
+  const early = sessions.length > rowsPerEntryMax ? sessions : sessions.filter(isHeavy);
+  return early.slice(0, commandsMax).map(({ id }): Command => ({ kind: "sessionDestroy", id, now, locksMax: locksPerEntryMax }));
+}
+
+function partsOfNode(tables: Tables, node: string, now: LeaderTime): readonly Command[] {
+  const key = foldedKey(node);
+  const endings = endingsOf(tables, tables.sessions.by("node", key), now);
+  if (endings.length > 0) return endings;
+  const services = tables.services.rows(key);
+  const checks = tables.checks.rows(key);
+  if (services.length + checks.length <= rowsPerEntryMax) return [];
+  const parts = [
+    ...services.slice(0, commandsMax).map(({ id }) => ({ serviceId: id, checkId: undefined })),
+    ...checks.slice(0, commandsMax).map(({ checkId }) => ({ serviceId: undefined, checkId })),
+  ];
+  return parts.slice(0, commandsMax).map((part): Command => ({ kind: "deregister", node, now, ...part }));
+}

@@ -1,0 +1,63 @@
+/**
+ * The records that say how callers find and reach services: prepared-queries.ts,
+ * config-entries.ts, intentions.ts and connect-ca.ts. The proposer validates a record by itself.
+ * These files check that it fits the others.
+ */
+import { unreachable } from "../types/errors.ts";
+import type { LogIndex } from "../types/ids.ts";
+import type { Command, CommandResult } from "./model/commands.ts";
+import { deleteConfigEntry, putConfigEntry } from "./apply/config-entries.ts";
+import { createCa, replaceCa } from "./apply/connect-ca.ts";
+import { deleteIntention, findIntention, intentionBetween, putIntention, replaceIntentions } from "./apply/intentions.ts";
+import { deletePreparedQuery, putPreparedQuery } from "./apply/prepared-queries.ts";
+import type { ConnectCommand } from "./model/connect-records.ts";
+import type { Tables } from "./tables/tables.ts";
+
+/** Opens the journal, so a command may write first and be refused afterwards. */
+export function applyConnect(tables: Tables, index: LogIndex, command: ConnectCommand): CommandResult {
+  tables.journal.begin();
+  const result = apply(tables, index, command);
+  tables.commit();
+  return result;
+}
+
+function apply(tables: Tables, index: LogIndex, command: ConnectCommand): CommandResult {
+  switch (command.kind) {
+    case "preparedQueryPut":
+      return { kind: "stored", id: putPreparedQuery(tables, index, command) };
+    case "preparedQueryDelete":
+      return { kind: "took", effect: deletePreparedQuery(tables, index, command.id) };
+    case "configEntryPut":
+      return { kind: "took", effect: putConfigEntry(tables, index, command) };
+    case "configEntryDelete":
+      return { kind: "took", effect: deleteConfigEntry(tables, index, command) };
+    case "intentionPut":
+      return { kind: "stored", id: putIntention(tables, index, command) };
+    case "intentionDelete":
+      return { kind: "took", effect: deleteIntention(tables, index, findIntention(tables, command.id)) };
+    case "intentionDeleteBetween":
+      return { kind: "took", effect: deleteIntention(tables, index, intentionBetween(tables, command)) };
+    case "intentionsReplace":
+      return { kind: "took", effect: replaceIntentions(tables, index, command) };
+    case "caCreate":
+      return { kind: "took", effect: createCa(tables, index, command) };
+    case "caReplace":
+      return { kind: "took", effect: replaceCa(tables, index, command.ca, command.index) };
+    default:
+      return unreachable(command);
+  }
+}
+
+const globalKinds: ReadonlySet<Command["kind"]> = new Set([
+  "configEntryPut",
+  "configEntryDelete",
+  "intentionPut",
+  "intentionDelete",
+  "intentionDeleteBetween",
+  "intentionsReplace",
+]);
+
+/** True if the primary datacenter carries the command out, and the others copy its effect. */
+export function isGlobal({ kind }: Command): boolean {
+  return globalKinds.has(kind);
+}

@@ -1,0 +1,152 @@
+/** The records, commands and queries of connect-commands.ts. */
+import type { ConfigEntry, EntryKind } from "../../connect/config-entries.ts";
+import type { ChainRequest, DiscoveryChain } from "../../connect/discovery-chain.ts";
+import type { GatewayLink } from "../../connect/gateways.ts";
+import type { Ends, Intention, IntentionEnd, Side } from "../../connect/intentions.ts";
+import type { ServiceConfig } from "../../connect/service-config.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import type { StringMap } from "../../types/json.ts";
+import type { CaFields, CaRootRecord, EarlyCaFields } from "./ca-records.ts";
+import type { CheckedInstance, Indexed } from "./records.ts";
+
+/** Absent texts are "". */
+export interface PreparedQuery {
+  readonly id: string;
+  readonly name: string;
+  /** The query ends with this session. */
+  readonly session: string;
+  /** A secret. The query runs with its permissions instead of the caller's. */
+  readonly token: string;
+  readonly template: { readonly type: string; readonly regexp: string; readonly removesEmptyTags: boolean };
+  readonly service: ServiceQuery;
+  /** As given ("10s"). */
+  readonly dnsTtl: string;
+}
+export interface PreparedQueryRecord extends PreparedQuery, Indexed {}
+
+/** Has Consul's key names, which the errors of a template show. Null and empty differ. */
+export type ServiceQuery = {
+  readonly Service: string;
+  readonly Failover: {
+    readonly NearestN: number;
+    readonly Datacenters: readonly string[] | null;
+    /** Never empty. Excludes the other two fields. */
+    readonly Targets?: readonly { readonly Datacenter: string }[];
+  };
+  readonly OnlyPassing: boolean;
+  readonly IgnoreCheckIDs: readonly string[] | null;
+  readonly Near: string;
+  /** A tag that begins with "!" must be absent. */
+  readonly Tags: readonly string[] | null;
+  readonly NodeMeta: StringMap | null;
+  readonly ServiceMeta: StringMap | null;
+  readonly Connect: boolean;
+};
+
+export interface RankedInstance {
+  readonly instance: CheckedInstance;
+  /** Finite. A lower rank is nearer. */
+  readonly rank: number;
+}
+
+export interface ConfigEntryRecord extends Indexed {
+  readonly entry: ConfigEntry;
+}
+
+/** Both indexes are the ModifyIndex of the gateway's entry. */
+export interface GatewayLinkRecord extends Indexed {
+  readonly link: GatewayLink;
+}
+
+export interface GatewayInstance extends GatewayLinkRecord {
+  /** Absent if the linked service has none. */
+  readonly instance?: CheckedInstance;
+}
+
+interface EntryTerms {
+  /** The ModifyIndex that the entry must have; 0 for none. */
+  readonly index?: LogIndex;
+  /** Replication skips the checks across entries, because the primary datacenter has made them. */
+  readonly isCopy?: true;
+}
+
+export interface IntentionRecord extends Intention, Indexed {}
+
+export type ConnectCommand =
+  | { readonly kind: "preparedQueryPut"; readonly mode: "create" | "update"; readonly query: PreparedQuery }
+  | { readonly kind: "preparedQueryDelete"; readonly id: string }
+  | ({ readonly kind: "configEntryPut"; readonly entry: ConfigEntry } & EntryTerms)
+  | ({ readonly kind: "configEntryDelete"; readonly entryKind: EntryKind; readonly name: string } & EntryTerms)
+  /** Of an intention between the same services, "upsert" keeps the ID. "copy" replicates. */
+  | { readonly kind: "intentionPut"; readonly mode: "create" | "update" | "upsert" | "copy"; readonly intention: Intention }
+  | { readonly kind: "intentionDelete"; readonly id: string }
+  | ({ readonly kind: "intentionDeleteBetween" } & Ends)
+  /** Replaces all intentions to `destination`. `index` is as for an entry. */
+  | {
+      readonly kind: "intentionsReplace";
+      readonly destination: IntentionEnd;
+      readonly intentions: readonly Intention[];
+      readonly index?: LogIndex;
+    }
+  | ({ readonly kind: "caCreate" } & EarlyCaFields)
+  /** `index` is the ModifyIndex that the record must have. */
+  | { readonly kind: "caReplace"; readonly ca: CaFields; readonly index: LogIndex };
+
+export type ConnectCommandOf<Kind extends ConnectCommand["kind"]> = Extract<ConnectCommand, { readonly kind: Kind }>;
+
+export type ConnectQuery =
+  | { readonly kind: "preparedQuery"; readonly id: string }
+  | { readonly kind: "preparedQueries" }
+  /** The query that would be executed, with its template filled in. */
+  | { readonly kind: "preparedLookup"; readonly idOrName: string }
+  /** `near` is "", a node, or "_ip" for the node at `sourceIp`. */
+  | {
+      readonly kind: "preparedInstances";
+      readonly service: string;
+      readonly through?: "connect";
+      readonly criteria: ServiceQuery;
+      readonly near: string;
+      readonly sourceIp: string;
+    }
+  | { readonly kind: "configEntry"; readonly entryKind: EntryKind; readonly name: string }
+  /** "" selects all kinds. */
+  | { readonly kind: "configEntries"; readonly entryKind: EntryKind | ""; readonly filter?: string }
+  | ({ readonly kind: "discoveryChain" } & ChainRequest)
+  | { readonly kind: "serviceConfig"; readonly name: string; readonly upstreams: readonly string[] }
+  | { readonly kind: "intention"; readonly id: string }
+  /** `isForEntries` needs a permission to the destination. Consul's servers obey only `filter`. */
+  | { readonly kind: "intentions"; readonly filter?: string; readonly between?: Ends; readonly isForEntries?: boolean }
+  | { readonly kind: "intentionMatch"; readonly side: Side; readonly ends: readonly IntentionEnd[] }
+  | ({ readonly kind: "intentionCheck"; readonly defaultAction: Intention["action"] } & Ends)
+  | { readonly kind: "caRoots" };
+
+/** "hidden" stands for a record that the reader may not see. Consul denies such a request. */
+export interface ConnectAnswers {
+  readonly preparedQuery: PreparedQueryRecord | "hidden" | undefined;
+  readonly preparedQueries: readonly PreparedQueryRecord[];
+  readonly preparedLookup: PreparedQueryRecord | "hidden" | undefined;
+  readonly preparedInstances: readonly RankedInstance[];
+  readonly configEntry: ConfigEntryRecord | "hidden" | undefined;
+  readonly configEntries: readonly ConfigEntryRecord[];
+  readonly discoveryChain: DiscoveryChain;
+  readonly serviceConfig: ServiceConfig;
+  readonly intention: IntentionRecord | "hidden" | undefined;
+  readonly intentions: readonly IntentionRecord[];
+  /** For each end, the intentions that apply to it, in order of precedence. */
+  readonly intentionMatch: readonly (readonly IntentionRecord[])[];
+  readonly intentionCheck: boolean;
+  /** `activeId` names the root that signs. Both texts are "" while there is none. */
+  readonly caRoots: { readonly roots: readonly CaRootRecord[]; readonly activeId: string; readonly trustDomain: string };
+}
+
+/** Throws `permission-denied` for "hidden". The ACL layer knows the cause, and names the token. */
+export function unlessHidden<Answer>(answer: Answer | "hidden"): Answer {
+  if (answer === "hidden") throw new AgentError("permission-denied", { message: "Permission denied", cause: answer });
+  return answer;
+}
+
+/** A query without a name that is no template is protected by its ID alone. */
+export function isNamed({ name, template }: PreparedQuery): boolean {
+  return name !== "" || template.type !== "";
+}

@@ -1,0 +1,217 @@
+/**
+ * Every query to the catalog, its answer, and the changes that affect the answer.
+ *
+ * A query is data. So a client agent can send it to a server, equal queries can share one
+ * evaluation, and a simulation can record it. definitions.ts says how each one is evaluated.
+ */
+import type { LogIndex } from "../../types/ids.ts";
+import type { Steps } from "../../types/steps.ts";
+import type { AclAnswers, AclQuery } from "./acl-records.ts";
+import type { Change, ChangeSelection, Cursor, Horizon } from "./changes.ts";
+import type { TxnOp, TxnResult } from "./commands.ts";
+import type { HistoryRule } from "../tables/kv-history.ts";
+import type {
+  CheckedInstance,
+  CheckRecord,
+  CheckSince,
+  KvRecord,
+  NodeInfo,
+  NodeRecord,
+  ServiceInstance,
+  ServiceRecord,
+  SessionRecord,
+} from "./records.ts";
+import type { Coordinate } from "../../types/coordinate.ts";
+import type { GatewayInstance, GatewayLinkRecord, ConnectAnswers, ConnectQuery } from "./connect-records.ts";
+import type { StringMap } from "../../types/json.ts";
+
+/** Options of all reads of nodes, services and checks. */
+export interface Selection {
+  /**
+   * A filter expression in Consul's language (core/catalog/filter/filter.ts); "" for none. The evaluation
+   * throws `rejected` for an invalid one.
+   */
+  readonly filter?: string;
+  /**
+   * Sorts by round-trip time from this node. If its coordinate is unknown, the answer is not
+   * sorted.
+   */
+  readonly near?: string;
+  /** All these pairs must be in the node's metadata. */
+  readonly nodeMeta?: StringMap;
+}
+
+export type Query =
+  | AclQuery
+  | ConnectQuery
+  | { readonly kind: "kvGet"; readonly key: string }
+  | { readonly kind: "kvList"; readonly prefix: string }
+  /** With `separator` "", the answer lists whole keys. */
+  | { readonly kind: "kvKeys"; readonly prefix: string; readonly separator: string }
+  /** The versions of a key, or only the one whose ModifyIndex is `version`. */
+  | { readonly kind: "kvHistory"; readonly key: string; readonly version?: LogIndex | undefined }
+  /** The prefixes for which the history is switched on or off. */
+  | { readonly kind: "kvHistoryRules" }
+  /** The changes after a cursor, or all that are remembered. `resets` asks for the state. */
+  | ({ readonly kind: "changes"; readonly after?: Cursor | undefined; readonly resets?: boolean | undefined } & ChangeSelection)
+  | ({ readonly kind: "nodes" } & Selection)
+  | ({ readonly kind: "services" } & Pick<Selection, "nodeMeta" | "filter">)
+  | ({ readonly kind: "serviceInstances" } & ServiceSelection)
+  /** `node` may also be the beginning of a node ID, of two or more characters. */
+  | ({ readonly kind: "nodeServices"; readonly node: string } & Pick<Selection, "filter">)
+  | ({ readonly kind: "nodeChecks"; readonly node: string } & Pick<Selection, "filter">)
+  | ({ readonly kind: "serviceChecks"; readonly service: string } & Selection)
+  | ({ readonly kind: "checksInState"; readonly state: string } & Selection)
+  | ({ readonly kind: "checkedInstances"; readonly passingOnly: boolean } & ServiceSelection)
+  | { readonly kind: "gatewayServices"; readonly gateway: string }
+  | { readonly kind: "gatewayDump"; readonly gateway: string }
+  /** "" selects every node or service. The checks of a service include those of its nodes. */
+  | { readonly kind: "checksSince"; readonly node: string; readonly service: string }
+  /** One node with its services and checks, by its exact name. */
+  | { readonly kind: "nodeInfo"; readonly node: string }
+  /** Every node with its services and checks. */
+  | ({ readonly kind: "nodeDump" } & Pick<Selection, "filter">)
+  /**
+   * Every instance with its checks. `serviceKind` selects services of that kind; "" selects typical
+   * ones.
+   */
+  | ({ readonly kind: "serviceDump"; readonly serviceKind?: string } & Pick<Selection, "filter">)
+  | { readonly kind: "session"; readonly id: string }
+  | { readonly kind: "sessions" }
+  | { readonly kind: "nodeSessions"; readonly node: string }
+  | { readonly kind: "coordinates" }
+  | { readonly kind: "coordinate"; readonly node: string }
+  /** A transaction that only gets and checks. */
+  | { readonly kind: "txnRead"; readonly ops: readonly TxnOp[] }
+  /** How much there is in the catalog. */
+  | { readonly kind: "usage" }
+  /** For DNS PTR: the nodes and service instances at this IP address. */
+  | { readonly kind: "byAddress"; readonly address: string };
+
+export interface ServiceSelection extends Selection {
+  readonly service: string;
+  /** All these tags must be present. Case is ignored. */
+  readonly tags?: readonly string[];
+  /**
+   * "connect": proxies for the service, its native instances and its terminating gateways.
+   * "ingress": its ingress gateways.
+   */
+  readonly through?: "connect" | "ingress";
+}
+
+export interface CoordinateEntry {
+  readonly node: string;
+  readonly segment: string;
+  readonly coordinate: Coordinate;
+}
+
+export interface Answers extends AclAnswers, ConnectAnswers {
+  readonly kvGet: KvRecord | undefined;
+  readonly kvList: readonly KvRecord[];
+  readonly kvKeys: readonly string[];
+  /** Newest first. A version with the CreateIndex 0 says that the key was deleted. */
+  readonly kvHistory: readonly KvRecord[];
+  /** Sorted by prefix. */
+  readonly kvHistoryRules: readonly HistoryRule[];
+  readonly changes: readonly (Horizon | Change)[];
+  readonly nodes: readonly NodeRecord[];
+  /** Sorted by name. `tags` is the sorted union of all instances' tags. */
+  readonly services: readonly { readonly service: string; readonly tags: readonly string[] }[];
+  readonly serviceInstances: readonly ServiceInstance[];
+  readonly nodeServices: { readonly node: NodeRecord; readonly services: readonly ServiceRecord[] } | undefined;
+  readonly nodeChecks: readonly CheckRecord[];
+  readonly serviceChecks: readonly CheckRecord[];
+  readonly checksInState: readonly CheckRecord[];
+  readonly checkedInstances: readonly CheckedInstance[];
+  readonly gatewayServices: readonly GatewayLinkRecord[];
+  readonly gatewayDump: readonly GatewayInstance[];
+  readonly checksSince: readonly CheckSince[];
+  readonly nodeInfo: NodeInfo | undefined;
+  readonly nodeDump: readonly NodeInfo[];
+  readonly serviceDump: readonly CheckedInstance[];
+  readonly session: SessionRecord | undefined;
+  readonly sessions: readonly SessionRecord[];
+  readonly nodeSessions: readonly SessionRecord[];
+  readonly coordinates: readonly CoordinateEntry[];
+  readonly coordinate: readonly CoordinateEntry[];
+  readonly txnRead: {
+    readonly results: readonly TxnResult[];
+    readonly errors: readonly { readonly opIndex: number; readonly what: string }[];
+  };
+  readonly usage: {
+    /** "" without nodes. */
+    readonly datacenter: string;
+    readonly nodes: number;
+    readonly services: number;
+    readonly instances: number;
+    /** Instances besides those of the mesh and the servers of Consul. */
+    readonly billable: number;
+    /** The instances of the mesh by their kind. */
+    readonly mesh: Readonly<Record<string, number>>;
+  };
+  readonly byAddress: { readonly nodes: readonly NodeRecord[]; readonly services: readonly ServiceInstance[] };
+}
+
+export type QueryKind = Query["kind"];
+/**
+ * The type of the items, if the answer to this kind of query is a list or, for a transaction,
+ * contains one. A node with all that is on it is an item, too, and the only one of its answer.
+ */
+export type ItemOf<Kind extends QueryKind> = Answers[Kind] extends readonly (infer Item)[]
+  ? Item
+  : Answers[Kind] extends { readonly results: readonly (infer Result)[] }
+    ? Result
+    : Kind extends "nodeInfo" | "nodeServices"
+      ? NonNullable<Answers[Kind]>
+      : never;
+
+/** Makes an answer of its items. */
+export function answerOf<Kind extends QueryKind>(kind: Kind, items: readonly ItemOf<Kind>[]): Answers[Kind] {
+  const isNode = kind === "nodeInfo" || kind === "nodeServices";
+  const answer = kind === "txnRead" ? { results: items, errors: [] } : isNode ? items[0] : items;
+  return answer as unknown as Answers[Kind];
+}
+export type QueryOf<Kind extends QueryKind> = Extract<Query, { readonly kind: Kind }>;
+
+/**
+ * The name of something that can change, for example "kv:config/a", "kv", "service:web", "nodes",
+ * "node:n1". See core/catalog/tables/watch.ts.
+ */
+export type Topic = string;
+
+/** An evaluation whose answer is still to be made, in as many turns as that takes. */
+export type Selecting<Answer> = Omit<Evaluation<Answer>, "answer"> & { readonly answer: Steps<Answer> };
+
+export interface Evaluation<Answer> {
+  /**
+   * The value of X-Consul-Index, never 0. A blocking query returns when this exceeds the client's
+   * index.
+   */
+  readonly index: LogIndex;
+  readonly answer: Answer;
+  /** True if the reader is told that rows were hidden from it. */
+  readonly isFiltered?: boolean;
+  /** Topics whose change may raise `index`. It wakes waiting readers. */
+  readonly wakes: readonly Topic[];
+  /**
+   * Further topics whose change makes `index` or `answer` outdated for a new reader, but does not
+   * wake waiting ones. For example, the answer for a missing key has the index of the whole table,
+   * yet a write of another key does not wake the readers that wait for the missing one.
+   */
+  readonly stales: readonly Topic[];
+}
+
+/** An answer that is made item by item, while commands are applied. */
+export interface LongEvaluation {
+  /** See {@link Evaluation}. */
+  readonly wakes: readonly Topic[];
+  readonly stales: readonly Topic[];
+  /**
+   * Yields the items, and sometimes `undefined` when there is nothing to show yet. Returns the
+   * index. Call this only once.
+   */
+  items(): Generator<unknown, LogIndex>;
+  /** See {@link Evaluation}. Known after the last item. */
+  isFiltered?(): boolean;
+  release(): void;
+}

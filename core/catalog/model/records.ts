@@ -1,0 +1,180 @@
+/**
+ * The records of the catalog. Field names are this project's own; `plugins/http` renders them under
+ * Consul's names, and `core/endpoints` under the wire's. All records are immutable: a change
+ * replaces them.
+ */
+import type { Bytes } from "../../types/bytes.ts";
+import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
+import type { JsonObject, StringMap } from "../../types/json.ts";
+
+export interface Indexed {
+  readonly createIndex: LogIndex;
+  readonly modifyIndex: LogIndex;
+}
+
+export interface NodeRecord extends Indexed {
+  /** A UUID; "" for an external node that was registered without one. */
+  readonly id: string;
+  readonly node: string;
+  readonly address: string;
+  readonly datacenter: string;
+  readonly taggedAddresses: StringMap | undefined;
+  readonly meta: StringMap | undefined;
+}
+
+export interface ServiceAddress {
+  readonly address: string;
+  readonly port: number;
+}
+
+export interface ServicePort {
+  readonly name: string;
+  readonly port: number;
+  readonly isDefault: boolean;
+}
+
+export interface Weights {
+  readonly passing: number;
+  readonly warning: number;
+}
+
+/** "" is a typical service. */
+export type ServiceKind = "" | "connect-proxy" | "mesh-gateway" | "terminating-gateway" | "ingress-gateway" | (string & {});
+
+/** A service as it is registered, without its node. */
+export interface ServiceFields {
+  readonly kind: ServiceKind;
+  readonly id: string;
+  readonly service: string;
+  readonly tags: readonly string[];
+  readonly address: string;
+  readonly taggedAddresses: Readonly<Record<string, ServiceAddress>> | undefined;
+  readonly meta: StringMap | undefined;
+  /** The default port if there are several. */
+  readonly port: number;
+  /** Set if the service has ports with names. */
+  readonly ports?: readonly ServicePort[] | undefined;
+  readonly weights: Weights;
+  readonly enableTagOverride: boolean;
+  /**
+   * Consul's Proxy object under Consul's key names, defaults filled in; undefined for a typical
+   * service.
+   */
+  readonly proxy: JsonObject | undefined;
+  readonly connectNative: boolean;
+}
+
+export interface ServiceRecord extends ServiceFields, Indexed {
+  /** The node's name. */
+  readonly node: string;
+}
+
+export type CheckStatus = "passing" | "warning" | "critical";
+
+export interface CheckFields {
+  readonly checkId: string;
+  readonly name: string;
+  readonly status: CheckStatus | (string & {});
+  readonly notes: string;
+  readonly output: string;
+  /** "" for a check of the node. */
+  readonly serviceId: string;
+  /** "http", "tcp", "ttl", "script", "alias", "maintenance", "". */
+  readonly type: string;
+  /** How often its agent runs the check, and how long a run may last: "10s". For readers only. */
+  readonly interval?: string | undefined;
+  readonly timeout?: string | undefined;
+  /** The port at which a proxy shows the check to its agent. */
+  readonly exposedPort?: number | undefined;
+  /** Consul's Definition object; `{}` for checks that an agent registered. */
+  readonly definition: JsonObject;
+}
+
+export interface CheckRecord extends CheckFields, Indexed {
+  readonly node: string;
+  /** The catalog copies these two fields from the service. */
+  readonly serviceName: string;
+  readonly serviceTags: readonly string[];
+  /**
+   * When the check took its status. Unknown if it came from a snapshot without such times. Client
+   * agents get it only through the query `checksSince`, because Consul's replies lack it.
+   */
+  readonly since?: LeaderTime | undefined;
+}
+
+export type CheckSince = Pick<CheckRecord, "node" | "checkId" | "serviceId" | "serviceName" | "status" | "since">;
+
+export interface KvRecord extends Indexed {
+  readonly key: string;
+  readonly value: Bytes;
+  /** Up to 2^64 - 1. A value beyond 2^53 is a bigint. */
+  readonly flags: number | bigint;
+  readonly lockIndex: number;
+  /** The session that holds the lock; undefined when the key is unlocked. */
+  readonly session: string | undefined;
+  /** When it was written. 0 or absent if unknown: Consul's wire and archives have no such field. */
+  readonly time?: LeaderTime;
+  /** The description of the token that wrote it, or else its accessor. Absent without ACLs. */
+  readonly author?: string;
+}
+
+export interface SessionRecord extends Indexed {
+  readonly id: string;
+  readonly name: string;
+  readonly node: string;
+  readonly lockDelay: Millis;
+  readonly behavior: "release" | "delete";
+  /** As given ("10s"); "" for none. */
+  readonly ttl: string;
+  readonly nodeChecks: readonly string[];
+  readonly serviceChecks: readonly { readonly id: string; readonly namespace: string }[] | undefined;
+  /** The older form of these fields, when it was used. */
+  readonly checks: readonly string[] | undefined;
+  /** Its locks are being released. It takes no others, and cannot be renewed. */
+  readonly isEnding?: true;
+}
+
+/** How the leader manages the servers of its group (Consul 1.8: autopilot). */
+export interface AutopilotSettings {
+  readonly cleanupDeadServers: boolean;
+  /**
+   * A server is healthy when it was heard from within this time and lacks at most `maxTrailingLogs`
+   * entries. May have a fraction.
+   */
+  readonly lastContactThreshold: Millis;
+  readonly maxTrailingLogs: number | bigint;
+  /** Dead servers are removed only while at least this many servers remain. */
+  readonly minQuorum: number | bigint;
+  /** How long a new server must be healthy before it gets a vote. */
+  readonly serverStabilizationTime: Millis;
+  /** This field and the next two are kept for clients of Consul Enterprise. They have no effect. */
+  readonly redundancyZoneTag: string;
+  readonly disableUpgradeMigration: boolean;
+  readonly upgradeVersionTag: string;
+}
+export interface AutopilotRecord extends AutopilotSettings, Indexed {}
+
+/** A node with all that is on it. Consul shows a node here without datacenter and indexes. */
+export interface NodeInfo {
+  readonly node: Omit<NodeRecord, "datacenter" | keyof Indexed>;
+  readonly services: readonly ServiceRecord[];
+  readonly checks: readonly CheckRecord[];
+}
+
+/** One instance of a service with its node. */
+export interface ServiceInstance {
+  readonly node: NodeRecord;
+  readonly service: ServiceRecord;
+}
+
+/**
+ * One instance of a service, with its node and all checks that apply to it: the node's and its own.
+ */
+export interface CheckedInstance extends ServiceInstance {
+  readonly checks: readonly CheckRecord[];
+}
+
+/**
+ * A time from the leader's clock. It arrives in commands, because the state machine has no clock.
+ */
+export type LeaderTime = EpochMillis;

@@ -1,0 +1,22 @@
+/**
+ * Finds single rows as commands do, so that the ACL layer can tell which rows a command would
+ * replace.
+ */
+import type { CheckRecord, NodeRecord, ServiceRecord } from "./records.ts";
+import type { ConfigEntryRecord, IntentionRecord, PreparedQueryRecord } from "./connect-records.ts";
+
+export interface Rows {
+  node(name: string): NodeRecord | undefined;
+  nodeById(id: string): NodeRecord | undefined;
+  service(node: string, id: string): ServiceRecord | undefined;
+  check(node: string, id: string): CheckRecord | undefined;
+  preparedQuery(id: string): PreparedQueryRecord | undefined;
+  configEntry(kind: string, name: string): ConfigEntryRecord | undefined;
+  intention(id: string): IntentionRecord | undefined;
+}
+
+/** A lookup in {@link Rows}, and the names that it found. Null if it found no row. */
+export type Precondition = readonly [lookUp: keyof Rows, node: string, id: string, names: string | null];
+
+/** "own" is the short form for the usual registration: `replacesOnlyOwn` (preconditions.ts) holds. */
+export type Preconditions = readonly Precondition[] | "own";

@@ -1,0 +1,188 @@
+/** Evaluates the queries of ACLs. The answers hold secrets and expired tokens. */
+import { unreachable } from "../../types/errors.ts";
+import { finish, type Steps } from "../../types/steps.ts";
+import type { AclAnswers, AclListKind, AclQuery, Grants, Link, RoleRecord, TokenRecord } from "../model/acl-records.ts";
+import { type AclTables, expiryPrefix } from "../tables/acl-tables.ts";
+import { atLeastOne } from "../model/at-least-one.ts";
+import type { Evaluation, QueryOf, Selecting, Topic } from "../model/queries.ts";
+import { foldedKey, type Table } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { topics } from "../tables/watch.ts";
+
+/** Fewer than in other tables, because one record may have half a megabyte. */
+const shortRecordsMax = 32;
+/** The IDs that are looked up in one turn. */
+const lookedUpMax = 4096;
+
+const ofPolicies = [topics.acl("policies")];
+const ofRoles = [topics.acl("roles"), ...ofPolicies];
+const ofTokens = [topics.acl("tokens"), ...ofRoles];
+const ofMethods = [topics.acl("authMethods")];
+const ofRules = [topics.acl("bindingRules")];
+
+/** An answer also changes with the records that it links to. */
+const topicsOf: Readonly<Record<AclQuery["kind"], readonly Topic[]>> = {
+  aclToken: ofTokens,
+  aclTokens: ofTokens,
+  aclPolicy: ofPolicies,
+  aclPolicies: ofPolicies,
+  aclRole: ofRoles,
+  aclRoles: ofRoles,
+  aclAuthMethod: ofMethods,
+  aclAuthMethods: ofMethods,
+  aclBindingRule: ofRules,
+  aclBindingRules: ofRules,
+  aclGrants: ofTokens,
+  aclExpiring: ofTokens,
+  aclResetIndex: [topics.aclBootstrap],
+};
+
+export function evaluateAcl(tables: Tables, query: AclQuery): Evaluation<AclAnswers[AclQuery["kind"]]> {
+  return { ...headOf(tables, query), answer: answerTo(tables, query) };
+}
+
+function headOf(tables: Tables, query: AclQuery) {
+  const wakes = topicsOf[query.kind];
+  return { index: atLeastOne(tables.maxIndex(...wakes)), wakes, stales: [] };
+}
+
+function answerTo(tables: Tables, query: AclQuery): AclAnswers[AclQuery["kind"]] {
+  const { acl } = tables;
+  switch (query.kind) {
+    case "aclToken": {
+      const token = acl.tokens.get(foldedKey(query.id));
+      return token && linkedToken(acl, token);
+    }
+    case "aclTokens":
+    case "aclPolicies":
+    case "aclRoles":
+    case "aclAuthMethods":
+    case "aclBindingRules":
+      return finish(list(acl, query));
+    case "aclPolicy":
+      return find(acl.policies, query);
+    case "aclRole": {
+      const role = find(acl.roles, query);
+      return role && linkedRole(acl, role);
+    }
+    case "aclAuthMethod":
+      return acl.authMethods.get(foldedKey(query.id));
+    case "aclBindingRule":
+      return acl.bindingRules.get(foldedKey(query.id));
+    case "aclGrants": {
+      const token = find(acl.tokens, query);
+      return token && grantsOf(acl, token);
+    }
+    case "aclExpiring": {
+      const found: TokenRecord[] = [];
+      acl.tokens.scanBy("expiry", expiryPrefix(query.isLocal), (token) => found.push(linkedToken(acl, token)) < query.rowsMax);
+      return found;
+    }
+    case "aclResetIndex":
+      return tables.maxIndex(topics.aclBootstrap);
+    default:
+      return unreachable(query);
+  }
+}
+
+function find<Row, Index extends string>(
+  table: Table<Row, Index>,
+  { by, value }: { readonly by: "id" | NoInfer<Index>; readonly value: string },
+): Row | undefined {
+  return by === "id" ? table.get(foldedKey(value)) : table.by(by, foldedKey(value))[0];
+}
+
+/** A long list is made and rendered in turns. */
+export function isAclListLong({ acl }: Tables, { kind }: QueryOf<AclListKind>): boolean {
+  const lists = {
+    aclTokens: acl.tokens,
+    aclPolicies: acl.policies,
+    aclRoles: acl.roles,
+    aclAuthMethods: acl.authMethods,
+    aclBindingRules: acl.bindingRules,
+  };
+  return lists[kind].size > shortRecordsMax;
+}
+
+/** `tables` must be frozen. */
+export function longAclList(tables: Tables, query: QueryOf<AclListKind>): Selecting<AclAnswers[AclListKind]> {
+  return { ...headOf(tables, query), answer: list(tables.acl, query) };
+}
+
+function* list(acl: AclTables, query: QueryOf<AclListKind>): Steps<AclAnswers[AclListKind]> {
+  switch (query.kind) {
+    case "aclTokens":
+      return yield* linkedRows(
+        candidates(acl, query),
+        (token) => linkedToken(acl, token),
+        (token) => isListed(token, query),
+      );
+    case "aclRoles":
+      return yield* linkedRows(
+        acl.roles.rows(),
+        (role) => linkedRole(acl, role),
+        (role) => selects(query.policy, role.policies),
+      );
+    case "aclPolicies":
+      return acl.policies.rows().filter(({ id }) => id !== query.except);
+    case "aclAuthMethods":
+      return acl.authMethods.rows();
+    case "aclBindingRules":
+      return query.authMethod ? acl.bindingRules.by("authMethod", foldedKey(query.authMethod)) : acl.bindingRules.rows();
+    default:
+      return unreachable(query);
+  }
+}
+
+function candidates({ tokens }: AclTables, { ids, authMethod }: QueryOf<"aclTokens">): readonly TokenRecord[] {
+  if (authMethod) return tokens.by("authMethod", foldedKey(authMethod));
+  if (ids === undefined || ids.length > lookedUpMax) return tokens.rows();
+  return [...new Set(ids.map((id) => foldedKey(id)))].sort().flatMap((key) => tokens.get(key) ?? []);
+}
+
+function isListed(token: TokenRecord, { policy, role, service, isLocal = token.isLocal }: QueryOf<"aclTokens">): boolean {
+  if (service && !token.serviceIdentities.some((identity) => identity.service === service.toLowerCase())) return false;
+  return token.isLocal === isLocal && selects(policy, token.policies) && selects(role, token.roles);
+}
+
+/** Pauses after each row, which may have a thousand links. */
+function* linkedRows<Row>(rows: readonly Row[], link: (row: Row) => Row, matches: (row: Row) => boolean): Steps<Row[]> {
+  const found: Row[] = [];
+  for (const row of rows) {
+    const linked = link(row);
+    if (matches(linked)) found.push(linked);
+    yield;
+  }
+  return found;
+}
+
+function selects(wanted: string | undefined, links: readonly Link[]): boolean {
+  return !wanted || links.some(({ id }) => foldedKey(id) === foldedKey(wanted));
+}
+
+function grantsOf(acl: AclTables, token: TokenRecord): Grants {
+  const roles = targets(acl.roles, token.roles).map((role) => linkedRole(acl, role));
+  const links = [token, ...roles].flatMap((holder) => holder.policies);
+  return { token: linkedToken(acl, token), roles, policies: targets(acl.policies, links) };
+}
+
+function linkedToken(acl: AclTables, token: TokenRecord): TokenRecord {
+  return {
+    ...token,
+    policies: targets(acl.policies, token.policies).map(linkTo),
+    roles: targets(acl.roles, token.roles).map(linkTo),
+  };
+}
+
+function linkedRole(acl: AclTables, role: RoleRecord): RoleRecord {
+  return { ...role, policies: targets(acl.policies, role.policies).map(linkTo) };
+}
+
+/** The records that still exist, each once. */
+function targets<Row>(table: Table<Row, "name">, links: readonly Link[]): readonly Row[] {
+  return [...new Set(links.flatMap(({ id }) => table.get(foldedKey(id)) ?? []))];
+}
+
+function linkTo({ id, name }: Link): Link {
+  return { id, name };
+}

@@ -1,0 +1,202 @@
+/** Reads of nodes, of services by node or name, and of checks. */
+import { filterBudget } from "../../types/budget.ts";
+import { compareAsUtf8 } from "../../types/bytes.ts";
+import { filtered, rowsBetweenPauses, sorted, type Steps } from "../../types/steps.ts";
+import { atLeastOne } from "../model/at-least-one.ts";
+import { checkFields, instanceFields, nodeFields, serviceFields } from "../filter/filter-fields.ts";
+import type { Answers, QueryOf, Selecting, Topic } from "../model/queries.ts";
+import type { CheckRecord, NodeRecord } from "../model/records.ts";
+import { hasMeta, select, type Selectable } from "./select.ts";
+import { compileFilter } from "../filter/filter.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { idPrefixKey } from "../model/uuid.ts";
+import { topics } from "../tables/watch.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
+
+const nodeRows: Selectable<NodeRecord> = {
+  fields: nodeFields,
+  nodeOf: (node) => node.node,
+  isShown: (node, resultFilter) => resultFilter.node(node),
+};
+const checkRows: Selectable<CheckRecord> = {
+  fields: checkFields,
+  nodeOf: (check) => check.node,
+  isShown: (check, resultFilter) => resultFilter.check(check),
+};
+
+const nodesOnly: readonly Topic[] = [topics.nodes];
+const servicesOnly: readonly Topic[] = [topics.services];
+const lostNodes: readonly Topic[] = [topics.nodeExtinctions];
+const checksOnly: readonly Topic[] = [topics.checks];
+const nodesAndServices: readonly Topic[] = [topics.nodes, topics.services];
+const nodesAndChecks: readonly Topic[] = [topics.nodes, topics.checks];
+const coordinatesToo: readonly Topic[] = [topics.coordinates];
+
+/** The shortest beginning of a node ID by which Consul finds nodes. */
+const idPrefixLengthMin = 2;
+
+export function nodes(tables: Tables, query: QueryOf<"nodes">, resultFilter?: ResultFilter): Selecting<Answers["nodes"]> {
+  const answer = select(tables, tables.nodes.rows(), query, nodeRows, resultFilter);
+  return { index: atLeastOne(tables.maxIndex(topics.nodes)), answer, wakes: nodesOnly, stales: nearTopics(query.near) };
+}
+
+export function services(
+  tables: Tables,
+  query: QueryOf<"services">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["services"]> {
+  const isWhole = (query.filter ?? "") === "" && !isFiltered(query.nodeMeta);
+  const wakes = isWhole ? servicesOnly : nodesAndServices;
+  return { index: atLeastOne(tables.maxIndex(...wakes)), answer: tagsByService(tables, query, resultFilter), wakes, stales: [] };
+}
+
+function* tagsByService(
+  tables: Tables,
+  { filter = "", nodeMeta: wanted = {} }: QueryOf<"services">,
+  resultFilter?: ResultFilter,
+): Steps<Answers["services"]> {
+  const matches = compileFilter(filter, instanceFields, filterBudget(tables.isFrozen));
+  const tagsOf = new Map<string, Set<string>>();
+  const pairs = Object.entries(wanted);
+  const narrowed = matches !== undefined || isFiltered(wanted);
+  let seen = 0;
+  for (const service of tables.services.rows()) {
+    if (matches !== undefined || ++seen % rowsBetweenPauses === 0) yield;
+    if (resultFilter?.service(service) === false) continue;
+    if (narrowed) {
+      const node = tables.nodes.get(foldedKey(service.node));
+      if (node === undefined || resultFilter?.node(node) === false) continue;
+      if (!hasMeta(node, pairs) || matches?.({ node, service }) === false) continue;
+    }
+    let tags = tagsOf.get(service.service);
+    if (tags === undefined) {
+      tags = new Set();
+      tagsOf.set(service.service, tags);
+    }
+    for (const tag of service.tags) tags.add(tag);
+  }
+  const answer: Answers["services"][number][] = [];
+  for (const [service, tags] of yield* sorted([...tagsOf], ([left], [right]) => compareAsUtf8(left, right))) {
+    if (answer.length % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
+    answer.push({ service, tags: [...tags].sort(compareAsUtf8) });
+  }
+  return answer;
+}
+
+/** The node with this name or, if there is none, the only one whose ID begins like this. */
+export function findNode(tables: Tables, text: string): { readonly node: NodeRecord | undefined; readonly byId: boolean } {
+  const named = tables.nodes.get(foldedKey(text));
+  const byId = named === undefined && text.length >= idPrefixLengthMin;
+  return { node: byId ? nodeByIdPrefix(tables, text) : named, byId };
+}
+
+export function nodeServices(
+  tables: Tables,
+  query: QueryOf<"nodeServices">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["nodeServices"]> {
+  const { node, byId } = findNode(tables, query.node);
+  // A search by ID waits for all nodes, because any node may come to match. A search by name waits
+  // for that node only.
+  const awaited = byId ? topics.nodes : topics.node(query.node);
+  if (node === undefined) {
+    // Consul 1.8 answers 1 here, so that readers that wait for a node are not told of its end.
+    const index = atLeastOne(tables.maxIndex(topics.nodeExtinctions));
+    return { index, answer: servicesOn(tables, undefined, query, resultFilter), wakes: [awaited], stales: lostNodes };
+  }
+  return {
+    index: atLeastOne(tables.maxIndex(...nodesAndServices)),
+    answer: servicesOn(tables, node, query, resultFilter),
+    wakes: [awaited, topics.nodeServices(node.node)],
+    stales: nodesAndServices,
+  };
+}
+
+/** Throws `rejected` for an invalid filter, even when there is no such node. */
+function* servicesOn(
+  tables: Tables,
+  node: NodeRecord | undefined,
+  { filter = "" }: QueryOf<"nodeServices">,
+  resultFilter?: ResultFilter,
+): Steps<Answers["nodeServices"]> {
+  const matches = compileFilter(filter, serviceFields, filterBudget(tables.isFrozen));
+  if (node === undefined || resultFilter?.node(node) === false) return undefined;
+  const all = tables.services.rows(foldedKey(node.node));
+  const services = resultFilter === undefined ? all : yield* filtered(all, (service) => resultFilter.service(service));
+  return { node, services: matches === undefined ? services : yield* filtered(services, matches) };
+}
+
+/** The one node whose ID starts with `text`; undefined when there is none or more than one. */
+function nodeByIdPrefix(tables: Tables, text: string): NodeRecord | undefined {
+  const prefix = idPrefixKey(text);
+  if (prefix === undefined) return undefined;
+  const found: NodeRecord[] = [];
+  tables.nodes.scanBy("id", prefix, (node) => {
+    found.push(node);
+    return found.length < 2;
+  });
+  return found.length === 1 ? found[0] : undefined;
+}
+
+export function nodeChecks(
+  tables: Tables,
+  query: QueryOf<"nodeChecks">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["nodeChecks"]> {
+  const answer = select(tables, tables.checks.rows(foldedKey(query.node)), query, checkRows, resultFilter);
+  return {
+    index: atLeastOne(tables.maxIndex(topics.checks)),
+    answer,
+    wakes: [topics.nodeChecks(query.node)],
+    stales: checksOnly,
+  };
+}
+
+export function serviceChecks(
+  tables: Tables,
+  query: QueryOf<"serviceChecks">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["serviceChecks"]> {
+  const answer = select(tables, tables.checks.by("service", foldedKey(query.service)), query, checkRows, resultFilter);
+  const own = topics.serviceChecks(query.service);
+  if (isFiltered(query.nodeMeta)) {
+    const index = tables.indexOf(topics.service(query.service)) ?? tables.maxIndex(topics.nodes, topics.services, topics.checks);
+    const stales = [topics.services, topics.checks, topics.service(query.service), ...nearTopics(query.near)];
+    return { index: atLeastOne(index), answer, wakes: [own, topics.nodes], stales };
+  }
+  return {
+    index: atLeastOne(tables.maxIndex(topics.checks)),
+    answer,
+    wakes: [own],
+    stales: [...checksOnly, ...nearTopics(query.near)],
+  };
+}
+
+export function checksInState(
+  tables: Tables,
+  query: QueryOf<"checksInState">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["checksInState"]> {
+  const any = query.state === "any";
+  const rows = any ? tables.checks.rows() : tables.checks.by("status", query.state);
+  const answer = select(tables, rows, query, checkRows, resultFilter);
+  const own = any ? topics.checks : topics.checksInState(query.state);
+  const stales = [...checksOnly, ...nearTopics(query.near)];
+  if (isFiltered(query.nodeMeta)) {
+    return { index: atLeastOne(tables.maxIndex(...nodesAndChecks)), answer, wakes: [own, topics.nodes], stales };
+  }
+  return { index: atLeastOne(tables.maxIndex(topics.checks)), answer, wakes: [own], stales };
+}
+
+function isFiltered(nodeMeta: object | undefined): boolean {
+  return nodeMeta !== undefined && Object.keys(nodeMeta).length > 0;
+}
+
+/**
+ * Coordinates change all the time. They can change the order of a new read's answer, but must not
+ * wake waiting readers.
+ */
+export function nearTopics(near: string | undefined): readonly Topic[] {
+  return near === undefined || near === "" ? [] : coordinatesToo;
+}

@@ -1,0 +1,258 @@
+/**
+ * The definition of each kind of query. A kind without one does not compile.
+ *
+ *   short answer   made at once, from the current tables
+ *   long answer    made item by item in turns, from the tables as they were at its start
+ *
+ * The index of an answer belongs to the narrowest thing that Consul 1.8 tracks: a key, everything
+ * under a prefix (including deletions), a service, or a table.
+ *
+ * The permissions of a query are in core/agent/guard/queries.ts.
+ */
+import { AgentError } from "../../types/errors.ts";
+import type { Steps } from "../../types/steps.ts";
+import { queryCharactersMax, shortBytesMax, shortRowsMax } from "../../types/work-limits.ts";
+import { areEntriesLong, configEntries, configEntry, serviceConfig } from "../apply/config-entries.ts";
+import { caRoots } from "../apply/connect-ca.ts";
+import { discoveryChain } from "./discovery-chain.ts";
+import { dump, nodeInfo, wholeDump } from "./dumps.ts";
+import { evaluateAcl, isAclListLong, longAclList } from "./acl.ts";
+import { checksInState, findNode, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./catalog.ts";
+import { areChangesLong, changes, kvHistory, kvHistoryRules, longChanges } from "./changes.ts";
+import { areInstancesLong, byAddress, checkedInstances, gatewayDump, serviceInstances } from "./instances.ts";
+import { areIntentionsLong, intention, intentionCheck, intentionMatch, intentions } from "./intentions.ts";
+import { kvGet, kvKeys, kvList, longKvKeys, longKvList } from "./kv.ts";
+import { preparedInstances, preparedLookup, preparedQueries, preparedQuery } from "./prepared-queries.ts";
+import { coordinate, coordinates, nodeSessions, session, sessions } from "./sessions.ts";
+import { isCostly } from "../filter/filter.ts";
+import { areLinksLong, gatewayServices } from "../apply/gateways.ts";
+import { finished } from "../tables/plain-table.ts";
+import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf, Selecting } from "../model/queries.ts";
+import type { AclListKind, AclQuery } from "../model/acl-records.ts";
+import { CommandRejected } from "../model/command-rejected.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
+import { checksSince, underlying } from "./since.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { isLongTxn, readLongTxn, readTxn } from "./txn-read.ts";
+import { usage } from "./usage.ts";
+
+type Reader<Kind extends QueryKind, Result> = (tables: Tables, query: QueryOf<Kind>, resultFilter?: ResultFilter) => Result;
+
+interface QueryDefinition<Kind extends QueryKind> {
+  readonly evaluate: Reader<Kind, Evaluation<Answers[Kind]>>;
+  /** "never" if the size of the answer has a small bound. */
+  readonly long:
+    | "never"
+    | {
+        /** Counts the rows that must be read, even if a filter leaves few. Takes microseconds. */
+        readonly applies: Reader<Kind, boolean>;
+        readonly evaluate: Reader<Kind, LongEvaluation>;
+      };
+}
+
+const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
+  kvGet: short((tables, { key }) => kvGet(tables, key)),
+  kvList: {
+    evaluate: kvList,
+    long: {
+      applies: (tables, { prefix }) => tables.kv.exceeds(prefix, { rows: shortRowsMax, bytes: shortBytesMax }),
+      evaluate: longKvList,
+    },
+  },
+  kvKeys: {
+    evaluate: kvKeys,
+    long: {
+      applies: (tables, { prefix }) => tables.kv.exceeds(prefix, { rows: shortRowsMax, bytes: Number.POSITIVE_INFINITY }),
+      evaluate: longKvKeys,
+    },
+  },
+  kvHistory: atOnce(
+    kvHistory,
+    (tables, query) =>
+      kvHistory(tables, query).answer.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0) > shortBytesMax,
+  ),
+  kvHistoryRules: short(kvHistoryRules),
+  changes: { evaluate: changes, long: { applies: areChangesLong, evaluate: longChanges } },
+  txnRead: {
+    evaluate: (tables, { ops }) => readTxn(tables, ops),
+    long: { applies: (tables, { ops }) => isLongTxn(tables, ops), evaluate: (tables, { ops }) => readLongTxn(tables, ops) },
+  },
+
+  nodes: inSteps(nodes, (tables) => tables.nodes.size > shortRowsMax),
+  services: inSteps(services, (tables) => tables.services.size > shortRowsMax),
+  serviceInstances: inSteps<"serviceInstances">(serviceInstances, areInstancesLong),
+  checkedInstances: inSteps<"checkedInstances">(checkedInstances, areInstancesLong),
+  nodeServices: inSteps(nodeServices, (tables, query) => {
+    const { node } = findNode(tables, query.node);
+    return node !== undefined && tables.services.exceeds(shortRowsMax, undefined, foldedKey(node.node));
+  }),
+  nodeChecks: inSteps(nodeChecks, (tables, { node }) => tables.checks.exceeds(shortRowsMax, "instance", foldedKey(node))),
+  serviceChecks: inSteps(serviceChecks, (tables, { service }) =>
+    tables.checks.exceeds(shortRowsMax, "service", foldedKey(service)),
+  ),
+  checksInState: inSteps(checksInState, (tables, { state }) =>
+    state === "any" ? tables.checks.size > shortRowsMax : tables.checks.exceeds(shortRowsMax, "status", state),
+  ),
+  checksSince: inSteps(checksSince, (tables, query) => isLong(tables, underlying(query))),
+  nodeInfo: atOnce(nodeInfo, (tables, { node }) =>
+    [tables.services, tables.checks].some((table) => table.exceeds(shortRowsMax, undefined, foldedKey(node))),
+  ),
+  nodeDump: ofDump(),
+  serviceDump: ofDump(),
+  byAddress: short((tables, { address }, resultFilter) => byAddress(tables, address, resultFilter)),
+  usage: short(usage),
+
+  session: short(session),
+  sessions: atOnce(sessions, (tables) => tables.sessions.size > shortRowsMax),
+  nodeSessions: atOnce(nodeSessions, (tables, { node }) => tables.sessions.exceeds(shortRowsMax, "node", foldedKey(node))),
+  coordinate: short(coordinate),
+  coordinates: atOnce(coordinates, (tables) => tables.coordinates.size > shortRowsMax),
+
+  preparedQuery: short((tables, { id }, resultFilter) => preparedQuery(tables, id, resultFilter)),
+  preparedLookup: short((tables, { idOrName }, resultFilter) => preparedLookup(tables, idOrName, resultFilter)),
+  preparedQueries: inSteps(
+    (tables, _query, resultFilter) => preparedQueries(tables, resultFilter),
+    (tables) => tables.preparedQueries.size * queryCharactersMax > shortBytesMax,
+  ),
+  preparedInstances: inSteps<"preparedInstances">(preparedInstances, areInstancesLong),
+
+  configEntry: short(configEntry),
+  configEntries: inSteps(configEntries, areEntriesLong),
+  discoveryChain: short(discoveryChain),
+  serviceConfig: short(serviceConfig),
+  gatewayServices: inSteps(
+    (tables, { gateway }, resultFilter) => gatewayServices(tables, gateway, resultFilter),
+    (tables, { gateway }) => areLinksLong(tables, gateway, false),
+  ),
+  gatewayDump: inSteps(
+    (tables, { gateway }, resultFilter) => gatewayDump(tables, gateway, resultFilter),
+    (tables, { gateway }) => areLinksLong(tables, gateway, true),
+  ),
+  intention: short((tables, { id }, resultFilter) => intention(tables, id, resultFilter)),
+  intentions: inSteps<"intentions">(intentions, areIntentionsLong),
+  intentionMatch: inSteps<"intentionMatch">(intentionMatch, areIntentionsLong),
+  intentionCheck: short(intentionCheck),
+  caRoots: short(caRoots),
+
+  aclToken: ofAclRecord(),
+  aclTokens: ofAclList(),
+  aclPolicy: ofAclRecord(),
+  aclPolicies: ofAclList(),
+  aclRole: ofAclRecord(),
+  aclRoles: ofAclList(),
+  aclAuthMethod: ofAclRecord(),
+  aclAuthMethods: ofAclList(),
+  aclBindingRule: ofAclRecord(),
+  aclBindingRules: ofAclList(),
+  aclGrants: ofAclRecord(),
+  aclExpiring: ofAclRecord(),
+  aclResetIndex: ofAclRecord(),
+};
+
+const definitionOf = (query: Query) => definitions[query.kind] as unknown as QueryDefinition<QueryKind>;
+
+/** Throws `rejected` with Consul's text for an invalid filter or session ID. */
+export function evaluate<Kind extends QueryKind>(
+  tables: Tables,
+  query: QueryOf<Kind>,
+  resultFilter?: ResultFilter,
+): Evaluation<Answers[Kind]> {
+  try {
+    return definitionOf(query).evaluate(tables, query, resultFilter) as Evaluation<Answers[Kind]>;
+  } catch (error) {
+    if (error instanceof CommandRejected) throw new AgentError("rejected", { message: error.message, cause: error });
+    throw error;
+  }
+}
+
+export function isLong(tables: Tables, query: Query): boolean {
+  if ("filter" in query && isCostly(query.filter))
+    return query.kind !== "nodeServices" || findNode(tables, query.node).node !== undefined;
+  const { long } = definitionOf(query);
+  return long !== "never" && long.applies(tables, query);
+}
+
+/** Undefined if the answer is short. */
+export function evaluateLong(tables: Tables, query: Query, resultFilter?: ResultFilter): LongEvaluation | undefined {
+  const { long } = definitionOf(query);
+  return long !== "never" && isLong(tables, query) ? long.evaluate(tables, query, resultFilter) : undefined;
+}
+
+function short<Kind extends QueryKind>(read: QueryDefinition<Kind>["evaluate"]): QueryDefinition<Kind> {
+  return { evaluate: read, long: "never" };
+}
+
+/** For rows that are selected in steps. The same steps make a short answer and a long one. */
+function inSteps<Kind extends QueryKind>(
+  select: Reader<Kind, Selecting<Answers[Kind]>>,
+  applies: Reader<Kind, boolean>,
+): QueryDefinition<Kind> {
+  return {
+    evaluate: (tables, query, resultFilter) => finished(select(tables, query, resultFilter)),
+    long: { applies, evaluate: (tables, query, resultFilter) => itemByItem(select(tables.frozen(), query, resultFilter)) },
+  };
+}
+
+/** For rows that are quick to find, although writing them out may take long. */
+function atOnce<Kind extends QueryKind>(
+  read: QueryDefinition<Kind>["evaluate"],
+  applies: Reader<Kind, boolean>,
+): QueryDefinition<Kind> {
+  function* known<Answer>(answer: Answer): Steps<Answer> {
+    yield;
+    return answer;
+  }
+  const evaluateItems: Reader<Kind, LongEvaluation> = (tables, query, resultFilter) => {
+    const evaluation = read(tables, query, resultFilter);
+    return itemByItem({ ...evaluation, answer: known(evaluation.answer) });
+  };
+  return { evaluate: read, long: { applies, evaluate: evaluateItems } };
+}
+
+/** An answer that is no list is its own only item. */
+function itemByItem({ index, answer, wakes, stales }: Selecting<unknown>): LongEvaluation {
+  return {
+    wakes,
+    stales,
+    *items() {
+      const found = yield* answer;
+      if (Array.isArray(found)) yield* found;
+      else if (found !== undefined) yield found;
+      return index;
+    },
+    release: () => {},
+  };
+}
+
+/** After this many rows that show nothing, other work gets its turn. */
+const silentRowsMax = 256;
+
+function ofDump<Kind extends "nodeDump" | "serviceDump">(): QueryDefinition<Kind> {
+  return {
+    evaluate: (tables, query, resultFilter) => wholeDump(tables, query, resultFilter) as Evaluation<Answers[Kind]>,
+    long: {
+      applies: (tables) => tables.nodes.size + tables.services.size + tables.checks.size > shortRowsMax,
+      evaluate(tables, query, resultFilter) {
+        const { index, wakes, items } = dump(tables, query, true, resultFilter);
+        function* visible(): Generator<unknown, number> {
+          let silent = 0;
+          for (const item of items) if (item !== undefined || ++silent % silentRowsMax === 0) yield item;
+          return index;
+        }
+        return { wakes, stales: [], items: visible, release: () => {} };
+      },
+    },
+  };
+}
+
+function ofAclRecord<Kind extends AclQuery["kind"]>(): QueryDefinition<Kind> {
+  return short((tables, query) => evaluateAcl(tables, query as AclQuery) as Evaluation<Answers[Kind]>);
+}
+
+function ofAclList<Kind extends AclListKind>(): QueryDefinition<Kind> {
+  return {
+    ...ofAclRecord<Kind>(),
+    long: { applies: isAclListLong, evaluate: (tables, query) => itemByItem(longAclList(tables.frozen(), query)) },
+  };
+}

@@ -1,0 +1,133 @@
+/**
+ * The whole catalog in one answer: each node with all that is on it, or each instance with the
+ * checks that apply to it.
+ *
+ *   nodes ──one by one──► its services, its checks ──► a node, or its instances ──filter──► items
+ *
+ * The items are made as they are asked for, from tables that were frozen before the first one. So
+ * commands can be applied between two items of a long dump, and all items show one state.
+ */
+import { type Budget, filterBudget } from "../../types/budget.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import { atLeastOne } from "../model/at-least-one.ts";
+import { compileFilter } from "../filter/filter.ts";
+import { checkedInstanceFields, type FieldTable, nodeInfoFields } from "../filter/filter-fields.ts";
+import type { Answers, Evaluation, QueryOf, Topic } from "../model/queries.ts";
+import type { CheckedInstance, CheckRecord, NodeInfo, NodeRecord } from "../model/records.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { topics } from "../tables/watch.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
+
+type DumpQuery = QueryOf<"nodeDump"> | QueryOf<"serviceDump">;
+
+export interface Dump {
+  readonly index: LogIndex;
+  readonly wakes: readonly Topic[];
+  /** Can be read once. Undefined stands for an item that the filter leaves out. */
+  readonly items: Iterable<NodeInfo | CheckedInstance | undefined>;
+}
+
+const shown: readonly Topic[] = [topics.nodes, topics.services, topics.checks];
+
+/** Throws `rejected` for an invalid filter. */
+export function dump(tables: Tables, query: DumpQuery, isInTurns: boolean, resultFilter?: ResultFilter): Dump {
+  const budget = filterBudget(isInTurns);
+  const nodes = frozenNodes(tables);
+  const items =
+    query.kind === "nodeDump"
+      ? filtered<NodeInfo>(
+          nodes,
+          query.filter,
+          nodeInfoFields,
+          budget,
+          resultFilter && ((node) => resultFilter.wholeNode(node as WholeNode)),
+        )
+      : filtered(
+          instancesOf(nodes, query.serviceKind),
+          query.filter,
+          checkedInstanceFields,
+          budget,
+          resultFilter && ((row) => (resultFilter.instance(row) ? row : undefined)),
+        );
+  return { index: atLeastOne(tables.maxIndex(...shown)), wakes: shown, items };
+}
+
+/** A dump that is made at once. */
+export function wholeDump(
+  tables: Tables,
+  query: DumpQuery,
+  resultFilter?: ResultFilter,
+): Evaluation<Answers["nodeDump" | "serviceDump"]> {
+  const { index, wakes, items } = dump(tables, query, false, resultFilter);
+  const answer = [...items].filter((item) => item !== undefined) as Answers["nodeDump"] | Answers["serviceDump"];
+  return { index, answer, wakes, stales: [] };
+}
+
+export function nodeInfo(
+  tables: Tables,
+  { node: name }: QueryOf<"nodeInfo">,
+  resultFilter?: ResultFilter,
+): Evaluation<Answers["nodeInfo"]> {
+  const key = foldedKey(name);
+  const node = tables.nodes.get(key);
+  const whole = node && { node, services: tables.services.rows(key), checks: tables.checks.rows(key) };
+  return {
+    index: atLeastOne(tables.maxIndex(...shown)),
+    answer: whole && resultFilter ? resultFilter.wholeNode(whole) : whole,
+    wakes: [topics.node(name), topics.nodeServices(name), topics.nodeChecks(name)],
+    stales: shown,
+  };
+}
+
+interface WholeNode extends NodeInfo {
+  readonly node: NodeRecord;
+}
+
+/** Freezes the tables when it is called, not when the first item is read. */
+function frozenNodes(tables: Tables): Iterable<WholeNode> {
+  const nodes = tables.nodes.freeze();
+  const services = tables.services.freeze();
+  const checks = tables.checks.freeze();
+  return (function* () {
+    for (const [key, node] of nodes.entries()) {
+      const onNode = `${key}\0`;
+      yield { node, services: services.valuesOf(onNode), checks: checks.valuesOf(onNode) };
+    }
+  })();
+}
+
+/** `kind` undefined: services of every kind. */
+function* instancesOf(nodes: Iterable<WholeNode>, kind: string | undefined): Generator<CheckedInstance> {
+  for (const { node, services, checks } of nodes) {
+    const byService = new Map<string, CheckRecord[]>();
+    for (const check of checks) {
+      const id = foldedKey(check.serviceId);
+      const known = byService.get(id);
+      if (known === undefined) byService.set(id, [check]);
+      else known.push(check);
+    }
+    const ofNode = byService.get("") ?? [];
+    for (const service of services) {
+      if (kind !== undefined && service.kind !== kind) continue;
+      yield { node, service, checks: [...ofNode, ...(byService.get(foldedKey(service.id)) ?? [])] };
+    }
+  }
+}
+
+function filtered<Row>(
+  rows: Iterable<Row>,
+  filter = "",
+  fields: FieldTable<Row>,
+  budget: Budget,
+  narrow?: (row: Row) => Row | undefined,
+): Iterable<Row | undefined> {
+  const matches = compileFilter(filter, fields, budget);
+  if (matches === undefined && narrow === undefined) return rows;
+  return (function* () {
+    for (const whole of rows) {
+      const row = narrow === undefined ? whole : narrow(whole);
+      yield row !== undefined && matches?.(row) !== false ? row : undefined;
+    }
+  })();
+}

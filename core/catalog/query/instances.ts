@@ -1,0 +1,244 @@
+/** Reads of the instances of a service, with or without the checks that apply to them. */
+import type { LogIndex } from "../../types/ids.ts";
+import { rowsBetweenPauses, type Steps } from "../../types/steps.ts";
+import { shortRowsMax } from "../../types/work-limits.ts";
+import { atLeastOne } from "../model/at-least-one.ts";
+import { nearTopics } from "./catalog.ts";
+import { checkedInstanceFields, instanceFields } from "../filter/filter-fields.ts";
+import { type Gateways, gatewayServices, gatewaysOf } from "../apply/gateways.ts";
+import type { GatewayInstance, GatewayLinkRecord } from "../model/connect-records.ts";
+import type { Answers, Evaluation, QueryOf, Selecting, ServiceSelection, Topic } from "../model/queries.ts";
+import type { CheckedInstance, NodeRecord, ServiceInstance, ServiceRecord } from "../model/records.ts";
+import { hasTags, select } from "./select.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { topics } from "../tables/watch.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
+
+const nodesAndServices: readonly Topic[] = [topics.nodes, topics.services];
+const nodesServicesAndChecks: readonly Topic[] = [topics.nodes, topics.services, topics.checks];
+const gatewayKindOf = { connect: "terminating-gateway", ingress: "ingress-gateway" } as const;
+const nodeOf = (instance: ServiceInstance): string => instance.service.node;
+const isShown = (instance: ServiceInstance, resultFilter: ResultFilter): boolean => resultFilter.instance(instance);
+
+export function serviceInstances(
+  tables: Tables,
+  query: QueryOf<"serviceInstances">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["serviceInstances"]> {
+  const found = find(tables, query, resultFilter);
+  const { index, stales } = indexOf(tables, found, nodesAndServices);
+  return {
+    index,
+    answer: instancesOf(tables, found.rows, query, resultFilter),
+    wakes: [...found.awaited, ...found.names.map(topics.instances)],
+    // Checks raise the index of a service, but do not show in this answer.
+    stales: [...found.names.map(topics.service), ...stales, ...nearTopics(query.near)],
+  };
+}
+
+export function checkedInstances(
+  tables: Tables,
+  query: QueryOf<"checkedInstances">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["checkedInstances"]> {
+  const found = find(tables, query, resultFilter);
+  const { index, stales } = indexOf(tables, found, nodesServicesAndChecks);
+  return {
+    index,
+    answer: checkedInstancesOf(tables, found.rows, query, resultFilter),
+    wakes: [...found.awaited, ...found.names.map(topics.service)],
+    stales: [...stales, ...nearTopics(query.near)],
+  };
+}
+
+export function areInstancesLong(tables: Tables, query: ServiceSelection): boolean {
+  if (query.through === undefined) return tables.services.exceeds(shortRowsMax, "name", foldedKey(query.service));
+  return tables.services.size > shortRowsMax && find(tables, query).rows.length > shortRowsMax;
+}
+
+/** The instances of the services behind a gateway, once for each link. */
+export function gatewayDump(tables: Tables, gateway: string, resultFilter?: ResultFilter): Selecting<Answers["gatewayDump"]> {
+  const { index, answer, wakes, stales } = gatewayServices(tables, gateway, resultFilter);
+  return {
+    index: Math.max(index, tables.maxIndex(...nodesServicesAndChecks)),
+    answer: linkedInstances(tables, answer, resultFilter),
+    wakes: [...new Set([...wakes, ...nodesServicesAndChecks])],
+    stales,
+  };
+}
+
+function* linkedInstances(
+  tables: Tables,
+  links: Steps<readonly GatewayLinkRecord[]>,
+  resultFilter?: ResultFilter,
+): Steps<readonly GatewayInstance[]> {
+  const dump: GatewayInstance[] = [];
+  for (const record of yield* links) {
+    const query = { kind: "checkedInstances", service: record.link.Service.Name, passingOnly: false } as const;
+    const instances = yield* checkedInstances(tables, query, resultFilter).answer;
+    if (instances.length === 0) dump.push(record);
+    for (const instance of instances) dump.push({ ...record, instance });
+    yield;
+  }
+  return dump;
+}
+
+function* instancesOf(
+  tables: Tables,
+  rows: readonly ServiceRecord[],
+  query: QueryOf<"serviceInstances">,
+  resultFilter?: ResultFilter,
+): Steps<readonly ServiceInstance[]> {
+  const instances: ServiceInstance[] = [];
+  for (const [at, service] of tagged(tables, rows, query, resultFilter).entries()) {
+    if (at % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
+    const instance = withNode(tables, service);
+    if (instance !== undefined) instances.push(instance);
+  }
+  return yield* select(tables, instances, query, { fields: instanceFields, nodeOf, isShown }, resultFilter);
+}
+
+function* checkedInstancesOf(
+  tables: Tables,
+  rows: readonly ServiceRecord[],
+  query: QueryOf<"checkedInstances">,
+  resultFilter?: ResultFilter,
+): Steps<readonly CheckedInstance[]> {
+  // An invalid filter is refused even without rows.
+  if (rows.length === 0 && !query.filter) return [];
+  const instances: CheckedInstance[] = [];
+  for (const [at, service] of tagged(tables, rows, query, resultFilter).entries()) {
+    if (at % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
+    const instance = withNode(tables, service);
+    if (instance !== undefined) instances.push(withChecks(tables, instance));
+  }
+  const selected = yield* select(tables, instances, query, { fields: checkedInstanceFields, nodeOf, isShown }, resultFilter);
+  return query.passingOnly ? passingInstances(selected) : selected;
+}
+
+export function byAddress(tables: Tables, address: string, resultFilter?: ResultFilter): Evaluation<Answers["byAddress"]> {
+  const nodes = tables.nodes.by("address", address).filter((node) => resultFilter?.node(node) !== false);
+  const services = tables.services
+    .by("address", address)
+    .flatMap((service) => withNode(tables, service) ?? [])
+    .filter((instance) => resultFilter?.instance(instance) !== false);
+  return {
+    index: atLeastOne(tables.maxIndex(...nodesAndServices)),
+    answer: { nodes, services },
+    wakes: nodesAndServices,
+    stales: [],
+  };
+}
+
+interface Found {
+  /** Not yet filtered by tags. */
+  readonly rows: readonly ServiceRecord[];
+  /**
+   * The services whose indexes count: those of the rows or, if there are no rows, the requested
+   * one. Empty if there is no instance of an ingress gateway.
+   */
+  readonly names: readonly string[];
+  /** Further topics that change when a new instance appears, with indexes of their own. */
+  readonly awaited: readonly Topic[];
+  readonly gateways?: Gateways;
+}
+
+function find(tables: Tables, { service, through }: ServiceSelection, resultFilter?: ResultFilter): Found {
+  if (through === undefined) return { rows: tables.services.by("name", foldedKey(service)), names: [service], awaited: [] };
+  const gateways = gatewaysOf(tables, service, gatewayKindOf[through]);
+  if (resultFilter?.visibility.shows("service", service) === true) resultFilter.indexMin = tables.maxIndex(...gateways.indexed);
+  const ofGateways = gateways.entries.flatMap((row) => {
+    // Hidden instances are dropped later. The entry counts, because it shapes the answer.
+    resultFilter?.configEntry(row);
+    return tables.services.by("name", foldedKey(row.entry.Name));
+  });
+  if (through === "ingress") return { rows: ofGateways, names: namesOf(ofGateways), awaited: gateways.wakes, gateways };
+  const rows = tables.services.by("connect", foldedKey(service)).concat(ofGateways);
+  return {
+    rows,
+    names: rows.length > 0 ? namesOf(rows) : [service],
+    awaited: [topics.connect(service), ...gateways.wakes],
+    gateways,
+  };
+}
+
+interface Position {
+  readonly index: LogIndex;
+  readonly stales: readonly Topic[];
+}
+
+function indexOf(tables: Tables, found: Found, wider: readonly Topic[]): Position {
+  const own = indexOfServices(tables, found, wider);
+  if (found.gateways === undefined) return own;
+  const { indexed } = found.gateways;
+  return { index: Math.max(own.index, tables.maxIndex(...indexed)), stales: [...own.stales, ...indexed] };
+}
+
+/**
+ * The latest index of the services found. If none was found, it is the index at which a service
+ * last lost its last instance. If that never happened, it is the requested service's own index,
+ * which exists when the service is registered but not in the mesh. Otherwise it is the index of the
+ * `wider` tables.
+ */
+function indexOfServices(tables: Tables, found: Found, wider: readonly Topic[]): Position {
+  if (found.names.length === 0) return { index: 1, stales: [] };
+  const own = tables.maxIndex(...found.names.map(topics.service), ...found.awaited);
+  if (found.rows.length > 0) return { index: atLeastOne(own), stales: [] };
+  const extinction = tables.maxIndex(topics.extinctions);
+  if (extinction > 0) return { index: extinction, stales: [topics.extinctions] };
+  if (own > 0) return { index: own, stales: [topics.extinctions] };
+  return { index: atLeastOne(tables.maxIndex(...wider)), stales: [...wider, topics.extinctions] };
+}
+
+function namesOf(rows: readonly ServiceRecord[]): string[] {
+  const names = new Map<string, string>();
+  for (const row of rows) names.set(foldedKey(row.service), row.service);
+  return [...names.values()];
+}
+
+/** Leaves hidden rows for `select` to drop. Whether it drops any must not depend on their tags. */
+function tagged(
+  tables: Tables,
+  rows: readonly ServiceRecord[],
+  query: ServiceSelection,
+  resultFilter?: ResultFilter,
+): readonly ServiceRecord[] {
+  const { tags } = query;
+  if (tags === undefined || tags.length === 0) return rows;
+  return rows.filter((row) => {
+    if (hasTags(row.tags, tags)) return true;
+    const instance = resultFilter && withNode(tables, row);
+    return instance !== undefined && resultFilter?.instance(instance) === false;
+  });
+}
+
+function withNode(tables: Tables, service: ServiceRecord): ServiceInstance | undefined {
+  const node: NodeRecord | undefined = tables.nodes.get(foldedKey(service.node));
+  return node && { node, service };
+}
+
+/** The node's checks come first, then the service's. */
+function withChecks(tables: Tables, { node, service }: ServiceInstance): CheckedInstance {
+  const ofNode = tables.checks.by("instance", foldedKey(service.node), "");
+  const ofService = tables.checks.by("instance", foldedKey(service.node), foldedKey(service.id));
+  return { node, service, checks: [...ofNode, ...ofService] };
+}
+
+/**
+ * Removes instances with a check that is not passing. The order is Consul's: the last instance
+ * takes the place of a removed one.
+ */
+export function passingInstances(instances: readonly CheckedInstance[]): readonly CheckedInstance[] {
+  const left = [...instances];
+  for (let at = 0; at < left.length; ) {
+    const healthy = (left[at] as CheckedInstance).checks.every((check) => check.status === "passing");
+    if (healthy) {
+      at++;
+      continue;
+    }
+    const last = left.pop() as CheckedInstance;
+    if (at < left.length) left[at] = last;
+  }
+  return left;
+}

@@ -1,0 +1,78 @@
+/** The queries about intentions. */
+import { byPrecedence, endsCovering } from "../../connect/intentions.ts";
+import { filterBudget } from "../../types/budget.ts";
+import { AgentError } from "../../types/errors.ts";
+import { filtered, type Steps, sorted } from "../../types/steps.ts";
+import { matchedNamesMax, shortRowsMax } from "../../types/work-limits.ts";
+import { compileFilter } from "../filter/filter.ts";
+import { intentionFields } from "../filter/filter-fields.ts";
+import { exceedsAt, findIntention, intentionBetween, intentionsAt } from "../apply/intentions.ts";
+import { underTopic } from "../tables/plain-table.ts";
+import type { Answers, Evaluation, QueryOf, Selecting } from "../model/queries.ts";
+import type { IntentionRecord } from "../model/connect-records.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
+import type { Tables } from "../tables/tables.ts";
+import { topics } from "../tables/watch.ts";
+
+/** An intention takes several times longer to render than most rows. */
+const shortIntentionsMax = shortRowsMax / 4;
+
+export function intention(tables: Tables, id: string, resultFilter?: ResultFilter): Evaluation<Answers["intention"]> {
+  const found = findIntention(tables, id);
+  return underTopic(tables, topics.intentions, found && resultFilter?.intention(found) === false ? "hidden" : found);
+}
+
+export function intentions(
+  tables: Tables,
+  query: QueryOf<"intentions">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["intentions"]> {
+  const { between, filter = "", isForEntries } = query;
+  function* select(): Steps<Answers["intentions"]> {
+    const matches = compileFilter(filter, intentionFields, filterBudget(tables.isFrozen));
+    const rows = between === undefined ? tables.intentions.rows() : [intentionBetween(tables, between) ?? []].flat();
+    const shown = yield* filtered(
+      rows,
+      (row) => resultFilter?.intention(row, isForEntries) !== false && matches?.(row) !== false,
+    );
+    return yield* sorted(shown, byPrecedence);
+  }
+  return underTopic(tables, topics.intentions, select());
+}
+
+/** Every proxy follows its destination, so other destinations do not wake it. */
+export function intentionMatch(tables: Tables, { side, ends }: QueryOf<"intentionMatch">): Selecting<Answers["intentionMatch"]> {
+  function* select(): Steps<Answers["intentionMatch"]> {
+    const lists: IntentionRecord[][] = [];
+    for (const end of ends) {
+      const rows = endsCovering(end).flatMap((covering) => intentionsAt(tables, side, covering));
+      lists.push(yield* sorted(rows, byPrecedence));
+      yield;
+    }
+    return lists;
+  }
+  const found = underTopic(tables, topics.intentions, select());
+  if (side === "source") return found;
+  return { ...found, wakes: [...new Set(["*", ...ends.map(({ name }) => name)])].map(topics.intentionsTo), stales: found.wakes };
+}
+
+/** Throws `rejected` if a match has too many names. */
+export function checkMatchedNames(count: number): void {
+  if (count > matchedNamesMax)
+    throw new AgentError("rejected", {
+      message: `Cannot match more than ${matchedNamesMax} names at once. Send several requests`,
+    });
+}
+
+export function intentionCheck(tables: Tables, query: QueryOf<"intentionCheck">): Evaluation<boolean> {
+  const [deciding] = endsCovering(query.destination).flatMap((destination) =>
+    endsCovering(query.source).flatMap((source) => intentionBetween(tables, { source, destination }) ?? []),
+  );
+  return underTopic(tables, topics.intentions, (deciding?.action ?? query.defaultAction) === "allow");
+}
+
+export function areIntentionsLong(tables: Tables, query: QueryOf<"intentions" | "intentionMatch">): boolean {
+  if (query.kind === "intentions") return query.between === undefined && tables.intentions.size > shortIntentionsMax;
+  const rowsMax = shortIntentionsMax / query.ends.length;
+  return query.ends.flatMap(endsCovering).some((end) => exceedsAt(tables, query.side, end, rowsMax));
+}

@@ -1,0 +1,110 @@
+/** Reads of prepared queries, and of the instances that one of them selects in this datacenter. */
+import { AgentError } from "../../types/errors.ts";
+import { filtered, type Steps, visitAll } from "../../types/steps.ts";
+import { queryNameLengthMax } from "../../types/work-limits.ts";
+import { checkedInstances } from "./instances.ts";
+import { underTopic } from "../tables/plain-table.ts";
+import { queryNamed } from "../apply/prepared-queries.ts";
+import { filledIn } from "../model/prepared-query-template.ts";
+import type { Answers, Evaluation, QueryOf, Selecting } from "../model/queries.ts";
+import type { CheckedInstance } from "../model/records.ts";
+import type { PreparedQueryRecord, RankedInstance, ServiceQuery } from "../model/connect-records.ts";
+import { distancesFrom, hasMeta } from "./select.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { idFault, idKey } from "../model/uuid.ts";
+import { topics } from "../tables/watch.ts";
+
+export function preparedQuery(tables: Tables, id: string, resultFilter?: ResultFilter): Evaluation<Answers["preparedQuery"]> {
+  const found = tables.preparedQueries.get(idKey(id));
+  return underTopic(
+    tables,
+    topics.preparedQueries,
+    found && resultFilter ? (resultFilter.preparedQuery(found, "by-id") ?? "hidden") : found,
+  );
+}
+
+export function preparedQueries(tables: Tables, resultFilter?: ResultFilter): Selecting<Answers["preparedQueries"]> {
+  return underTopic(tables, topics.preparedQueries, shownQueries(tables.preparedQueries.rows(), resultFilter));
+}
+
+function* shownQueries(rows: readonly PreparedQueryRecord[], resultFilter?: ResultFilter): Steps<readonly PreparedQueryRecord[]> {
+  if (resultFilter === undefined) return rows;
+  const shown: PreparedQueryRecord[] = [];
+  yield* visitAll(rows, (row) => {
+    const visible = resultFilter.preparedQuery(row, "listed");
+    if (visible !== undefined) shown.push(visible);
+  });
+  return shown;
+}
+
+/** Throws `rejected`. */
+export function preparedLookup(
+  tables: Tables,
+  idOrName: string,
+  resultFilter?: ResultFilter,
+): Evaluation<Answers["preparedLookup"]> {
+  const found = lookUp(tables, idOrName);
+  const shown = found && resultFilter ? resultFilter.preparedQuery(found, "listed") : found;
+  return underTopic(tables, topics.preparedQueries, found && (shown ? filledIn(shown, idOrName) : "hidden"));
+}
+
+/** Tries the ID, the name, and then the templates from the longest prefix to the empty one. */
+function lookUp(tables: Tables, idOrName: string): PreparedQueryRecord | undefined {
+  if (idOrName === "") throw new AgentError("rejected", { message: "Missing Query ID" });
+  if (idOrName.length > queryNameLengthMax) return undefined;
+  const byId = idFault(idOrName) === undefined ? tables.preparedQueries.get(idKey(idOrName)) : undefined;
+  if (byId?.template.type === "") return byId;
+  if (byId !== undefined)
+    throw new AgentError("rejected", { message: "prepared query templates can only be resolved up by name, not by ID" });
+  for (let { length } = idOrName; length >= 0; length--) {
+    const found = queryNamed(tables, idOrName.slice(0, length));
+    if (found !== undefined && (length === idOrName.length || found.template.type !== "")) return found;
+  }
+  return undefined;
+}
+
+export function preparedInstances(
+  tables: Tables,
+  query: QueryOf<"preparedInstances">,
+  resultFilter?: ResultFilter,
+): Selecting<Answers["preparedInstances"]> {
+  const all = checkedInstances(tables, { ...query, kind: "checkedInstances", near: "", passingOnly: false }, resultFilter);
+  const stales = query.near === "" ? all.stales : [...all.stales, topics.coordinates, topics.nodes];
+  return { ...all, stales, answer: ranked(tables, all.answer, query, resultFilter) };
+}
+
+function* ranked(
+  tables: Tables,
+  all: Steps<readonly CheckedInstance[]>,
+  { criteria, near, sourceIp }: QueryOf<"preparedInstances">,
+  resultFilter?: ResultFilter,
+): Steps<readonly RankedInstance[]> {
+  const instances = yield* filtered(yield* all, matcherOf(criteria));
+  const origin = near === "_ip" ? (tables.nodes.by("address", sourceIp)[0]?.node ?? "") : near;
+  const distances = yield* distancesFrom(tables, origin, instances, ({ node }) => node.node, resultFilter);
+  const own = foldedKey(origin);
+  const found: RankedInstance[] = [];
+  yield* visitAll(instances, (instance) => {
+    const node = foldedKey(instance.node.node);
+    found.push({ instance, rank: node === own ? -1 : Math.min(distances?.get(node) ?? 0, Number.MAX_VALUE) });
+  });
+  return found;
+}
+
+/** The time for one instance does not grow with the lists of the query. */
+function matcherOf(criteria: ServiceQuery): (instance: CheckedInstance) => boolean {
+  const ignored = new Set(criteria.IgnoreCheckIDs);
+  const tags = [...new Set(criteria.Tags?.map((tag) => tag.toLowerCase()))];
+  const required = tags.filter((tag) => !tag.startsWith("!"));
+  const banned = new Set(tags.flatMap((tag) => (tag.startsWith("!") ? [tag.slice(1)] : [])));
+  const [ofNode, ofService] = [Object.entries(criteria.NodeMeta ?? {}), Object.entries(criteria.ServiceMeta ?? {})];
+  const fails = (status: string) => (criteria.OnlyPassing ? status !== "passing" : status === "critical");
+  return ({ node, service, checks }) => {
+    if (checks.some(({ status, checkId }) => fails(status) && !ignored.has(checkId))) return false;
+    if (!hasMeta(node, ofNode) || !hasMeta(service, ofService)) return false;
+    const own = new Set(service.tags.map((tag) => tag.toLowerCase()));
+    return required.every((tag) => own.has(tag)) && ![...own].some((tag) => banned.has(tag));
+  };
+}

@@ -1,0 +1,89 @@
+/**
+ * Filters and sorts the rows of a catalog read: by metadata, filter expression, tags and distance.
+ */
+import { distance } from "../apply/coordinates.ts";
+import { filterBudget } from "../../types/budget.ts";
+import { filtered, sorted, type Steps } from "../../types/steps.ts";
+import { compileFilter } from "../filter/filter.ts";
+import type { FieldTable } from "../filter/filter-fields.ts";
+import type { Selection } from "../model/queries.ts";
+import type { NodeRecord } from "../model/records.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
+
+export interface Selectable<Row> {
+  readonly fields: FieldTable<Row>;
+  readonly nodeOf: (row: Row) => string;
+  readonly isShown: (row: Row, resultFilter: ResultFilter) => boolean;
+}
+
+/**
+ * Applies the parts of a selection in Consul's order. Throws `rejected` for an invalid filter, even
+ * when there are no rows.
+ */
+export function* select<Row>(
+  tables: Tables,
+  rows: readonly Row[],
+  selection: Selection,
+  { fields, nodeOf, isShown }: Selectable<Row>,
+  resultFilter: ResultFilter | undefined,
+): Steps<readonly Row[]> {
+  const matches = compileFilter(selection.filter ?? "", fields, filterBudget(tables.isFrozen));
+  let selected = resultFilter === undefined ? rows : yield* filtered(rows, (row) => isShown(row, resultFilter));
+  const nodeMeta = Object.entries(selection.nodeMeta ?? {});
+  if (nodeMeta.length > 0) {
+    selected = yield* filtered(selected, (row) => {
+      const node = tables.nodes.get(foldedKey(nodeOf(row)));
+      return node !== undefined && resultFilter?.node(node) !== false && hasMeta(node, nodeMeta);
+    });
+  }
+  if (matches !== undefined) selected = yield* filtered(selected, matches);
+  const away = yield* distancesFrom(tables, selection.near ?? "", selected, nodeOf, resultFilter);
+  if (away === undefined) return selected;
+  const key = (row: Row): number => away.get(foldedKey(nodeOf(row))) as number;
+  return yield* sorted(selected, (left, right) => {
+    const [near, far] = [key(left), key(right)];
+    return near < far ? -1 : near > far ? 1 : 0;
+  });
+}
+
+export function hasMeta({ meta = {} }: Pick<NodeRecord, "meta">, wanted: readonly (readonly [string, string])[]): boolean {
+  return wanted.every(([key, value]) => Object.hasOwn(meta, key) && meta[key] === value);
+}
+
+/** True when all `wanted` tags are among `tags`. Case is ignored. */
+export function hasTags(tags: readonly string[], wanted: readonly string[]): boolean {
+  return wanted.every((tag) => {
+    const folded = tag.toLowerCase();
+    return tags.some((own) => own.toLowerCase() === folded);
+  });
+}
+
+/**
+ * The distance from the node `origin` to the nodes of `rows`, by their folded names. It is infinite
+ * for a node without a coordinate. Undefined if `origin` is "" or has no coordinate.
+ */
+export function* distancesFrom<Row>(
+  tables: Tables,
+  origin: string,
+  rows: readonly Row[],
+  nodeOf: (row: Row) => string,
+  resultFilter: ResultFilter | undefined,
+): Steps<ReadonlyMap<string, number> | undefined> {
+  if (origin === "") return undefined;
+  // An order by distance would tell where a hidden node is.
+  if (resultFilter?.visibility.shows("node", tables.nodes.get(foldedKey(origin))?.node ?? origin) === false) return undefined;
+  const from = tables.coordinates.rows(foldedKey(origin));
+  if (from.length === 0) return undefined;
+  const away = new Map<string, number>();
+  for (const row of rows) {
+    const node = foldedKey(nodeOf(row));
+    if (away.has(node)) continue;
+    yield;
+    const place = tables.coordinates.rows(node).find((entry) => from.some((own) => own.segment === entry.segment));
+    const start = from.find((own) => own.segment === place?.segment);
+    away.set(node, distance(start?.coordinate, place?.coordinate));
+  }
+  return away;
+}

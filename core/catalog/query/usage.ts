@@ -1,0 +1,38 @@
+/** How many nodes, services and instances there are, for operators. */
+import { atLeastOne } from "../model/at-least-one.ts";
+import type { Answers, Evaluation, Topic } from "../model/queries.ts";
+import { foldedKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { topics } from "../tables/watch.ts";
+
+const nodesAndServices: readonly Topic[] = [topics.nodes, topics.services];
+
+/** The kinds of instances that belong to the mesh, as Consul counts them. */
+const meshKinds = ["connect-native", "connect-proxy", "ingress-gateway", "mesh-gateway", "terminating-gateway"] as const;
+
+export function usage(tables: Tables): Evaluation<Answers["usage"]> {
+  const mesh: Record<string, number> = Object.fromEntries(meshKinds.map((kind) => [kind, 0]));
+  let services = 0;
+  let billable = 0;
+  let last: string | undefined;
+  tables.services.scanBy("name", "", ({ service, kind, connectNative }) => {
+    // Instances of one service follow one another.
+    const name = foldedKey(service);
+    if (name !== last) services++;
+    last = name;
+    if (kind === "" && name !== "consul") billable++;
+    const counted = connectNative ? "connect-native" : kind;
+    if (Object.hasOwn(mesh, counted)) mesh[counted] = (mesh[counted] as number) + 1;
+  });
+  let datacenter = "";
+  tables.nodes.scanBy("address", "", (node) => {
+    datacenter = node.datacenter;
+    return false;
+  });
+  return {
+    index: atLeastOne(tables.maxIndex(...nodesAndServices)),
+    answer: { datacenter, nodes: tables.nodes.size, services, instances: tables.services.size, billable, mesh },
+    wakes: nodesAndServices,
+    stales: [],
+  };
+}

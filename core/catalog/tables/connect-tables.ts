@@ -1,0 +1,35 @@
+/** The tables of connect-commands.ts. */
+import { servicesNamedBy } from "../../connect/config-entries.ts";
+import { statedLinks } from "../../connect/gateways.ts";
+import type { Ends } from "../../connect/intentions.ts";
+import type { Journal } from "./journal.ts";
+import { type ConfigEntryRecord, type IntentionRecord, isNamed, type PreparedQueryRecord } from "../model/connect-records.ts";
+import { foldedKey, Table } from "./table.ts";
+import { idKey } from "../model/uuid.ts";
+
+export function preparedQueryTable(journal: Journal): Table<PreparedQueryRecord, "name" | "session"> {
+  return new Table(journal, ({ id }) => idKey(id), {
+    name: (query) => (isNamed(query) ? foldedKey(query.name) : undefined),
+    session: ({ session }) => (session === "" ? undefined : idKey(session)),
+  });
+}
+
+/** The index "named" finds entries by a service that they lead to, and then by their kind. */
+export function configEntryTable(journal: Journal): Table<ConfigEntryRecord, "named"> {
+  return new Table(journal, ({ entry }) => foldedKey(entry.Kind, entry.Name), {
+    named: ({ entry }) =>
+      [...servicesNamedBy(entry), ...statedLinks(entry).map(({ Service }) => Service.Name)].map((name) => foldedKey(name)),
+  });
+}
+
+export function intentionTable(journal: Journal): Table<IntentionRecord, "id" | "source"> {
+  return new Table<IntentionRecord, "id" | "source">(journal, intentionKey, {
+    id: ({ id }) => idKey(id),
+    source: ({ source }) => foldedKey(source.namespace, source.name),
+  });
+}
+
+/** The intentions of one destination are next to one another. */
+export function intentionKey({ source, destination }: Ends): string {
+  return foldedKey(destination.namespace, destination.name, source.namespace, source.name);
+}

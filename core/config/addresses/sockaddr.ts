@@ -1,0 +1,125 @@
+/**
+ * Expands address templates such as `{{ GetPrivateIP }}`, `{{ GetInterfaceIP "eth0" }}` and
+ * `{{ GetPrivateInterfaces | include "network" "10.0.0.0/8" | attr "address" }}`.
+ *
+ * All functions of hashicorp/go-sockaddr are here; the lists that they return and take are in
+ * interface-addresses.ts, and the template language is in core/go/template.ts.
+ */
+import { parseIp } from "../../go/ip.ts";
+import { executeTemplate, fail, TemplateError, type TemplateFunction, type TemplateValue } from "../../go/template.ts";
+import { goQuote } from "../../go/text.ts";
+import type { Host } from "../../ports/host.ts";
+import { type Addresses, attribute, calculated, type InterfaceAddress, selector, sorted, unique } from "./interface-addresses.ts";
+
+export type Expanded = { readonly kind: "text"; readonly text: string } | { readonly kind: "invalid"; readonly problem: string };
+
+const templateLengthMax = 1024;
+
+/** Text without `{{` is returned unchanged. */
+export function expandTemplate(text: string, host: Pick<Host, "interfaces">): Expanded {
+  if (!text.includes("{{")) return { kind: "text", text };
+  if (text.length > templateLengthMax)
+    return { kind: "invalid", problem: `template is longer than ${templateLengthMax} characters` };
+  const all = allAddresses(host);
+  const unprintable = 'a list of interfaces is no address: end with | attr "address" or | join "address" " "';
+  try {
+    const functionNamed = (name: string) => functionOver(all, name);
+    return { kind: "text", text: executeTemplate(text, { data: all, functionNamed, field, unprintable }) };
+  } catch (error) {
+    if (error instanceof TemplateError) return { kind: "invalid", problem: error.message };
+    throw error;
+  }
+}
+
+const attributesByField: ReadonlyMap<string, string> = new Map([
+  ["Name", "name"],
+  ["Flags", "flags"],
+  ["Type", "type"],
+  ["SockAddr", "string"],
+  ["NetIP", "address"],
+]);
+
+function field(entry: object, name: string): TemplateValue | undefined {
+  if (name === "Interface") return entry;
+  const known = attributesByField.get(name);
+  return known && attribute(known, entry as InterfaceAddress);
+}
+
+type Work = (texts: readonly string[], list: Addresses, all: Addresses) => TemplateValue;
+
+const reachable = (all: Addresses): Addresses => all.filter(selector("include", "flags", "forwardable"));
+const ofPrivate = (order: string, all: Addresses): Addresses =>
+  sorted(order, reachable(all)).filter(selector("include", "rfc", "6890"));
+const ofPublic = (order: string, all: Addresses): Addresses =>
+  sorted(order, reachable(all)).filter((entry) => !selector("include", "rfc", "6890")(entry));
+const named = (pattern: string, all: Addresses): Addresses =>
+  sorted("type,size", all.filter(selector("include", "name", pattern)));
+const first = (list: Addresses): string => (list[0] === undefined ? "" : attribute("address", list[0]));
+const joined = (name: string, between: string, list: Addresses): string =>
+  list.map((entry) => attribute(name, entry)).join(between);
+
+/** How many texts each function takes, and whether a list of addresses follows them. */
+const functions: Readonly<Record<string, readonly [texts: number, list: boolean, work: Work]>> = {
+  GetAllInterfaces: [0, false, (_texts, _list, all) => all],
+  GetDefaultInterfaces: [0, false, (_texts, _list, all) => all.filter(({ hasDefaultRoute }) => hasDefaultRoute)],
+  GetPrivateInterfaces: [0, false, (_texts, _list, all) => ofPrivate("default,type,size", all)],
+  GetPublicInterfaces: [0, false, (_texts, _list, all) => ofPublic("default,type,size", all)],
+  GetPrivateIP: [0, false, (_texts, _list, all) => first(ofPrivate("default,type,size", all))],
+  GetPrivateIPs: [0, false, (_texts, _list, all) => joined("address", " ", ofPrivate("type,size", all))],
+  GetPublicIP: [0, false, (_texts, _list, all) => first(ofPublic("default,type,size", all))],
+  GetPublicIPs: [0, false, (_texts, _list, all) => joined("address", " ", ofPublic("type,size", all))],
+  GetInterfaceIP: [1, false, ([name = ""], _list, all) => first(reachable(named(name, all)))],
+  GetInterfaceIPs: [1, false, ([name = ""], _list, all) => joined("address", " ", named(name, all))],
+  include: [2, true, ([by = "", wanted = ""], list) => list.filter(selector("include", by, wanted))],
+  exclude: [
+    2,
+    true,
+    ([by = "", wanted = ""], list) => {
+      const matches = selector("exclude", by, wanted);
+      return list.filter((entry) => !matches(entry));
+    },
+  ],
+  sort: [1, true, ([by = ""], list) => sorted(by, list)],
+  unique: [1, true, ([by = ""], list) => unique(by, list)],
+  limit: [1, true, ([count = ""], list) => list.slice(0, whole("limit", count, /^\d+$/))],
+  offset: [1, true, ([count = ""], list) => from(whole("offset", count, /^[+-]?\d+$/), list)],
+  math: [2, true, ([operation = "", value = ""], list) => list.map((entry) => calculated(operation, value, entry))],
+  attr: [1, true, ([name = ""], list) => (list[0] === undefined ? "" : attribute(name, list[0]))],
+  Attr: [1, true, ([name = ""], list) => (list[0] === undefined ? "" : attribute(name, list[0]))],
+  join: [2, true, ([name = "", between = ""], list) => joined(name, between, list)],
+};
+
+function functionOver(all: Addresses, name: string): TemplateFunction | undefined {
+  const known = Object.hasOwn(functions, name) ? functions[name] : undefined;
+  if (known === undefined) return parseIp(name) && ((args) => (args.length === 0 ? name : fail(`${name} is no function`)));
+  const [textsCount, takesList, work] = known;
+  const wanted = textsCount + Number(takesList);
+  return (args) => {
+    if (args.length !== wanted) return fail(`wrong number of args for ${name}: want ${wanted} got ${args.length}`);
+    const list = args[textsCount] ?? [];
+    if (typeof list !== "object") return fail(`${name} needs a list of interfaces, not ${goQuote(String(list))}`);
+    const texts = args
+      .slice(0, textsCount)
+      .map((value) => (typeof value === "object" ? fail(`${name} needs a text in quotes`) : String(value)));
+    // Inside a `range`, the dot is one address.
+    return work(texts, [list].flat() as Addresses, all);
+  };
+}
+
+function whole(name: string, count: string, pattern: RegExp): number {
+  return pattern.test(count) ? Number(count) : fail(`${name} needs a number, not ${goQuote(count)}`);
+}
+
+/** A negative offset counts from the end. */
+function from(offset: number, list: Addresses): Addresses {
+  if (Math.abs(offset) > list.length)
+    return fail(`offset (${Math.abs(offset)}) exceeds the number of interfaces (${list.length})`);
+  return offset === 0 ? list : list.slice(offset);
+}
+
+function allAddresses(host: Pick<Host, "interfaces">): Addresses {
+  return host.interfaces().flatMap((entry): readonly InterfaceAddress[] => {
+    const ip = parseIp(entry.address.replace(/%.*$/, ""));
+    return ip === undefined ? [] : [{ ...entry, ip }];
+  });
+}

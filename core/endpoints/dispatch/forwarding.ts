@@ -1,0 +1,35 @@
+/**
+ * Passes calls for another datacenter on to one of its servers, and passes the reply back. Both
+ * stay as they are. So a call works even if only the other server knows its method.
+ */
+import type { Fields } from "../../codec/fields.ts";
+import type { Encodable } from "../../codec/msgpack.ts";
+import type { RpcHandler } from "../../rpc/server.ts";
+import type { Cancel } from "../../types/cancel.ts";
+
+export interface ForwardingOptions {
+  /** The datacenter of this server. */
+  readonly datacenter: string;
+  /** Rejects with the text that the caller gets. */
+  readonly forward: (datacenter: string, method: string, args: Fields, cancel: Cancel) => Promise<Encodable>;
+}
+
+/** These methods are about all datacenters, so any server can answer them. */
+const everywhere: ReadonlySet<string> = new Set(["Status.Ping", "Catalog.ListDatacenters", "Coordinate.ListDatacenters"]);
+
+/**
+ * Wraps each handler. The wrapped handler answers calls for this datacenter, and calls that name
+ * none. It forwards all others.
+ */
+export function forwarding(
+  handlers: ReadonlyMap<string, RpcHandler>,
+  { datacenter: own, forward }: ForwardingOptions,
+): ReadonlyMap<string, RpcHandler> {
+  const forwarded = (handler: RpcHandler): RpcHandler => {
+    return async (args, call) => {
+      const datacenter = args.text("Datacenter");
+      return datacenter === "" || datacenter === own ? handler(args, call) : forward(datacenter, call.method, args, call.cancel);
+    };
+  };
+  return new Map([...handlers].map(([method, handler]) => [method, everywhere.has(method) ? handler : forwarded(handler)]));
+}

@@ -1,0 +1,86 @@
+/** The common parts of all methods: a handler on the server, and a call on the client. */
+import type { AclApi } from "../../api/acl.ts";
+import type { Blocking, ReadOptions, StoreApi } from "../../api/store.ts";
+import type { Command, CommandResult } from "../../catalog/model/commands.ts";
+import type { Fields } from "../../codec/fields.ts";
+import type { Value } from "../../codec/msgpack.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import type { RpcCall, RpcHandler } from "../../rpc/server.ts";
+import { AgentError } from "../../types/errors.ts";
+import { encodeQueryOptions, requestDatacenter } from "../wire/query-options.ts";
+import type { Struct } from "../wire/values.ts";
+
+/** A handler with the method that it answers, as "Service.Method". */
+export type NamedHandler = readonly [method: string, handler: RpcHandler];
+
+/** The parts of a server that handlers use. */
+export interface HandlerContext {
+  /** Here and in `store`, a call without a token is anonymous, whatever tokens the server has. */
+  readonly acl: AclApi;
+  readonly store: StoreApi;
+  readonly config: () => AgentConfig;
+}
+
+/** A request, and how to read its reply. */
+export interface Call<Reply> {
+  readonly method: string;
+  /** The fields of this method alone. {@link argsOf} adds the common ones. */
+  readonly args: Struct;
+  /**
+   * "options" adds all options of a read (structs.QueryOptions). "token" adds only the token
+   * (structs.WriteRequest).
+   */
+  readonly carries: "options" | "token";
+  /** Whether the client may send the request again if the reply was lost. */
+  readonly repeatable: boolean;
+  /** Set if the server shall wait for a change. */
+  readonly blocking?: Omit<Blocking, "cancel"> | undefined;
+  /** Throws `Malformed`. */
+  readonly result: (reply: Value) => Reply;
+}
+
+/** A read whose reply has a list in `field` that may be long, and is decoded in turns. */
+export interface ListCall<Item, Reply> extends Pick<Call<Reply>, "method" | "args"> {
+  readonly field: string;
+  readonly decodeItem: (item: Value) => Item;
+  readonly result: (items: readonly Item[], others: Fields) => Reply;
+}
+
+export function readCall<Reply>(method: string, args: Struct, result: Call<Reply>["result"]): Call<Reply> {
+  return { method, args, carries: "options", repeatable: true, result };
+}
+
+export function writeCall<Reply>(method: string, args: Struct, result: Call<Reply>["result"]): Call<Reply> {
+  return { method, args, carries: "token", repeatable: false, result };
+}
+
+/** The complete arguments of a call. */
+export function argsOf(
+  { args, carries, blocking }: Pick<Call<unknown>, "args" | "carries" | "blocking">,
+  { datacenter, token = "", consistency = "default" }: Partial<ReadOptions> & { readonly datacenter: string },
+): Struct {
+  const carried =
+    carries === "token" ? { Token: token } : encodeQueryOptions({ consistency, token, minIndex: 0, wait: 0, ...blocking });
+  return { Datacenter: datacenter, ...carried, ...args };
+}
+
+export const done: CommandResult = { kind: "done" };
+
+/**
+ * Writes a command to the datacenter that `args` names. Rejects as `store.write` does, and with
+ * `rejected` if the catalog refuses the command.
+ */
+export async function write({ store }: HandlerContext, command: Command, args: Fields, call: RpcCall): Promise<CommandResult> {
+  const datacenter = requestDatacenter(args);
+  const result = await store.write(command, { datacenter, token: args.text("Token"), cancel: call.cancel });
+  if (result.kind === "rejected") throw refused(result.message);
+  return result;
+}
+
+export function refused(message: string): AgentError {
+  return new AgentError("rejected", { message });
+}
+
+export function refusing(message: string): RpcHandler {
+  return () => Promise.reject(refused(message));
+}

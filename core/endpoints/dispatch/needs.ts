@@ -1,0 +1,62 @@
+/** The rights that each method of the server port needs while ACLs are on. */
+import type { Permission } from "../../acl/access.ts";
+import { permissionsTo } from "../../acl/operations.ts";
+import type { AclApi } from "../../api/acl.ts";
+import { demandAll } from "../../api/admit.ts";
+import type { Fields } from "../../codec/fields.ts";
+import type { RpcHandler } from "../../rpc/server.ts";
+
+export type RpcNeeds =
+  | "open" //     nothing: the token is not looked at
+  | "store" //    the handler passes the token to the store, which decides
+  | "inside" //   the handler checks the token, or passes it to an API that does
+  | ((args: Fields) => readonly Permission[]);
+
+const inspect = () => permissionsTo.inspect;
+const operate = () => permissionsTo.operate;
+
+/** By method, or else by service. */
+const table: Readonly<Record<string, RpcNeeds>> = {
+  Catalog: "store",
+  "Catalog.ListDatacenters": "open",
+  ConfigEntry: "store",
+  Coordinate: "store",
+  "Coordinate.ListDatacenters": "open",
+  Health: "store",
+  Intention: "store",
+  "Internal.Changes": "store",
+  "Internal.EventFire": (args) => permissionsTo.fire(args.text("Name")),
+  "Internal.GatewayServiceDump": "store",
+  "Internal.KeyringOperation": (args) => permissionsTo.useKeyring(args.text("Operation")),
+  "Internal.NodeDump": "store",
+  "Internal.NodeInfo": "store",
+  "Internal.ServiceDump": "store",
+  KVS: "store",
+  "Operator.AutopilotGetConfiguration": inspect,
+  "Operator.AutopilotSetConfiguration": operate,
+  "Operator.RaftGetConfiguration": inspect,
+  "Operator.RaftRemovePeerByAddress": operate,
+  "Operator.RaftRemovePeerByID": operate,
+  "Operator.ServerHealth": inspect,
+  "Operator.TransferLeader": operate,
+  "Operator.Usage": "store",
+  PreparedQuery: "store",
+  Session: "store",
+  Status: "open",
+  Txn: "store",
+};
+
+/** Undefined if nobody has said who may call the method. */
+export function needsOf(method: string): RpcNeeds | undefined {
+  return table[method] ?? table[method.slice(0, method.indexOf("."))];
+}
+
+/** Puts the check in front of a handler. Without `stated` needs, the method requires acl:write. */
+export function checked(acl: AclApi, stated: RpcNeeds | undefined, handler: RpcHandler): RpcHandler {
+  const needs: RpcNeeds = stated ?? (() => [{ resource: "acl", action: "write" }]);
+  if (typeof needs === "string") return handler;
+  return async (args, call) => {
+    await demandAll(acl, args.text("Token"), needs(args));
+    return handler(args, call);
+  };
+}

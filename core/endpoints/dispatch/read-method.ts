@@ -1,0 +1,165 @@
+/**
+ * Methods that read. Each answers one kind of query, and defines how both sides write it.
+ *
+ *   client   query ──encode──► request          reply ──decodeAnswer──► answer
+ *   server   request ──decode──► query          answer ──encodeAnswer──► reply (beside the meta)
+ *
+ * `Datacenter` and the options are the same for all methods, so they are written elsewhere.
+ */
+import { readKey } from "../../api/read-key.ts";
+import type { ReadMeta, ReadOptions, SharedRead } from "../../api/store.ts";
+import type { Answers, ItemOf, Query, QueryKind, QueryOf, Selection } from "../../catalog/model/queries.ts";
+import { Fields } from "../../codec/fields.ts";
+import { type Encodable, Encoded, encode, encodeList, type ItemEncoding, type Value } from "../../codec/msgpack.ts";
+import type { Unpacker } from "../../rpc/packed.ts";
+import type { RpcCall, RpcHandler } from "../../rpc/server.ts";
+import { assert } from "../../types/errors.ts";
+import type { Steps } from "../../types/steps.ts";
+import type { NamedHandler, HandlerContext } from "./method.ts";
+import { decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../wire/query-options.ts";
+import { listOrNil, type Struct, structs } from "../wire/values.ts";
+
+export interface ReadMethod<Kind extends QueryKind = QueryKind> {
+  readonly method: string;
+  readonly kind: Kind;
+  /** Returns the fields of this method alone. `datacenter` is the datacenter that is asked. */
+  encode(query: QueryOf<Kind>, datacenter: string): Struct;
+  /**
+   * `datacenter` is that of the answering server. Throws `Malformed`, or `rejected` with Consul's
+   * text.
+   */
+  decode(fields: Fields, datacenter: string): QueryOf<Kind>;
+  encodeAnswer(answer: Answers[Kind], query: QueryOf<Kind>): Struct;
+  /** Throws `Malformed`. */
+  decodeAnswer(fields: Fields, query: QueryOf<Kind>): Answers[Kind];
+  /**
+   * Encodes and decodes a list item by item, so that a long one can be handled in turns. Only for
+   * answers that are lists.
+   */
+  readonly list?: ListField<Kind>;
+  /** Encodes an answer in turns that is no list, but has a long one. */
+  readonly encodeLong?: (answer: ItemOf<Kind>) => Steps<Struct>;
+  /** Makes a reply that is no plain struct, of the encoded fields of `encodeAnswer`. */
+  pack?(fields: EncodedReply["fields"], meta: Struct, query: QueryOf<Kind>): Encodable;
+  /** Makes a plain struct of such a reply. Throws `Malformed`. */
+  unpack?(values: Unpacker, query: QueryOf<Kind>): Steps<Encodable>;
+  /** Whether the reply says that its index is 0. */
+  readonly withoutIndex?: true;
+}
+
+/** The list that one field of a reply holds. */
+export interface ListField<Kind extends QueryKind> extends ItemEncoding<ItemOf<Kind>> {
+  readonly field: string;
+  /** If the field is a map, `item` is a map with one entry. Throws `Malformed`. */
+  readonly decodeItem: (item: Value) => ItemOf<Kind>;
+  /**
+   * Returns a function that sorts or filters the complete list on the client. Undefined if the list
+   * is right as it arrives.
+   */
+  readonly arrange?: (query: QueryOf<Kind>) => ((items: Answers[Kind]) => Answers[Kind]) | undefined;
+  /** Makes the answer of its items. Undefined if the answer is the list itself. */
+  readonly whole?: (items: readonly ItemOf<Kind>[]) => Answers[Kind];
+  /**
+   * Receives the other fields of the reply. Throws the error that they contain, which a list cannot
+   * show.
+   */
+  readonly refuse?: (fields: Fields) => void;
+}
+
+type Filtered = Pick<Query, "kind"> & Pick<Selection, "filter">;
+
+/** The codec for a reply with a list of structs in the field `field`. */
+export function listAnswers<Item>(field: string, encodeItem: (item: Item) => Encodable, decodeStruct: (fields: Fields) => Item) {
+  return {
+    encodeAnswer: (found: readonly Item[], query: Filtered): Struct => ({
+      [field]: filteredList(found.map(encodeItem), query),
+    }),
+    decodeAnswer: (fields: Fields): readonly Item[] => structs(fields, field).map(decodeStruct),
+    list: { field, encodeItem, decodeItem: (item: Value): Item => decodeStruct(new Fields(item)) },
+  };
+}
+
+/** An empty list is nil, as Consul writes it, unless a filter was given. */
+export function filteredList(items: readonly Encodable[], query: Filtered): Encodable {
+  return query.filter === undefined || query.filter === "" ? listOrNil(items) : items;
+}
+
+type AnyReadMethod = { readonly [Kind in QueryKind]: ReadMethod<Kind> }[QueryKind];
+
+export function readHandlers(served: HandlerContext, ...methods: readonly AnyReadMethod[]): readonly NamedHandler[] {
+  return methods.map((method) => [method.method, readHandler(served, method)]);
+}
+
+export function readHandler(served: HandlerContext, method: AnyReadMethod): RpcHandler {
+  return (args, call) => answerRead(served, method as unknown as ReadMethod, args, call);
+}
+
+/** The fields of one method's reply, encoded. */
+interface EncodedReply {
+  readonly fields: { readonly [field: string]: Encoded };
+  readonly bytes: number;
+}
+
+/**
+ * Answers a read. The store shares the encoded reply: it is made once per change, however many
+ * agents ask for it or wait for it.
+ */
+async function answerRead(
+  { store, config }: HandlerContext,
+  method: ReadMethod,
+  args: Fields,
+  call: RpcCall,
+): Promise<Encodable> {
+  const { consistency, token, minIndex, wait } = decodeQueryOptions(args);
+  const options: ReadOptions = { consistency, datacenter: requestDatacenter(args), token };
+  const query = method.decode(args, config().datacenter);
+  const { list, encodeLong } = method;
+  const request: SharedRead<QueryKind, EncodedReply> = {
+    key: readKey(query, options, ["rpc", method.method]),
+    query,
+    options,
+    render: (answer) => encodedReply(method.encodeAnswer(answer, query)),
+    ...(encodeLong && { renderLong: (items) => encodedWhole(encodeLong, items) }),
+    ...(list && { renderLong: (items) => encodedList(method, list, query, items) }),
+  };
+  const { meta, rendered } = await store.readShared(request, { minIndex, wait, cancel: call.cancel });
+  const said: ReadMeta = method.withoutIndex === true ? { ...meta, index: 0 } : meta;
+  return method.pack?.(rendered.fields, encodeQueryMeta(said), query) ?? { ...encodeQueryMeta(said), ...rendered.fields };
+}
+
+function encodedReply(fields: Struct): EncodedReply {
+  const encoded = Object.entries(fields).map(([name, value]): [string, Encoded] => [name, new Encoded([encode(value)])]);
+  return measured(Object.fromEntries(encoded));
+}
+
+/** Encodes a long list in turns (see {@link SharedRead.renderLong}). */
+function* encodedList(
+  method: ReadMethod,
+  field: ListField<QueryKind>,
+  query: QueryOf<QueryKind>,
+  items: Iterable<unknown>,
+): Generator<undefined, EncodedReply, undefined> {
+  const { length, list } = yield* encodeList(items as Iterable<never>, field);
+  // An empty list may have to be nil, which `encodeAnswer` decides.
+  return length === 0 ? encodedReply(method.encodeAnswer([], query)) : measured({ [field.field]: list });
+}
+
+/** Encodes the only item of an answer in turns. */
+function* encodedWhole(
+  encodeLong: (answer: never) => Steps<Struct>,
+  items: Iterable<unknown>,
+): Generator<undefined, EncodedReply, undefined> {
+  let reply: EncodedReply | undefined;
+  for (const item of items) {
+    if (item !== undefined) reply = encodedReply(yield* encodeLong(item as never));
+    yield;
+  }
+  assert(reply !== undefined, "a long answer has an item");
+  return reply;
+}
+
+function measured(fields: EncodedReply["fields"]): EncodedReply {
+  let bytes = 0;
+  for (const { pieces } of Object.values(fields)) for (const piece of pieces) bytes += piece.length;
+  return { fields, bytes };
+}

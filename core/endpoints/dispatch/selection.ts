@@ -1,0 +1,68 @@
+/** The fields that select nodes, services and checks. */
+import type { Selection, ServiceSelection } from "../../catalog/model/queries.ts";
+import type { Fields } from "../../codec/fields.ts";
+import { refused } from "./method.ts";
+import { encodeMap, listOrNil, stringMapField, type Struct } from "../wire/values.ts";
+
+/** Encodes the metadata that nodes must have, and the node from which distance counts. */
+export function encodeSelection(selection: Selection, datacenter: string): Struct {
+  return { NodeMetaFilters: encodeMap(selection.nodeMeta), ...encodeSource(selection.near, datacenter) };
+}
+
+/** Encodes the node from which distance counts. `near` is undefined or "" if there is none. */
+export function encodeSource(near: string | undefined, datacenter: string): Struct {
+  const [at, node] = near === undefined || near === "" ? ["", ""] : [datacenter, near];
+  return { Source: { Datacenter: at, Ip: "", Node: node, Segment: "" } };
+}
+
+/**
+ * `datacenter` is that of this server. It does not know distances from nodes of other datacenters,
+ * so it ignores such a node.
+ */
+export function decodeSelection(fields: Fields, datacenter: string): Selection {
+  const source = fields.fields("Source");
+  const near = source.text("Datacenter") === datacenter ? source.text("Node") : "";
+  const nodeMeta = stringMapField(fields, "NodeMetaFilters");
+  return {
+    ...decodeFilter(fields),
+    ...(near === "" ? {} : { near }),
+    ...(nodeMeta === undefined ? {} : { nodeMeta }),
+  };
+}
+
+export function decodeFilter(fields: Fields): Pick<Selection, "filter"> {
+  const filter = fields.text("Filter");
+  return filter === "" ? {} : { filter };
+}
+
+export function encodeServiceSelection(query: ServiceSelection, datacenter: string): Struct {
+  const { service, tags = [], through } = query;
+  return {
+    ...encodeSelection(query, datacenter),
+    Connect: through === "connect",
+    Ingress: through === "ingress",
+    ServiceAddress: "",
+    ServiceName: service,
+    ServiceTag: "",
+    ServiceTags: listOrNil(tags),
+    TagFilter: tags.length > 0,
+  };
+}
+
+/**
+ * Agents before Consul 1.3 send a single tag in `ServiceTag`. If it is set, it replaces the list.
+ */
+export function decodeServiceSelection(fields: Fields, datacenter: string): ServiceSelection {
+  const service = fields.text("ServiceName");
+  if (service === "") throw refused("Must provide service name");
+  const oldTag = fields.text("ServiceTag");
+  const given = fields.texts("ServiceTags");
+  const tags = !fields.flag("TagFilter") ? [] : oldTag === "" ? given : [oldTag];
+  const through = fields.flag("Connect") ? "connect" : fields.flag("Ingress") ? "ingress" : undefined;
+  return {
+    service,
+    ...decodeSelection(fields, datacenter),
+    ...(tags.length === 0 ? {} : { tags }),
+    ...(through === undefined ? {} : { through }),
+  };
+}

@@ -1,0 +1,91 @@
+/** The records of ACLs in msgpack, and the names under which Consul's methods carry them. */
+import {
+  type AclDraft,
+  readDraft,
+  writeDraft,
+  readStruct,
+  type StructReader,
+  type StructWriter,
+  writeStruct,
+} from "../../acl/structs.ts";
+import type { AclRecords, AclTable } from "../../catalog/model/acl-records.ts";
+import type { Indexed } from "../../catalog/model/records.ts";
+import { Fields } from "../../codec/fields.ts";
+import type { Encodable } from "../../codec/msgpack.ts";
+import { emptyBytes, fromBase64, toBase64 } from "../../types/bytes.ts";
+import type { JsonObject } from "../../types/json.ts";
+import {
+  decodeJson,
+  encodeJsonObject,
+  encodeTime,
+  indexField,
+  millisField,
+  nanoseconds,
+  type Struct,
+  structs,
+  timeField,
+} from "./values.ts";
+
+/** `one` begins the names of methods. All are names of fields. */
+export const wireNames = {
+  tokens: { one: "Token", many: "Tokens", id: "TokenID", ids: "AccessorIDs", draft: "ACLToken" },
+  policies: { one: "Policy", many: "Policies", id: "PolicyID", ids: "PolicyIDs", draft: "Policy" },
+  roles: { one: "Role", many: "Roles", id: "RoleID", ids: "RoleIDs", draft: "Role" },
+  authMethods: { one: "AuthMethod", many: "AuthMethods", id: "AuthMethodName", draft: "AuthMethod" },
+  bindingRules: { one: "BindingRule", many: "BindingRules", id: "BindingRuleID", draft: "BindingRule" },
+} as const;
+
+export function encodeAclRecord<Table extends AclTable>(table: Table, record: AclRecords[Table]): Struct {
+  return writeStruct(table, record, wireWriter);
+}
+
+/** Throws `Malformed`. The `secretHash` of a token is "". */
+export function decodeAclRecord<Table extends AclTable>(table: Table, fields: Fields): AclRecords[Table] {
+  return { ...readStruct(table, wireReader(fields)), ...decodeIndexes(fields) } as AclRecords[Table];
+}
+
+export function decodeIndexes(fields: Fields): Indexed {
+  return { createIndex: indexField(fields, "CreateIndex"), modifyIndex: indexField(fields, "ModifyIndex") };
+}
+
+/**
+ * Clients repeat the expiry of a token that they update. Consul's servers compare it to the
+ * nanosecond, which our records lack. So it travels in a field that only our servers compare.
+ */
+export function encodeDraft(draft: AclDraft): Struct {
+  const { ExpirationTime: expiry = null, ...struct } = writeDraft(draft, wireWriter);
+  return { ...struct, [draft.isNew === true || draft.record.id === "" ? "ExpirationTime" : "KeptExpirationTime"]: expiry };
+}
+
+export function decodeDraft(table: AclTable, fields: Fields): AclDraft {
+  const expiry = fields.value("ExpirationTime") ?? fields.value("KeptExpirationTime");
+  return readDraft(table, wireReader(new Fields(new Map(fields.map).set("ExpirationTime", expiry))));
+}
+
+const wireWriter: StructWriter<Encodable> = {
+  time: encodeTime,
+  duration: nanoseconds,
+  json: encodeJsonObject,
+  variableField: "Name",
+  hash(base64) {
+    const decoded = fromBase64(base64);
+    return "bytes" in decoded ? decoded.bytes : null;
+  },
+};
+
+function wireReader(fields: Fields): StructReader {
+  return {
+    text: (name) => fields.text(name),
+    texts: (name) => fields.texts(name),
+    flag: (name) => fields.flag(name),
+    struct: (name) => wireReader(fields.fields(name)),
+    structs: (name) => structs(fields, name).map(wireReader),
+    time(name) {
+      const time = timeField(fields, name);
+      return time && Math.floor(time);
+    },
+    duration: (name) => millisField(fields, name),
+    hash: (name) => toBase64(fields.bytes(name) ?? emptyBytes),
+    json: (name) => decodeJson(fields.fields(name).map) as JsonObject,
+  };
+}

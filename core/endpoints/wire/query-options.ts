@@ -1,0 +1,76 @@
+/** The fields that every read has: options in the request, and meta in the reply. */
+import type { Consistency, ReadMeta } from "../../api/store.ts";
+import type { Fields } from "../../codec/fields.ts";
+import { noPathToDatacenter } from "../../types/errors.ts";
+import type { LogIndex, Millis } from "../../types/ids.ts";
+import { indexField, millisField, nanoseconds, type Struct } from "./values.ts";
+
+/** structs.QueryOptions without the filter, which is part of a query. */
+export interface QueryOptions {
+  readonly consistency: Consistency;
+  readonly token: string;
+  /** 0 if the read does not wait. */
+  readonly minIndex: LogIndex;
+  /** 0 for the server's default. */
+  readonly wait: Millis;
+}
+
+export function encodeQueryOptions(options: QueryOptions, filter = ""): Struct {
+  return {
+    AllowStale: options.consistency === "stale",
+    Filter: filter,
+    MaxAge: 0,
+    MaxQueryTime: nanoseconds(options.wait),
+    MaxStaleDuration: 0,
+    MinQueryIndex: options.minIndex,
+    MustRevalidate: false,
+    RequireConsistent: options.consistency === "consistent",
+    StaleIfError: 0,
+    Token: options.token,
+    UseCache: false,
+  };
+}
+
+/**
+ * If both `AllowStale` and `RequireConsistent` are set, the read is stale. A negative wait counts
+ * as 0.
+ */
+export function decodeQueryOptions(fields: Fields): QueryOptions {
+  const consistent = fields.flag("RequireConsistent");
+  return {
+    consistency: fields.flag("AllowStale") ? "stale" : consistent ? "consistent" : "default",
+    token: fields.text("Token"),
+    minIndex: indexField(fields, "MinQueryIndex"),
+    wait: Math.max(0, millisField(fields, "MaxQueryTime")),
+  };
+}
+
+/** structs.QueryMeta. `ConsistencyLevel` stays empty, as Consul's servers leave it. */
+export function encodeQueryMeta(meta: ReadMeta): Struct {
+  return {
+    ConsistencyLevel: "",
+    Index: meta.index,
+    KnownLeader: meta.knownLeader,
+    LastContact: nanoseconds(meta.lastContact),
+    ...(meta.isFiltered && { ResultsFilteredByACLs: true }),
+  };
+}
+
+export function decodeQueryMeta(fields: Fields): ReadMeta {
+  return {
+    index: indexField(fields, "Index"),
+    knownLeader: fields.flag("KnownLeader"),
+    lastContact: Math.floor(millisField(fields, "LastContact")),
+    ...(fields.flag("ResultsFilteredByACLs") && { isFiltered: true }),
+  };
+}
+
+/**
+ * Returns the datacenter that a request is for. Throws Consul's error if the request names none.
+ * Consul's own clients always name one.
+ */
+export function requestDatacenter(args: Fields): string {
+  const datacenter = args.text("Datacenter");
+  if (datacenter === "") throw noPathToDatacenter();
+  return datacenter;
+}
