@@ -19,7 +19,7 @@ import { isDeletion } from "../../core/catalog/tables/kv-history.ts";
 import type { CheckSince, KvRecord } from "../../core/catalog/model/records.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { type Address, type Clock, formatAddress, type Host, type Runtime } from "../../core/ports/mod.ts";
-import { withTimeout } from "../../core/time/in-time.ts";
+import { withTimeout } from "../../core/time/with-timeout.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { DiscoveryProvider } from "../../plugins/auto-join/extension.ts";

@@ -9,7 +9,7 @@ import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { builtin } from "../node-api/builtin.ts";
 import { isShortage } from "../node-api/go-errors.ts";
-import { removeLeftSocket } from "../node-api/left-socket.ts";
+import { removeLeftSocket } from "../node-api/stale-socket.ts";
 import { closed, listen, type MakeServer, type OpenListener, type Place, placeOf } from "../node-api/listener.ts";
 
 const net = builtin<typeof import("node:net")>("node:net");

@@ -2,8 +2,8 @@
  * `proconsul/edge`: Consul as a Durable Object. docs/edge.md tells how to deploy it.
  *
  *   request ─► /rendezvous/… ─► the rendezvous server, which has tokens of its own
- *          └─► the token ─► sleeper.ts ─► the agent ─► sql-cells.ts    its log, snapshots and files
- *   alarm ─────────────────────┘              └──────► sql-agenda.ts   its deadlines, and the alarm
+ *          └─► the token ─► on-demand-agent.ts ─► the agent ─► sql-cells.ts    its log, snapshots and files
+ *   alarm ─────────────────────┘              └──────► sql-alarms.ts   its deadlines, and the alarm
  *
  * The platform may evict the object at any moment. It holds each answer back until all writes
  * before it are durable, so nothing that a client has seen is lost. settings.ts reads the Worker's
@@ -23,8 +23,8 @@ import { createRuntime } from "../web/runtime.ts";
 import { uncompressed } from "../web/uncompressed.ts";
 import type { ObjectState } from "./platform.ts";
 import { agentDefaults, configOf, type ConsulVariables, tokenOf } from "./settings.ts";
-import { OnDemandAgent } from "./sleeper.ts";
-import { SqlAlarms } from "./sql-agenda.ts";
+import { OnDemandAgent } from "./on-demand-agent.ts";
+import { SqlAlarms } from "./sql-alarms.ts";
 import { sqlCells } from "./sql-cells.ts";
 
 export type { ConsulVariables } from "./settings.ts";

@@ -2,7 +2,7 @@
 import type { AgentLink } from "../../core/connect/mesh/link.ts";
 import { leafPath, Mesh } from "../../core/connect/mesh/mesh.ts";
 import { abortWith, CancelSource } from "../../core/time/cancel-source.ts";
-import { withTimeout } from "../../core/time/in-time.ts";
+import { withTimeout } from "../../core/time/with-timeout.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { ConsulError } from "../client/errors.ts";
 import { createTransport, pathTo, type Transport } from "../client/transport.ts";

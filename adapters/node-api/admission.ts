@@ -1,4 +1,4 @@
-import { FairSemaphore } from "../../core/types/places.ts";
+import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import type { Shortages } from "./shortage.ts";
 
 /**

@@ -1,5 +1,5 @@
 import type { Clock } from "../../core/ports/clock.ts";
-import { PauseAwareClock } from "../../core/time/listening-clock.ts";
+import { PauseAwareClock } from "../../core/time/pause-aware-clock.ts";
 import type { TimeZone } from "../../core/types/time-zone.ts";
 import { PlatformTimer } from "../shared/platform-timer.ts";
 import { localZone } from "./local-zone.ts";

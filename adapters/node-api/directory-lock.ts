@@ -12,7 +12,7 @@
  * container another process may have the same id. So the file also has the time at which the
  * process started, where the system tells it (Linux). Ids from another PID namespace mean nothing
  * here. That is the case for another container, and for this one before it was restarted. Then the
- * beacon decides (beacon.ts). It also decides where Deno's permissions hide other processes.
+ * beacon decides (liveness-socket.ts). It also decides where Deno's permissions hide other processes.
  *
  * If a directory is shared over a network, a living process on another machine cannot be
  * recognised.
@@ -24,7 +24,7 @@ import { directoryInUse } from "../../core/ports/storage.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { utf8 } from "../../core/types/bytes.ts";
-import { canSee, clearBeacon, isLit, openLivenessSocket } from "./beacon.ts";
+import { canSee, clearBeacon, isLit, openLivenessSocket } from "./liveness-socket.ts";
 import { closing, type FileSystem, openFile, storageFailed } from "./file-system.ts";
 import { errnoOf } from "./go-errors.ts";
 import { ifReadable, isGranted, optionalText } from "./permissions.ts";

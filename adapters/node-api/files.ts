@@ -11,7 +11,7 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { unfinishedSuffix } from "../shared/directory.ts";
 import { checkedFileName } from "../shared/file-name.ts";
-import { isBeaconName } from "./beacon.ts";
+import { isBeaconName } from "./liveness-socket.ts";
 import {
   closing,
   type FileHandle,

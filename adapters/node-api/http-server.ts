@@ -13,7 +13,7 @@ import { builtin } from "./builtin.ts";
 import { type AdmittedClient, Clients } from "./http-connection/clients.ts";
 import { type ConnectionOwner, HttpConnection } from "./http-connection/http-connection.ts";
 import { answerByFetch } from "./http-connection/fetch.ts";
-import { removeLeftSocket } from "./left-socket.ts";
+import { removeLeftSocket } from "./stale-socket.ts";
 import { type Listener, type OpenListener, openListener } from "./listener.ts";
 import { keepAliveDelay } from "./streams.ts";
 import { HttpsHandshakes } from "./https-handshake.ts";

@@ -9,7 +9,7 @@ import {
   UnauthenticatedSlots,
   unauthenticatedShare,
   TimeBudget,
-} from "../../core/time/strangers.ts";
+} from "../../core/time/unauthenticated.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { handshake, handshakeTimeoutOf } from "./tls.ts";

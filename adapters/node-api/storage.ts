@@ -2,7 +2,7 @@
  * All durable data, below one data directory. It uses node:fs, which Node, Bun and Deno share.
  *
  *   DATA/proconsul.lock             the process that uses the directory: directory-lock.ts
- *   DATA/proconsul.*.alive          a socket that shows that this process is alive: beacon.ts
+ *   DATA/proconsul.*.alive          a socket that shows that this process is alive: liveness-socket.ts
  *   DATA/proconsul.version          the format of all the rest: adapters/shared/data-format.ts
  *   DATA/raft/wal/*.wal             the log, the term and the vote: adapters/shared/raft-store.ts
  *   DATA/raft/snapshots/*.snap      the newest two snapshots: adapters/shared/snapshot-files.ts

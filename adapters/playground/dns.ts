@@ -1,7 +1,7 @@
 /** The real DNS plugin, on a socket that exists only in the page. */
 import type { Plugin } from "../../core/plugin/plugin.ts";
 import type { Address, Clock, Datagrams, Packet, Streams } from "../../core/ports/mod.ts";
-import { withTimeout } from "../../core/time/in-time.ts";
+import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { dnsPlugin } from "../../plugins/dns/plugin.ts";

@@ -13,7 +13,7 @@ import { createFileWatch } from "../shared/file-watch.ts";
 import { createHttpClient } from "../shared/http-client.ts";
 import { createTelemetry, type LogSink, type MetricsReader, type RootLogger } from "../shared/telemetry.ts";
 import { SimDisk } from "./disk.ts";
-import type { SimContext, Machine } from "./ground.ts";
+import type { SimContext, Machine } from "./context.ts";
 import type { Network } from "./network.ts";
 import { createSimCrypto } from "./crypto.ts";
 

@@ -4,7 +4,7 @@ import { below, between, type Random } from "../../core/ports/random.ts";
 import type { StreamListener, Streams } from "../../core/ports/streams.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { SimContext, Machine } from "./ground.ts";
+import type { SimContext, Machine } from "./context.ts";
 import { connectPair, type SimStream } from "./stream.ts";
 
 /** Fault parameters, drawn at random for each seed. Rates are per mille of packets. */

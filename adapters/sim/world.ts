@@ -14,7 +14,7 @@ import type { Random } from "../../core/ports/random.ts";
 import { createRandom, seedOf } from "../shared/random.ts";
 import { type Event, EventQueue } from "./event-queue.ts";
 import { type HostOptions, SimHost } from "./host.ts";
-import type { SimContext } from "./ground.ts";
+import type { SimContext } from "./context.ts";
 import { Network } from "./network.ts";
 import { takeTurns } from "./turns.ts";
 

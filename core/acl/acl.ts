@@ -12,7 +12,7 @@
  * - Two `Authorizer` with the same `id` decide alike, so their callers may share answers.
  * - Errors, logs and metrics name a token by its accessor, never by its secret.
  *
- *   access.ts   permissions and decisions      denial.ts   the errors      secrets.ts   hashing
+ *   authorizer.ts   permissions and decisions      denial.ts   the errors      secrets.ts   hashing
  *   rules.ts    text to rules                  rule-text.ts   rules to text
  *   grants.ts   the rules of a token           templates.ts   identities and templated policies
  *   compile.ts  rules to an Access             rule-index.ts  the rule for a name      tokens.ts   new tokens
@@ -20,7 +20,7 @@
  *   denials.ts  the latest denials, for `consul acl suggest`
  */
 import type { Grants } from "../catalog/model/acl-records.ts";
-import { type Authorizer, unrestricted } from "./access.ts";
+import { type Authorizer, unrestricted } from "./authorizer.ts";
 
 /** The sender of a request, after its secret was resolved. It holds for that request only. */
 export interface Caller {

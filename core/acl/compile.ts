@@ -11,7 +11,7 @@ import {
   type Resource,
   type Rule,
   resources,
-} from "./access.ts";
+} from "./authorizer.ts";
 import { permits, RuleIndex } from "./rule-index.ts";
 
 /** Neither the order of the rules nor their repetition changes the result or its `id`. */

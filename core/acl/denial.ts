@@ -1,7 +1,7 @@
 /** The errors of access control. Clients and real agents recognise them by their first words. */
 import { goQuote } from "../go/text.ts";
 import { AgentError } from "../types/errors.ts";
-import type { Permission } from "./access.ts";
+import type { Permission } from "./authorizer.ts";
 import { anonymous } from "./acl.ts";
 
 /**

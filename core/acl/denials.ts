@@ -2,7 +2,7 @@
 import type { Clock } from "../ports/clock.ts";
 import { BoundedMap } from "../types/bounded-map.ts";
 import type { Millis } from "../types/ids.ts";
-import { hasNames, type Permission } from "./access.ts";
+import { hasNames, type Permission } from "./authorizer.ts";
 
 /** Each token has its own room, so that a noisy one cannot push out the denials of the others. */
 const tokensMax = 128;

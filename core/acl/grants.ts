@@ -2,7 +2,7 @@
 import type { Grants, PolicyRecord, RuleSources, TokenRecord } from "../catalog/model/acl-records.ts";
 import { AgentError } from "../types/errors.ts";
 import { type Steps, visitAll } from "../types/steps.ts";
-import { hasNames, type Rule, resources } from "./access.ts";
+import { hasNames, type Rule, resources } from "./authorizer.ts";
 import { parseRules, type Syntax } from "./rules.ts";
 import { templates } from "./templates.ts";
 

@@ -2,7 +2,7 @@
  * The permissions for everything that a server does outside its store. The agent's API and the
  * server port both demand them.
  */
-import type { Permission } from "./access.ts";
+import type { Permission } from "./authorizer.ts";
 
 const operatorWrite: Permission = { resource: "operator", action: "write" };
 const keyringRead: Permission = { resource: "keyring", action: "read" };

@@ -1,6 +1,6 @@
 /** Finds the rule for a name among the merged rules of one resource, without allocating. */
 import { type Steps, visitAll } from "../types/steps.ts";
-import type { Action, Rule } from "./access.ts";
+import type { Action, Rule } from "./authorizer.ts";
 
 /** "write" includes "list", which includes "read". */
 export function permits({ level }: Rule, action: Action): boolean {

@@ -1,6 +1,6 @@
 /** Writes rules as HCL, for people to read and to paste into a policy. */
 import { goQuote } from "../go/text.ts";
-import { hasNames, type Rule } from "./access.ts";
+import { hasNames, type Rule } from "./authorizer.ts";
 import { subjectOf } from "./compile.ts";
 
 /** One line for each merged rule. A rule about intentions joins that of its service. */

@@ -18,7 +18,7 @@ import type { HclPosition, HclToken } from "../hcl/scanner.ts";
 import { AgentError } from "../types/errors.ts";
 import { type Steps, visitAll } from "../types/steps.ts";
 import { policyCharactersMax } from "../types/work-limits.ts";
-import { plainResources, type Resource, type Rule } from "./access.ts";
+import { plainResources, type Resource, type Rule } from "./authorizer.ts";
 
 /** The resources that are written as blocks, each with the Go type that Consul's errors print. */
 const goTypes = {

@@ -1,5 +1,5 @@
 /** The permissions to register a service, with an agent or in the catalog. */
-import type { Permission } from "./access.ts";
+import type { Permission } from "./authorizer.ts";
 import type { ServiceFields } from "../catalog/model/records.ts";
 import { connectName } from "../catalog/tables/tables.ts";
 

@@ -1,6 +1,6 @@
 /** The built-in templated policies. Service and node identities are the first two of them. */
 import { goQuote } from "../go/text.ts";
-import type { Resource, Rule } from "./access.ts";
+import type { Resource, Rule } from "./authorizer.ts";
 
 export interface Template {
   readonly description: string;

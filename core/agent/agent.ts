@@ -17,7 +17,7 @@
  * this same file.
  */
 import { pauseAwareClock } from "../ports/clock.ts";
-import { withTimeout } from "../time/in-time.ts";
+import { withTimeout } from "../time/with-timeout.ts";
 import type { StringMap } from "../types/json.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import { keyOfField, planReload } from "../config/reload.ts";
@@ -37,7 +37,7 @@ import type { Clock, Logger, LogLevel, MetricTap, Runtime, Storage } from "../po
 import { AgentTls } from "../tls/tls.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { exposureWarning, missingTokenWarning } from "./exposure.ts";
+import { exposureWarning, missingTokenWarning } from "./security-warnings.ts";
 import { AgentMetrics, metricsSettings } from "./metrics.ts";
 import { AntiEntropy } from "./local/anti-entropy.ts";
 import { AgentCache } from "./cache/cache.ts";
@@ -47,7 +47,7 @@ import { CentralConfig } from "./local/central-config.ts";
 import { CoordinateSender } from "./local/coordinate.ts";
 import { Events } from "./events/events.ts";
 import { Denials } from "../acl/denials.ts";
-import { agentAcl } from "./guard/acl.ts";
+import { agentAcl } from "./acl/acl.ts";
 import { AgentStore } from "./store.ts";
 import { LocalState } from "./local/local.ts";
 import { createPersisted, type Persisted } from "./local/persisted.ts";

@@ -27,7 +27,7 @@ export { keepFront } from "./checks/output.ts";
 
 // The token of a request that is no matter of the store.
 export { admit } from "../api/admit.ts";
-export { tokenForRemote } from "../api/elsewhere.ts";
+export { tokenForRemote } from "../api/remote-datacenter.ts";
 
 // The structs that RPC methods share.
 export { encodeList } from "../codec/msgpack.ts";
@@ -56,7 +56,7 @@ export { ownTokenCall } from "../endpoints/acl-resolve.ts";
 export { decodeAclRecord, decodeDraft, decodeIndexes, encodeAclRecord, encodeDraft, wireNames } from "../endpoints/wire/acl.ts";
 
 // ACL records, and how their rules are compiled.
-export { type Action, hasNames, resources, type Rule } from "../acl/access.ts";
+export { type Action, hasNames, resources, type Rule } from "../acl/authorizer.ts";
 export { anonymous, readOnlyPolicyId } from "../acl/acl.ts";
 export { mergeRules, subjectOf, withImpliedIntentions } from "../acl/compile.ts";
 export { unknownToken } from "../acl/denial.ts";
@@ -70,7 +70,7 @@ export { type AclDraft, readDraft, type StructReader, type StructWriter, writeSt
 export { isIdentityName, type Template, templateFault, templates } from "../acl/templates.ts";
 export { type AgentIdentity, agentTokenAccessor, hashed, newAgentToken, newToken } from "../acl/tokens.ts";
 export { translateRules } from "../acl/translate.ts";
-export { Callers, hasExpired } from "./guard/callers.ts";
+export { Callers, hasExpired } from "./acl/callers.ts";
 export {
   type AclCommand,
   type AclFields,

@@ -8,7 +8,7 @@ import type { AclConfig, AgentTokenKind } from "../config/acl.ts";
 import type { FileStore, Logger } from "../ports/mod.ts";
 import { type Bytes, text, utf8 } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
-import { isRecovery } from "./guard/acl.ts";
+import { isRecovery } from "./acl/acl.ts";
 
 export interface AgentTokensOptions {
   readonly config: () => AclConfig;

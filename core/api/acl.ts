@@ -1,5 +1,5 @@
 /** The rights of callers, and the tokens with which the agent itself calls. */
-import type { Permission } from "../acl/access.ts";
+import type { Permission } from "../acl/authorizer.ts";
 import { anybody, type Caller } from "../acl/acl.ts";
 import type { AgentTokenKind } from "../config/acl.ts";
 import { abortWith, CancelSource } from "../time/cancel-source.ts";

@@ -1,7 +1,7 @@
 /** Admits a request for something that only servers do, and that is no matter of the store. */
-import type { Permission } from "../acl/access.ts";
+import type { Permission } from "../acl/authorizer.ts";
 import type { AgentApi } from "./agent.ts";
-import { tokenForRemote } from "./elsewhere.ts";
+import { tokenForRemote } from "./remote-datacenter.ts";
 import type { WriteOptions } from "./store.ts";
 
 export type Admitter = Pick<AgentApi, "acl" | "tokens" | "config">;

@@ -7,7 +7,7 @@
  *   local.ts     this agent's own services and checks
  *   cluster.ts   members, joining, leaving, the leader
  *   acl.ts       the rights of callers, and the agent's own tokens
- *   admit.ts · local-access.ts · elsewhere.ts   the checks of tokens outside the store
+ *   admit.ts · local-access.ts · remote-datacenter.ts   the checks of tokens outside the store
  *   prepared-queries.ts   the rules of prepared queries
  *   changes.ts   the stream of changes
  *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts

@@ -2,7 +2,7 @@
  * The permissions for an agent's own services and checks. `LocalApi` trusts its callers, so the
  * HTTP API and repairs demand these first.
  */
-import type { Permission } from "../acl/access.ts";
+import type { Permission } from "../acl/authorizer.ts";
 import type { Caller } from "../acl/acl.ts";
 import { permissionsForService } from "../acl/services.ts";
 import { reservedFor } from "../catalog/model/check-ids.ts";

@@ -12,7 +12,7 @@ import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 
 export const frameType = {
-  /** The first frame in both directions. Its body is CBOR; see greeting.ts. */
+  /** The first frame in both directions. Its body is CBOR; see handshake.ts. */
   hello: 0,
   /** A message. The servers agree on its content, not this folder. */
   message: 1,
@@ -24,7 +24,7 @@ export const frameType = {
   failure: 4,
   /** Asks whether the other side is there. Empty. */
   ping: 5,
-  /** The sender's report, in CBOR; see greeting.ts. It may also come unasked. */
+  /** The sender's report, in CBOR; see handshake.ts. It may also come unasked. */
   pong: 6,
 } as const;
 

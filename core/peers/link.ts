@@ -21,7 +21,7 @@ import type { Bytes } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis, NodeId } from "../types/ids.ts";
 import { encodeFrame, FrameReader, frameType, Outbox, takeNumber } from "./frames.ts";
-import { decodeFailure, decodePong, greet, type Hello, type ServerStatus, sendBytesMax } from "./greeting.ts";
+import { decodeFailure, decodePong, greet, type Hello, type ServerStatus, sendBytesMax } from "./handshake.ts";
 
 const dialTimeout: Millis = 10_000;
 /** How long {@link Link.ping} waits. It is shorter than the time that a handshake may take. */

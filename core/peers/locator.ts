@@ -20,7 +20,7 @@ import type { ByteStream } from "../ports/streams.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { FrameReader } from "./frames.ts";
-import { greet, type Hello, type ServerStatus } from "./greeting.ts";
+import { greet, type Hello, type ServerStatus } from "./handshake.ts";
 import { Link, type LinkOptions } from "./link.ts";
 
 const probeTimeout: Millis = 5000;

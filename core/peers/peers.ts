@@ -6,7 +6,7 @@
  *   this server ◄──────── answers, pongs ──────────────┘          and the other way round on a second connection
  *
  *   link.ts      the connection to one other server      locator.ts     at which address it ends
- *   frames.ts    what travels on it              greeting.ts    what both sides say first
+ *   frames.ts    what travels on it              handshake.ts    what both sides say first
  *
  * Messages, requests and answers are bytes here; core/agent/server says what they mean. Messages
  * may be lost. A request is answered at most once; one that was not sent rejects with
@@ -37,7 +37,7 @@ import {
   protocolVersion,
   type ServerStatus,
   sendBytesMax,
-} from "./greeting.ts";
+} from "./handshake.ts";
 import { type Link, pingInterval } from "./link.ts";
 import { type Location, Locator } from "./locator.ts";
 

@@ -23,7 +23,7 @@ export type * from "../api/keyring.ts";
 export type * from "../api/local.ts";
 export * from "../api/repair.ts";
 export type * from "../api/store.ts";
-export type { Authorizer, Permission } from "../acl/access.ts";
+export type { Authorizer, Permission } from "../acl/authorizer.ts";
 export type { Caller } from "../acl/acl.ts";
 export type { AgentConfig } from "../config/config.ts";
 
@@ -46,7 +46,7 @@ export { pause } from "../ports/clock.ts";
 export { uuid } from "../ports/mod.ts";
 export { shuffle } from "../ports/random.ts";
 export { CancelSource } from "../time/cancel-source.ts";
-export { withTimeout } from "../time/in-time.ts";
+export { withTimeout } from "../time/with-timeout.ts";
 
 // Long work in short turns, so that other requests do not wait for it.
 export { inTurns } from "../time/turns.ts";
@@ -83,7 +83,7 @@ export type { EpochMillis, LogIndex, Millis, NodeId } from "../types/ids.ts";
 export type { Json, JsonObject, StringMap } from "../types/json.ts";
 
 // Long work in turns, and limits on the work that a caller may cause.
-export { type Charge, unauthenticatedShare, TimeBudget } from "../time/strangers.ts";
+export { type Charge, unauthenticatedShare, TimeBudget } from "../time/unauthenticated.ts";
 export { Turns } from "../time/turns.ts";
 export { filterBudget } from "../types/budget.ts";
 export { filtered, type Steps, visitAll } from "../types/steps.ts";
@@ -104,5 +104,5 @@ export { BoundedMap } from "../types/bounded-map.ts";
 export { compareAsUtf8 } from "../types/bytes.ts";
 export { clientGone } from "../types/cancel.ts";
 export { oneLine } from "../types/one-line.ts";
-export { FairSemaphore } from "../types/places.ts";
+export { FairSemaphore } from "../types/fair-semaphore.ts";
 export { collected } from "../types/steps.ts";

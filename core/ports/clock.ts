@@ -18,7 +18,7 @@ export interface Clock {
   after(delay: Millis, fire: () => void): Timer;
   /**
    * A clock that does not count the time for which this process was paused
-   * (core/time/listening-clock.ts). Left out: the process never does.
+   * (core/time/pause-aware-clock.ts). Left out: the process never does.
    */
   readonly listening?: Clock;
   /**

@@ -2,7 +2,7 @@
  * Every port in one list. A runtime implements them, and they are the only access that core and
  * plugins have to the outside.
  */
-import type { Alarms } from "./agenda.ts";
+import type { Alarms } from "./alarms.ts";
 import type { Certificates } from "./certificates.ts";
 import type { Compression } from "./compression.ts";
 import type { Clock } from "./clock.ts";
@@ -18,7 +18,7 @@ import type { Storage } from "./storage.ts";
 import type { Streams, Tls } from "./streams.ts";
 import type { LogFollow, Logger, Metrics } from "./telemetry.ts";
 
-export type { Alarms } from "./agenda.ts";
+export type { Alarms } from "./alarms.ts";
 export type { Clock, Timer } from "./clock.ts";
 export type { Crypto } from "./crypto.ts";
 export { uuid } from "./crypto.ts";

@@ -7,7 +7,7 @@ import { ValueReader } from "../codec/value-stream.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
-import { withTimeout } from "../time/in-time.ts";
+import { withTimeout } from "../time/with-timeout.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, type ErrorCode, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";

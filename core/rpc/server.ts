@@ -19,15 +19,15 @@ import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { FairSemaphore } from "../types/places.ts";
+import { FairSemaphore } from "../types/fair-semaphore.ts";
 import { CancelSource } from "../time/cancel-source.ts";
-import { withTimeout } from "../time/in-time.ts";
+import { withTimeout } from "../time/with-timeout.ts";
 import { meteredHandshake } from "../time/metered-handshake.ts";
-import { handshakeCost, slotsWithin, UnauthenticatedSlots, unauthenticatedShare, TimeBudget } from "../time/strangers.ts";
+import { handshakeCost, slotsWithin, UnauthenticatedSlots, unauthenticatedShare, TimeBudget } from "../time/unauthenticated.ts";
 import { SharedTurns } from "../time/turns.ts";
 import { encodeResponse, type RpcRequest, readRequest } from "./codec.ts";
 import { firstByte, readFirstByte } from "./first-byte.ts";
-import type { AcceptedConnection, TlsAcceptor } from "./gate.ts";
+import type { AcceptedConnection, TlsAcceptor } from "./tls-acceptor.ts";
 import { YamuxSession } from "./yamux.ts";
 
 /**

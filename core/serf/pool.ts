@@ -19,7 +19,7 @@ import { type SwimMeasure, SwimMetrics } from "../swim/metrics.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { mapConcurrently } from "../time/abreast.ts";
+import { mapConcurrently } from "../time/map-concurrently.ts";
 import { type CallOutcome, Calls } from "./calls.ts";
 import { consulVersion, serfDefaults, type SerfConfig } from "./config.ts";
 import { encodeKeyRequest, type KeyOperation, keyQueries, type KeySummary, summarise } from "./keys.ts";

@@ -32,7 +32,7 @@ import { type GossipMachine, type OutgoingPacket, type StreamRequest, SwimMachin
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { Reaper } from "./caretaker.ts";
+import { Reaper } from "./reaper.ts";
 import type { SerfConfig } from "./config.ts";
 import { CoordinateClient, distance } from "./coordinates.ts";
 import { EventRing } from "./events.ts";

@@ -7,7 +7,7 @@
 import type { ByteStream } from "../ports/streams.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
-import type { Charge } from "./strangers.ts";
+import type { Charge } from "./unauthenticated.ts";
 
 /** This holds a ClientHello and eight certificates with RSA keys of 4,096 bits. */
 const handshakeBytesMax = 16 * 1024;

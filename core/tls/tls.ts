@@ -13,7 +13,7 @@ import type { AgentConfig } from "../config/config.ts";
 import type { TlsConfig } from "../config/tls.ts";
 import type { ByteStream, Logger, Runtime, SecureStream, Streams, Tls, TlsOptions } from "../ports/mod.ts";
 import { firstByte } from "../rpc/first-byte.ts";
-import type { TlsAcceptor } from "../rpc/gate.ts";
+import type { TlsAcceptor } from "../rpc/tls-acceptor.ts";
 import { AgentError, assert, messageOf } from "../types/errors.ts";
 import { sameData } from "../types/same.ts";
 import { Expiry } from "./expiry.ts";

@@ -6,7 +6,7 @@
  *
  *   requests.ts   what can be asked       records.ts        look-ups and built-in records
  *   login/        verifies credentials    leader/           built-in records, expiry, replication
- *   advice.ts     explain and suggest     questions.ts      their shapes
+ *   explain.ts     explain and suggest     questions.ts      their shapes
  *   legacy.ts     tokens of Consul 1.3    server-token.ts   a server's own agent token
  */
 import { leaderRoutines, type Rpc, rpcMethods, type ServerContext } from "../../core/agent/extension.ts";

@@ -25,7 +25,7 @@ import {
 import type { AgentApi, ExtensionPoint, Plugin, PluginContext } from "../../core/plugin/mod.ts";
 import { type ApiContext, apiContext, httpRoutes, type Route } from "../http/extension.ts";
 import { setUpAutoEncrypt } from "./auto-encrypt.ts";
-import { CaProvider } from "./ca/authority.ts";
+import { CaProvider } from "./ca/provider.ts";
 import { Ca } from "./ca/ca.ts";
 import { CaRoutine } from "./ca/leader.ts";
 import { type CaApi, caMethods, remoteCa } from "./ca/rpc.ts";

@@ -17,7 +17,7 @@ import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { failedWith, messageOf } from "../../core/types/errors.ts";
 import type { Steps } from "../../core/types/steps.ts";
-import { type MaybePromise, then } from "./eventually.ts";
+import { type MaybePromise, then } from "./maybe-promise.ts";
 import { encodedMeta, ServiceView } from "./instances.ts";
 import type { ServiceTarget } from "./names.ts";
 import type { Settings } from "./settings.ts";

@@ -12,7 +12,7 @@ import { type Bytes, toHex } from "../../core/types/bytes.ts";
 import { finish, rowsBetweenPauses, type Steps } from "../../core/types/steps.ts";
 import { shortRowsMax } from "../../core/types/work-limits.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
-import { type MaybePromise, then } from "./eventually.ts";
+import { type MaybePromise, then } from "./maybe-promise.ts";
 import { encodeTxt, nameFits } from "./message.ts";
 import { addressRecord, type DnsRecord, metaTexts, type Owner, recordTypes, wantsAddress } from "./records.ts";
 import type { Settings } from "./settings.ts";

@@ -14,7 +14,7 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, unreachable } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";
 import { CatalogReads, type CatalogReadsOptions, isOwn } from "./catalog-reads.ts";
-import { type MaybePromise, then } from "./eventually.ts";
+import { type MaybePromise, then } from "./maybe-promise.ts";
 import {
   alias,
   bareName,

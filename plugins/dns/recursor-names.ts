@@ -4,7 +4,7 @@
  */
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import type { Clock, Streams } from "../../core/ports/mod.ts";
-import { withTimeout } from "../../core/time/in-time.ts";
+import { withTimeout } from "../../core/time/with-timeout.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 

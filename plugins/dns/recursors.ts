@@ -8,7 +8,7 @@ import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { type Logger, type Metrics, type Random, shuffle, type Streams } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
-import { FairSemaphore } from "../../core/types/places.ts";
+import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import { decodeUpstream, type DnsQuery, questionText } from "./message.ts";
 import { RecursorNames } from "./recursor-names.ts";
 import { type DnsRecord, rcodes } from "./records.ts";

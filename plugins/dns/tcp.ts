@@ -7,10 +7,10 @@
 import type { ByteStream, Clock, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { FairSemaphore } from "../../core/types/places.ts";
+import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import { type FrameReader, framed, readFrame, takeFrame } from "../../core/dns/frames.ts";
 import { headerBytes } from "../../core/dns/packets.ts";
-import { handshakeCost, slotsWithin, publicShare, UnauthenticatedSlots, TimeBudget } from "../../core/time/strangers.ts";
+import { handshakeCost, slotsWithin, publicShare, UnauthenticatedSlots, TimeBudget } from "../../core/time/unauthenticated.ts";
 import { SharedTurns } from "../../core/time/turns.ts";
 
 /** The maximum number of open connections. A further one takes the place of an old one. */

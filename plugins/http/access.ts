@@ -1,5 +1,5 @@
 /** Checks the token of a request against what its route needs. */
-import type { Permission } from "../../core/acl/access.ts";
+import type { Permission } from "../../core/acl/authorizer.ts";
 import { anonymous, type Caller } from "../../core/acl/acl.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import { checkPermission } from "../../core/api/local-access.ts";

@@ -27,7 +27,7 @@ import { httpRoutes, innerApi, type Route } from "./route.ts";
 import { redact } from "./log.ts";
 import { refuseForeignPage } from "./origin.ts";
 import { apiRoutes } from "./routes/all.ts";
-import { missingPluginRoutes } from "./routes/left-out.ts";
+import { missingPluginRoutes } from "./routes/unsupported.ts";
 import { httpMiddleware, withMiddleware } from "./hono.ts";
 
 /**

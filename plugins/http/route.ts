@@ -1,5 +1,5 @@
 /** Requests, replies and routes, and the extension points of the HTTP plugin. */
-import type { Permission } from "../../core/acl/access.ts";
+import type { Permission } from "../../core/acl/authorizer.ts";
 import type { ExtensionPoint } from "../../core/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";

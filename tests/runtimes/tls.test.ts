@@ -11,7 +11,7 @@ import type { Agent } from "../../core/agent/agent.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { readFrame, writeFrame } from "../../core/dns/frames.ts";
 import { encodeFrame, FrameReader, frameType } from "../../core/peers/frames.ts";
-import { encodeHello, protocolVersion } from "../../core/peers/greeting.ts";
+import { encodeHello, protocolVersion } from "../../core/peers/handshake.ts";
 import type { Credential } from "../../core/ports/certificates.ts";
 import { type Address, type ByteStream, formatAddress, type TlsOptions } from "../../core/ports/mod.ts";
 import { callOnce } from "../../core/rpc/client.ts";

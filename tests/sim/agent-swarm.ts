@@ -4,7 +4,7 @@
  * slower than the network, so that a group decides before one of its servers knows. The answers to
  * the clients must be linearizable, and a reader of changes must see each write once.
  */
-import { History, type KeyOutput } from "../../adapters/sim/judges/history.ts";
+import { History, type KeyOutput } from "../../adapters/sim/checkers/history.ts";
 import type { SimHost } from "../../adapters/sim/host.ts";
 import { World } from "../../adapters/sim/world.ts";
 import { Agent, type AgentDependencies } from "../../core/agent/agent.ts";

@@ -3,7 +3,7 @@
  * connections, and disks lose data that was not durable. Keys are written through any agent, and a
  * crash loses none of them.
  */
-import { describeOperation } from "../../adapters/sim/judges/history.ts";
+import { describeOperation } from "../../adapters/sim/checkers/history.ts";
 import type { SimHost } from "../../adapters/sim/host.ts";
 import { World } from "../../adapters/sim/world.ts";
 import type { Agent } from "../../core/agent/agent.ts";

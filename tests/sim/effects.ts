@@ -10,8 +10,8 @@ import type { Command, TxnKvVerb, TxnOp } from "../../core/catalog/model/command
 import { completeCa } from "../../core/catalog/apply/connect-ca.ts";
 import { restoreChunkBytesMax } from "../../core/catalog/snapshot/restore.ts";
 import { txnOpsMax } from "../../core/catalog/apply/txn.ts";
-import { encodeCommand, StateMachine } from "../../core/agent/server/state-machine.ts";
-import { StoreMetrics } from "../../core/agent/server/store-metrics.ts";
+import { encodeCommand, StateMachine } from "../../core/agent/server/raft/fsm.ts";
+import { StoreMetrics } from "../../core/agent/server/raft/store-metrics.ts";
 import { endOf } from "../../core/connect/intentions.ts";
 import { entryCommand } from "../../core/raft/messages.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../core/types/bytes.ts";

@@ -13,7 +13,7 @@ import type { WalBatch } from "../../adapters/shared/wal-batch.ts";
 import { type FileStep, WalLog, type WalOpened } from "../../adapters/shared/wal-log.ts";
 import { markName } from "../../adapters/shared/wal-mark.ts";
 import { SimFiles, sectorBytes } from "../../adapters/sim/files.ts";
-import { Violation } from "../../adapters/sim/judges/violation.ts";
+import { Violation } from "../../adapters/sim/checkers/violation.ts";
 import { crc32 } from "../../core/codec/checksums.ts";
 import { below, type Random } from "../../core/ports/random.ts";
 import type { LogEntry } from "../../core/ports/storage.ts";

@@ -1,6 +1,6 @@
 /** Only long runs search for planted errors. This test keeps their lists in step with the code. */
 import { assert, it } from "../support/harness.ts";
-import { foundingMutations } from "./founding-mutants.ts";
+import { foundingMutations } from "./bootstrap-mutants.ts";
 import { gossipMutations } from "./gossip-mutants.ts";
 import {
   agentMutations,

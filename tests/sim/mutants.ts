@@ -455,19 +455,19 @@ export const driverMutations: readonly Mutation[] = [
 export const agentMutations: readonly Mutation[] = [
   one(
     "a lease read does not wait for what is committed",
-    "core/agent/server/freshness.ts",
+    "core/agent/server/read-barrier.ts",
     "return group.leaseValid() && hasApplied(group);",
     "return group.leaseValid();",
   ),
   one(
     "a follower reads without asking its leader",
-    "core/agent/server/freshness.ts",
+    "core/agent/server/read-barrier.ts",
     "if (this.mayAnswerNow(consistency)) {\n",
     'if (consistency === "default" || this.mayAnswerNow(consistency)) {\n',
   ),
   one(
     "a follower does not wait for the index it was told",
-    "core/agent/server/freshness.ts",
+    "core/agent/server/read-barrier.ts",
     "await group.whenApplied(checkedInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);",
     "checkedInteger(index);",
   ),
@@ -484,7 +484,7 @@ export const identityMutations: readonly Mutation[] = [
     "",
   ),
   one("the catalog believes gossip", "core/agent/leader/reconcile.ts", "if (this.#postpone({ member, reaped })) return;", ""),
-  one("a clone may register", "core/agent/server/group.ts", "this.#identities?.refusalOf(command)", "undefined"),
+  one("a clone may register", "core/agent/server/raft/raft-node.ts", "this.#identities?.refusalOf(command)", "undefined"),
   one("a client drops a server that answers", "core/agent/client/server-list.ts", "isDue() && (await ping(server))", "false"),
 ];
 

@@ -2,7 +2,7 @@
  * Tests the simulator's simple model of the catalog in situations that random histories rarely
  * reach.
  */
-import { NaiveStore } from "../../adapters/sim/judges/naive-store.ts";
+import { NaiveStore } from "../../adapters/sim/checkers/naive-store.ts";
 import { Catalog } from "../../core/catalog/catalog.ts";
 import type { Command } from "../../core/catalog/model/commands.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";

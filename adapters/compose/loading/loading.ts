@@ -5,7 +5,7 @@
  *   trust.ts      refuses a file that another user could have written or chosen
  *   forms.ts      turns the default export into a plugin
  *   guard.ts      keeps the failures of its setup, start, listeners and stop from the agent
- *   strays.ts     does the same for errors that nobody catches
+ *   uncaught.ts     does the same for errors that nobody catches
  *
  * A mistake in the configuration is an error, like any other there: a missing file, an unsafe one,
  * a wrong section. A mistake in a plugin's code is reported, and the agent goes on without it.
@@ -13,13 +13,13 @@
 import type { PluginEntry } from "../../../core/config/plugins.ts";
 import { type AnyPlugin, requireCapabilities } from "../../../core/plugin/host.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
-import { withTimeout } from "../../../core/time/in-time.ts";
+import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { asPlugin } from "./forms.ts";
 import { describe, guarded, reporter } from "./guard.ts";
 import { findModule, importDefault } from "./modules.ts";
-import { catchUncaught } from "./strays.ts";
+import { catchUncaught } from "./uncaught.ts";
 import { trustedPath } from "./trust.ts";
 
 const importTimeMax: Millis = 15_000;

@@ -3,7 +3,7 @@ import { lstat, readFile, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { PluginEntry } from "../../../core/config/plugins.ts";
-import { filesOf } from "./strays.ts";
+import { filesOf } from "./uncaught.ts";
 import { trustedPath } from "./trust.ts";
 
 /** Gives an absolute path. A name without "./" is a file or, failing that, a package. */

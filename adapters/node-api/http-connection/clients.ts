@@ -1,6 +1,6 @@
 import { type ByteAllowance, ByteBudget } from "../../../core/codec/byte-budget.ts";
 import type { Address } from "../../../core/ports/net.ts";
-import type { FairSemaphore } from "../../../core/types/places.ts";
+import type { FairSemaphore } from "../../../core/types/fair-semaphore.ts";
 import type { Client } from "./http-connection.ts";
 
 /**

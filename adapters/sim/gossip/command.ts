@@ -7,7 +7,7 @@ import { type Layer, nameOf } from "./host.ts";
 import { poolOf, withStallSensor } from "./experiments.ts";
 import { runGossipSeed } from "./swarm.ts";
 import { fullSize, render, smallSize, tables } from "./tables.ts";
-import { Violation } from "../judges/violation.ts";
+import { Violation } from "../checkers/violation.ts";
 
 const usage = `usage: simulate --gossip [--seed S] [--small]              the tables of docs/gossip-simulation.md
        simulate --gossip --seeds N [--from SEED]           small pools under all faults, until one breaks a rule

@@ -12,7 +12,7 @@ import type { Millis } from "../../../core/types/ids.ts";
 import type { GossipChecks } from "./checks.ts";
 import type { GossipHost, Observation } from "./host.ts";
 import { type GossipWorld, noSealer } from "./world.ts";
-import { check } from "../judges/violation.ts";
+import { check } from "../checkers/violation.ts";
 
 /** memberlist's limit of 1,400 bytes, and the checksum that it does not count. */
 const packetBytesMax = 1405;

@@ -13,7 +13,7 @@ import { Invariants } from "./invariants.ts";
 import type { GossipHost } from "./host.ts";
 import { calmLinks } from "./network.ts";
 import { GossipWorld } from "./world.ts";
-import { check, Violation } from "../judges/violation.ts";
+import { check, Violation } from "../checkers/violation.ts";
 
 export interface GossipRun {
   readonly hash: string;

@@ -11,7 +11,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../../core/types/ids.ts";
 import type { Group } from "./group.ts";
 import type { Consistency, Request, Response } from "./requests.ts";
-import type { History, KeyInput, KeyOutput, TogetherInput, TogetherOutput } from "../judges/history.ts";
+import type { History, KeyInput, KeyOutput, TogetherInput, TogetherOutput } from "../checkers/history.ts";
 import { happened } from "./trace.ts";
 
 /** A request without an answer is given up after this long: it may have happened. */

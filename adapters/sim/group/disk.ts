@@ -13,8 +13,8 @@ import { WalContents } from "../../shared/wal-batch.ts";
 import { WalLog } from "../../shared/wal-log.ts";
 import { SimDisk } from "../disk.ts";
 import { sectorBytes } from "../files.ts";
-import type { Machine } from "../ground.ts";
-import { check } from "../judges/violation.ts";
+import type { Machine } from "../context.ts";
+import { check } from "../checkers/violation.ts";
 import type { Damage } from "./damage.ts";
 import type { Faults, Pace } from "./faults.ts";
 

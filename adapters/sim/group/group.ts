@@ -18,7 +18,7 @@ import type { Faults, Pace } from "./faults.ts";
 import { describeConfiguration } from "./replica.ts";
 import { GroupServer } from "./server.ts";
 import type { Reply, Request } from "./requests.ts";
-import { Ledger } from "../judges/ledger.ts";
+import { Ledger } from "../checkers/ledger.ts";
 import { Links } from "./links.ts";
 import type { Moment, Surroundings } from "./surroundings.ts";
 import { happened, type Trace } from "./trace.ts";

@@ -29,7 +29,7 @@ import type { Proposed } from "../../../core/raft/waiters.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../core/types/ids.ts";
-import { check } from "../judges/violation.ts";
+import { check } from "../checkers/violation.ts";
 import type { GroupDisk, OpenDisk } from "./disk.ts";
 import type { Reply, Request, Response } from "./requests.ts";
 import type { Surroundings } from "./surroundings.ts";

@@ -59,11 +59,11 @@ import {
 } from "./faults.ts";
 import { Group } from "./group.ts";
 import type { GroupServer } from "./server.ts";
-import { History } from "../judges/history.ts";
+import { History } from "../checkers/history.ts";
 import { isUnanswered, type SimulatedClient, simulatedClient } from "./simulated-client.ts";
 import { takeTurns } from "../turns.ts";
 import { Trace } from "./trace.ts";
-import { Violation } from "../judges/violation.ts";
+import { Violation } from "../checkers/violation.ts";
 import { DrawnWorkload, lockKeys, registerNode } from "./workload.ts";
 
 export type { Entry, FaultFamily, Faults, Profile, Recovery, SimulatedClient };

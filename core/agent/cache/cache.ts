@@ -6,7 +6,7 @@
  *   follow ────────────────────────────────────► watch.ts
  *   fetch ──────────────────────► fetched.ts     values that grow old until somebody wants a newer one
  *
- *   shelf.ts   holds entries within a number, a size and an idle time
+ *   lru-cache.ts   holds entries within a number, a size and an idle time
  *
  * An entry belongs to one secret, and ends as soon as a server denies that secret, or the agent
  * does while no server answers. An unused cache has no timer and makes no call.
@@ -20,7 +20,7 @@ import { sizeOf } from "../../catalog/model/size.ts";
 import type { Counter, Metrics } from "../../ports/telemetry.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import { cacheKeyLengthMax } from "../../types/work-limits.ts";
-import { secretOrAnonymous } from "../guard/resolver.ts";
+import { secretOrAnonymous } from "../acl/resolver.ts";
 import { FetchedValues } from "./fetched.ts";
 import { watch } from "./watch.ts";
 import { type SizedRead, type WatchedOptions, WatchedReads } from "./watched.ts";

@@ -2,10 +2,10 @@
 import type { FetchOptions, CacheMeta } from "../../api/cache.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { withTimeout } from "../../time/in-time.ts";
+import { withTimeout } from "../../time/with-timeout.ts";
 import { failedWith } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { type Named, LruCache } from "./shelf.ts";
+import { type Named, LruCache } from "./lru-cache.ts";
 
 interface Entry extends Named {
   loaded: { readonly value: unknown; readonly at: Millis } | undefined;

@@ -13,7 +13,7 @@ import { Turns } from "../../time/turns.ts";
 import { type WaitOptions, type Waiter, Waiters } from "../../time/waiters.ts";
 import { AgentError, failedWith } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import { type Named, LruCache } from "./shelf.ts";
+import { type Named, LruCache } from "./lru-cache.ts";
 import { watch, type CacheWatchOptions } from "./watch.ts";
 
 type Sized = { readonly bytes: number };

@@ -7,14 +7,14 @@
  *
  *   TTL:     update ──► takeResults, and the time runs again;  no update ──► critical, "TTL expired"
  *   a run that does not end in time, and cannot be ended ──overdue──► critical, as long as it lasts
- *   demand:  due at once, but no sooner than a second after the last run; demands.ts: who waits for it
+ *   demand:  due at once, but no sooner than a second after the last run; on-demand.ts: who waits for it
  *   alias:   due at once when a local check or a followed node changed, and every minute
  *   reaping: every 30 s, services whose check has been critical for too long ──► takeReaps
  *
  *   plan.ts     the schedule of a definition      driver.ts    doing the machine's I/O
  *   one run:    runs.ts  HTTP, TCP, script        connections.ts  TLS, UDP, gRPC, HTTP/2 (http2.ts)
  *               os-service.ts  docker.ts          alias.ts  remote-alias.ts
- *   standing.ts what outlasts the agent, where the runtime has alarms
+ *   persisted-status.ts what outlasts the agent, where the runtime has alarms
  *
  * Invariants: a check never has two runs at a time. At most `runsMax` checks run together, and at
  * most `scriptsMax` of them are processes. If a check is removed or replaced during a run, the
@@ -30,7 +30,7 @@ import { assert, unreachable } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { expiredOutput } from "./output.ts";
 import { type CheckPlan, intervalMin } from "./plan.ts";
-import type { PersistedStatus, CheckTimes } from "./standing.ts";
+import type { PersistedStatus, CheckTimes } from "./persisted-status.ts";
 
 export type CheckInput =
   | { readonly kind: "wake" }

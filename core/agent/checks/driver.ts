@@ -15,12 +15,12 @@ import { aliasOutcome, type AliasTarget, type AliasView, type LocalView, settled
 import { keepFront, timedOutOutput } from "./output.ts";
 import { intervalMin, outputLimit, planCheck } from "./plan.ts";
 import { runGrpc, runHttp2Ping, runSecureTcp, runUdp } from "./connections.ts";
-import { OnDemandRuns } from "./demands.ts";
+import { OnDemandRuns } from "./on-demand.ts";
 import { runDocker } from "./docker.ts";
 import { runOsService } from "./os-service.ts";
 import { type FollowNode, RemoteAlias } from "./remote-alias.ts";
 import { runHttp, type RunLimits, type RunPorts, runScript, runTcp } from "./runs.ts";
-import { PersistedStatuses } from "./standing.ts";
+import { PersistedStatuses } from "./persisted-status.ts";
 import {
   type CheckInput,
   type CheckOutcome,

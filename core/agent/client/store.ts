@@ -35,7 +35,7 @@ import { AgentError } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
 import { ResponseDecoder } from "./answers.ts";
 import type { ServerCalls } from "./calls.ts";
-import { CoalescedReads } from "./merged-reads.ts";
+import { CoalescedReads } from "./coalesced-reads.ts";
 import { RemoteWatches } from "./watches.ts";
 
 export interface ClientStoreOptions {

@@ -28,7 +28,7 @@ import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { serversAmong } from "../members/servers.ts";
-import type { LeaderRaft } from "./led-group.ts";
+import type { LeaderRaft } from "./leader-raft.ts";
 
 /** The settings that have an effect. */
 type CareSettings = Omit<AutopilotSettings, "redundancyZoneTag" | "disableUpgradeMigration" | "upgradeVersionTag">;

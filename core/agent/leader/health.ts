@@ -21,7 +21,7 @@ import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../../types/id
 import { serverOf } from "../members/servers.ts";
 import { heartbeatInterval, settingsOf } from "./autopilot.ts";
 import type { Identities } from "./identities.ts";
-import type { LeaderRaft } from "./led-group.ts";
+import type { LeaderRaft } from "./leader-raft.ts";
 
 export interface HealthView {
   readonly servers: readonly RaftServer[];

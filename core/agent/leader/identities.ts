@@ -20,7 +20,7 @@ import type { Members } from "../members/members.ts";
 import { hasReplicaTag, serverOf } from "../members/servers.ts";
 import { lonelyMember } from "../members/tags.ts";
 import { isOutOfReach } from "./autopilot.ts";
-import type { LeaderRaft } from "./led-group.ts";
+import type { LeaderRaft } from "./leader-raft.ts";
 
 export interface IdentitiesOptions {
   readonly clock: Clock;

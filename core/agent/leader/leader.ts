@@ -12,7 +12,7 @@
  *   tombstones.ts   deleted keys are forgotten after 15 minutes
  *   autopilot.ts    which servers are added to the group, get a vote, or are taken out; health.ts: how they are
  *   replication.ts  a secondary datacenter copies records
- *   led-group.ts    the group as these see it
+ *   leader-raft.ts    the group as these see it
  *
  * Every decision goes through the log, like the write of a client (Consul 1.8,
  * agent/consul/leader.go).
@@ -39,7 +39,7 @@ import { serverOf } from "../members/servers.ts";
 import type { Autopilot } from "./autopilot.ts";
 import type { HealthWatch } from "./health.ts";
 import type { Identities } from "./identities.ts";
-import type { LeaderRaft } from "./led-group.ts";
+import type { LeaderRaft } from "./leader-raft.ts";
 import { Reconciliation } from "./reconcile.ts";
 import type { Sessions } from "./sessions.ts";
 import { Tombstones } from "./tombstones.ts";

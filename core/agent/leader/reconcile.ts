@@ -22,7 +22,7 @@ import type { Members } from "../members/members.ts";
 import { hasReplicaTag, isAgent } from "../members/servers.ts";
 import { lonelyMember } from "../members/tags.ts";
 import type { Identities } from "./identities.ts";
-import type { LeaderRaft } from "./led-group.ts";
+import type { LeaderRaft } from "./leader-raft.ts";
 
 const interval: Millis = 60_000;
 /** The time to the next pass if gossip did not know all nodes. They have this long to come back. */

@@ -19,7 +19,7 @@ import { Turns } from "../../time/turns.ts";
 import { type Cancel, clientGone } from "../../types/cancel.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
-import type { LeaderRaft } from "./led-group.ts";
+import type { LeaderRaft } from "./leader-raft.ts";
 
 /** The options of all reads at the primary datacenter. */
 export type ReplicationReadOptions = Required<ReadOptions>;

@@ -14,7 +14,7 @@ import { Heap, type HeapItem } from "../../structures/heap.ts";
 import { Turns } from "../../time/turns.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import type { LeaderRaft } from "./led-group.ts";
+import type { LeaderRaft } from "./leader-raft.ts";
 
 export interface SessionsOptions {
   readonly clock: Clock;

@@ -5,7 +5,7 @@
 import { type Alarms, type Clock, type Logger, type Metrics, noMetrics, type Sample, type Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
-import type { LeaderRaft } from "./led-group.ts";
+import type { LeaderRaft } from "./leader-raft.ts";
 
 const timeToLive: Millis = 15 * 60_000;
 /** Tombstones from the same half minute are removed together. */

@@ -11,7 +11,7 @@
  * can be repeated without harm.
  */
 import type { AclApi } from "../../api/acl.ts";
-import { tokenForRemote } from "../../api/elsewhere.ts";
+import { tokenForRemote } from "../../api/remote-datacenter.ts";
 import type { KeyringAnswer, KeyringApi, KeyringRequest } from "../../api/keyring.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { KeySummary } from "../../serf/keys.ts";

@@ -22,7 +22,7 @@ import type { RoleCluster } from "../../api/cluster.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { isDiscovery } from "../../config/discovery-text.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
-import { mapConcurrently } from "../../time/abreast.ts";
+import { mapConcurrently } from "../../time/map-concurrently.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { Discoveries, type DiscoveriesOptions, discoveryTimeout } from "./discovery.ts";

@@ -19,8 +19,8 @@ import type { LogIndex } from "../../types/ids.ts";
 import type { ClientStore } from "../client/store.ts";
 import type { HealthWatch } from "../leader/health.ts";
 import type { Datacenters } from "./datacenters.ts";
-import type { RaftNode } from "./group.ts";
-import type { PeerCalls } from "./group-calls.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
+import type { PeerCalls } from "./peer-calls.ts";
 import type { ServerStore } from "./store.ts";
 
 export interface AutopilotOperationsOptions {

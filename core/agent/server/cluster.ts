@@ -15,8 +15,8 @@ import type { HealthWatch } from "../leader/health.ts";
 import type { Identities } from "../leader/identities.ts";
 import type { Members } from "../members/members.ts";
 import type { Datacenters } from "./datacenters.ts";
-import type { RaftNode } from "./group.ts";
-import type { PeerCalls } from "./group-calls.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
+import type { PeerCalls } from "./peer-calls.ts";
 import type { ServerStore } from "./store.ts";
 
 export interface ClusterOptions {

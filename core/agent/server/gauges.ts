@@ -8,8 +8,8 @@ import type { Clock, Metrics } from "../../ports/mod.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { Sessions } from "../leader/sessions.ts";
 import type { Members } from "../members/members.ts";
-import type { RaftNode } from "./group.ts";
-import type { QueryCache } from "./shared-reads.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
+import type { QueryCache } from "./query-cache.ts";
 
 export interface GaugesOptions {
   readonly clock: Pick<Clock, "monotonic">;

@@ -10,7 +10,7 @@ import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { AgentError, leadershipLost } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
-import type { RaftNode } from "./group.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
 
 export interface PendingForwardsOptions {
   readonly clock: Clock;

@@ -21,8 +21,8 @@ import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Datacenters } from "./datacenters.ts";
 import { Fields } from "../../codec/fields.ts";
-import { tokenForRemote } from "../../api/elsewhere.ts";
-import type { Resolver } from "../guard/resolver.ts";
+import { tokenForRemote } from "../../api/remote-datacenter.ts";
+import type { Resolver } from "../acl/resolver.ts";
 
 export interface ListenerOptions {
   readonly tls: AgentTls;

@@ -3,9 +3,9 @@ import { encode } from "../../codec/cbor.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
-import type { Bootstrap } from "../founding/founding.ts";
-import type { RaftNode } from "./group.ts";
-import { noLeader } from "./leader-line.ts";
+import type { Bootstrap } from "../bootstrap/bootstrap.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
+import { noLeader } from "./forward.ts";
 import { decodeRequest } from "./peer-requests.ts";
 import type { ServerStore } from "./store.ts";
 

@@ -3,12 +3,12 @@
  *
  *   follower ──write, writePiece, readIndex, renewSession──► leader          answered by store.ts
  *   leader   ──belonging───────────────────────────────────► a new server    before it is added (core/agent/leader/autopilot.ts)
- *   initiator ─founding────────────────────────────────────► the others      core/agent/founding
+ *   initiator ─founding────────────────────────────────────► the others      core/agent/bootstrap
  *
  * Clients wait for the first four, thousands of times a second. So these use the connection that is
  * already open, carry only what is necessary, and fail at once if the leader's process ends.
  * Consul's own RPC has no methods for the other two. It serves all other calls between servers
- * (group-calls.ts).
+ * (peer-calls.ts).
  *
  * Requests come from the network, so anything else is refused. Later versions may add kinds and
  * fields, but never change the meaning of one.
@@ -42,7 +42,7 @@ export type ServerRequest =
    * group that asks.
    */
   | { readonly kind: "belonging"; readonly servers: readonly NodeId[] }
-  /** A message with which servers bootstrap a cluster. Only core/agent/founding understands it. */
+  /** A message with which servers bootstrap a cluster. Only core/agent/bootstrap understands it. */
   | { readonly kind: "founding"; readonly message: unknown };
 
 /** Twice the length of a UUID, which is enough for a session's ID. */

@@ -1,6 +1,6 @@
 /** The RPC methods of a server, built-in and from plugins, and the calls that its plugins make. */
 import type { AclApi } from "../../api/acl.ts";
-import { tokenForRemote } from "../../api/elsewhere.ts";
+import { tokenForRemote } from "../../api/remote-datacenter.ts";
 import type { ReadOptions, StoreApi } from "../../api/store.ts";
 import { Fields } from "../../codec/fields.ts";
 import { decode, encode } from "../../codec/msgpack.ts";

@@ -1,7 +1,7 @@
 /**
  * A server agent: the catalog, the group that replicates it, and the duties of its leader.
  *
- *   commands ──► store.ts ──► group.ts (Raft) ──► state-machine.ts (the catalog) ──► shared-reads.ts ──► readers
+ *   commands ──► store.ts ──► raft-node.ts (Raft) ──► fsm.ts (the catalog) ──► query-cache.ts ──► readers
  *                                │                      └──► core/agent/leader, while this server leads
  *                                └──► core/peers: the other servers
  *
@@ -21,7 +21,7 @@ import { Catalog } from "../../catalog/catalog.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { rpcEndpoints } from "../../endpoints/endpoints.ts";
 import { formatIp, parseSocketIp } from "../../go/ip.ts";
-import type { ServerStatus } from "../../peers/greeting.ts";
+import type { ServerStatus } from "../../peers/handshake.ts";
 import type { Location } from "../../peers/locator.ts";
 import { Peers } from "../../peers/peers.ts";
 import { type Address, formatAddress, type Logger, parseAddress, uuid } from "../../ports/mod.ts";
@@ -29,11 +29,11 @@ import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
-import { Bootstrap } from "../founding/founding.ts";
+import { Bootstrap } from "../bootstrap/bootstrap.ts";
 import { payloadNamed } from "../events/payload.ts";
-import { roleAcl } from "../guard/acl.ts";
-import { serverResolver } from "../guard/secondary-resolver.ts";
-import { AclStore } from "../guard/guard.ts";
+import { roleAcl } from "../acl/acl.ts";
+import { serverResolver } from "../acl/secondary-resolver.ts";
+import { AclStore } from "../acl/store.ts";
 import { Autopilot } from "../leader/autopilot.ts";
 import { HealthWatch } from "../leader/health.ts";
 import { Identities } from "../leader/identities.ts";
@@ -46,17 +46,17 @@ import { AutopilotOperations } from "./autopilot.ts";
 import { Cluster } from "./cluster.ts";
 import { Datacenters } from "./datacenters.ts";
 import { serverGauges } from "./gauges.ts";
-import { RaftNode } from "./group.ts";
-import { PeerCalls, raftStatsOf } from "./group-calls.ts";
+import { RaftNode } from "./raft/raft-node.ts";
+import { PeerCalls, raftStatsOf } from "./peer-calls.ts";
 import { leaveFault } from "./leave.ts";
 import type { ListenerOptions } from "./listener.ts";
 import { MemoryBudget } from "./memory-budget.ts";
 import { answerPeer } from "./peer-answers.ts";
 import { PeerRequests } from "./peer-requests.ts";
-import { StateMachine } from "./state-machine.ts";
+import { StateMachine } from "./raft/fsm.ts";
 import { serverStats } from "./stats.ts";
 import { ServerStore, queryCacheOf } from "./store.ts";
-import { StoreMetrics } from "./store-metrics.ts";
+import { StoreMetrics } from "./raft/store-metrics.ts";
 import type { ServerContext } from "../../plugin/rpc.ts";
 import { leaderRoutines, queryPrerequisites, rpcMethods } from "../../plugin/server.ts";
 import type { RpcServer } from "../../rpc/server.ts";

@@ -5,8 +5,8 @@ import type { StringMap } from "../../types/json.ts";
 import type { Leader } from "../leader/leader.ts";
 import type { Members } from "../members/members.ts";
 import type { Cluster } from "./cluster.ts";
-import { capitalised } from "./election-log.ts";
-import { describeServers, type RaftNode } from "./group.ts";
+import { capitalised } from "./raft/election-log.ts";
+import { describeServers, type RaftNode } from "./raft/raft-node.ts";
 
 export interface ServerStatsOptions {
   readonly config: AgentConfig;

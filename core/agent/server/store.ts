@@ -3,11 +3,11 @@
  * their consistency demands.
  *
  *   write ──encode──► leader: group ──committed──► state machine ──► result to the proposer, watches to the waiters
- *                     follower: asks the leader to do so                     (leader-line.ts, large-writes.ts)
- *   read  ──fresh enough? (freshness.ts)──► shared-reads.ts, or one evaluation
+ *                     follower: asks the leader to do so                     (forward.ts, large-writes.ts)
+ *   read  ──fresh enough? (read-barrier.ts)──► query-cache.ts, or one evaluation
  *   for another datacenter: asks one of its servers (datacenters.ts)
  */
-import { directed } from "../../api/elsewhere.ts";
+import { directed } from "../../api/remote-datacenter.ts";
 import { readKey } from "../../api/read-key.ts";
 import {
   filteredIf,
@@ -32,15 +32,15 @@ import type { Cancel } from "../../types/cancel.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
 import type { Sessions } from "../leader/sessions.ts";
-import { ReadBarrier, readTimeout } from "./freshness.ts";
-import type { RaftNode } from "./group.ts";
+import { ReadBarrier, readTimeout } from "./read-barrier.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
 import { WriteReceiver, WriteSender } from "./large-writes.ts";
-import { forwardedPrefix, LeaderForwarder, mayTryAgain, noLeader } from "./leader-line.ts";
+import { forwardedPrefix, LeaderForwarder, mayTryAgain, noLeader } from "./forward.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
-import { QueryCache } from "./shared-reads.ts";
-import { decodeCommand, encodeCommand } from "./state-machine.ts";
-import type { StoreMetrics } from "./store-metrics.ts";
+import { QueryCache } from "./query-cache.ts";
+import { decodeCommand, encodeCommand } from "./raft/fsm.ts";
+import type { StoreMetrics } from "./raft/store-metrics.ts";
 import type { QueryPrerequisite } from "../../plugin/server.ts";
 
 /** How long a write may take to enter the log, as in Consul 1.8. */

@@ -7,7 +7,7 @@
  * The index of an answer belongs to the narrowest thing that Consul 1.8 tracks: a key, everything
  * under a prefix (including deletions), a service, or a table.
  *
- * The permissions of a query are in core/agent/guard/queries.ts.
+ * The permissions of a query are in core/agent/acl/queries.ts.
  */
 import { AgentError } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";

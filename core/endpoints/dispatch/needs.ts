@@ -1,5 +1,5 @@
 /** The rights that each method of the server port needs while ACLs are on. */
-import type { Permission } from "../../acl/access.ts";
+import type { Permission } from "../../acl/authorizer.ts";
 import { permissionsTo } from "../../acl/operations.ts";
 import type { AclApi } from "../../api/acl.ts";
 import { demandAll } from "../../api/admit.ts";

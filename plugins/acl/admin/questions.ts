@@ -18,7 +18,7 @@ import {
   type NodeId,
   unreachable,
 } from "../../../core/plugin/mod.ts";
-import { AclExplainer } from "../advice.ts";
+import { AclExplainer } from "../explain.ts";
 import { noSuchAccessor, type Suggestion } from "../questions.ts";
 import { find, type RecordOptions } from "../records.ts";
 import type { AclQuestion, AclRequestOf } from "../requests.ts";

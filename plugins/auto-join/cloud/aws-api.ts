@@ -4,7 +4,7 @@ import type { Json, StringMap } from "../../../core/types/json.ts";
 import { badAnswer, type Caller, fetchBytes, type ProviderRequest, workFor } from "../request.ts";
 import { encodeForm, type Form, formHeaders, misconfigured, pageBytesMax, throttledBy } from "./cloud.ts";
 import { fieldAt } from "./fields.ts";
-import { variable } from "./surroundings.ts";
+import { variable } from "./environment.ts";
 import { parseXml } from "./xml.ts";
 
 export interface AwsCredentials {

@@ -6,7 +6,7 @@ import { containerRole, instanceRole } from "./aws-metadata.ts";
 import { currentProfileName, type Profile, readProfile } from "./aws-profiles.ts";
 import { type Form, misconfigured } from "./cloud.ts";
 import { fieldAt, textAt } from "./fields.ts";
-import { advise, askProgram, isWindows, readText, variable } from "./surroundings.ts";
+import { advise, askProgram, isWindows, readText, variable } from "./environment.ts";
 
 const chainedProfilesMax = 8;
 

@@ -6,7 +6,7 @@ import { type Caller, fetchJson, fetchText, type ProviderRequest } from "../requ
 import { isSwitchedOn } from "./aws-api.ts";
 import { misconfigured, urlOf } from "./cloud.ts";
 import { textAt } from "./fields.ts";
-import { readText, toMetadata, variable } from "./surroundings.ts";
+import { readText, toMetadata, variable } from "./environment.ts";
 
 const sessionTimeout: Millis = 2000;
 /** Loopback, and the agents of ECS and of EKS Pod Identity. */

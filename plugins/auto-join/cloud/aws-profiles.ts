@@ -1,7 +1,7 @@
 /** ~/.aws/config and ~/.aws/credentials. Libraries for INI would split a profile's name at dots. */
 import type { Caller } from "../request.ts";
 import { misconfigured } from "./cloud.ts";
-import { ifPresent, inHome, readText, variable } from "./surroundings.ts";
+import { ifPresent, inHome, readText, variable } from "./environment.ts";
 
 export type Profile = Readonly<Record<string, string | undefined>>;
 

@@ -3,7 +3,7 @@ import type { DiscoveryOptions } from "../extension.ts";
 import type { Caller, ProviderRequest } from "../request.ts";
 import { type Form, misconfigured, urlOf } from "./cloud.ts";
 import { fetchToken, redeem } from "./oauth.ts";
-import { advise, readText, toMetadata, variable } from "./surroundings.ts";
+import { advise, readText, toMetadata, variable } from "./environment.ts";
 
 /** A token for the API at `endpoint`: by a secret, a workload identity or a managed identity. */
 export async function azureToken(caller: Caller, options: DiscoveryOptions, endpoint: string): Promise<string> {

@@ -6,7 +6,7 @@ import { type Caller, fetchText, type ProviderRequest } from "../request.ts";
 import { type Form, misconfigured } from "./cloud.ts";
 import { textAt } from "./fields.ts";
 import { fetchToken, redeem } from "./oauth.ts";
-import { advise, ifPresent, inHome, isWindows, parseSecretJson, readText, toMetadata, variable } from "./surroundings.ts";
+import { advise, ifPresent, inHome, isWindows, parseSecretJson, readText, toMetadata, variable } from "./environment.ts";
 
 const scope = "https://www.googleapis.com/auth/compute.readonly";
 const assertionSeconds = 3600;

@@ -6,7 +6,7 @@ import type { Caller, ProviderRequest } from "../request.ts";
 import { misconfigured } from "./cloud.ts";
 import { fieldAt, itemWith, listAt, textAt } from "./fields.ts";
 import { bearer } from "./oauth.ts";
-import { askProgram, ifPresent, inHome, isWindows, readText, variable } from "./surroundings.ts";
+import { askProgram, ifPresent, inHome, isWindows, readText, variable } from "./environment.ts";
 
 const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount";
 

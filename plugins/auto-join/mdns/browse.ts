@@ -5,7 +5,7 @@ import type { NetworkAddress } from "../../../core/ports/host.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { DiscoveredInstances, type Question, type BrowseQuery } from "./heard.ts";
+import { DiscoveredInstances, type Question, type BrowseQuery } from "./instances.ts";
 import { mdnsPort, openLinks } from "./mdns.ts";
 
 /** Responders may hold an answer back for 120 ms (RFC 6762, section 6). */

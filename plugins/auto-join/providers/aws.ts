@@ -5,7 +5,7 @@ import { ownRegion } from "../cloud/aws-metadata.ts";
 import { currentProfileName, readProfile } from "../cloud/aws-profiles.ts";
 import { fetchPage, type Page, pickedMax, pickFromPages } from "../cloud/cloud.ts";
 import { itemWith, listAt, textAt } from "../cloud/fields.ts";
-import { advise, variable } from "../cloud/surroundings.ts";
+import { advise, variable } from "../cloud/environment.ts";
 import type { DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
 import type { Caller } from "../request.ts";
 

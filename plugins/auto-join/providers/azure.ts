@@ -2,7 +2,7 @@ import { azureToken } from "../cloud/azure-credentials.ts";
 import { fetchPage, misconfigured, type Page, pickFromPages, urlOf } from "../cloud/cloud.ts";
 import { listAt, textAt } from "../cloud/fields.ts";
 import { bearer } from "../cloud/oauth.ts";
-import { variable } from "../cloud/surroundings.ts";
+import { variable } from "../cloud/environment.ts";
 import type { DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
 import { linkedPage } from "../request.ts";
 

@@ -1,7 +1,7 @@
 import { fetchPage, misconfigured, type Page, pickFromPages, urlOf } from "../cloud/cloud.ts";
 import { itemWith, listAt, textAt } from "../cloud/fields.ts";
 import { bearer } from "../cloud/oauth.ts";
-import { variable } from "../cloud/surroundings.ts";
+import { variable } from "../cloud/environment.ts";
 import type { DiscoveryProvider } from "../extension.ts";
 import { linkedPage } from "../request.ts";
 

@@ -2,7 +2,7 @@ import type { Json } from "../../../core/types/json.ts";
 import { fetchPage, misconfigured, type Page, pickFromPages, urlOf } from "../cloud/cloud.ts";
 import { fieldAt, listAt, textAt } from "../cloud/fields.ts";
 import { bearer } from "../cloud/oauth.ts";
-import { variable } from "../cloud/surroundings.ts";
+import { variable } from "../cloud/environment.ts";
 import type { DiscoveryProvider } from "../extension.ts";
 
 const serversPerPage = 50;

@@ -1,6 +1,6 @@
 /** `provider=srv`: hosts and ports from SRV records (RFC 2782). */
 import { addressesAmong } from "../../../core/dns/read-message.ts";
-import { mapConcurrently } from "../../../core/time/abreast.ts";
+import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
 import { parsePort, withPort } from "../port-key.ts";

@@ -1,7 +1,7 @@
 /** `consul troubleshoot ports`: tries to connect to the ports of an agent. */
 import type { Millis } from "../../../core/types/ids.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { mapConcurrently } from "../../../core/time/abreast.ts";
+import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import { type Call, CommandError, defineCommand, say } from "../command.ts";
 
 const flags = {

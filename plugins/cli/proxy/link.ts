@@ -2,7 +2,7 @@
 import type { AgentLink } from "../../../core/connect/mesh/link.ts";
 import type { Clock, Logger } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { withTimeout } from "../../../core/time/in-time.ts";
+import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";

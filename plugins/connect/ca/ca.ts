@@ -1,7 +1,7 @@
 /**
  * A server as the certificate authority of services, and of clients with `auto_encrypt`.
  *
- *   request ──signing-limit.ts──► ca.ts ──► authority.ts ──► the record in the catalog
+ *   request ──signing-limit.ts──► ca.ts ──► provider.ts ──► the record in the catalog
  *                                                ▲ roots.ts: the record after a change
  *                            leader.ts ──────────┘ old roots, and the primary datacenter's
  *
@@ -37,7 +37,7 @@ import {
   TimeBudget,
   type WriteOptions,
 } from "../../../core/plugin/mod.ts";
-import type { CaProvider, CaProviderOptions } from "./authority.ts";
+import type { CaProvider, CaProviderOptions } from "./provider.ts";
 import { leafNames, refusal, requestedId } from "./names.ts";
 import { leafValidity, newAuthorityNames, withColons } from "./roots.ts";
 import { type CaApi, type Issued, remoteCa, type ServedCa } from "./rpc.ts";

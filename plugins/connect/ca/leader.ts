@@ -26,7 +26,7 @@ import {
   type Millis,
   type Timer,
 } from "../../../core/plugin/mod.ts";
-import type { CaProvider } from "./authority.ts";
+import type { CaProvider } from "./provider.ts";
 import { founded, newAuthorityNames, pruned, rootOf, succeeding, withColons } from "./roots.ts";
 import { signIntermediateCall } from "./rpc.ts";
 

@@ -18,7 +18,7 @@ import { agentTokenRoute } from "./agent-token.ts";
 import { memberFilter } from "./filters.ts";
 import { streamMetrics } from "./metrics-stream.ts";
 import { isMonitored, monitor } from "./agent-monitor.ts";
-import { notSupported } from "./left-out.ts";
+import { notSupported } from "./unsupported.ts";
 
 export function agentControlRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;

@@ -2,7 +2,7 @@
  * /v1/agent/evidence: why a member was declared failed. Shows which members accused it, on what
  * grounds, which members confirmed that, and the result. Consul does not have this endpoint.
  */
-import type { Authorizer } from "../../../core/acl/access.ts";
+import type { Authorizer } from "../../../core/acl/authorizer.ts";
 import type { Accusation, AccusationCause, Evidence } from "../../../core/api/cluster.ts";
 import type { Discovered } from "../../../core/api/discovery.ts";
 import { agentRead, callerOf } from "../access.ts";

@@ -6,7 +6,7 @@ import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest } from "../extension.ts";
 import { parseQueryString } from "../query-string.ts";
 import { HttpError } from "../reply.ts";
-import { notSupported } from "./left-out.ts";
+import { notSupported } from "./unsupported.ts";
 
 /**
  * The maximum number of lines that wait for a slow client. Further lines are dropped and counted.

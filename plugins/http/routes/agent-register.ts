@@ -1,5 +1,5 @@
 /** /v1/agent/: registering services and checks with this agent, TTL updates and maintenance. */
-import type { Permission } from "../../../core/acl/access.ts";
+import type { Permission } from "../../../core/acl/authorizer.ts";
 import type { Permit } from "../../../core/api/local.ts";
 import {
   checkPermission,

@@ -18,7 +18,7 @@ import { healthRoutes } from "./health.ts";
 import { internalUiRoutes } from "./internal-ui.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
-import { leftOutRoutes } from "./left-out.ts";
+import { leftOutRoutes } from "./unsupported.ts";
 import { operatorRoutes } from "./operator.ts";
 import { sessionRoutes } from "./session.ts";
 import { sinceRoutes } from "./since.ts";

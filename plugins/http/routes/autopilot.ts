@@ -26,7 +26,7 @@ import type { StringMap } from "../../../core/types/json.ts";
 import { isPretty, readParameters, writeOptions } from "../query.ts";
 import { booleanReply, jsonBody, jsonReply, HttpError, textReply } from "../reply.ts";
 import { timeJson } from "../times.ts";
-import { notSupported } from "./left-out.ts";
+import { notSupported } from "./unsupported.ts";
 
 export function autopilotRoutes(context: ApiContext): readonly Route[] {
   return [

@@ -8,7 +8,7 @@ import type { Json } from "../../../core/types/json.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonReply, HttpError } from "../reply.ts";
-import { notSupported } from "./left-out.ts";
+import { notSupported } from "./unsupported.ts";
 
 const secondsMax = 300;
 const traceInterval: Millis = 50;

@@ -5,7 +5,7 @@ import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest } from "../extension.ts";
 import type { ReadableMetrics } from "../../../core/ports/telemetry.ts";
 import { isReadable, metricsJson } from "./metrics.ts";
-import { notSupported } from "./left-out.ts";
+import { notSupported } from "./unsupported.ts";
 
 /**
  * One JSON object in each line. A client that does not read misses intervals, so nothing piles up

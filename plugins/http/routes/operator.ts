@@ -11,7 +11,7 @@ import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters } from "../query.ts";
 import { emptyReply, jsonReply, HttpError } from "../reply.ts";
-import { notSupported } from "./left-out.ts";
+import { notSupported } from "./unsupported.ts";
 
 export function operatorRoutes(context: ApiContext): readonly Route[] {
   return [

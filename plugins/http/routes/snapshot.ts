@@ -18,7 +18,7 @@ import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { writeOptions } from "../query.ts";
 import { emptyReply } from "../reply.ts";
 import { metaHeaders } from "../shared.ts";
-import { notSupported } from "./left-out.ts";
+import { notSupported } from "./unsupported.ts";
 
 export function snapshotRoutes(context: ApiContext): readonly Route[] {
   let receiving = false;

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { createClock } from "../../../adapters/node-api/clock.ts";
 import { NodeDirectory } from "../../../adapters/node-api/directory.ts";
-import { openLivenessSocket } from "../../../adapters/node-api/beacon.ts";
+import { openLivenessSocket } from "../../../adapters/node-api/liveness-socket.ts";
 import { lockDirectory } from "../../../adapters/node-api/directory-lock.ts";
 import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/file-system.ts";
 import { NodeFileStore } from "../../../adapters/node-api/files.ts";

@@ -3,7 +3,7 @@ import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
-import { removeLeftSocket } from "../../../adapters/node-api/left-socket.ts";
+import { removeLeftSocket } from "../../../adapters/node-api/stale-socket.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("the socket of a process that ended", () => {

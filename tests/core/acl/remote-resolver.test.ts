@@ -1,5 +1,5 @@
 import { webCrypto } from "../../../adapters/web/crypto.ts";
-import { RemoteResolver } from "../../../core/agent/guard/remote-resolver.ts";
+import { RemoteResolver } from "../../../core/agent/acl/remote-resolver.ts";
 import type { Grants } from "../../../core/catalog/model/acl-records.ts";
 import type { AclConfig } from "../../../core/config/acl.ts";
 import { AgentError, type ErrorCode } from "../../../core/types/errors.ts";

@@ -4,7 +4,7 @@
  */
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import type { Leader } from "../../../core/agent/leader/leader.ts";
-import { leaderDuties } from "../../support/leader-duties.ts";
+import { leaderDuties } from "../../support/leader.ts";
 import { Archives } from "../../../core/archive/archive.ts";
 import type { ServerStore } from "../../../core/agent/server/store.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";

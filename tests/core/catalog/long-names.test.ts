@@ -1,6 +1,6 @@
 import { assert, describe, it } from "../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../support/registration.ts";
-import { Rig } from "../agent/guard/rig.ts";
+import { Rig } from "../agent/acl/rig.ts";
 
 describe("a registration with many checks", () => {
   it("is refused if each check would copy a long name", () => {

@@ -20,7 +20,7 @@ import { sameData } from "../../../core/types/same.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
 import { runBlocks } from "../../support/script.ts";
-import { Rig } from "../agent/guard/rig.ts";
+import { Rig } from "../agent/acl/rig.ts";
 
 const hcl = (words: readonly string[]) => parseHcl(words.join(" ")) as JsonObject;
 

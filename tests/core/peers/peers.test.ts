@@ -4,7 +4,7 @@
  */
 import { fc } from "../../support/property.ts";
 import { encodeFrame, FrameReader, frameType, Outbox } from "../../../core/peers/frames.ts";
-import { decodeFailure, encodeFailure, encodeHello, protocolVersion, type ServerStatus } from "../../../core/peers/greeting.ts";
+import { decodeFailure, encodeFailure, encodeHello, protocolVersion, type ServerStatus } from "../../../core/peers/handshake.ts";
 import { encode } from "../../../core/codec/cbor.ts";
 import { Peers } from "../../../core/peers/peers.ts";
 import type { Clock } from "../../../core/ports/clock.ts";

@@ -1,5 +1,5 @@
-import type { Permission } from "../../../core/acl/access.ts";
-import { AclExplainer } from "../../../plugins/acl/advice.ts";
+import type { Permission } from "../../../core/acl/authorizer.ts";
+import { AclExplainer } from "../../../plugins/acl/explain.ts";
 import { Denials, denialsPerTokenMax } from "../../../core/acl/denials.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { callerWith, grantsWith } from "../../support/acl-grants.ts";

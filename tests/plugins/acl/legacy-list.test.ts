@@ -2,7 +2,7 @@ import { listLegacy } from "../../../plugins/acl/admin/legacy.ts";
 import type { StoreApi } from "../../../core/api/store.ts";
 import { putToken } from "../../support/acl-records.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { Rig } from "../../core/agent/guard/rig.ts";
+import { Rig } from "../../core/agent/acl/rig.ts";
 
 describe("the list of legacy tokens", () => {
   it("is picked from many tokens in turns", async () => {

@@ -1,7 +1,7 @@
 /** The lifetime of roots and intermediates, in virtual time and with real certificates. */
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { certificates } from "../../../adapters/shared/certificates.ts";
-import { CaProvider } from "../../../plugins/connect/ca/authority.ts";
+import { CaProvider } from "../../../plugins/connect/ca/provider.ts";
 import { Ca } from "../../../plugins/connect/ca/ca.ts";
 import { leafValidity } from "../../../plugins/connect/ca/roots.ts";
 import { SigningLimit } from "../../../plugins/connect/ca/signing-limit.ts";

@@ -9,7 +9,7 @@ import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { putDefaults } from "../../support/routing-records.ts";
 import { settle } from "../../support/virtual-clock.ts";
-import { Rig } from "../../core/agent/guard/rig.ts";
+import { Rig } from "../../core/agent/acl/rig.ts";
 
 describe("config entries at a client agent", () => {
   let cluster: ClusterHandle;

@@ -16,7 +16,7 @@ import type { QueryExecutor } from "../../../core/api/prepared-queries.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import dnsPacket from "dns-packet";
 import type { AgentConfig } from "../../../core/config/config.ts";
-import type { MaybePromise } from "../../../plugins/dns/eventually.ts";
+import type { MaybePromise } from "../../../plugins/dns/maybe-promise.ts";
 import { Lookup } from "../../../plugins/dns/lookup.ts";
 import { addressRecord, recordType } from "../../../plugins/dns/records.ts";
 import type { Recursors } from "../../../plugins/dns/recursors.ts";

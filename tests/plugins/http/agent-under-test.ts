@@ -12,7 +12,7 @@ import { LocalState } from "../../../core/agent/local/local.ts";
 import { Archives, ArchiveFiles } from "../../../core/archive/archive.ts";
 import { Registrations } from "../../../core/agent/local/registrations.ts";
 import { RoutedArchives } from "../../../core/archive/remote.ts";
-import { QueryCache } from "../../../core/agent/server/shared-reads.ts";
+import { QueryCache } from "../../../core/agent/server/query-cache.ts";
 import { iterateChanges } from "../../../core/api/changes.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";

@@ -1,8 +1,8 @@
 /** Runs the contracts inside a Durable Object, and answers with their outcomes. */
 import type { ObjectState } from "../../../adapters/edge/platform.ts";
-import { SqlAlarms } from "../../../adapters/edge/sql-agenda.ts";
+import { SqlAlarms } from "../../../adapters/edge/sql-alarms.ts";
 import { sqlCells } from "../../../adapters/edge/sql-cells.ts";
-import { agendaContract } from "../../contract/agenda.ts";
+import { agendaContract } from "../../contract/alarms.ts";
 import { assert, it } from "../../support/harness.ts";
 import { runWebContracts } from "../web/contracts.ts";
 

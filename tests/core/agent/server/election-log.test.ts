@@ -1,5 +1,5 @@
 /** Elections in the log, with the lines that three servers of Consul 1.8.7 wrote. */
-import { ElectionLog } from "../../../../core/agent/server/election-log.ts";
+import { ElectionLog } from "../../../../core/agent/server/raft/election-log.ts";
 import type { Logger } from "../../../../core/ports/telemetry.ts";
 import type { LeaderEvent } from "../../../../core/raft/driver.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

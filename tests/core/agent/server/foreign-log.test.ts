@@ -1,6 +1,6 @@
 /** A server refuses the data directory of the original Consul. */
 import { memoryStorage } from "../../../../adapters/shared/memory.ts";
-import { refuseForeignLog } from "../../../../core/agent/server/recovery.ts";
+import { refuseForeignLog } from "../../../../core/agent/server/raft/recovery.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 

@@ -1,8 +1,8 @@
 /** Recovery with peers.json: its forms, its errors, and that a crash at any point does no harm. */
 import { fc } from "../../../support/property.ts";
 import { MemoryRaftStore, memoryStorage } from "../../../../adapters/shared/memory.ts";
-import { parsePeers } from "../../../../core/agent/server/peers-file.ts";
-import { peersInfoName, peersName, recover, recoveredName } from "../../../../core/agent/server/recovery.ts";
+import { parsePeers } from "../../../../core/agent/server/raft/peers-file.ts";
+import { peersInfoName, peersName, recover, recoveredName } from "../../../../core/agent/server/raft/recovery.ts";
 import type { FileStore, Logger } from "../../../../core/ports/mod.ts";
 import { loadRaft } from "../../../../core/raft/driver.ts";
 import { encodeConfiguration } from "../../../../core/raft/membership.ts";

@@ -1,4 +1,4 @@
-import { StoreMetrics } from "../../../../core/agent/server/store-metrics.ts";
+import { StoreMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { createMetrics } from "../../../../adapters/shared/metrics.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 

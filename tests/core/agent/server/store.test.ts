@@ -3,9 +3,9 @@
  * when it gives up.
  */
 import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
-import { QueryCache } from "../../../../core/agent/server/shared-reads.ts";
+import { QueryCache } from "../../../../core/agent/server/query-cache.ts";
 import { decodeRequest, encodeRequest, type ServerRequest } from "../../../../core/agent/server/peer-requests.ts";
-import { StoreMetrics } from "../../../../core/agent/server/store-metrics.ts";
+import { StoreMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { StoreApi } from "../../../../core/api/store.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";

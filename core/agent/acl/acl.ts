@@ -1,0 +1,76 @@
+/** The two forms of `AclApi`: for callers on the server port, and for those of the agent itself. */
+import type { Rule } from "../../acl/authorizer.ts";
+import type { Caller } from "../../acl/acl.ts";
+import { accessOf } from "../../acl/compile.ts";
+import { denial } from "../../acl/denial.ts";
+import type { Denials } from "../../acl/denials.ts";
+import type { AclApi, AgentTokensApi } from "../../api/acl.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import type { Clock, Crypto } from "../../ports/mod.ts";
+import type { Millis } from "../../types/ids.ts";
+import { finish } from "../../types/steps.ts";
+import { type Resolver, secretOrAnonymous } from "./resolver.ts";
+import { isSameSecret } from "./secret-map.ts";
+
+/** A stream notices within this time that the recovery token was replaced. */
+const recoveryCheckPeriod: Millis = 1000;
+
+/** A caller without a secret is anonymous, whatever tokens the agent has. */
+export function roleAcl(resolver: Resolver, denials: Denials): AclApi {
+  return {
+    resolve: (secret, cancel) => resolver.resolve(secretOrAnonymous(secret), cancel),
+    resolveNow: (secret) => resolver.resolveNow(secretOrAnonymous(secret)),
+    watch: (caller, onChange) => resolver.watch(caller, onChange),
+    denied: (accessor) => denials.of(accessor),
+    demand({ authorizer, accessor }, permission) {
+      const { resource, action, name, isStored } = permission;
+      if (authorizer.allows(resource, action, name)) return;
+      if (isStored && !authorizer.allows(resource, "read", name)) throw denial(accessor, { resource, action });
+      denials.note(accessor, permission);
+      throw denial(accessor, permission);
+    },
+  };
+}
+
+export interface AgentAclOptions {
+  readonly clock: Clock;
+  readonly crypto: Crypto;
+  readonly config: Pick<AgentConfig, "nodeName">;
+  readonly tokens: Pick<AgentTokensApi, "get">;
+}
+
+/** Adds the agent's default token and its recovery token to the `AclApi` of its role. */
+export function agentAcl(acl: AclApi, { clock, crypto, config, tokens }: AgentAclOptions): AclApi {
+  const rules: readonly Rule[] = [
+    { resource: "agent", name: config.nodeName, isPrefix: false, level: "write" },
+    { resource: "node", name: "", isPrefix: true, level: "read" },
+  ];
+  const authorizer = finish(accessOf(crypto, rules, "deny"));
+  const recovery: Caller = { accessor: `agent-recovery:${config.nodeName}`, authorizer, grants: undefined };
+  return {
+    demand: acl.demand,
+    denied: acl.denied,
+    resolve(given, cancel) {
+      const secret = given || tokens.get("default");
+      return isRecovery(tokens, secret) ? Promise.resolve(recovery) : acl.resolve(secret, cancel);
+    },
+    resolveNow(given) {
+      const secret = given || tokens.get("default");
+      return isRecovery(tokens, secret) ? recovery : acl.resolveNow(secret);
+    },
+    watch(caller, onChange) {
+      if (caller !== recovery) return acl.watch(caller, onChange);
+      const secret = tokens.get("recovery");
+      const check = (): void => {
+        if (isRecovery(tokens, secret)) timer = clock.after(recoveryCheckPeriod, check);
+        else onChange();
+      };
+      let timer = clock.after(recoveryCheckPeriod, check);
+      return () => timer.cancel();
+    },
+  };
+}
+
+export function isRecovery(tokens: Pick<AgentTokensApi, "get">, secret: string): boolean {
+  return secret !== "" && isSameSecret(secret, tokens.get("recovery"));
+}

@@ -1,0 +1,116 @@
+/** Makes callers of grants. Tokens with the same sources of rules share one compiled `Authorizer`. */
+import type { Authorizer } from "../../acl/authorizer.ts";
+import { anonymous, type Caller } from "../../acl/acl.ts";
+import { accessOf } from "../../acl/compile.ts";
+import { ownRulesOf, rulesOf } from "../../acl/grants.ts";
+import type { Grants, PolicyRecord, TokenRecord } from "../../catalog/model/acl-records.ts";
+import type { AclConfig } from "../../config/acl.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import type { Clock, Crypto } from "../../ports/mod.ts";
+import { BoundedMap } from "../../types/bounded-map.ts";
+import { Lane } from "../../time/turns.ts";
+import { AgentError } from "../../types/errors.ts";
+import { finish, type Steps } from "../../types/steps.ts";
+import { compilationsMax, identityCharacters, shortRulesCharactersMax, tokenCharactersMax } from "../../types/work-limits.ts";
+
+const compiledMax = 4096;
+
+export interface CallersOptions {
+  readonly clock: Clock;
+  readonly crypto: Crypto;
+  readonly config: Pick<AgentConfig, "acl" | "datacenter">;
+}
+
+export class Callers {
+  readonly #options: CallersOptions;
+  readonly #compiled = new BoundedMap<string, Authorizer>(compiledMax);
+  readonly #compiling = new Map<string, Promise<Authorizer>>();
+  /** One compilation at a time, so that a policy of many tokens is parsed once. */
+  readonly #lane: Lane;
+  /** Records are immutable, so a number stands for the rules of one, even across a restore. */
+  readonly #serials = new WeakMap<PolicyRecord, number>();
+  #serial = 0;
+
+  constructor(options: CallersOptions) {
+    this.#options = options;
+    this.#lane = new Lane(options.clock, compilationsMax);
+  }
+
+  /** Undefined if the rules are long and not compiled yet. Use `of` then. */
+  now(grants: Grants): Caller | undefined {
+    const characters = charactersOf(grants);
+    if (characters > tokenCharactersMax) return undefined;
+    const key = this.#keyOf(grants);
+    const authorizer =
+      this.#compiled.get(key) ?? (characters <= shortRulesCharactersMax ? finish(this.#compile(grants)) : undefined);
+    return authorizer && this.#remember(key, grants, authorizer);
+  }
+
+  /**
+   * Compiles in turns, so the grants may be out of date afterwards. Rejects with
+   * `permission-denied` if the rules are too long, or with `rate-limited`.
+   */
+  async of(grants: Grants): Promise<Caller> {
+    const known = this.now(grants);
+    if (known !== undefined) return known;
+    if (charactersOf(grants) > tokenCharactersMax) {
+      const message = `Permission denied: the rules of the token ${grants.token.id} have more than ${tokenCharactersMax} characters. Detach some of its policies or roles`;
+      throw new AgentError("permission-denied", { message });
+    }
+    const key = this.#keyOf(grants);
+    const compiling = this.#compiling.get(key) ?? this.#lane.run(this.#compile(grants));
+    if (compiling === undefined)
+      throw new AgentError("rate-limited", { message: "Too many tokens wait for their rules to be compiled. Try again shortly" });
+    this.#compiling.set(key, compiling);
+    try {
+      return this.#remember(key, grants, await compiling);
+    } finally {
+      this.#compiling.delete(key);
+    }
+  }
+
+  /** An anonymous caller without rules, for whom `policy` decides everything. */
+  withoutRules(policy: AclConfig["defaultPolicy"]): Caller {
+    return { accessor: anonymous.accessor, authorizer: finish(accessOf(this.#options.crypto, [], policy)), grants: undefined };
+  }
+
+  *#compile(grants: Grants): Steps<Authorizer> {
+    const { crypto, config } = this.#options;
+    return yield* accessOf(crypto, yield* rulesOf(grants, config.datacenter), config.acl.defaultPolicy);
+  }
+
+  #remember(key: string, grants: Grants, authorizer: Authorizer): Caller {
+    this.#compiled.set(key, authorizer);
+    return { accessor: grants.token.id, authorizer, grants };
+  }
+
+  #keyOf(grants: Grants): string {
+    return JSON.stringify([
+      grants.policies.map((policy) => this.#serialOf(policy)),
+      identityLists(grants),
+      ownRulesOf(grants.token),
+    ]);
+  }
+
+  #serialOf(policy: PolicyRecord): number {
+    const serial = this.#serials.get(policy) ?? ++this.#serial;
+    this.#serials.set(policy, serial);
+    return serial;
+  }
+}
+
+function identityLists({ token, roles }: Grants): readonly (readonly unknown[])[] {
+  return [token, ...roles].flatMap((holder) => [holder.serviceIdentities, holder.nodeIdentities, holder.templatedPolicies]);
+}
+
+function charactersOf(grants: Grants): number {
+  const identities = identityLists(grants).reduce((sum, { length }) => sum + length, 0);
+  return grants.policies.reduce(
+    (sum, { rules }) => sum + rules.length,
+    identities * identityCharacters + ownRulesOf(grants.token).length,
+  );
+}
+
+export function hasExpired(token: Pick<TokenRecord, "expires"> | undefined, clock: Pick<Clock, "wall">): boolean {
+  return token?.expires !== undefined && token.expires <= clock.wall();
+}

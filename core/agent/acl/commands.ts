@@ -1,0 +1,294 @@
+/**
+ * The permissions that commands need. The catalog ignores the case of names and rules do not, and a
+ * command replaces rows by their IDs. So the names of those rows count beside the given ones.
+ */
+import type { Authorizer, Permission } from "../../acl/authorizer.ts";
+import { permissionsForService } from "../../acl/services.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
+import { reservedFor } from "../../catalog/model/check-ids.ts";
+import type { Command, CommandResult, DeregisterCommand, RegisterCommand, TxnOp } from "../../catalog/model/commands.ts";
+import { sameCheck, sameNode } from "../../catalog/model/equal.ts";
+import { nodeOf } from "../../catalog/apply/nodes.ts";
+import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/model/records.ts";
+import { nonExistent } from "../../catalog/model/command-rejected.ts";
+import { isNamed, type ConnectCommand } from "../../catalog/model/connect-records.ts";
+import type { Rows } from "../../catalog/model/rows.ts";
+import { foldedKey } from "../../catalog/tables/table.ts";
+import { type EntryKind, servicesNamedBy } from "../../connect/config-entries.ts";
+import { AgentError, unreachable } from "../../types/errors.ts";
+
+type CatalogReader = Pick<Catalog, "evaluate">;
+
+/**
+ * Returns the needs of a command, or its result if it must not be written. Throws
+ * `permission-denied` for the commands of servers.
+ */
+export function needsOfCommand(
+  command: Exclude<Command, { readonly kind: "txn" }>,
+  catalog: CatalogReader,
+  rows: Rows,
+  authorizer: Authorizer,
+): readonly Permission[] | CommandResult {
+  switch (command.kind) {
+    case "kv":
+      return [command.op.op === "deleteTree" ? toDeleteTree(command.op.prefix) : toWrite("key", command.op.key)];
+    case "kvHistorySet":
+      // It decides whether secrets outlive their deletion, and its purge deletes a whole tree's
+      // past.
+      return [{ resource: "operator", action: "write" }, toDeleteTree(command.prefix)];
+    case "register":
+      return needsOfRegister(command, rows, authorizer);
+    case "deregister":
+      return needsOfDeregister(command, rows, authorizer);
+    case "sessionCreate":
+      return onNode("session", command.session.node, rows);
+    case "sessionDestroy":
+      return needsOfSession(command.id, catalog) ?? { kind: "done" };
+    case "coordinates":
+      return command.updates.flatMap(({ node }) => onNode("node", node, rows));
+    case "barrier":
+      if (command.office !== undefined) throw onlyForServers(command.kind);
+      return [];
+    case "aclPut":
+    case "aclDelete":
+    case "aclBootstrap":
+    case "autopilot":
+    case "inviteCreate":
+    case "inviteUse":
+    case "inviteRevoke":
+    case "restoreBegin":
+    case "restoreChunk":
+    case "restoreEnd":
+    case "restoreDiscard":
+    case "tombstonesReap":
+      throw onlyForServers(command.kind);
+    default:
+      return needsOfConnect(command, rows);
+  }
+}
+
+/** A command for an unknown ID is not logged, because an earlier entry may create the row. */
+function needsOfConnect(command: ConnectCommand, rows: Rows): readonly Permission[] | CommandResult {
+  switch (command.kind) {
+    case "preparedQueryPut": {
+      const { query, mode } = command;
+      const replaced = mode === "create" ? [] : onPreparedQuery(query.id, rows);
+      if (replaced === undefined) return { kind: "rejected", message: nonExistent("prepared query", query.id) };
+      return isNamed(query) ? [toWrite("query", query.name), ...replaced] : replaced;
+    }
+    case "preparedQueryDelete":
+      return onPreparedQuery(command.id, rows) ?? { kind: "took", effect: false };
+    case "configEntryPut": {
+      if (command.isCopy) throw onlyForServers("copying a config entry");
+      const named = servicesNamedBy(command.entry).map((name): Permission => ({ resource: "service", action: "read", name }));
+      return [...onConfigEntry(command.entry.Kind, command.entry.Name, rows), ...named];
+    }
+    case "configEntryDelete":
+      if (command.isCopy) throw onlyForServers("copying a config entry");
+      return onConfigEntry(command.entryKind, command.name, rows);
+    case "intentionPut": {
+      const { intention, mode } = command;
+      if (mode === "copy") throw onlyForServers("copying an intention");
+      const replaced = mode === "update" ? onIntention(intention.id, rows) : [];
+      if (replaced === undefined) return { kind: "rejected", message: nonExistent("intention", intention.id) };
+      return [toWrite("intention", intention.destination.name), ...replaced];
+    }
+    case "intentionDeleteBetween":
+    case "intentionsReplace":
+      return [toWrite("intention", command.destination.name)];
+    case "intentionDelete":
+      return onIntention(command.id, rows) ?? { kind: "took", effect: false };
+    case "caCreate":
+    case "caReplace":
+      throw onlyForServers(command.kind);
+    default:
+      return unreachable(command);
+  }
+}
+
+function onPreparedQuery(id: string, rows: Rows): readonly Permission[] | undefined {
+  const query = rows.preparedQuery(id);
+  return query && (isNamed(query) ? stored("query", query.name) : []);
+}
+
+function onConfigEntry(kind: EntryKind, name: string, rows: Rows): readonly Permission[] {
+  if (!kind.startsWith("service-")) return [{ resource: "mesh", action: "write" }];
+  return [toWrite("service", name), ...stored("service", rows.configEntry(kind, name)?.entry.Name)];
+}
+
+function onIntention(id: string, rows: Rows): readonly Permission[] | undefined {
+  const intention = rows.intention(id);
+  return intention && stored("intention", intention.destination.name);
+}
+
+export function onlyForServers(kind: string): AgentError {
+  return new AgentError("permission-denied", { message: `Permission denied: no token allows ${kind}, which is for servers` });
+}
+
+/** Undefined if there is no such session. Throws `rejected` for an invalid ID. */
+export function needsOfSession(id: string, catalog: CatalogReader): readonly Permission[] | undefined {
+  const { answer } = catalog.evaluate({ kind: "session", id });
+  return answer && stored("session", answer.node);
+}
+
+/**
+ * The needs of each operation. An operation that gets needs nothing, because its results are
+ * filtered. A row that an earlier operation writes is covered by the needs of that one.
+ */
+export function needsOfOps(ops: readonly TxnOp[], rows: Rows): readonly (readonly Permission[])[] {
+  const written = new Set<string>();
+  return ops.map((op) => {
+    if (op.verb === "get") return [];
+    const isPut = op.verb === "set" || op.verb === "cas";
+    switch (op.on) {
+      case "kv":
+        return needsOfKvOp(op);
+      case "node":
+        return needsOfNode(op.node, rows);
+      case "service":
+        if (isPut) written.add(instanceKey(op.node, op.service));
+        return needsOfService(op.node, op.service, rows);
+      case "check": {
+        const deleted = isPut ? undefined : rows.check(op.node, op.check.checkId || op.check.name);
+        return needsOfCheck(op.node, deleted ?? op.check, rows, written) ?? onNode("node", op.node, rows);
+      }
+      default:
+        return unreachable(op);
+    }
+  });
+}
+
+function needsOfKvOp({ verb, key }: Extract<TxnOp, { readonly on: "kv" }>): readonly Permission[] {
+  if (verb === "get-or-empty" || verb === "get-tree") return [];
+  if (verb === "check-index" || verb === "check-session") return [{ resource: "key", action: "read", name: key }];
+  return [verb === "delete-tree" ? toDeleteTree(key) : toWrite("key", key)];
+}
+
+/**
+ * Whether the caller may write the node and the service of a registration, and each check belongs
+ * to one of the two. Under the precondition "own", the registration then needs nothing else.
+ */
+export function ownsNames({ node, service, checks }: RegisterCommand, authorizer: Authorizer): boolean {
+  if (!authorizer.allows("node", "write", node) || (service && !mayWrite(authorizer, permissionsForService(service))))
+    return false;
+  return checks.every(({ serviceId }) => serviceId === "" || serviceId === (service?.id || service?.service));
+}
+
+/**
+ * A registration needs no permission to a node that it repeats. The node may change before the
+ * command is applied, and a caller without that right must not change it back.
+ */
+export function sparingNode(command: RegisterCommand, rows: Rows, authorizer: Authorizer): RegisterCommand {
+  if (command.skipNodeUpdate || mayWrite(authorizer, onNode("node", command.node, rows))) return command;
+  const known = rows.node(command.node);
+  return known && sameNode(known, nodeOf(command)) ? { ...command, skipNodeUpdate: true } : command;
+}
+
+/** Takes the result of {@link sparingNode}. A command without needs stays out of the log. */
+function needsOfRegister(command: RegisterCommand, rows: Rows, authorizer: Authorizer): readonly Permission[] | CommandResult {
+  const { node, service } = command;
+  const keepsNode = command.skipNodeUpdate && rows.node(node) !== undefined;
+  const needs = [...(service ? needsOfService(node, service, rows) : []), ...(keepsNode ? [] : needsOfNode(command, rows))];
+  if (command.checks.length === 0)
+    return needs.length > 0 || mayWrite(authorizer, onNode("node", node, rows)) ? needs : { kind: "done" };
+  const written = new Set(service && [instanceKey(node, service)]);
+  for (const check of command.checks) {
+    const ofNode = service === undefined && reportsFailure(node, check, rows) ? onNode("node", node, rows) : undefined;
+    const more = ofNode && mayWrite(authorizer, ofNode) ? ofNode : needsOfCheck(node, check, rows, written);
+    if (more === undefined)
+      return { kind: "rejected", message: `Unknown service '${check.serviceId}' for check '${check.checkId}'` };
+    needs.push(...more);
+  }
+  return needs;
+}
+
+/**
+ * Whether a check changes nothing but its output and its status, and that not for the better. The
+ * permission to write the node is enough for this, since it would allow removing the whole service.
+ */
+function reportsFailure(node: string, check: CheckFields, rows: Rows): boolean {
+  if (check.status !== "critical" && check.status !== "warning") return false;
+  const known = rows.check(node, check.checkId);
+  if (known === undefined || (known.status === "critical" && check.status === "warning")) return false;
+  return known.type === check.type && sameCheck(known, { ...known, ...check, status: known.status, output: known.output });
+}
+
+/** The permission to write a node is enough to remove anything on it. */
+function needsOfDeregister(
+  command: DeregisterCommand,
+  rows: Rows,
+  authorizer: Authorizer,
+): readonly Permission[] | CommandResult {
+  const { node, serviceId, checkId } = command;
+  const ofNode = onNode("node", node, rows);
+  if (mayWrite(authorizer, ofNode)) return ofNode;
+  if (serviceId) {
+    const service = rows.service(node, serviceId);
+    return service ? stored("service", service.service) : { kind: "rejected", message: `Unknown service '${serviceId}'` };
+  }
+  if (!checkId) return ofNode;
+  const check = rows.check(node, checkId);
+  return check ? ownerOf(check, node, rows) : { kind: "rejected", message: `Unknown check '${checkId}'` };
+}
+
+/** A known ID under a new name removes the node that had it. */
+function needsOfNode({ node, id }: { readonly node: string; readonly id: string }, rows: Rows): readonly Permission[] {
+  const needs = onNode("node", node, rows);
+  const owner = rows.nodeById(id)?.node ?? node;
+  return owner === node ? needs : [...needs, ...stored("node", owner)];
+}
+
+function needsOfService(node: string, service: ServiceFields, rows: Rows): readonly Permission[] {
+  const needs = permissionsForService(service);
+  const replaced = rows.service(node, service.id || service.service)?.service;
+  return replaced === service.service ? needs : [...needs, ...stored("service", replaced)];
+}
+
+/** Undefined if the check's service is neither in the catalog nor among the `written` ones. */
+function needsOfCheck(
+  node: string,
+  check: CheckFields,
+  rows: Rows,
+  written: ReadonlySet<string>,
+): readonly Permission[] | undefined {
+  const id = check.checkId || check.name;
+  const replaced = rows.check(node, id);
+  const needs = replaced === undefined ? [] : ownerOf(replaced, node, rows);
+  if (check.serviceId === "") return [...onNode("node", node, rows), ...needs];
+  const service = rows.service(node, check.serviceId);
+  if (service === undefined && !written.has(foldedKey(node, check.serviceId))) return undefined;
+  const isForeignId = foldedKey(reservedFor(id) ?? check.serviceId) !== foldedKey(check.serviceId);
+  return [...stored("service", service?.service), ...needs, ...(isForeignId ? onNode("node", node, rows) : [])];
+}
+
+/** The check's own copy of the service's name may be out of date. */
+function ownerOf({ serviceId, serviceName }: CheckRecord, node: string, rows: Rows): readonly Permission[] {
+  return serviceId === "" ? onNode("node", node, rows) : stored("service", rows.service(node, serviceId)?.service ?? serviceName);
+}
+
+function instanceKey(node: string, { id, service }: ServiceFields): string {
+  return foldedKey(node, id || service);
+}
+
+function mayWrite(authorizer: Authorizer, needs: readonly Permission[]): boolean {
+  return needs.every(({ resource, name }) => authorizer.allows(resource, "write", name));
+}
+
+function onNode(resource: "node" | "session", node: string, rows: Rows): readonly Permission[] {
+  const need = toWrite(resource, node);
+  const known = rows.node(node)?.node ?? node;
+  return known === node ? [need] : [need, ...stored(resource, known)];
+}
+
+function stored(resource: Permission["resource"], name: string | undefined): readonly Permission[] {
+  return name === undefined ? [] : [{ resource, action: "write", name, isStored: true }];
+}
+
+function toWrite(resource: Permission["resource"], name: string): Permission {
+  return { resource, action: "write", name };
+}
+
+/** No rule below the prefix may forbid it (CVE-2019-12291). */
+function toDeleteTree(prefix: string): Permission {
+  return { resource: "key", action: "write-prefix", name: prefix };
+}

@@ -1,0 +1,151 @@
+/** The permissions that each query needs, and the kinds of rows in its answer. */
+import type { Authorizer, Permission } from "../../acl/authorizer.ts";
+import type { Query } from "../../catalog/model/queries.ts";
+import type { ConnectQuery } from "../../catalog/model/connect-records.ts";
+import type { Subject } from "../../catalog/model/result-filter.ts";
+import { underlying } from "../../catalog/query/since.ts";
+import { unreachable } from "../../types/errors.ts";
+
+export interface RequiredPermissions {
+  /** Removals from the table are not recorded, so only its own index tells of them. */
+  readonly lacksRemovals?: true;
+  /** The query is denied without this permission. No token has "server". */
+  readonly demands?: Permission | "server";
+  /** Replaces `demands` in a query about several names. */
+  readonly demandsEach?: readonly Permission[];
+  /** The answer is filtered unless the reader may read all of these. "secret" always filters. */
+  readonly rows: readonly (Subject | "secret")[];
+  /** All keys of the answer begin with this. */
+  readonly prefix?: string;
+  /** The answer shows only keys that the reader may list, and the one that is the prefix. */
+  readonly listsKeys?: boolean;
+  /** The one thing that the query is about. */
+  readonly about?: readonly [subject: Subject, name: string];
+}
+
+const none = [] as const;
+const ofNodes = ["node"] as const;
+const ofCatalog = ["node", "service"] as const;
+const ofSessions = ["session"] as const;
+const ofEverything = ["key", "node", "service", "session"] as const;
+const toReadAcls: Permission = { resource: "acl", action: "read" };
+const ofSecrets: RequiredPermissions = { demands: toReadAcls, rows: ["secret"] };
+const forServers: RequiredPermissions = { demands: "server", rows: none };
+
+/** `demandsKeyList` is `acl.enable_key_list_policy`. */
+export function requiredPermissions(query: Query, demandsKeyList: boolean): RequiredPermissions {
+  switch (query.kind) {
+    case "kvGet":
+    case "kvHistory":
+      return { demands: { resource: "key", action: "read", name: query.key }, rows: none };
+    case "kvList":
+    case "kvKeys":
+      return listing(query.prefix, demandsKeyList);
+    case "changes":
+      return { rows: ofEverything, listsKeys: demandsKeyList };
+    case "txnRead":
+      return { rows: ofEverything };
+    case "nodes":
+    case "coordinates":
+      return { rows: ofNodes };
+    case "coordinate":
+      return { demands: { resource: "node", action: "read", name: query.node }, rows: ofNodes };
+    case "services":
+    case "checksInState":
+    case "nodeDump":
+    case "serviceDump":
+    case "byAddress":
+      return { rows: ofCatalog };
+    case "serviceInstances":
+    case "checkedInstances":
+    case "serviceChecks":
+      return { rows: ofCatalog, about: ["service", query.service] };
+    case "gatewayServices":
+    case "gatewayDump":
+      return { demands: { resource: "service", action: "read", name: query.gateway }, rows: ofCatalog, lacksRemovals: true };
+    case "nodeServices":
+    case "nodeChecks":
+    case "nodeInfo":
+      return { rows: ofCatalog, about: ["node", query.node] };
+    case "checksSince":
+      return requiredPermissions(underlying(query), demandsKeyList);
+    case "session":
+    case "sessions":
+      return { rows: ofSessions };
+    case "nodeSessions":
+      return { rows: ofSessions, about: ["session", query.node] };
+    case "usage":
+    case "kvHistoryRules":
+      return { demands: { resource: "operator", action: "read" }, rows: none };
+    case "aclPolicy":
+    case "aclPolicies":
+    case "aclRole":
+    case "aclRoles":
+    case "aclBindingRule":
+    case "aclBindingRules":
+      return { demands: toReadAcls, rows: none };
+    case "aclToken":
+    case "aclTokens":
+    case "aclAuthMethod":
+    case "aclAuthMethods":
+      return ofSecrets;
+    case "aclGrants":
+      return query.by === "id" ? ofSecrets : forServers;
+    case "aclExpiring":
+    case "aclResetIndex":
+      return forServers;
+    default:
+      return { ...connectPermissions(query), lacksRemovals: true };
+  }
+}
+
+function connectPermissions(query: ConnectQuery): RequiredPermissions {
+  switch (query.kind) {
+    case "preparedQuery":
+    case "preparedQueries":
+    case "preparedLookup":
+      return { rows: ["query"] };
+    case "preparedInstances":
+      return { rows: ofCatalog, about: ["service", query.service] };
+    case "serviceConfig":
+    case "configEntry":
+      if (query.kind === "configEntry" && query.entryKind === "proxy-defaults") return { rows: none };
+      return { demands: { resource: "service", action: "read", name: query.name }, rows: ["service"] };
+    case "discoveryChain":
+      return { demands: { resource: "service", action: "read", name: query.service }, rows: none };
+    case "configEntries":
+      return { rows: ["service"] };
+    case "intention":
+    case "intentions":
+      return { rows: ["intention"] };
+    case "intentionMatch":
+      return { demandsEach: query.ends.map(({ name }) => ({ resource: "intention", action: "read", name })), rows: none };
+    case "intentionCheck":
+      return { demands: { resource: "service", action: "read", name: query.destination.name }, rows: none };
+    case "caRoots":
+      return { rows: none };
+    default:
+      return unreachable(query);
+  }
+}
+
+function listing(prefix: string, demandsKeyList: boolean): RequiredPermissions {
+  const terms = { rows: ["key"], prefix } as const;
+  return demandsKeyList ? { ...terms, demands: { resource: "key", action: "list", name: prefix } } : terms;
+}
+
+export function mayAsk(authorizer: Authorizer, { demands, demandsEach }: RequiredPermissions): boolean {
+  if (demandsEach !== undefined) return demandsEach.every((permission) => authorizer.decide(permission).isAllowed);
+  return demands === undefined || (demands !== "server" && authorizer.allows(demands.resource, demands.action, demands.name));
+}
+
+/** True if nothing can be hidden, so that the reader shares the answer of an agent without ACLs. */
+export function seesAll(authorizer: Authorizer, { rows, prefix, listsKeys }: RequiredPermissions): boolean {
+  if (listsKeys && !authorizer.allowsAll("key", "list")) return false;
+  for (const subject of rows) {
+    if (subject === "secret" || !authorizer.allowsAll(subject, "read", prefix)) return false;
+    // Prepared queries hold secrets.
+    if (subject === "query" && !authorizer.allows("acl", "write")) return false;
+  }
+  return true;
+}

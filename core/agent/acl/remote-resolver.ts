@@ -1,0 +1,201 @@
+/**
+ * Resolves secrets by asking servers: on a client, and in a datacenter that has no copy of the
+ * tokens. An answer holds for the shortest TTL of the records in it.
+ *
+ *   no server answers              the token is cached       it is not
+ *   extend-cache, async-cache      its permissions go on     denied
+ *   deny                           denied                    denied
+ *   allow                          all but "acl"             all but "acl"
+ */
+import { anonymous, type Caller } from "../../acl/acl.ts";
+import { unknownToken } from "../../acl/denial.ts";
+import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
+import type { Grants, PolicyRecord } from "../../catalog/model/acl-records.ts";
+import type { Timer } from "../../ports/clock.ts";
+import { BoundedMap } from "../../types/bounded-map.ts";
+import { withTimeout } from "../../time/with-timeout.ts";
+import { AgentError, messageOf } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+import { sameData } from "../../types/same.ts";
+import { CallerWatches } from "./caller-watches.ts";
+import { Callers, type CallersOptions, hasExpired } from "./callers.ts";
+import type { Resolver } from "./resolver.ts";
+import { SecretMap, secretCharactersMax } from "./secret-map.ts";
+
+const knownMax = 8192;
+const policiesMax = 4096;
+const unknownMax = 1024;
+/** Short, because a token may be made with a secret that its user has already tried. */
+const unknownTtlMax: Millis = 1000;
+/** Applies only to secrets that are not cached, so that guesses cannot lock known tokens out. */
+const lookupsMax = 512;
+/** Longer than servers hold a call during an election by default. */
+const lookupTimeout: Millis = 10_000;
+const watchPeriod: Millis = 1000;
+
+export interface RemoteResolverOptions extends CallersOptions {
+  /** Resolves with undefined if the secret belongs to no token that is valid in this datacenter. */
+  readonly fetch: (secret: string) => Promise<Grants | undefined>;
+}
+
+interface Entry {
+  readonly caller: Caller;
+  readonly ttl: Millis;
+  freshUntil: Millis;
+  /** True if a shortage kept the last lookup from an answer. */
+  wasCrowdedOut?: boolean;
+}
+
+export class RemoteResolver implements Resolver {
+  readonly #options: RemoteResolverOptions;
+  readonly #callers: Callers;
+  readonly #watches: CallerWatches;
+  readonly #known: SecretMap<Entry | undefined>;
+  /** The time until which a secret counts as unknown. This map and the next are keyed by hash. */
+  readonly #unknown = new BoundedMap<string, Millis>(unknownMax);
+  readonly #lookups = new Map<string, Promise<Caller>>();
+  readonly #policies = new BoundedMap<string, PolicyRecord>(policiesMax);
+  #nextCheck: Timer | undefined;
+
+  constructor(options: RemoteResolverOptions) {
+    this.#options = options;
+    this.#callers = new Callers(options);
+    this.#known = new SecretMap(options.crypto, knownMax);
+    this.#watches = new CallerWatches({ clock: options.clock, holds: (caller) => this.#holds(caller) });
+  }
+
+  resolveNow(secret: string): Caller | undefined {
+    const entry = this.#entryOf(secret);
+    return entry !== undefined && this.#isFresh(entry) ? entry.caller : undefined;
+  }
+
+  async resolve(secret: string): Promise<Caller> {
+    const { clock, config } = this.#options;
+    const cached = config.acl.downPolicy === "async-cache" ? this.#refreshBehind(secret) : this.resolveNow(secret);
+    const caller = cached ?? (await this.#lookUp(secret));
+    if (hasExpired(caller.grants?.token, clock)) throw unknownToken();
+    return caller;
+  }
+
+  /** Notices a change within the TTL and a second. */
+  watch(caller: Caller, onChange: () => void): () => void {
+    if (caller.grants !== undefined) return this.#watches.watch(caller, onChange);
+    // These permissions stand in for a token that is not known yet, so only asking again can tell.
+    const timer = this.#options.clock.after(Math.max(this.#options.config.acl.tokenTtl, watchPeriod), onChange);
+    return () => timer.cancel();
+  }
+
+  /** Each check plans the next one, so the checks end with the last watch. */
+  #holds({ accessor, authorizer, grants }: Caller): boolean {
+    this.#nextCheck ??= this.#options.clock.after(watchPeriod, () => {
+      this.#nextCheck = undefined;
+      this.#watches.check();
+    });
+    const current = grants && this.#refreshBehind(grants.token.secret);
+    return current?.accessor === accessor && current.authorizer.id === authorizer.id;
+  }
+
+  /** Returns the cached caller, however old it is. */
+  #refreshBehind(secret: string): Caller | undefined {
+    const entry = this.#entryOf(secret);
+    // A lookup that fails removes the entry, and so the next request sees the error.
+    if (entry !== undefined && !this.#isFresh(entry)) this.#lookUp(secret).catch(() => {});
+    return entry?.caller;
+  }
+
+  async #lookUp(secret: string): Promise<Caller> {
+    const { clock, crypto } = this.#options;
+    // A secret that is too long for a call must not look like an outage.
+    if (secret === hiddenSecret || secret.length > secretCharactersMax) throw unknownToken();
+    const hash = hashSecret(crypto, secret);
+    const running = this.#lookups.get(hash);
+    if (running !== undefined) return running;
+    if (clock.monotonic() < (this.#unknown.get(hash) ?? Number.NEGATIVE_INFINITY)) return this.#withoutToken(secret);
+    if (this.#lookups.size >= lookupsMax && this.#known.get(secret) === undefined) {
+      throw new AgentError("rate-limited", { message: "Too many new tokens wait to be checked. Try again shortly" });
+    }
+    const lookup = this.#ask(secret, hash).finally(() => this.#lookups.delete(hash));
+    this.#lookups.set(hash, lookup);
+    return lookup;
+  }
+
+  async #ask(secret: string, hash: string): Promise<Caller> {
+    const { clock, config, fetch } = this.#options;
+    const { tokenTtl, policyTtl, roleTtl } = config.acl;
+    const asked = clock.monotonic();
+    let grants: Grants | undefined;
+    try {
+      grants = await withTimeout(clock, lookupTimeout, fetch(secret));
+    } catch (cause) {
+      return this.#afterFailure(secret, cause);
+    }
+    if (grants === undefined) {
+      this.#forget(secret);
+      this.#unknown.set(hash, asked + Math.min(tokenTtl, unknownTtlMax));
+      return this.#withoutToken(secret);
+    }
+    const { token, roles, policies } = grants;
+    const shared = { token, roles, policies: policies.map((policy) => this.#shared(policy)) };
+    const compiled = this.#callers.now(shared);
+    // The old permissions must not go on while the new ones are compiled, or if that fails.
+    if (compiled === undefined) this.#forget(secret);
+    const caller = compiled ?? (await this.#callers.of(shared));
+    const ttl = Math.min(tokenTtl, policies.length > 0 ? policyTtl : tokenTtl, roles.length > 0 ? roleTtl : tokenTtl);
+    this.#replace(token.secret, { caller, ttl, freshUntil: asked + ttl });
+    return caller;
+  }
+
+  #afterFailure(secret: string, cause: unknown): Caller {
+    const { clock, config } = this.#options;
+    const { downPolicy } = config.acl;
+    const code = cause instanceof AgentError ? cause.code : undefined;
+    const isOutage = code !== undefined && code !== "permission-denied";
+    const entry = this.#known.get(secret);
+    // Callers can cause a shortage themselves. It gives them no permissions, and prolongs theirs
+    // only once.
+    const isShortage = code === "rate-limited" || code === "exhausted";
+    const isExtending = downPolicy === "extend-cache" || downPolicy === "async-cache";
+    if (isOutage && isExtending && entry !== undefined && !(isShortage && entry.wasCrowdedOut)) {
+      entry.wasCrowdedOut = isShortage;
+      entry.freshUntil = clock.monotonic() + entry.ttl;
+      return entry.caller;
+    }
+    this.#forget(secret);
+    if (isOutage && downPolicy === "allow" && !isShortage) return this.#callers.withoutRules("allow");
+    const message = `Permission denied: cannot check the token (${messageOf(cause)}). Only acl.tokens.agent_recovery works without servers`;
+    throw new AgentError("permission-denied", { message, cause });
+  }
+
+  /** The anonymous token is missing until the first leader has made it. */
+  #withoutToken(secret: string): Caller {
+    if (secret !== anonymous.secret) throw unknownToken();
+    return this.#callers.withoutRules(this.#options.config.acl.defaultPolicy);
+  }
+
+  #forget(secret: string): void {
+    if (this.#known.get(secret) !== undefined) this.#replace(secret, undefined);
+  }
+
+  #replace(secret: string, entry: Entry | undefined): void {
+    const before = this.#known.get(secret);
+    this.#known.set(secret, entry);
+    if (before !== undefined && before.caller.authorizer.id !== entry?.caller.authorizer.id) this.#watches.check();
+  }
+
+  /** Keeps one object for each version of a policy, because parsed rules hang on the object. */
+  #shared(policy: PolicyRecord): PolicyRecord {
+    const known = this.#policies.get(policy.id);
+    const shared = known !== undefined && sameData(known, policy) ? known : policy;
+    this.#policies.set(policy.id, shared);
+    return shared;
+  }
+
+  #entryOf(secret: string): Entry | undefined {
+    const entry = this.#known.get(secret);
+    return hasExpired(entry?.caller.grants?.token, this.#options.clock) ? undefined : entry;
+  }
+
+  #isFresh({ freshUntil }: Entry): boolean {
+    return this.#options.clock.monotonic() < freshUntil;
+  }
+}

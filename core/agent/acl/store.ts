@@ -1,0 +1,259 @@
+/**
+ * ACL enforcement in front of a server's store. An agent without ACLs has none.
+ *
+ *   secret ──resolver──► caller ──┬─ command ── commands.ts: allowed? ─────────────► store
+ *                                 └─ query ──── queries.ts: allowed? ─┬─ sees all ─► store
+ *                                                                     └─ view.ts ──► store
+ *
+ * Invariants
+ * - An answer is delivered only if the caller's permissions are the same after it was made.
+ * - Readers share an answer only if they see all of it, or have the same permissions.
+ * - A command takes effect only on rows with the names that it was allowed for.
+ * - A denial is never shared, because it names the token.
+ *
+ *   resolver.ts, catalog-resolver.ts, callers.ts, secret-map.ts   from a secret to a caller
+ *   caller-watches.ts   revocation while a request waits      writes.ts   the checks of commands
+ *   acl.ts   the agent's own tokens                           authorized-reads.ts   the hot path
+ *   redact.ts   secrets in answers                            gets.ts   hidden rows in transactions
+ *   last-removal.ts   the index of a filtered answer
+ */
+import type { Caller } from "../../acl/acl.ts";
+import { denial } from "../../acl/denial.ts";
+import type {
+  Blocking,
+  CatalogView,
+  Consistency,
+  ReadMeta,
+  ReadOptions,
+  Shared,
+  SharedRead,
+  StoreApi,
+  WriteOptions,
+} from "../../api/store.ts";
+import type { Command, CommandResult } from "../../catalog/model/commands.ts";
+import type { Answers, Query, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
+import { unlessHidden } from "../../catalog/model/connect-records.ts";
+import { abortWith, CancelSource } from "../../time/cancel-source.ts";
+import type { Cancel } from "../../types/cancel.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import { AuthorizedReads } from "./authorized-reads.ts";
+import type { FreshCatalog } from "./catalog-resolver.ts";
+import { onlyForServers } from "./commands.ts";
+import { directed, tokenForRemote } from "../../api/remote-datacenter.ts";
+import { mayAsk, seesAll, type RequiredPermissions, requiredPermissions } from "./queries.ts";
+import { attemptsMax, type Resolver, rightsKeepChanging, secretOrAnonymous } from "./resolver.ts";
+import { Views, type ViewsOptions } from "./view.ts";
+import { AclWrites, type AclWritesOptions } from "./writes.ts";
+
+/** How often a command is decided, if its preconditions change each time before it is applied. */
+const decisionsMax = 16;
+
+type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer: Answers[Kind] };
+
+/** A server's own store, which asks for no token. */
+export interface OpenStore extends StoreApi, FreshCatalog {
+  read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions, view?: CatalogView): Promise<Found<Kind>>;
+  viewNow<Kind extends QueryKind>(query: QueryOf<Kind>, consistency: Consistency, view?: CatalogView): Found<Kind> | undefined;
+  meta(index: LogIndex): ReadMeta;
+}
+
+export interface AclStoreOptions extends ViewsOptions, Pick<AclWritesOptions, "acl"> {
+  readonly store: OpenStore;
+  readonly resolver: Resolver;
+}
+
+/** A request without a token is anonymous. */
+export class AclStore implements StoreApi {
+  readonly #options: AclStoreOptions;
+  readonly #store: OpenStore;
+  readonly #resolver: Resolver;
+  readonly #views: Views;
+  readonly #admitted = new AuthorizedReads();
+  readonly #writes: AclWrites;
+
+  constructor(options: AclStoreOptions) {
+    this.#options = options;
+    this.#store = options.store;
+    this.#resolver = options.resolver;
+    this.#views = new Views(options);
+    this.#writes = new AclWrites({ ...options, views: this.#views });
+  }
+
+  now(): number {
+    return this.#store.now();
+  }
+
+  async read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions): Promise<Found<Kind>> {
+    if (this.#isRemote(options)) return this.#store.read<Kind>(query, await this.#leaving(options));
+    return this.#checked(query, options, options.cancel, async (caller, view) => {
+      const found = this.#deniedTxn<Kind>(caller, query) ?? (await this.#store.read<Kind>(query, options, view));
+      unlessHidden(found.answer);
+      return found;
+    });
+  }
+
+  readNow<Kind extends QueryKind>(query: QueryOf<Kind>, consistency: Consistency, token?: string): Found<Kind> | undefined {
+    const caller = this.#resolver.resolveNow(secretOrAnonymous(token), consistency);
+    const terms = this.#termsOf(query);
+    if (caller === undefined || !mayAsk(caller.authorizer, terms)) return undefined;
+    return this.#deniedTxn<Kind>(caller, query) ?? this.#store.viewNow<Kind>(query, consistency, this.#viewFor(caller, terms));
+  }
+
+  readShared<Kind extends QueryKind, Rendered extends object>(
+    request: SharedRead<Kind, Rendered>,
+    blocking?: Blocking,
+  ): Promise<Shared<Rendered>> {
+    const { query, options } = request;
+    if (this.#isRemote(options))
+      return this.#leaving(options).then((leaving) => this.#store.readShared({ ...request, options: leaving }, blocking));
+    return this.#checked(query, options, blocking?.cancel, (caller, view, isFirst) => {
+      const denied = this.#deniedTxn<Kind>(caller, query);
+      if (denied !== undefined)
+        return Promise.resolve({ meta: denied.meta, rendered: request.render(denied.answer, denied.meta) });
+      const key = this.#admitted.add(this.#views.of(caller), request.key, view === undefined);
+      const asked = view === undefined ? request : { ...request, key, view };
+      if (blocking === undefined || blocking.minIndex <= 0) return this.#store.readShared(asked, blocking);
+      return isFirst ? this.#wait(caller, asked, blocking) : this.#store.readShared(asked, { ...blocking, minIndex: 0 });
+    });
+  }
+
+  sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined {
+    // The store answers only if its catalog has the consistency, which then holds for the token.
+    const caller = this.#resolver.resolveNow(secretOrAnonymous(token), "stale");
+    const storeKey = caller && this.#admitted.storeKey(this.#views.of(caller), key);
+    return storeKey === undefined ? undefined : this.#store.sharedNow<Rendered>(storeKey, consistency);
+  }
+
+  write(command: Command, given: WriteOptions = {}): Promise<CommandResult> {
+    const options = directed(command, given, this.#options.config);
+    if (this.#isRemote(options)) return this.#leaving(options).then((leaving) => this.#store.write(command, leaving));
+    return this.#decideAndWrite(command, options, decisionsMax);
+  }
+
+  /** Not `async`, because that would be a tenth of the cost of ACL enforcement. */
+  #decideAndWrite(command: Command, options: WriteOptions, decisionsLeft: number): Promise<CommandResult> {
+    const isFirst = decisionsLeft === decisionsMax;
+    let written: Promise<CommandResult>;
+    try {
+      const known = this.#writerNow(options);
+      written =
+        known === undefined
+          ? this.#writer(options).then((caller) => this.#writes.write(caller, command, options, isFirst))
+          : Promise.resolve(this.#writes.write(known, command, options, isFirst));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    // The write of a key has no preconditions.
+    if (command.kind === "kv" || decisionsLeft === 1) return written;
+    return written.then((result) =>
+      result.kind === "rejected" && result.isOutdated ? this.#decideAndWrite(command, options, decisionsLeft - 1) : result,
+    );
+  }
+
+  /** Rejects as `write` would, but writes nothing. For commands that are collected first. */
+  async permit(command: Extract<Command, { readonly kind: "coordinates" }>, options: WriteOptions): Promise<void> {
+    this.#writes.check(await this.#writer(options), command);
+  }
+
+  async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
+    if (this.#isRemote(options)) return this.#store.renewSession(id, await this.#leaving(options));
+    return this.#writes.renewSession(await this.#writer(options), id, options);
+  }
+
+  /**
+   * Makes an answer until the caller's permissions are the same before and after. The read brings
+   * the catalog up to date, so a follower need not ask the leader a second time for the token.
+   */
+  async #checked<Answer>(
+    query: Query,
+    { token, consistency }: ReadOptions,
+    cancel: Cancel | undefined,
+    answer: (caller: Caller, view: CatalogView | undefined, isFirst: boolean) => Promise<Answer | undefined>,
+  ): Promise<Answer> {
+    const secret = secretOrAnonymous(token);
+    const terms = this.#termsOf(query);
+    let caller = this.#resolver.resolveNow(secret, "stale");
+    // A denial reads nothing, so it must come from fresh permissions.
+    if (caller === undefined || !mayAsk(caller.authorizer, terms) || query.kind === "txnRead")
+      caller = await this.#resolver.resolve(secret, cancel, consistency);
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      if (terms.demands === "server") throw onlyForServers(query.kind);
+      if (terms.demands !== undefined) this.#options.acl.demand(caller, terms.demands);
+      for (const permission of terms.demandsEach ?? []) this.#options.acl.demand(caller, permission);
+      let made: Answer | undefined;
+      try {
+        made = await answer(caller, this.#viewFor(caller, terms), attempt === 0);
+      } catch (error) {
+        throw withAccessor(error, caller, terms);
+      }
+      const rights = caller.authorizer.id;
+      caller = this.#resolver.resolveNow(secret, "stale") ?? (await this.#resolver.resolve(secret, cancel, "stale"));
+      if (made !== undefined && caller.authorizer.id === rights) return made;
+    }
+    throw rightsKeepChanging();
+  }
+
+  /** Resolves with undefined as soon as the caller's permissions change. */
+  async #wait<Kind extends QueryKind, Rendered extends object>(
+    caller: Caller,
+    request: SharedRead<Kind, Rendered>,
+    { minIndex, wait, cancel: given }: Blocking,
+  ): Promise<Shared<Rendered> | undefined> {
+    const cancel = new CancelSource();
+    const end = abortWith(given, cancel);
+    const unwatch = this.#resolver.watch(caller, end);
+    try {
+      return await this.#store.readShared(request, { minIndex, wait, cancel });
+    } catch (error) {
+      if (cancel.aborted && given?.aborted !== true) return undefined;
+      throw error;
+    } finally {
+      unwatch();
+      end();
+    }
+  }
+
+  /** A transaction reports denials in its answer. */
+  #deniedTxn<Kind extends QueryKind>(caller: Caller, query: Query): Found<Kind> | undefined {
+    if (query.kind !== "txnRead") return undefined;
+    const answer: Answers["txnRead"] = {
+      results: [],
+      errors: this.#writes.denialsOf(caller, query.ops, this.#options.catalog.rows),
+    };
+    return answer.errors.length === 0 ? undefined : { meta: this.#store.meta(1), answer: answer as Answers[Kind] };
+  }
+
+  #termsOf(query: Query): RequiredPermissions {
+    return requiredPermissions(query, this.#options.config.acl.demandsKeyList);
+  }
+
+  #viewFor(caller: Caller, terms: RequiredPermissions): CatalogView | undefined {
+    return seesAll(caller.authorizer, terms) ? undefined : this.#views.of(caller);
+  }
+
+  #writerNow({ token }: WriteOptions): Caller | undefined {
+    return this.#store.isFresh("default") ? this.#resolver.resolveNow(secretOrAnonymous(token), "stale") : undefined;
+  }
+
+  /** The rows that a command replaces must be fresh, even for a token of a remote datacenter. */
+  async #writer({ token, cancel }: WriteOptions): Promise<Caller> {
+    await this.#store.fresh("default", cancel);
+    const secret = secretOrAnonymous(token);
+    return this.#resolver.resolveNow(secret, "stale") ?? this.#resolver.resolve(secret, cancel, "stale");
+  }
+
+  #isRemote({ datacenter }: WriteOptions): boolean {
+    return datacenter !== undefined && datacenter !== "" && datacenter !== this.#options.config.datacenter;
+  }
+
+  async #leaving<Options extends WriteOptions>(options: Options): Promise<Options> {
+    return { ...options, token: await tokenForRemote(this.#resolver, options.token) };
+  }
+}
+
+/** Readers with equal permissions share the error for a hidden row, so each gets its own denial. */
+function withAccessor(error: unknown, { accessor }: Caller, { rows: [resource] }: RequiredPermissions): unknown {
+  if (!(error instanceof AgentError) || error.cause !== "hidden" || resource === undefined || resource === "secret") return error;
+  return denial(accessor, { resource, action: "read" });
+}

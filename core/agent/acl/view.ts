@@ -1,0 +1,261 @@
+/**
+ * The catalog as all readers with the same permissions see it.
+ *
+ * The index of an answer comes from its visible rows and from visible removals, and stays while
+ * those rows stay the same. So a change of hidden rows wakes nobody, and shows in no answer.
+ */
+import type { Authorizer } from "../../acl/authorizer.ts";
+import { anonymous, type Caller } from "../../acl/acl.ts";
+import { readKey } from "../../api/read-key.ts";
+import type { CatalogView } from "../../api/store.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
+import type { TxnOp, TxnResult } from "../../catalog/model/commands.ts";
+import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
+import { ResultFilter, type Subject, type Visibility } from "../../catalog/model/result-filter.ts";
+import { isTreeRead } from "../../catalog/apply/txn.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import type { Clock, Crypto } from "../../ports/mod.ts";
+import { BoundedMap } from "../../types/bounded-map.ts";
+import { toHex, utf8 } from "../../types/bytes.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import { hiddenSecret } from "../../acl/secrets.ts";
+import { lastRemoval } from "./last-removal.ts";
+import { isLeftOut, hidden } from "./gets.ts";
+import { requiredPermissions } from "./queries.ts";
+import { redact, type WithSecret } from "./redact.ts";
+
+const viewsMax = 4096;
+/** The answers of all views whose index is remembered. */
+const shownMax = 32_768;
+/** A longer query is remembered by its hash. */
+const keyLengthMax = 256;
+
+const blind: Visibility = { shows: () => false, showsKeysBelow: () => false, secretMask: hiddenSecret };
+
+export interface ViewsOptions {
+  readonly catalog: Catalog;
+  readonly clock: Clock;
+  readonly crypto: Crypto;
+  readonly config: Pick<AgentConfig, "acl" | "datacenter">;
+}
+
+/** The memory of all views, by permissions and query. */
+interface Shown {
+  /** The index of the last answer, the catalog's index at that time, and the answer's digest. */
+  readonly answers: BoundedMap<string, readonly number[]>;
+  /** An answer's index is not held below these, until the answer has been made again. */
+  readonly floors: BoundedMap<string, LogIndex>;
+}
+
+/** The state in which an evaluation was made. */
+interface Moment {
+  readonly lastIndex: LogIndex;
+  departed(): LogIndex | undefined;
+}
+
+export class Views {
+  readonly #options: ViewsOptions;
+  readonly #views = new BoundedMap<string, View>(viewsMax);
+  readonly #ofCaller = new WeakMap<Caller, View>();
+  readonly #shown: Shown;
+  #serial = 0;
+
+  constructor(options: ViewsOptions) {
+    this.#options = options;
+    this.#shown = { answers: new BoundedMap(shownMax), floors: new BoundedMap(shownMax) };
+  }
+
+  of(caller: Caller): View {
+    const known = this.#ofCaller.get(caller);
+    if (known !== undefined) return known;
+    const rights = rightsOf(caller);
+    const view = this.#views.get(rights) ?? new View(`#${++this.#serial}:`, caller, this.#shown, this.#options);
+    this.#views.set(rights, view);
+    this.#ofCaller.set(caller, view);
+    return view;
+  }
+}
+
+export class View implements CatalogView, Visibility {
+  readonly keyPrefix: string;
+  readonly secretMask: string | undefined;
+  /** Any one of the view's readers. */
+  readonly #caller: Caller;
+  readonly #authorizer: Authorizer;
+  readonly #shown: Shown;
+  readonly #options: ViewsOptions;
+
+  constructor(keyPrefix: string, caller: Caller, shown: Shown, options: ViewsOptions) {
+    this.keyPrefix = keyPrefix;
+    this.secretMask = caller.authorizer.allows("acl", "write") ? undefined : hiddenSecret;
+    this.#caller = caller;
+    this.#authorizer = caller.authorizer;
+    this.#shown = shown;
+    this.#options = options;
+  }
+
+  shows(subject: Subject, name: string): boolean {
+    return this.#authorizer.allows(subject, "read", name);
+  }
+
+  showsKeysBelow(prefix: string): boolean {
+    // The key that ends in NUL stands for those that no longer rule names.
+    return this.shows("key", `${prefix}\0`) || this.#hasRuleBelow(prefix);
+  }
+
+  #hasRuleBelow(prefix: string): boolean {
+    return this.#authorizer.hasRuleBelow("key", "read", prefix);
+  }
+
+  evaluate<Kind extends QueryKind>(asked: QueryOf<Kind>): Evaluation<Answers[Kind]> {
+    const query: Query = asked;
+    const resultFilter = this.#resultFilterFor(query);
+    const found = this.#options.catalog.evaluate<QueryKind>(this.#withoutHiddenGets(query), resultFilter);
+    const answer = this.#filtered(query, found.answer, resultFilter) as Answers[Kind];
+    const { lastIndex } = this.#options.catalog;
+    const index = this.#indexOf(query, resultFilter, found.index, {
+      lastIndex,
+      departed: () => this.#departed(query, resultFilter),
+    });
+    return { ...found, answer, index, isFiltered: this.#isFiltered(query, resultFilter) };
+  }
+
+  isLong(query: Query): boolean {
+    return this.#options.catalog.isLong(this.#withoutHiddenGets(query));
+  }
+
+  evaluateLong(query: Query): LongEvaluation | undefined {
+    const resultFilter = this.#resultFilterFor(query);
+    const long = this.#options.catalog.evaluateLong(this.#withoutHiddenGets(query), resultFilter);
+    if (long === undefined) return undefined;
+    // A later removal is not in this answer, so its index must not be either.
+    const departed = this.#departed(query, resultFilter);
+    const moment = { lastIndex: this.#options.catalog.lastIndex, departed: () => departed };
+    return {
+      ...long,
+      items: () => this.#items(query, long, resultFilter, moment),
+      isFiltered: () => this.#isFiltered(query, resultFilter),
+    };
+  }
+
+  forgetBelow(query: Query, index: LogIndex): void {
+    if (index > this.#options.catalog.lastIndex) return;
+    const key = this.#keyOf(query);
+    this.#shown.floors.set(key, Math.max(index, this.#shown.floors.get(key) ?? 0));
+  }
+
+  /** Proxies tell about their destination, so its name must be visible, too. */
+  #resultFilterFor(query: Query): ResultFilter {
+    if (query.kind === "changes" && this.#options.config.acl.demandsKeyList)
+      return new ResultFilter(this.#listable(query.prefix));
+    return new ResultFilter("through" in query && query.through !== undefined && this.#isAboutHidden(query) ? blind : this);
+  }
+
+  /** Changes would list the keys of a reader who may only get them by name, as `asked` does. */
+  #listable(asked = ""): Visibility {
+    const mayList = (key: string): boolean => this.#authorizer.allows("key", "list", key);
+    return {
+      shows: (subject, name) => (subject === "key" && name !== asked ? mayList(name) : this.shows(subject, name)),
+      showsKeysBelow: (prefix) =>
+        asked.startsWith(prefix) ? this.showsKeysBelow(prefix) : mayList(`${prefix}\0`) || this.#hasRuleBelow(prefix),
+      secretMask: this.secretMask,
+    };
+  }
+
+  #hidesGet(op: TxnOp): boolean {
+    return isLeftOut(op, this.#options.catalog.rows, this, this.#authorizer);
+  }
+
+  #withoutHiddenGets(query: Query): Query {
+    if (query.kind !== "txnRead") return query;
+    return { ...query, ops: query.ops.flatMap((op) => (this.#hidesGet(op) ? [] : hidden(op, this.#options.catalog.rows, this))) };
+  }
+
+  /** The catalog has filtered all answers but those of transactions and of ACLs. */
+  #filtered(query: Query, answer: unknown, resultFilter: ResultFilter): unknown {
+    if (query.kind === "txnRead") {
+      const { results, errors } = answer as Answers["txnRead"];
+      const places = query.ops.flatMap((op, at) => (this.#hidesGet(op) ? [] : [at]));
+      return {
+        results: results.filter((result) => resultFilter.result(result)),
+        errors: errors.map(({ opIndex, what }) => ({ opIndex: places[opIndex], what })),
+      };
+    }
+    if (!hasSecrets(query)) return answer;
+    return Array.isArray(answer) ? answer.flatMap((item) => this.#redacted(item) ?? []) : this.#redacted(answer);
+  }
+
+  *#items(query: Query, long: LongEvaluation, resultFilter: ResultFilter, moment: Moment): Generator<unknown, LogIndex> {
+    const isSecret = hasSecrets(query);
+    const all = long.items();
+    let next = all.next();
+    for (; next.done !== true; next = all.next()) {
+      const item = next.value;
+      if (query.kind === "txnRead" && item !== undefined && !resultFilter.result(item as TxnResult)) yield undefined;
+      else yield isSecret ? this.#redacted(item) : item;
+    }
+    return this.#indexOf(query, resultFilter, next.value, moment);
+  }
+
+  #redacted(item: unknown): WithSecret | undefined {
+    return item === undefined ? undefined : redact(item as WithSecret, this.#authorizer, this.#options.clock);
+  }
+
+  /** The index of changes is a cursor that hidden changes do not move. Transactions show none. */
+  #indexOf(query: Query, resultFilter: ResultFilter, whole: LogIndex, { lastIndex, departed }: Moment): LogIndex {
+    if (query.kind === "changes" || query.kind === "txnRead" || hasSecrets(query)) return whole;
+    const key = this.#keyOf(query);
+    const { answers, floors } = this.#shown;
+    const { digest } = resultFilter;
+    const floor = floors.get(key) ?? 0;
+    if (floor <= lastIndex) floors.delete(key);
+    const [held = -1, heldAt = 0, ...heldDigest] = answers.get(key) ?? [];
+    const isHeld = held >= floor;
+    if (isHeld && digest.every((number, at) => Object.is(number, heldDigest[at]))) return held;
+    const own = Math.max(resultFilter.latest, resultFilter.indexMin, departed() ?? whole);
+    // A later state was shown meanwhile. Its index would promise changes that this answer lacks.
+    if (heldAt > lastIndex) return own;
+    // A hidden node can change an answer, by making the beginning of a visible ID ambiguous.
+    const index = isHeld && own <= held ? Math.max(held, whole) : own;
+    answers.set(key, [index, lastIndex, ...digest]);
+    return index;
+  }
+
+  /** Undefined if only the table knows the index. Coordinates have none of their own. */
+  #departed(query: Query, { visibility, latest }: ResultFilter): LogIndex | undefined {
+    const { departures } = this.#options.catalog;
+    if (departures === undefined || query.kind === "coordinates" || query.kind === "coordinate") return undefined;
+    return requiredPermissions(query, false).lacksRemovals ? undefined : lastRemoval(departures, query, visibility, latest);
+  }
+
+  /**
+   * A hidden subject counts whether it exists or not. So do hidden keys, or a reader could spell
+   * their names with ever longer prefixes. Anonymous readers are never told.
+   */
+  #isFiltered(query: Query, resultFilter: ResultFilter): boolean {
+    if (this.#caller.accessor === anonymous.accessor || query.kind === "changes") return false;
+    const hidesBelow = (prefix: string) => !this.#authorizer.allowsAll("key", "read", prefix);
+    if (query.kind === "kvList" || query.kind === "kvKeys") return hidesBelow(query.prefix);
+    if (query.kind === "txnRead" && query.ops.some((op) => this.#hidesGet(op) || (isTreeRead(op) && hidesBelow(op.key))))
+      return true;
+    return resultFilter.isFiltered || (resultFilter.isEmpty && this.#isAboutHidden(query));
+  }
+
+  #isAboutHidden(query: Query): boolean {
+    const { about } = requiredPermissions(query, false);
+    return about !== undefined && !this.shows(...about);
+  }
+
+  #keyOf(query: Query): string {
+    const key = readKey(query, { consistency: "stale" }, [rightsOf(this.#caller)]);
+    return key.length <= keyLengthMax ? key : toHex(this.#options.crypto.sha256().update(utf8(key)).digest());
+  }
+}
+
+function rightsOf({ authorizer, accessor }: Caller): string {
+  return `${authorizer.id} ${accessor === anonymous.accessor}`;
+}
+
+function hasSecrets(query: Query): boolean {
+  return requiredPermissions(query, false).rows.includes("secret");
+}

@@ -1,0 +1,20 @@
+/** The group as the leader's duties see it; core/agent/server/raft/raft-node.ts implements it. */
+import type { Command, CommandResult } from "../../catalog/model/commands.ts";
+import type { MembershipChange, RaftServer } from "../../raft/messages.ts";
+import type { LogIndex, Millis, NodeId, Term } from "../../types/ids.ts";
+
+export interface LeaderRaft {
+  /**
+   * Writes through this server's own log. Rejects with `no-leader` if another server leads, because
+   * the decisions of an earlier leader are void.
+   */
+  write(command: Command): Promise<CommandResult>;
+  /** The current configuration. */
+  servers(): readonly RaftServer[];
+  change(change: MembershipChange): Promise<void>;
+  /** What the leader knows of another server. Undefined if this server does not lead. */
+  progressOf(id: NodeId): { readonly match: LogIndex; readonly lastContact: Millis } | undefined;
+  readonly lastIndex: LogIndex;
+  /** The term of the last entry. */
+  readonly lastTerm: Term;
+}

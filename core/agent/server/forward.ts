@@ -1,0 +1,173 @@
+/**
+ * Forwards to the leader (Consul's `ForwardRPC`): runs a request that only the leader can serve,
+ * here or at the leader.
+ *
+ *   act ──► this server leads?  ──yes──► here()
+ *                               ──no───► there(leader)
+ *              ▲                            │ failed, and another try does no harm
+ *              └── held: until there is a leader, for a moment where one is known, for `rpc_hold_timeout` in all
+ *
+ * Without a leader, a request fails with `No cluster leader` after that time, as in Consul 1.8. A
+ * write is only sent again if it was certainly not carried out.
+ */
+import type { AgentConfig } from "../../config/config.ts";
+import type { Clock, Timer } from "../../ports/mod.ts";
+import { late } from "../../time/late-cancel.ts";
+import { type Cancel, clientGone } from "../../types/cancel.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { Millis, NodeId } from "../../types/ids.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
+import { PendingForwards } from "./leader-questions.ts";
+
+/** How many requests may wait for a leader. Further ones are refused at once. */
+const heldMax = 10_000;
+/** The delay between attempts to reach a leader that is known. */
+const againAfter: Millis = 50;
+/** The prefix for errors from another server (Consul 1.8). */
+export const forwardedPrefix = "rpc error making call: ";
+
+/** How a waiting request ends when its client is gone: at once, or soon (late-cancel.ts). */
+export interface CancelMode {
+  readonly cancel: Cancel | undefined;
+  readonly at: "once" | "soon";
+}
+
+export interface ForwardedRequest<Value> {
+  readonly here: () => Promise<Value>;
+  readonly there: (leader: NodeId) => Promise<Value>;
+  /** True if the request is idempotent. */
+  readonly repeatable: boolean;
+  readonly ends: CancelMode | undefined;
+}
+
+export interface LeaderForwarderOptions {
+  readonly clock: Clock;
+  readonly currentConfig: () => AgentConfig;
+  readonly raft: Pick<RaftNode, "leader" | "isLeader">;
+}
+
+interface Held {
+  readonly release: () => void;
+  readonly refuse: () => void;
+}
+
+export class LeaderForwarder {
+  readonly #options: LeaderForwarderOptions;
+  readonly #questions: PendingForwards;
+  readonly #held = new Set<Held>();
+  #stopped = false;
+
+  constructor(options: LeaderForwarderOptions) {
+    this.#options = options;
+    this.#questions = new PendingForwards(options);
+  }
+
+  /** Runs the request. In the result, `here` is true if this server was the leader. */
+  async forward<Value>(request: ForwardedRequest<Value>): Promise<{ readonly here: boolean; readonly value: Value }> {
+    const { raft, clock, currentConfig } = this.#options;
+    let deadline: Millis | undefined;
+    let cancel: Cancel | undefined;
+    for (;;) {
+      if (this.#stopped) throw shuttingDown();
+      const leader = raft.leader();
+      const here = raft.isLeader();
+      if (here || leader !== undefined) {
+        try {
+          return { here, value: here ? await request.here() : await request.there(leader as NodeId) };
+        } catch (error) {
+          if (!mayTryAgain(error, { here, repeatable: request.repeatable })) throw here ? error : forwarded(error);
+        }
+      }
+      if (deadline === undefined) {
+        deadline = clock.monotonic() + currentConfig().rpcHoldTimeout;
+        cancel = request.ends?.at === "soon" ? late(clock, request.ends.cancel) : request.ends?.cancel;
+      }
+      if (clock.monotonic() >= deadline) throw noLeader();
+      // A successor may have been announced during the request, and is not announced again.
+      await this.#hold(deadline, raft.leader() === undefined ? undefined : againAfter, cancel);
+    }
+  }
+
+  /** Like {@link PendingForwards.ask}. */
+  ask<Answer>(leader: NodeId, repeatable: boolean, send: () => Promise<Answer>): Promise<Answer> {
+    return this.#questions.ask(leader, repeatable, send);
+  }
+
+  /** Called when another server leads, or none. */
+  onLeader(): void {
+    this.#questions.onLeader();
+    if (this.#options.raft.leader() === undefined) return;
+    for (const held of [...this.#held]) held.release();
+  }
+
+  /** Rejects all waiting requests with `closed`. */
+  stop(): void {
+    this.#stopped = true;
+    for (const held of [...this.#held]) held.refuse();
+  }
+
+  /**
+   * Waits until there is a leader, or for `pause`. Rejects with `no-leader` at the deadline and if
+   * too many requests wait already, and with `cancelled` if the client is gone.
+   */
+  #hold(deadline: Millis, pause: Millis | undefined, cancel: Cancel | undefined): Promise<void> {
+    if (cancel?.aborted === true) return Promise.reject(clientGone());
+    if (this.#held.size >= heldMax) return Promise.reject(noLeader());
+    const { clock } = this.#options;
+    return new Promise((resolve, reject) => {
+      const end = (settle: () => void): void => {
+        timer.cancel();
+        cancel?.removeEventListener("abort", onCancel);
+        this.#held.delete(held);
+        settle();
+      };
+      const onCancel = (): void => end(() => reject(clientGone()));
+      const held: Held = {
+        release: () => end(resolve),
+        refuse: () => end(() => reject(shuttingDown())),
+      };
+      const left = Math.max(0, deadline - clock.monotonic());
+      const timer: Timer =
+        pause === undefined
+          ? clock.after(left, () => end(() => reject(noLeader())))
+          : clock.after(Math.min(pause, left), () => end(resolve));
+      this.#held.add(held);
+      cancel?.addEventListener("abort", onCancel);
+    });
+  }
+}
+
+/** Returns true if the request was certainly not carried out, or may happen twice. */
+export function mayTryAgain(
+  error: unknown,
+  { here, repeatable }: { readonly here: boolean; readonly repeatable: boolean },
+): boolean {
+  if (!(error instanceof AgentError)) return false;
+  switch (error.code) {
+    case "connection-refused":
+    case "no-leader":
+      return true;
+    case "leadership-lost":
+    case "connection-closed":
+    case "timeout":
+      return repeatable;
+    case "closed":
+      return repeatable && !here; // it is the leader that ends
+    default:
+      return false;
+  }
+}
+
+function forwarded(error: unknown): unknown {
+  return error instanceof AgentError
+    ? new AgentError(error.code, { message: forwardedPrefix + error.message, cause: error })
+    : error;
+}
+
+export function noLeader(): AgentError {
+  return new AgentError("no-leader", { message: "No cluster leader" });
+}
+
+function shuttingDown(): AgentError {
+  return new AgentError("closed", { message: "The agent is shutting down" });
+}

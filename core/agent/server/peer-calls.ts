@@ -1,0 +1,78 @@
+/**
+ * Calls between the servers of one group over Consul's own RPC, with Consul's methods. They are
+ * rare: the leader asks how each server is, and others pass on the wishes of operators to the
+ * leader.
+ *
+ * Everything that clients wait for goes over core/peers instead. peer-requests.ts gives the reason.
+ */
+import type { AgentConfig } from "../../config/config.ts";
+import { argsOf, type Call } from "../../endpoints/dispatch/method.ts";
+import { type RaftStats, raftStatsCall } from "../../endpoints/status.ts";
+import type { Peers } from "../../peers/peers.ts";
+import type { Clock, Streams } from "../../ports/mod.ts";
+import { RpcClient } from "../../rpc/client.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { Millis, NodeId } from "../../types/ids.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
+import { noLeader } from "./forward.ts";
+
+const leaderTimeout: Millis = 5000;
+
+export interface PeerCallsOptions {
+  /** Undefined if this server is alone. */
+  readonly streams: Streams | undefined;
+  readonly clock: Clock;
+  readonly nodeId: NodeId;
+  readonly config: Pick<AgentConfig, "datacenter">;
+  readonly peers: Pick<Peers, "addressOf">;
+  readonly raft: Pick<RaftNode, "leader" | "lastContact" | "lastIndex" | "lastTerm">;
+}
+
+export class PeerCalls {
+  readonly #options: PeerCallsOptions;
+  readonly #client: RpcClient | undefined;
+
+  constructor(options: PeerCallsOptions) {
+    const { streams, clock } = options;
+    this.#options = options;
+    if (streams !== undefined) this.#client = new RpcClient({ streams, clock });
+  }
+
+  /**
+   * Returns how far the log of a server is. It may be this server. Rejects if the server does not
+   * answer.
+   */
+  async raftStats({ id }: { readonly id: NodeId }, timeout: Millis): Promise<RaftStats> {
+    const { nodeId, raft } = this.#options;
+    return id === nodeId ? raftStatsOf(raft) : this.at(id, raftStatsCall, timeout);
+  }
+
+  /**
+   * Makes a call to the leader. Rejects with `no-leader` if none is known, and with the leader's
+   * refusal.
+   */
+  async atLeader<Reply>(call: Call<Reply>, token?: string): Promise<Reply> {
+    const leader = this.#options.raft.leader();
+    if (leader === undefined) throw noLeader();
+    return this.at(leader, call, leaderTimeout, token);
+  }
+
+  async stop(): Promise<void> {
+    await this.#client?.close();
+  }
+
+  /** Makes a call to one other server. */
+  async at<Reply>(to: NodeId, call: Call<Reply>, timeout: Millis, token = ""): Promise<Reply> {
+    const { peers, config } = this.#options;
+    const address = peers.addressOf(to);
+    if (this.#client === undefined || address === undefined)
+      throw new AgentError("connection-refused", { message: `the server ${to} is not known` });
+    return call.result(
+      await this.#client.call(address, call.method, argsOf(call, { datacenter: config.datacenter, token }), { timeout }),
+    );
+  }
+}
+
+export function raftStatsOf(raft: Pick<RaftNode, "lastContact" | "lastIndex" | "lastTerm">): RaftStats {
+  return { lastContact: raft.lastContact(), lastTerm: raft.lastTerm, lastIndex: raft.lastIndex };
+}

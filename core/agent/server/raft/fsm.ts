@@ -1,0 +1,147 @@
+/**
+ * The Raft state machine (Consul's FSM). It applies committed commands to the catalog in the order
+ * of the log, and reports them to listeners.
+ *
+ *   raft-node.ts ──entries──► pieces of large commands joined ──► catalog ──► results, for the proposers
+ *                                                                ├──► listeners: the leader routines
+ *                                                                └──► watches, after the last entry
+ *
+ * Raft also saves and replaces the whole state through this object.
+ */
+import type { Catalog } from "../../../catalog/catalog.ts";
+import { type Command, commandDepthMax, type CommandResult, type KvOp, type TxnOp } from "../../../catalog/model/commands.ts";
+import { decodeInPlace, encodeToCopy } from "../../../codec/cbor.ts";
+import { goQuote } from "../../../go/text.ts";
+import { type Clock, runSoon } from "../../../ports/clock.ts";
+import type { LogEntry } from "../../../ports/storage.ts";
+import { entryCommand } from "../../../raft/messages.ts";
+import { Assembler } from "../../../raft/pieces.ts";
+import type { SnapshotContent } from "../../../raft/snapshot-transfer.ts";
+import { Turns } from "../../../time/turns.ts";
+import type { Bytes } from "../../../types/bytes.ts";
+import { AgentError } from "../../../types/errors.ts";
+import type { LogIndex } from "../../../types/ids.ts";
+import { isUint64 } from "../../../types/uint64.ts";
+import type { StoreMetrics } from "./store-metrics.ts";
+
+/** How much of a snapshot is written or read in one turn. It takes some milliseconds. */
+const bytesBetween = 256 * 1024;
+
+/** Encodes a command for the log. Throws `bad-request`. */
+export function encodeCommand(command: Command): Bytes {
+  if (command.kind === "kv") checkFlags(command.op);
+  else if (command.kind === "txn") for (const op of command.ops) if (op.on === "kv") checkFlags(op);
+  // The log keeps these bytes. As a view, they would keep a whole buffer of other messages alive.
+  return encodeToCopy(command, commandDepthMax).slice();
+}
+
+/** Plugins and embedding programs write commands themselves, and the type allows -1 and 0.5. */
+function checkFlags(op: KvOp | Extract<TxnOp, { on: "kv" }>): void {
+  if ("flags" in op && !isUint64(op.flags))
+    throw new AgentError("bad-request", { message: `The flags of ${goQuote(op.key)} must be a whole number from 0 to 2^64-1` });
+}
+
+/**
+ * Decodes a command. Its byte strings are views of `bytes`, and the catalog copies what it keeps.
+ */
+export function decodeCommand(bytes: Bytes): Command {
+  return decodeInPlace(bytes) as Command;
+}
+
+export interface StateMachineOptions {
+  readonly catalog: Catalog;
+  readonly clock: Clock;
+  readonly metrics: Pick<StoreMetrics, "onApplied">;
+}
+
+export type AppliedListener = (command: Command, result: CommandResult) => void;
+
+export class StateMachine implements SnapshotContent {
+  readonly catalog: Catalog;
+  readonly #clock: Clock;
+  readonly #metrics: Pick<StoreMetrics, "onApplied">;
+  readonly #assembler = new Assembler();
+  readonly #listeners: AppliedListener[] = [];
+  #sweeping = false;
+  #waking = false;
+
+  constructor({ catalog, clock, metrics }: StateMachineOptions) {
+    this.catalog = catalog;
+    this.#clock = clock;
+    this.#metrics = metrics;
+  }
+
+  /** Calls `listener` after each command, in the order of the log. */
+  onApplied(listener: AppliedListener): void {
+    this.#listeners.push(listener);
+  }
+
+  /**
+   * One result per entry; undefined for entries that hold no whole command. Nobody waits for the
+   * results of entries below `awaitedFrom`.
+   */
+  apply(committed: readonly LogEntry[], awaitedFrom: LogIndex): readonly unknown[] {
+    let begun = this.#clock.monotonic();
+    const results = this.#assembler.assemble(committed).map((entry) => {
+      if (entry.type !== entryCommand) return undefined;
+      const command = decodeCommand(entry.data);
+      const result = this.catalog.apply(entry.index, command, entry.index >= awaitedFrom);
+      for (const listener of this.#listeners) listener(command, result);
+      const now = this.#clock.monotonic();
+      this.#metrics.onApplied(command, begun, now);
+      begun = now;
+      return result;
+    });
+    if (!this.#waking) this.#wake();
+    this.#sweep();
+    return results;
+  }
+
+  /** Wakes the blocking queries whose data changed. Yields to the event loop if they are many. */
+  #wake(): void {
+    const turns = new Turns(this.#clock);
+    this.#waking = this.catalog.watches.flush(() => turns.over);
+    if (this.#waking) runSoon(this.#clock, () => this.#wake());
+  }
+
+  /** Frees the memory of deleted keys in short turns, because perhaps no further command comes. */
+  #sweep(): void {
+    if (this.#sweeping || !this.catalog.sweep()) return;
+    this.#sweeping = true;
+    runSoon(this.#clock, () => {
+      this.#sweeping = false;
+      this.#sweep();
+    });
+  }
+
+  midway(): boolean {
+    return this.#assembler.midway;
+  }
+
+  capture(): AsyncIterable<Bytes> {
+    return givingWay(this.#clock, this.catalog.snapshot());
+  }
+
+  async restore(content: AsyncIterable<Bytes>): Promise<void> {
+    const restoring = this.catalog.restore();
+    for await (const chunk of givingWay(this.#clock, content)) restoring.push(chunk);
+    restoring.finish();
+    this.#assembler.reset();
+    if (!this.#waking) this.#wake();
+  }
+}
+
+/**
+ * Gives others a turn now and then. A store in memory never waits by itself, even for a million
+ * keys.
+ */
+async function* givingWay(clock: Clock, content: Iterable<Bytes> | AsyncIterable<Bytes>): AsyncGenerator<Bytes> {
+  let since = 0;
+  for await (const piece of content) {
+    yield piece;
+    since += piece.length;
+    if (since < bytesBetween) continue;
+    since = 0;
+    await new Promise<void>((resolve) => runSoon(clock, resolve));
+  }
+}

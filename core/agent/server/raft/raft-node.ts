@@ -1,0 +1,466 @@
+/**
+ * This server's Raft node. It loads the stores, restores
+ * the state machine from the newest snapshot, and then drives Raft.
+ *
+ *   new ──start(): load, restore──► running ──stop()──► at rest
+ *                                     │ ▲
+ *                                     └─┘ found(): the first configuration, where there is no data yet
+ *
+ *   other servers ◄──bytes──► core/peers ◄──► receive(), send: Raft's messages
+ *
+ * A single server (dev mode, -bootstrap) bootstraps itself at its first start. Any
+ * other server waits until its group is bootstrapped (core/agent/bootstrap), or until a leader adds
+ * it. Without a configuration, a Raft machine votes but never campaigns.
+ */
+import type { Command, CommandResult } from "../../../catalog/model/commands.ts";
+import type { AgentConfig } from "../../../config/config.ts";
+import type { Peers } from "../../../peers/peers.ts";
+import { type Address, formatAddress, type Logger, type Runtime, type Storage } from "../../../ports/mod.ts";
+import { type LeaderEvent, loadRaft, RaftDriver } from "../../../raft/driver.ts";
+import {
+  defaultLimits,
+  entryCommand,
+  entryPiece,
+  type MembershipChange,
+  type RaftMessage,
+  type RaftServer,
+  raftTiming,
+} from "../../../raft/messages.ts";
+import { commandBytesMax, cut, wholeBytesMax } from "../../../raft/pieces.ts";
+import type { RaftMachine } from "../../../raft/raft.ts";
+import type { StoredState } from "../../../raft/recovery.ts";
+import type { RaftStatus } from "../../../raft/status.ts";
+import { decodeMessage, encodeMessage } from "../../../raft/wire.ts";
+import { Turns } from "../../../time/turns.ts";
+import type { Bytes } from "../../../types/bytes.ts";
+import { AgentError } from "../../../types/errors.ts";
+import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
+import type { Identities } from "../../leader/identities.ts";
+import { refusalForOlder } from "../version-check.ts";
+import { recover, refuseForeignLog } from "./recovery.ts";
+import { ElectionLog } from "./election-log.ts";
+import { encodeCommand, type StateMachine } from "./fsm.ts";
+
+/** Consul's default for `raft_snapshot_interval`. */
+const snapshotInterval: Millis = 30_000;
+/** How long a leader that leaves waits for another server to take over, and how often it looks. */
+const handOverMax: Millis = 5000;
+const handOverPause: Millis = 20;
+/** The number of times that further smaller commands may go before a large one. */
+const splitRoundsMax = 10_000;
+const electionKinds: ReadonlySet<RaftMessage["kind"]> = new Set(["preVote", "preVoteReply", "vote", "voteReply"]);
+
+export interface RaftNodeOptions {
+  readonly runtime: Runtime;
+  readonly storage: Storage;
+  readonly config: AgentConfig;
+  readonly nodeId: NodeId;
+  /** False if the first start bootstraps a cluster of this server alone. */
+  readonly sockets: boolean;
+  readonly logger: Logger;
+  readonly peers: Pick<Peers, "send" | "formatOf" | "lacksEntries" | "reportOf">;
+  readonly state: StateMachine;
+  /** The most bytes of entries between two snapshots, and also behind the newest one. */
+  readonly logBytesMax?: number;
+}
+
+export interface RaftNodeEvents {
+  /** Called when this server begins or ceases to lead. */
+  readonly onLeading: (leading: boolean) => void;
+  /** Called when another server leads, or none. */
+  readonly onLeader: (leader: NodeId | undefined) => void;
+  readonly onConfiguration: () => void;
+  /** Called when the log cannot be written any more. */
+  readonly onFatal: (error: unknown) => void;
+}
+
+export class RaftNode {
+  readonly #options: RaftNodeOptions;
+  /** For messages that come from Consul's Raft library, and not from its server. */
+  readonly #logger: Logger;
+  #driver: RaftDriver | undefined;
+  #machine: RaftMachine | undefined;
+  #identities: Pick<Identities, "refusalOf"> | undefined;
+  /** Unlike Raft's progress, this outlasts the other server's process and this one's leadership. */
+  readonly #acknowledged = new Map<NodeId, LogIndex>();
+  #leading = false;
+  #leader: NodeId | undefined;
+
+  constructor(options: RaftNodeOptions) {
+    this.#options = options;
+    this.#logger = options.logger.child("raft");
+  }
+
+  /** From now on, {@link write} refuses commands that would take the identity of a live node. */
+  protect(identities: Pick<Identities, "refusalOf">): void {
+    this.#identities = identities;
+  }
+
+  /** `address` is the advertised address. Rejects with `config-invalid` or `storage-failed`. */
+  async start(address: Address, events: RaftNodeEvents): Promise<void> {
+    const { runtime, storage, nodeId, peers, state } = this.#options;
+    const at = formatAddress(address);
+    const machine = await this.#load(at);
+    this.#machine = machine;
+    const log = new ElectionLog(this.#logger, { id: nodeId, address: at }, () => this.servers());
+    this.#driver = new RaftDriver({
+      machine,
+      clock: runtime.clock,
+      store: storage.raft,
+      snapshots: storage.snapshots,
+      logger: this.#logger,
+      metrics: runtime.metrics,
+      content: state,
+      apply: (entries, awaitedFrom) => state.apply(entries, awaitedFrom),
+      send: (message) => peers.send(message.to, encodeMessage(message)),
+      onConfiguration: () => {
+        if (this.#leading) log.onFollowers(this.lastIndex);
+        events.onConfiguration();
+      },
+      onLeader: (event) => this.#onLeader(event, log, events),
+      onFatal: events.onFatal,
+    });
+    log.onStart();
+    this.#driver.start();
+    events.onConfiguration();
+  }
+
+  async stop(): Promise<void> {
+    await this.#driver?.stop();
+  }
+
+  /** True when the stores have been read. */
+  get started(): boolean {
+    return this.#driver !== undefined;
+  }
+
+  /** True if this server belongs, or has belonged, to a group. */
+  get hasData(): boolean {
+    const status = this.status();
+    return status === undefined || status.lastIndex > 0 || status.snapshotIndex > 0;
+  }
+
+  /**
+   * Writes the group's first configuration, and campaigns. Does nothing if there is data. Only one
+   * server of a group may do this.
+   */
+  bootstrap(servers: readonly RaftServer[]): void {
+    this.#driver?.feed({ kind: "found", configuration: { servers } });
+  }
+
+  /**
+   * Takes a message of another server. Drops bytes that are no message, and messages that name
+   * another sender.
+   */
+  receive(from: NodeId, bytes: Bytes): void {
+    const message = decodeMessage(bytes);
+    if (message?.from !== from) return;
+    if (message.kind === "appendReply" && message.accepted && this.#leading) this.#acknowledged.set(from, message.index);
+    // A voter that has lost entries could help to elect a leader without them.
+    if (electionKinds.has(message.kind) && this.#options.peers.lacksEntries(from)) return;
+    this.#driver?.receive(message);
+  }
+
+  /** The last committed entry that another server has acknowledged while this one led. */
+  knownIndexOf(peer: NodeId): LogIndex {
+    return Math.min(this.#acknowledged.get(peer) ?? 0, this.commitIndex);
+  }
+
+  /** Entries up to here are committed and on this server's disk. */
+  get keptIndex(): LogIndex {
+    return Math.min(this.commitIndex, this.#machine?.durableIndex ?? 0);
+  }
+
+  /** Called when the process of another server has ended. */
+  peerGone(peer: NodeId): void {
+    this.#driver?.feed({ kind: "peerGone", peer });
+  }
+
+  /** Called when messages to another server may be lost. */
+  peerUnreachable(peer: NodeId): void {
+    this.#driver?.feed({ kind: "unreachable", peer });
+  }
+
+  /**
+   * Proposes an encoded command of any size to this server's own log. Resolves when it is applied
+   * here. Rejects with `no-leader` if this server does not lead, and with `too-large`, `timeout` or
+   * `closed`.
+   */
+  propose(command: Bytes): Promise<{ readonly index: LogIndex; readonly result: unknown }> {
+    const driver = this.#running();
+    if (command.length <= wholeBytesMax) return driver.propose(command, entryCommand);
+    if (command.length > commandBytesMax)
+      return Promise.reject(
+        new AgentError("too-large", { message: `A command of ${command.length} bytes exceeds the limit of ${commandBytesMax}` }),
+      );
+    this.#options.logger.child("rpc").log("warn", "Attempting to apply large raft entry", { size_in_bytes: command.length });
+    return driver.proposeAll(cut(command).map((piece) => ({ type: entryPiece, data: piece })));
+  }
+
+  /**
+   * Writes a command. Rejects like {@link propose}. Refuses a command that would return too much,
+   * and writes smaller ones before a command with a large effect. `data` is the encoded command.
+   */
+  async write(command: Command, data: Bytes = encodeCommand(command)): Promise<CommandResult> {
+    const { catalog } = this.#options.state;
+    const refusal = catalog.refusalOf(command) ?? refusalForOlder(command, this.servers(), this.#options.peers);
+    if (refusal !== undefined) return refusal;
+    const conflict = this.#identities?.refusalOf(command);
+    if (conflict !== undefined) return { kind: "rejected", message: conflict };
+    const first = catalog.splitCommand(command);
+    if (first.length > 0) await this.#writeSplit(command, first);
+    return (await this.propose(data)).result as CommandResult;
+  }
+
+  async #writeSplit(command: Command, first: readonly Command[]): Promise<void> {
+    const turns = new Turns(this.#options.runtime.clock);
+    let parts = first;
+    for (let round = 0; parts.length > 0 && round < splitRoundsMax; round++) {
+      await Promise.all(parts.map((part) => this.propose(encodeCommand(part))));
+      // A log in memory never waits for a disk, so nobody else would have a turn.
+      if (turns.over) await turns.next();
+      parts = this.#options.state.catalog.splitCommand(command);
+    }
+  }
+
+  /** Like {@link RaftDriver.readIndex}. */
+  readIndex(): Promise<LogIndex> {
+    return this.#running().readIndex();
+  }
+
+  /** Like {@link RaftDriver.whenApplied}. */
+  whenApplied(index: LogIndex, timeout: Millis): Promise<void> {
+    return this.#running().whenApplied(index, timeout);
+  }
+
+  /** Like {@link RaftDriver.change}. */
+  async change(change: MembershipChange): Promise<void> {
+    await this.#running().change(change);
+  }
+
+  /**
+   * Lets another server lead, so that nobody waits for an election when this leader leaves or is
+   * removed. Resolves when another one leads, or after five seconds.
+   */
+  async handOver(): Promise<void> {
+    if (!this.isLeader() || this.#successors().length === 0) return;
+    if (await this.#letLead(undefined)) return;
+    this.#options.logger.log("warn", "no other server took over from the leader, which goes all the same");
+  }
+
+  /**
+   * Lets the server `to` lead or, if undefined, the one that has most of the log. Rejects with
+   * `rejected` if no such server has a vote, and with `timeout` if it did not take over.
+   */
+  async transferLeadership(to: NodeId | undefined): Promise<void> {
+    const others = this.#successors();
+    const refuse = (why: string): AgentError => new AgentError("rejected", { message: `Cannot transfer the leadership: ${why}` });
+    if (to === this.#options.nodeId) throw refuse("that server leads already");
+    if (to !== undefined && this.#isReadReplica(to)) throw refuse("that server is a read replica");
+    if (others.length === 0) throw refuse("no other server has a vote");
+    if (to !== undefined && !others.some(({ id }) => id === to)) throw refuse(`no server with the ID "${to}" has a vote`);
+    if (!(await this.#letLead(to)))
+      throw new AgentError("timeout", { message: "Cannot transfer the leadership: no other server took over in time" });
+  }
+
+  /** The servers that may take over. A read replica may still be a voter, until it is demoted. */
+  #successors(): readonly RaftServer[] {
+    return this.servers().filter(({ id, voter }) => voter && id !== this.#options.nodeId && !this.#isReadReplica(id));
+  }
+
+  /** Undefined leaves the choice to Raft, which is right unless it could choose a read replica. */
+  #chosenSuccessor(): NodeId | undefined {
+    if (!this.servers().some(({ id, voter }) => voter && this.#isReadReplica(id))) return undefined;
+    const lastContact = ({ id }: RaftServer): Millis => this.progressOf(id)?.lastContact ?? 0;
+    // Raft ignores a transfer to the leader itself.
+    return this.#successors().toSorted((left, right) => lastContact(right) - lastContact(left))[0]?.id ?? this.#options.nodeId;
+  }
+
+  #isReadReplica(id: NodeId): boolean {
+    return this.#options.peers.reportOf(id)?.isReadReplica === true;
+  }
+
+  /** Resolves to false if nobody else leads in the end. */
+  async #letLead(to: NodeId | undefined): Promise<boolean> {
+    const { config, runtime, nodeId } = this.#options;
+    const { clock } = runtime;
+    const deadline = clock.monotonic() + handOverMax;
+    let again: Millis = 0;
+    while (clock.monotonic() < deadline) {
+      if (this.#leader !== undefined && this.#leader !== nodeId) return true;
+      // An attempt ends after one election timeout, because the chosen server may have died at that
+      // moment.
+      if (clock.monotonic() >= again) {
+        this.#driver?.transferLeadership(to ?? this.#chosenSuccessor());
+        again = clock.monotonic() + raftTiming(config.raftMultiplier, config.devMode).election;
+      }
+      await new Promise<void>((resolve) => void clock.after(handOverPause, resolve));
+    }
+    return false;
+  }
+
+  /** Returns the current configuration. */
+  servers(): readonly RaftServer[] {
+    return this.#machine?.configuration.servers ?? [];
+  }
+
+  /** Returns the leader, if it is known here. */
+  leader(): NodeId | undefined {
+    return this.#leader;
+  }
+
+  isLeader(): boolean {
+    return this.#driver?.isLeader() === true;
+  }
+
+  isSoleVoter(): boolean {
+    return this.#driver?.isSoleVoter() === true;
+  }
+
+  /**
+   * Returns true if no other server can lead now, and this one has everything that earlier leaders
+   * committed. It may still have to apply some of that.
+   */
+  leaseValid(): boolean {
+    return this.#driver?.leaseValid() === true;
+  }
+
+  /** Returns the time since the last contact with the leader. 0 on the leader. */
+  lastContact(): Millis {
+    return this.#driver?.lastContact() ?? 0;
+  }
+
+  /**
+   * Returns what the leader knows of another server. Undefined if this server does not lead.
+   * `lastContact` is a moment of the monotonic clock, not an age.
+   */
+  progressOf(id: NodeId): { readonly match: LogIndex; readonly lastContact: Millis } | undefined {
+    return this.#machine?.progressOf(id);
+  }
+
+  get lastIndex(): LogIndex {
+    return this.#machine?.lastIndex ?? 0;
+  }
+
+  /** The size of the entries that are held in memory. */
+  get logBytes(): number {
+    return this.#machine?.logBytes ?? 0;
+  }
+
+  /** The term of the last entry. */
+  get lastTerm(): Term {
+    return this.#machine?.lastTerm ?? 0;
+  }
+
+  get term(): Term {
+    return this.#machine?.term ?? 0;
+  }
+
+  get appliedIndex(): LogIndex {
+    return this.#machine?.appliedIndex ?? 0;
+  }
+
+  /** The last index that this server knows to be committed. */
+  get commitIndex(): LogIndex {
+    return this.#machine?.commitIndex ?? 0;
+  }
+
+  /** Returns undefined before the stores are read. */
+  status(): RaftStatus | undefined {
+    return this.#driver?.state();
+  }
+
+  #running(): RaftDriver {
+    if (this.#driver === undefined) throw new AgentError("no-leader", { message: "No cluster leader" });
+    return this.#driver;
+  }
+
+  async #load(address: string): Promise<RaftMachine> {
+    const { runtime, storage, config, nodeId, sockets, logger, state } = this.#options;
+    const isAlone = config.bootstrap || config.devMode || !sockets;
+    if (isAlone && config.readReplica)
+      throw new AgentError("config-invalid", {
+        message: "A read replica needs sockets to reach the voters. Remove read_replica",
+      });
+    const { machine, snapshot } = await loadRaft(storage.raft, storage.snapshots, {
+      id: nodeId,
+      random: runtime.random.fork("raft"),
+      timing: raftTiming(config.raftMultiplier, config.devMode),
+      limits: limitsOf(config, this.#options.logBytesMax),
+      ...(isAlone ? { bootstrap: { servers: [{ id: nodeId, address, voter: true }] } } : {}),
+      now: runtime.clock.monotonic(),
+      ...(config.dataDir === undefined
+        ? {}
+        : {
+            recover: async (held: StoredState) => {
+              await refuseForeignLog(storage.files, held);
+              return recover({ files: storage.files, logger }, held);
+            },
+          }),
+    }).catch(startFailed);
+    if (snapshot !== undefined) {
+      await state.restore(storage.snapshots.read(snapshot));
+      this.#logger.log("info", "restored from snapshot", { id: snapshot.id });
+    }
+    this.#checkMembership(machine, isAlone);
+    return machine;
+  }
+
+  /**
+   * Refuses to start a single server that is not in its own configuration. In a larger group, a
+   * leader adds it again, but here nobody would.
+   */
+  #checkMembership(machine: RaftMachine, isAlone: boolean): void {
+    const { nodeId } = this.#options;
+    const { servers } = machine.configuration;
+    const described = describeServers(servers);
+    this.#logger.log("info", "initial configuration", { index: machine.configurationIndex, servers: described });
+    if (servers.length === 0 || servers.some((server) => server.id === nodeId)) return;
+    if (isAlone)
+      throw new AgentError("config-invalid", {
+        message: `The data directory belongs to another server: its Raft group is ${described} and this one is ${nodeId}. Restore the file node-id, or start with an empty data directory`,
+      });
+    this.#logger.log("warn", "this server is not in its own configuration", { servers: described });
+  }
+
+  #onLeader(event: LeaderEvent, log: ElectionLog, events: RaftNodeEvents): void {
+    log.onRole(event);
+    if (event.isLeader) log.onFollowers(this.lastIndex);
+    if (event.isLeader !== this.#leading) {
+      this.#leading = event.isLeader;
+      // Another leader may replace the entries that are not committed yet.
+      for (const peer of this.#acknowledged.keys()) this.#acknowledged.set(peer, this.knownIndexOf(peer));
+      events.onLeading(event.isLeader);
+    }
+    if (event.leader === this.#leader) return;
+    this.#leader = event.leader;
+    events.onLeader(event.leader);
+  }
+}
+
+function limitsOf(
+  { raftSnapshotInterval, raftSnapshotThreshold, raftTrailingLogs }: AgentConfig,
+  logBytesMax = Number.POSITIVE_INFINITY,
+) {
+  return {
+    snapshotBytesThreshold: Math.min(defaultLimits.snapshotBytesThreshold, logBytesMax),
+    trailingBytesMax: Math.min(defaultLimits.trailingBytesMax, logBytesMax),
+    snapshotInterval: raftSnapshotInterval > 0 ? raftSnapshotInterval : snapshotInterval,
+    ...(raftSnapshotThreshold > 0 ? { snapshotThreshold: raftSnapshotThreshold } : {}),
+    ...(raftTrailingLogs > 0 ? { trailingEntries: raftTrailingLogs } : {}),
+  };
+}
+
+/** Throws the error with Consul's words before it. */
+function startFailed(error: unknown): never {
+  if (!(error instanceof AgentError) || error.code !== "config-invalid") throw error;
+  throw new AgentError(error.code, {
+    message: `Failed to start Consul server: Failed to start Raft: ${error.message}`,
+    cause: error,
+  });
+}
+
+/** Formats a configuration like Consul. */
+export function describeServers(servers: readonly RaftServer[]): string {
+  return `[${servers.map(({ id, address, voter }) => `{Suffrage:${voter ? "Voter" : "Nonvoter"} ID:${id} Address:${address}}`).join(" ")}]`;
+}

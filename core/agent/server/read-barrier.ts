@@ -1,0 +1,131 @@
+/**
+ * The consistency modes: decides when this server's catalog may answer a read.
+ *
+ *   stale        at once, when the catalog has caught up with a leader since the start; until then as default
+ *   default      at the leader, while its lease holds
+ *   consistent   at the leader, after a read index: a majority has said that it still leads
+ *   a follower   asks the leader for the index from which on its own catalog is fresh enough, and waits for that
+ */
+import type { Consistency } from "../../api/store.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { checkedInteger, type LogIndex, type Millis } from "../../types/ids.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
+import type { CancelMode, LeaderForwarder } from "./forward.ts";
+import type { PeerRequests } from "./peer-requests.ts";
+import type { StoreMetrics } from "./raft/store-metrics.ts";
+
+export const readTimeout: Millis = 5000;
+
+export interface ReadBarrierOptions {
+  readonly clock: Clock;
+  readonly raft: Pick<
+    RaftNode,
+    "leader" | "leaseValid" | "isSoleVoter" | "appliedIndex" | "commitIndex" | "readIndex" | "whenApplied"
+  >;
+  readonly forwarder: LeaderForwarder;
+  readonly requests: Pick<PeerRequests, "ask">;
+  readonly metrics: Pick<StoreMetrics, "consistentRead">;
+}
+
+export class ReadBarrier {
+  readonly #options: ReadBarrierOptions;
+  /**
+   * True if the catalog has once caught up with the leader since the start. A server that has just
+   * started only has its last snapshot, and does not know which entries of its log are committed.
+   * Before it has asked, even stale reads would deny writes that were acknowledged long ago.
+   */
+  #caughtUp = false;
+  readonly #rounds = { default: new RequestBatcher(), consistent: new RequestBatcher() };
+
+  constructor(options: ReadBarrierOptions) {
+    this.#options = options;
+  }
+
+  /** Returns true if the catalog may answer now. */
+  mayAnswerNow(consistency: Consistency): boolean {
+    const { raft } = this.#options;
+    switch (consistency) {
+      case "stale":
+        return this.#caughtUp || this.mayAnswerNow("default");
+      case "default":
+        return raft.leaseValid() && hasApplied(raft);
+      case "consistent":
+        return raft.isSoleVoter() && raft.leaseValid() && hasApplied(raft);
+    }
+  }
+
+  /** Resolves when the catalog may answer with this consistency. Rejects with `no-leader`. */
+  async reach(consistency: Consistency, ends?: CancelMode): Promise<void> {
+    const { clock, raft, forwarder, requests, metrics } = this.#options;
+    if (this.mayAnswerNow(consistency)) {
+      this.#caughtUp = true;
+      if (consistency === "consistent") metrics.consistentRead.observe(0);
+      return;
+    }
+    const consistent = consistency === "consistent";
+    const begun = clock.monotonic();
+    const round = consistent ? this.#rounds.consistent : this.#rounds.default;
+    await forwarder.forward({
+      here: async () => raft.whenApplied(await this.readIndex(consistent), readTimeout),
+      there: async (leader) => {
+        const index = await round.ask(() =>
+          forwarder.ask(leader, true, () => requests.ask(leader, { kind: "readIndex", consistent }, readTimeout)),
+        );
+        await raft.whenApplied(checkedInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);
+      },
+      repeatable: true,
+      ends,
+    });
+    this.#caughtUp = true;
+    if (consistent) metrics.consistentRead.observe(clock.monotonic() - begun);
+  }
+
+  /** Returns an index, as the leader. A catalog that has applied it is fresh enough. */
+  async readIndex(consistent: boolean): Promise<LogIndex> {
+    const { raft } = this.#options;
+    return !consistent && raft.leaseValid() ? raft.commitIndex : raft.readIndex();
+  }
+
+  /** Called when another server leads, or none. */
+  onLeader(): void {
+    // Asks now and not with the first read, because the leader may be gone again by then.
+    if (this.#options.raft.leader() !== undefined && !this.#caughtUp) void this.reach("default").catch(() => undefined);
+  }
+}
+
+/**
+ * Returns true if this server has applied all committed entries. A majority may have stored an
+ * entry before the leader has stored it. Followers then show it first, and the leader must not
+ * answer from a catalog without it.
+ */
+function hasApplied(raft: Pick<RaftNode, "appliedIndex" | "commitIndex">): boolean {
+  return raft.appliedIndex >= raft.commitIndex;
+}
+
+/**
+ * Sends one request at a time. All callers that come meanwhile share the next one, because it is
+ * asked after they came.
+ */
+class RequestBatcher {
+  #current: Promise<unknown> | undefined;
+  #next: Promise<unknown> | undefined;
+
+  ask(question: () => Promise<unknown>): Promise<unknown> {
+    if (this.#current === undefined) return this.#start(question);
+    this.#next ??= this.#current
+      .catch(() => undefined) // told to those who asked it
+      .then(() => {
+        this.#next = undefined;
+        return this.#start(question);
+      });
+    return this.#next;
+  }
+
+  #start(question: () => Promise<unknown>): Promise<unknown> {
+    const current = question().finally(() => {
+      if (this.#current === current) this.#current = undefined;
+    });
+    this.#current = current;
+    return current;
+  }
+}

@@ -1,0 +1,21 @@
+import type { Alarms } from "../../core/ports/alarms.ts";
+import { assert, describe, it } from "../support/harness.ts";
+
+/** Each call of `open` gives the alarms as a new run of the agent finds them. */
+export function agendaContract(name: string, open: () => Alarms): void {
+  describe(`agenda of ${name}`, () => {
+    it("the last item of a name is there after a restart", () => {
+      for (const item of [{ due: 4e12 + 0.5, note: { output: "ä\u0000" } }, { note: 1 }]) {
+        open().set<unknown>("a", item);
+        assert.deepEqual(open().get("a"), item);
+      }
+    });
+
+    it("deleting takes one item, and is harmless the second time", () => {
+      for (const name of ["b", "bb"]) open().set(name, {});
+      open().delete("b");
+      open().delete("b");
+      assert.deepEqual([open().get("b"), open().get("bb")], [undefined, {}]);
+    });
+  });
+}

@@ -1,0 +1,45 @@
+import { CatalogResolver, type FreshCatalog } from "../../../../core/agent/acl/catalog-resolver.ts";
+import { noLeader } from "../../../../core/agent/server/forward.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
+import { messageOf } from "../../../../core/types/errors.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { crypto, Rig } from "./rig.ts";
+
+function resolverOf({ clock, catalog }: Rig, downPolicy: AclConfig["downPolicy"], store: FreshCatalog): CatalogResolver {
+  const config = { datacenter: "dc1", acl: { defaultPolicy: "deny", downPolicy } as AclConfig };
+  return new CatalogResolver({ clock, catalog, crypto, config, store });
+}
+
+describe("a server's resolver", () => {
+  for (const [downPolicy, hasCaughtUp, secret, outcome] of [
+    ["extend-cache", true, "t", /^acl$/],
+    ["extend-cache", true, "unknown", /ACL not found/],
+    ["extend-cache", false, "t", /cannot check/],
+    ["deny", true, "t", /cannot check/],
+    ["allow", false, "t", /^agent$/],
+  ] as const) {
+    it(`without a leader: ${downPolicy}, caught up: ${hasCaughtUp}, token: ${secret}`, async () => {
+      const rig = new Rig();
+      rig.grant("t", 'acl = "read"');
+      const resolver = resolverOf(rig, downPolicy, {
+        isFresh: (consistency) => hasCaughtUp && consistency === "stale",
+        fresh: () => Promise.reject(noLeader()),
+        hasLeader: () => false,
+      });
+      const readable = resolver
+        .resolve(secret)
+        .then(({ authorizer }) => (["acl", "agent"] as const).filter((kind) => authorizer.allows(kind, "read")));
+      assert.match(await readable.then(String, messageOf), outcome);
+    });
+  }
+
+  it("catches up before it calls the token of a stale read unknown", async () => {
+    const rig = new Rig();
+    const resolver = resolverOf(rig, "deny", {
+      isFresh: (consistency) => consistency === "stale",
+      fresh: async (consistency) => (consistency === "stale" ? undefined : rig.grant("t", "")),
+      hasLeader: () => true,
+    });
+    assert.equal((await resolver.resolve("t", undefined, "stale")).accessor, "id-t");
+  });
+});

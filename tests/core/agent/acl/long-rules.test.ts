@@ -1,0 +1,63 @@
+import { parseRules } from "../../../../core/acl/rules.ts";
+import { CatalogResolver } from "../../../../core/agent/acl/catalog-resolver.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
+import { policyCharactersMax, tokenCharactersMax } from "../../../../core/types/work-limits.ts";
+import { linksTo, putPolicy } from "../../../support/acl-records.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { crypto, Rig } from "./rig.ts";
+
+const long = Array.from({ length: 1000 }, (_, at) => `key:k${at}:read`).join(" ");
+
+/** Begins to resolve a token with long rules, on a clock that moves whenever it is read. */
+async function compiling() {
+  const rig = new Rig();
+  const { clock, catalog } = rig;
+  rig.grant("long", long);
+  rig.grant("short", "key:a:read");
+  const monotonic = clock.monotonic.bind(clock);
+  let reads = 0;
+  clock.monotonic = () => monotonic() + reads++ / 100;
+  const config = { datacenter: "dc1", acl: { defaultPolicy: "deny" } as AclConfig };
+  const store = { isFresh: () => true, fresh: async () => {}, hasLeader: () => true };
+  const resolver = new CatalogResolver({ clock, catalog, crypto, config, store });
+  const outcome = resolver
+    .resolve("long")
+    .then(({ authorizer }) => `allowed: ${authorizer.allows("key", "read", "k999")}`, String);
+  await resolver.resolve("short");
+  assert.ok(reads > 0);
+  assert.equal(resolver.resolveNow("long"), undefined);
+  return { rig, outcome };
+}
+
+describe("long rules", () => {
+  for (const [name, meanwhile, expected] of [
+    ["are compiled while other tokens are served", () => {}, /allowed: true/],
+    ["give nothing if they are replaced meanwhile", (rig: Rig) => rig.grant("long", `${long} key:k999:deny`), /allowed: false/],
+    [
+      "give nothing if the token is deleted meanwhile",
+      (rig: Rig) => rig.apply({ kind: "aclDelete", table: "tokens", id: "id-long" }),
+      /ACL not found/,
+    ],
+  ] as const) {
+    it(name, async () => {
+      const { rig, outcome } = await compiling();
+      meanwhile(rig);
+      await rig.clock.advance(1000);
+      assert.match(await outcome, expected);
+    });
+  }
+
+  it("pause the parser, whatever their shape", () => {
+    const many = (part: string) => part.repeat(5000);
+    for (const text of [`a { ${many("b = 1 ")} }`, `a = [${many("1,")}]`, `${many("a ")} {}`, `{"a": [${many("1,")}]}`])
+      assert.ok([...parseRules(text)].length > 10, text.slice(0, 20));
+  });
+
+  it("are refused beyond the limit for one token", async () => {
+    const rig = new Rig();
+    const ids = Array.from({ length: tokenCharactersMax / policyCharactersMax + 1 }, (_, at) => `p${at}`);
+    rig.apply(...ids.map((id) => putPolicy(id, { rules: " ".repeat(policyCharactersMax) })));
+    rig.grant("t", "", { policies: linksTo(...ids) });
+    await assert.rejects(rig.read("t", { kind: "nodes" }), /id-t have more than \d+ characters. Detach/);
+  });
+});

@@ -1,0 +1,400 @@
+/**
+ * Bootstrapping a cluster: promises are durable before they are given, a server has one bootstrap
+ * attempt at a time, and others go on if the initiator is silent. tests/sim/bootstrap.test.ts has
+ * whole groups under faults.
+ */
+import { Bootstrap, type BootstrapOptions } from "../../../../core/agent/bootstrap/bootstrap.ts";
+import { answerClaim, answerBootstrap, type MemberView } from "../../../../core/agent/bootstrap/member.ts";
+import {
+  type Attempt,
+  compareBallots,
+  type BootstrapAnswer,
+  type BootstrapMessage,
+  readBootstrapAnswer,
+  readBootstrapMessage,
+} from "../../../../core/agent/bootstrap/messages.ts";
+import {
+  decodeRecord,
+  emptyRecord,
+  encodeRecord,
+  recordName,
+  type BootstrapRecord,
+} from "../../../../core/agent/bootstrap/record.ts";
+import { encode, tryDecode } from "../../../../core/codec/cbor.ts";
+import type { Member } from "../../../../core/api/cluster.ts";
+import type { FileStore } from "../../../../core/ports/storage.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { fc } from "../../../support/property.ts";
+import { silent } from "../../../support/raft-driver.ts";
+import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
+
+function member(id: string): Member {
+  const numbers = { protocolMin: 1, protocolMax: 5, protocolCur: 2, delegateMin: 2, delegateMax: 5, delegateCur: 4 };
+  const tags = { role: "consul", dc: "dc1", id, port: "8300", expect: "3" };
+  return { name: id, address: "10.0.0.1", port: 8301, tags, status: "alive", ...numbers };
+}
+
+function files(content = new Map<string, Uint8Array>()): Pick<FileStore, "get" | "put"> {
+  return {
+    get: async (name) => content.get(name),
+    put: async (name, bytes) => void content.set(name, bytes),
+  };
+}
+
+const founding = (by: string, ids: string, number = 1): Attempt => ({
+  number,
+  by,
+  servers: ids.split("").map((id) => ({ id, address: "10.0.0.1:8300", voter: true })),
+});
+
+interface Asked {
+  readonly to: string;
+  readonly message: BootstrapMessage;
+  readonly answer: (answer: BootstrapAnswer) => void;
+}
+
+/** A server in a pool of `pool`. Records what it asks, and what it bootstraps. */
+async function server(self: string, pool = "abc", more: Partial<BootstrapOptions> & { readonly hasData?: boolean } = {}) {
+  const clock = new VirtualClock();
+  const founded: string[] = [];
+  const asked: Asked[] = [];
+  const seen = { pool };
+  const { hasData = false } = more;
+  const proposer = new Bootstrap({
+    clock,
+    random: constantRandom(),
+    logger: silent,
+    files: files(),
+    nodeId: self,
+    config: { datacenter: "dc1", bootstrapExpect: 3, readReplica: false },
+    members: { members: () => seen.pool.split("").map(member) },
+    raft: { hasData, bootstrap: (servers) => founded.push(servers.map(({ id }) => id).join("")) },
+    requests: {
+      ask: (to, { message }) =>
+        new Promise((resolve) => asked.push({ to, message: message as BootstrapMessage, answer: resolve })),
+    },
+    ...more,
+  });
+  await proposer.load();
+  proposer.start(() => {});
+  await settle();
+  /** Answers all open questions in their order. Returns them. */
+  const reply = async (answer: (asked: Asked) => BootstrapAnswer): Promise<string> => {
+    const questions = asked.splice(0);
+    for (const question of questions) question.answer(answer(question));
+    await settle();
+    return questions.map(({ to, message }) => `${message.kind} ${to}`).join(", ");
+  };
+  return { clock, proposer, founded, asked, seen, reply };
+}
+
+const enrolled: BootstrapAnswer = { kind: "enrolled", others: [] };
+const accepted: BootstrapAnswer = { kind: "accepted" };
+
+describe("a server that bootstraps a cluster", () => {
+  it("asks all others to enrol, then a majority to agree, and bootstraps", async () => {
+    const { reply, founded } = await server("a");
+    assert.equal(await reply(() => enrolled), "enrol b, enrol c");
+    assert.deepEqual(founded, []);
+    assert.equal(
+      await reply(({ to }) => (to === "b" ? accepted : { kind: "behind", promised: { round: 1, by: "c" } })),
+      "accept b, accept c",
+    );
+    assert.deepEqual(founded, ["abc"]);
+  });
+
+  it("says nothing before its own promise is durable", async () => {
+    let stored: () => void = () => {};
+    const store = {
+      ...files(),
+      put: () =>
+        new Promise<void>((resolve) => {
+          stored = resolve;
+        }),
+    };
+    const { asked } = await server("a", "abc", { files: store });
+    assert.equal(asked.length, 0);
+    stored();
+    await settle();
+    assert.equal(asked.length, 2);
+  });
+
+  it("never bootstraps where there is data", async () => {
+    const { asked, clock } = await server("a", "abc", { hasData: true });
+    await clock.advance(60_000);
+    assert.equal(asked.length, 0);
+  });
+
+  it("does not go on while one is silent, and asks again", async () => {
+    const { reply, asked, founded, clock } = await server("a");
+    asked.find(({ to }) => to === "b")?.answer(enrolled);
+    asked
+      .splice(0)
+      .find(({ to }) => to === "c")
+      ?.answer({ kind: "noted" });
+    await settle();
+    await clock.advance(100);
+    assert.equal(await reply(() => enrolled), "accept b, accept c".replaceAll("accept", "enrol"));
+    await reply(() => accepted);
+    assert.deepEqual(founded, ["abc"]);
+  });
+
+  it("waits while a server of the set sees one alive that it does not see itself, and then takes that in", async () => {
+    const { reply, asked, seen, clock, founded } = await server("a");
+    await reply(() => ({ kind: "enrolled", others: ["d"] }));
+    await clock.advance(100);
+    assert.equal(await reply(() => ({ kind: "enrolled", others: ["d"] })), "enrol b, enrol c");
+    assert.deepEqual(founded, []);
+    seen.pool = "abcd";
+    await clock.advance(100);
+    // The bootstrap of three is declared void by a majority; then there is one of four.
+    assert.equal(await reply(() => ({ kind: "promised", accepted: undefined })), "prepare b, prepare c");
+    const outcomes = asked.map(({ message }) => message.kind === "accept" && message.outcome);
+    assert.deepEqual(outcomes, ["void", "void"]);
+    await reply(() => accepted);
+    await reply(() => ({ kind: "noted" }));
+    await clock.advance(100);
+    assert.equal(await reply(() => enrolled), "enrol b, enrol c, enrol d");
+    await reply(() => accepted);
+    assert.deepEqual(founded, ["abcd"]);
+  });
+
+  it("no longer bootstraps where a server has data", async () => {
+    const { reply, asked, clock, founded } = await server("a");
+    await reply(({ to }) => (to === "c" ? { kind: "refused", highest: 1, hasData: true } : enrolled));
+    assert.deepEqual(
+      asked.map(({ message }) => message.kind),
+      ["voided", "voided"],
+    );
+    asked.splice(0);
+    await clock.advance(60_000);
+    assert.deepEqual([asked.length, founded.length], [0, 0]);
+  });
+
+  it("stays bound to its bootstrap attempt over a restart, and completes it", async () => {
+    const store = files();
+    const first = await server("a", "abc", { files: store });
+    await first.reply(() => enrolled);
+    first.proposer.stop();
+    const second = await server("a", "abc", { files: store });
+    assert.equal(second.asked[0]?.message.founding.number, 1);
+    await second.reply(() => enrolled);
+    await second.reply(() => accepted);
+    assert.deepEqual(second.founded, ["abc"]);
+  });
+});
+
+describe("a server whose initiator is silent", () => {
+  const orphan = async () => {
+    const one = await server("b");
+    await one.proposer.answer("a", { kind: "enrol", founding: founding("a", "abc") });
+    await one.clock.advance(4900);
+    assert.equal(one.asked.length, 0);
+    await one.clock.advance(200);
+    return one;
+  };
+
+  it("has the bootstrap attempt declared void, when nobody of a majority agreed to it", async () => {
+    const { reply, founded, proposer } = await orphan();
+    const promised: BootstrapAnswer = { kind: "promised", accepted: undefined };
+    assert.equal(await reply(() => promised), "prepare a, prepare c");
+    await reply(() => accepted);
+    assert.deepEqual(founded, []);
+    assert.deepEqual(proposer.enrolledWith, []);
+  });
+
+  it("bootstraps in its place, when one did", async () => {
+    const { reply, founded } = await orphan();
+    await reply(() => ({ kind: "promised", accepted: { ballot: { round: 0, by: "a" }, outcome: "found" } }));
+    await reply(() => accepted);
+    assert.deepEqual(founded, ["abc"]);
+  });
+
+  it("waits for a majority, however long it takes", async () => {
+    const { asked, founded, clock, proposer } = await orphan();
+    for (let times = 0; times < 20; times++) {
+      for (const { answer } of asked.splice(0)) answer({ kind: "noted" });
+      await clock.advance(10_000);
+    }
+    assert.deepEqual(founded, []);
+    assert.equal(proposer.enrolledWith.length, 3);
+  });
+
+  it("learns from one that is not of it that it failed", async () => {
+    const { reply, founded, proposer } = await orphan();
+    await reply(() => ({ kind: "refused", highest: 7, hasData: false }));
+    assert.deepEqual([founded.length, proposer.enrolledWith.length], [0, 0]);
+  });
+});
+
+describe("on a disk or a network that is slower than any timeout, a server", () => {
+  it("counts an answer that comes long after the question, although it has asked again since", async () => {
+    const { asked, clock, founded } = await server("a");
+    const first = asked.splice(0);
+    await clock.advance(25_000);
+    assert.ok(asked.length > 10, "it asks again, so that the others know that it lives");
+    for (const { answer } of first) answer(enrolled);
+    await settle();
+    asked.splice(
+      0,
+      asked.findIndex(({ message }) => message.kind === "accept"),
+    );
+    const [accepting] = asked.splice(0);
+    await clock.advance(25_000);
+    accepting?.answer(accepted);
+    await settle();
+    assert.deepEqual(founded, ["abc"]);
+  });
+
+  it("keeps its ballot while it waits for the others, and stores it once", async () => {
+    let writes = 0;
+    const store = files();
+    const put = (name: string, bytes: Uint8Array): Promise<void> => {
+      writes++;
+      return store.put(name, bytes);
+    };
+    const { proposer, clock, asked } = await server("b", "abc", { files: { ...store, put } });
+    await proposer.answer("a", { kind: "enrol", founding: founding("a", "abc") });
+    await clock.advance(60_000);
+    const ballots = new Set(asked.map(({ message }) => JSON.stringify("ballot" in message && message.ballot)));
+    assert.deepEqual([...ballots], ['{"round":1,"by":"b"}']);
+    assert.equal(writes, 2);
+  });
+
+  it("stores a promise once, however often it is asked for it", async () => {
+    const of = founding("a", "abc");
+    const ballot = { round: 1, by: "c" };
+    const messages: readonly BootstrapMessage[] = [
+      { kind: "enrol", founding: of },
+      { kind: "prepare", founding: of, ballot },
+      { kind: "accept", founding: of, ballot, outcome: "void" },
+    ];
+    let record = emptyRecord;
+    for (const message of messages) {
+      const once = answerBootstrap(record, message, { hasData: false, othersThan: () => [] });
+      assert.notEqual(once.record, record);
+      const again = answerBootstrap(once.record, message, { hasData: false, othersThan: () => [] });
+      assert.equal(again.record, once.record, message.kind);
+      assert.equal(again.answer.kind, once.answer.kind);
+      record = once.record;
+    }
+  });
+});
+
+describe("what a server promised", () => {
+  const free: MemberView = { hasData: false, othersThan: () => [] };
+  const enrol = (record: BootstrapRecord, to: Attempt, view = free) =>
+    answerBootstrap(record, { kind: "enrol", founding: to }, view);
+
+  it("binds it to one bootstrap attempt, until that is void", () => {
+    const first = enrol(emptyRecord, founding("a", "abc"));
+    assert.equal(first.answer.kind, "enrolled");
+    assert.equal(enrol(first.record, founding("a", "abc")).answer.kind, "enrolled");
+    const second = enrol(first.record, founding("d", "bde", 5));
+    assert.deepEqual(second.answer, { kind: "refused", highest: 5, hasData: false });
+    const { record } = answerBootstrap(second.record, { kind: "voided", founding: founding("a", "abc") }, free);
+    assert.equal(enrol(record, founding("d", "bde", 5)).answer.kind, "refused", "what it refused it never enrols in");
+    assert.equal(enrol(record, founding("d", "bde", 6)).answer.kind, "enrolled");
+  });
+
+  it("never binds it where it has data, or is being taken into a group", () => {
+    assert.deepEqual(enrol(emptyRecord, founding("a", "abc"), { ...free, hasData: true }).answer, {
+      kind: "refused",
+      highest: 1,
+      hasData: true,
+    });
+    const claimed = answerClaim(emptyRecord, ["x", "y"]);
+    assert.deepEqual(claimed.answer, []);
+    assert.deepEqual(enrol(claimed.record, founding("a", "abc")).answer, { kind: "refused", highest: 1, hasData: true });
+    assert.deepEqual(answerClaim(claimed.record, ["y", "z"]).answer, [], "the same group, with another server");
+    assert.deepEqual(answerClaim(claimed.record, ["p", "q"]).answer, ["x", "y"], "another group");
+    const bound = enrol(emptyRecord, founding("a", "abc"));
+    assert.deepEqual(answerClaim(bound.record, ["p", "q"]).answer, ["a", "b", "c"]);
+  });
+
+  it("is not taken back for a lower ballot", () => {
+    const of = founding("a", "abc");
+    const { record } = enrol(emptyRecord, of);
+    const prepared = answerBootstrap(record, { kind: "prepare", founding: of, ballot: { round: 1, by: "b" } }, free);
+    assert.deepEqual(prepared.answer, { kind: "promised", accepted: undefined });
+    const late: BootstrapMessage = { kind: "accept", founding: of, ballot: { round: 0, by: "a" }, outcome: "found" };
+    assert.deepEqual(answerBootstrap(prepared.record, late, free).answer, { kind: "behind", promised: { round: 1, by: "b" } });
+    assert.ok(compareBallots({ round: 1, by: "c" }, { round: 1, by: "b" }) > 0);
+  });
+
+  it("is heard from servers of the set only, each for itself", async () => {
+    const { proposer } = await server("b");
+    const of = founding("a", "abc");
+    await assert.rejects(proposer.answer("c", { kind: "enrol", founding: of }), { code: "bad-request" });
+    await assert.rejects(proposer.answer("d", { kind: "voided", founding: of }), { code: "bad-request" });
+    await assert.rejects(proposer.answer("a", { kind: "enrol", founding: founding("a", "acd") }), { code: "bad-request" });
+  });
+});
+
+describe("the file of promises", () => {
+  const full: BootstrapRecord = {
+    highest: 3,
+    claimed: ["x"],
+    enrolment: {
+      founding: founding("a", "abc", 3),
+      promised: { round: 2, by: "c" },
+      accepted: { ballot: { round: 0, by: "a" }, outcome: "found" },
+    },
+  };
+
+  it("comes back as it was written", () => {
+    for (const record of [emptyRecord, full]) assert.deepEqual(decodeRecord(encodeRecord(record)), record);
+  });
+
+  it("is not believed with a bit turned, nor without its end", () => {
+    const file = encodeRecord(full);
+    for (let at = 0; at < file.length; at++) {
+      const hurt = file.slice();
+      hurt[at] = (hurt[at] as number) ^ 4;
+      assert.equal(decodeRecord(hurt), undefined);
+      assert.equal(decodeRecord(file.subarray(0, at)), undefined);
+    }
+  });
+
+  it("stops the start of a server without data when it is corrupt, and says what to do", async () => {
+    const store = files(new Map([[recordName, new Uint8Array(20)]]));
+    await assert.rejects(server("a", "abc", { files: store }), /raft\/founding in the data directory is corrupt/);
+    const { proposer } = await server("a", "abc", { files: store, hasData: true });
+    await assert.rejects(proposer.answer("b", { kind: "enrol", founding: founding("b", "abc") }), {
+      code: "storage-failed",
+    });
+  });
+});
+
+describe("messages about a bootstrap attempt", () => {
+  it("come back as they went out; anything else is none", () => {
+    const of = founding("a", "ab");
+    const messages: BootstrapMessage[] = [
+      { kind: "enrol", founding: of },
+      { kind: "prepare", founding: of, ballot: { round: 1, by: "b" } },
+      { kind: "accept", founding: of, ballot: { round: 0, by: "a" }, outcome: "found" },
+      { kind: "voided", founding: of },
+    ];
+    for (const message of messages) assert.deepEqual(readBootstrapMessage(tryDecode(encode(message))?.value), message);
+    for (const bad of [undefined, { kind: "prepare", founding: of }, { kind: "enrol", founding: { ...of, by: "c" } }])
+      assert.equal(readBootstrapMessage(bad), undefined);
+  });
+
+  it("are none, whatever they are", () => {
+    fc.assert(
+      fc.property(
+        fc.oneof(
+          fc.anything(),
+          fc.uint8Array().map((bytes) => tryDecode(bytes)?.value),
+        ),
+        (value) => {
+          readBootstrapMessage(value);
+          readBootstrapAnswer(value);
+          const message = readBootstrapMessage({ kind: "accept", founding: value, ballot: value, outcome: value });
+          return message === undefined;
+        },
+      ),
+    );
+    fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => decodeRecord(bytes) === undefined));
+  });
+});

@@ -1,0 +1,27 @@
+import { LeaderForwarder } from "../../../../core/agent/server/forward.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
+
+describe("a read that waits for the leader's answer", () => {
+  it("goes to a successor that follows without a time in between", async () => {
+    const clock = new VirtualClock();
+    let leader = "old";
+    const group = { leader: () => leader, isLeader: () => false };
+    const forwarder = new LeaderForwarder({ clock, raft: group, currentConfig: () => ({ rpcHoldTimeout: 7000 }) as AgentConfig });
+    let answered: string | undefined;
+    void forwarder
+      .forward<string>({
+        here: () => assert.fail("this server follows"),
+        there: (asked) => forwarder.ask(asked, true, () => (asked === "old" ? new Promise(() => {}) : Promise.resolve(asked))),
+        repeatable: true,
+        ends: undefined,
+      })
+      .then(({ value }) => (answered = value));
+    leader = "new";
+    forwarder.onLeader();
+    await settle();
+    await clock.advance(100);
+    assert.equal(answered, "new");
+  });
+});

@@ -1,0 +1,61 @@
+/** The ports do not take a pause of this process for the silence of a peer. */
+import { createServer, type Server, Socket } from "node:net";
+import { lastingListeners } from "../../adapters/deno/lasting-listener.ts";
+import { createRuntime as createDenoRuntime } from "../../adapters/deno/runtime.ts";
+import { createRuntime as createNodeRuntime } from "../../adapters/node/runtime.ts";
+import { connectSocket } from "../../adapters/node-api/streams.ts";
+import { PauseAwareClock } from "../../core/time/pause-aware-clock.ts";
+import { deferred } from "../contract/subject.ts";
+import { assert, describe, it } from "../support/harness.ts";
+
+const create = "Deno" in globalThis ? createDenoRuntime : createNodeRuntime;
+
+describe("a connection that is made while the process is paused", () => {
+  it("does not time out", async () => {
+    const listener = await create().streams.listen({ host: "127.0.0.1", port: 0 }, () => {});
+    let now = 0;
+    const timers = new Set<() => void>();
+    const after = (_delay: number, fire: () => void) => {
+      timers.add(fire);
+      return { cancel: () => void timers.delete(fire) };
+    };
+    const plain = { monotonic: () => now, wall: () => now, after };
+    const clock = { ...plain, listening: new PauseAwareClock(plain) };
+    const connected = connectSocket(clock, () => assert.fail("the address is literal"), listener.local, { timeout: 1000 });
+    // Timers fire before the runtime looks at its sockets.
+    now = 5000;
+    for (const fire of [...timers]) fire();
+    try {
+      (await connected).destroy();
+    } finally {
+      await listener.close();
+    }
+  });
+});
+
+describe("a lasting listener in a process whose turns are long", () => {
+  it("is not replaced because it needs ten turns to accept its trial", async () => {
+    const servers: Server[] = [];
+    let planned = deferred<() => void>();
+    let turns = 0;
+    const after = (delay: number, fire: () => void) => {
+      if (delay >= 500) planned.resolve(fire);
+      else {
+        if (++turns === 10) servers[0]?.emit("connection", new Socket());
+        queueMicrotask(fire);
+      }
+      return { cancel() {} };
+    };
+    const listener = await lastingListeners({ monotonic: () => 0, wall: () => 0, after })(
+      { host: "127.0.0.1", port: 0 },
+      (accept) => servers[servers.push(createServer(accept)) - 1] as Server,
+      (socket) => socket.destroy(),
+    );
+    const look = await planned.promise;
+    planned = deferred();
+    look();
+    await planned.promise;
+    await listener.close();
+    assert.equal(servers.length, 1);
+  });
+});

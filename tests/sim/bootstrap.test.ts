@@ -1,0 +1,26 @@
+/**
+ * Bootstrapping a cluster under all kinds of faults. founding-swarm.ts lists them, and the rules.
+ */
+import { assert, describe, it } from "../support/harness.ts";
+import { runFounding } from "./bootstrap-swarm.ts";
+
+/** The number of seeds. Each takes about 20 ms. */
+const seeds = Number(process.env["FOUNDING_SEEDS"] ?? 200);
+
+describe("servers that bootstrap a cluster while they are cut off, crash, are paused and are more than expected", () => {
+  it("found one for each server, and each gets into one", async () => {
+    let several = 0;
+    for (let seed = 1; seed <= seeds; seed++) {
+      const story: string[] = [];
+      try {
+        const { groups } = await runFounding(seed, story);
+        if (groups > 1) several++;
+      } catch (error) {
+        throw new Error(`seed ${seed}: ${String(error)}\n${story.join("\n")}`, { cause: error });
+      }
+    }
+    // If each half has as many servers as expected, there may be two groups. A simulation that
+    // never bootstraps two would prove little.
+    assert.ok(several < seeds / 2, `${several} of ${seeds} seeds end with several groups`);
+  });
+});
