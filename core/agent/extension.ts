@@ -186,7 +186,12 @@ export { rootName, rootsOf } from "../catalog/apply/connect-ca.ts";
 export { selectorsOf } from "../catalog/filter/entry-fields.ts";
 export { checkMatchedNames } from "../catalog/query/intentions.ts";
 export { entryIndexes } from "../catalog/apply/intentions.ts";
-export { type ConfigEntryRecord, type IntentionRecord, type ConnectCommand, unlessHidden } from "../catalog/model/connect-records.ts";
+export {
+  type ConfigEntryRecord,
+  type IntentionRecord,
+  type ConnectCommand,
+  unlessHidden,
+} from "../catalog/model/connect-records.ts";
 export { laterIntention, tenancy } from "../definitions/later-fields.ts";
 
 // The CA and discovery chains in RPC.

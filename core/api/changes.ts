@@ -7,7 +7,14 @@
  *     └────► server is behind the cursor ──► consistent read ──► still behind: the cursor is from
  *                                                                another cluster, so reset
  */
-import { type Change, type ChangeSelection, type Cursor, parseStart, requireKinds, type Start } from "../catalog/model/changes.ts";
+import {
+  type Change,
+  type ChangeSelection,
+  type Cursor,
+  parseStart,
+  requireKinds,
+  type Start,
+} from "../catalog/model/changes.ts";
 import type { ItemOf, QueryOf } from "../catalog/model/queries.ts";
 import { sizeOf } from "../catalog/model/size.ts";
 import { type Clock, pause } from "../ports/clock.ts";

@@ -1,5 +1,11 @@
 /** The methods of ACL that read records for a caller with "acl:read": one, all, or those named. */
-import { type AclListKind, type AclRecordKind, type AclRecords, aclRecordQuery, type AclTable } from "../catalog/model/acl-records.ts";
+import {
+  type AclListKind,
+  type AclRecordKind,
+  type AclRecords,
+  aclRecordQuery,
+  type AclTable,
+} from "../catalog/model/acl-records.ts";
 import type { QueryOf } from "../catalog/model/queries.ts";
 import { Fields } from "../codec/fields.ts";
 import { decodeAclRecord, encodeAclRecord, wireNames } from "./wire/acl.ts";

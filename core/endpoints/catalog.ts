@@ -7,9 +7,24 @@ import type { CheckFields, LeaderTime, ServiceRecord } from "../catalog/model/re
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, encodeList } from "../codec/msgpack.ts";
 import { compareAsUtf8 } from "../types/bytes.ts";
-import { type Call, done, type NamedHandler, readCall, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import {
+  type Call,
+  done,
+  type NamedHandler,
+  readCall,
+  refused,
+  type HandlerContext,
+  write,
+  writeCall,
+} from "./dispatch/method.ts";
 import { filteredList, listAnswers, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
-import { decodeFilter, decodeSelection, decodeServiceSelection, encodeSelection, encodeServiceSelection } from "./dispatch/selection.ts";
+import {
+  decodeFilter,
+  decodeSelection,
+  decodeServiceSelection,
+  encodeSelection,
+  encodeServiceSelection,
+} from "./dispatch/selection.ts";
 import {
   decodeCheck,
   decodeInstance,

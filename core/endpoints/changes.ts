@@ -1,7 +1,7 @@
 /** Internal.Changes and KVS.History…: the catalog's memory. Consul has none of these methods. */
 import { type Change, type ChangedRecords, type ChangeKind, type Horizon, requireKinds } from "../catalog/model/changes.ts";
 import type { CommandResult } from "../catalog/model/commands.ts";
-import type { HistoryRule } from "../catalog/tables/kv-history.ts";
+import type { HistoryRule } from "../catalog/model/changes.ts";
 import type { KvRecord } from "../catalog/model/records.ts";
 import type { Fields } from "../codec/fields.ts";
 import { type Call, done, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";

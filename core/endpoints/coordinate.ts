@@ -6,7 +6,16 @@ import type { CoordinateEntry } from "../catalog/model/queries.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { Encodable, Value } from "../codec/msgpack.ts";
 import type { CoordinateBatch } from "./coordinate-batch.ts";
-import { type Call, done, type NamedHandler, readCall, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import {
+  type Call,
+  done,
+  type NamedHandler,
+  readCall,
+  refused,
+  type HandlerContext,
+  write,
+  writeCall,
+} from "./dispatch/method.ts";
 import { requestDatacenter } from "./wire/query-options.ts";
 import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
 import { encodeSelection } from "./dispatch/selection.ts";

@@ -3,7 +3,13 @@ import { passingInstances } from "../catalog/query/instances.ts";
 import type { CheckSince } from "../catalog/model/records.ts";
 import type { NamedHandler, HandlerContext } from "./dispatch/method.ts";
 import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
-import { decodeFilter, decodeSelection, decodeServiceSelection, encodeSelection, encodeServiceSelection } from "./dispatch/selection.ts";
+import {
+  decodeFilter,
+  decodeSelection,
+  decodeServiceSelection,
+  encodeSelection,
+  encodeServiceSelection,
+} from "./dispatch/selection.ts";
 import { decodeCheck, decodeCheckedInstance, encodeCheck, encodeCheckedInstance } from "./wire/records.ts";
 
 export function healthHandlers(served: HandlerContext): readonly NamedHandler[] {

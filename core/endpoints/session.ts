@@ -4,7 +4,16 @@ import { sessionFault } from "../catalog/model/validate-session.ts";
 import { Fields, textOf } from "../codec/fields.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
 import type { RpcCall } from "../rpc/server.ts";
-import { type Call, done, type NamedHandler, readCall, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import {
+  type Call,
+  done,
+  type NamedHandler,
+  readCall,
+  refused,
+  type HandlerContext,
+  write,
+  writeCall,
+} from "./dispatch/method.ts";
 import { encodeQueryMeta, requestDatacenter } from "./wire/query-options.ts";
 import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
 import { decodeSession, encodeSession, withoutIndexes } from "./wire/records.ts";

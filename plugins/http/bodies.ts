@@ -58,7 +58,7 @@ export async function optionalBody(request: HttpRequest, bytesMax = jsonBodyByte
   return body.length === 0 ? undefined : body;
 }
 
-/** Throws {@link Refusal}. */
+/** Throws {@link HttpError}. */
 export function decodeBody(body: Bytes, type: GoType, rules: BodyRules): DecodedFields {
   return decodeOrRefuse(() => (decode(type, readJson(body), rules) ?? {}) as DecodedFields);
 }

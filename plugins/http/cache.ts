@@ -8,7 +8,7 @@ export function cacheHeaders({ isHit, age }: CacheMeta): string[] {
   return isHit ? ["X-Cache", "HIT", "Age", String(Math.trunc(age / 1000))] : ["X-Cache", "MISS"];
 }
 
-/** Ignores unknown directives and negative times, as Consul does. Throws {@link Refusal}. */
+/** Ignores unknown directives and negative times, as Consul does. Throws {@link HttpError}. */
 export function cacheControlOf(request: HttpRequest): Omit<FetchOptions, "token"> {
   let maxAge: Millis | undefined;
   let staleIfError: Millis | undefined;

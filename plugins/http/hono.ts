@@ -57,6 +57,7 @@ interface Api {
 
 interface Exchange {
   readonly request: DirectRequest;
+  readonly path: string;
   /** Set once middleware has begun to read the body. */
   body?: Promise<Bytes>;
   streams?: boolean;
@@ -71,7 +72,7 @@ export function withMiddleware(
   middleware: readonly { readonly path?: string; readonly handler: MiddlewareHandler }[],
 ): (request: DirectRequest) => Promise<HttpReply> {
   // Middleware must match the path that the API routes by, or another spelling would get past it.
-  const hono = new Hono<{ Bindings: Exchange }>({ getPath: (_, options) => api.pathOf((options?.env as Exchange).request) });
+  const hono = new Hono<{ Bindings: Exchange }>({ getPath: (_, options) => options?.env?.path ?? "/" });
   hono.use(async (c, next) => {
     await next();
     c.env.response = c.res;
@@ -88,10 +89,10 @@ export function withMiddleware(
     return toResponse("GET", errorReply(error));
   });
   return async (request) => {
-    const exchange: Exchange = { request };
+    const exchange: Exchange = { request, path: api.pathOf(request) };
     try {
       const read = () => (exchange.body ??= request.body(bodyBytesMax));
-      const response = await hono.fetch(toRequest(request, api.pathOf(request), read), exchange);
+      const response = await hono.fetch(toRequest(request, exchange.path, read), exchange);
       const reply = await fromResponse(exchange.response ?? response, exchange.streams === true);
       if (reply.body.length === 0 || !acceptsGzip(request.header("accept-encoding"))) return reply;
       const body = await gzip(reply.body, context.compression);

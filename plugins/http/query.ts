@@ -29,7 +29,7 @@ export interface ReadParameters {
 }
 
 /**
- * Throws {@link Refusal}. The scope "discovery" is for catalog and health reads, to which
+ * Throws {@link HttpError}. The scope "discovery" is for catalog and health reads, to which
  * `discovery_max_stale` applies.
  */
 export function readParameters(request: HttpRequest, agent: AgentApi, scope: "discovery" | "other" = "other"): ReadParameters {
@@ -141,7 +141,7 @@ const otherParts: readonly {
 ];
 
 /**
- * Throws {@link Refusal} if the request is about another namespace or partition than the only one,
+ * Throws {@link HttpError} if the request is about another namespace or partition than the only one,
  * which is called "default", or about a peer.
  */
 export function refuseNamespace(request: HttpRequest): void {

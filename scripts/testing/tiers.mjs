@@ -45,7 +45,7 @@ const rows = [
 
   // These are the contracts of the ports. The rest of the folder connects several whole agents.
   {
-    files: /^runtimes\/(?:runtimes|tls|storage|http-limits|shortage|standstill|keep-alive|early-reset|embed)$/,
+    files: /^runtimes\/(?:runtimes|tls|storage|http-limits|shortage|paused|keep-alive|early-reset|embed)$/,
     once: "default",
     everywhere: "all",
   },
@@ -122,5 +122,5 @@ function executableJobs(test, tier) {
   const runtimes = runtimeNames.filter((name) => name !== "deno" || process.env.DENORT_BIN);
   return runtimes
     .map((name) => testJob(test, name, tier))
-    .map((job) => ({ ...job, title: `${test} (executable of ${job.runtime})`, env: { ...job.env, CONSUL_AS_ONE_FILE: "1" } }));
+    .map((job) => ({ ...job, title: `${test} (executable of ${job.runtime})`, env: { ...job.env, CONSUL_AS_EXECUTABLE: "1" } }));
 }

@@ -114,6 +114,6 @@ describe("the command consul in a folder of somebody else", () => {
     plantIn(folder);
     await assertIgnored(folder, consulPath);
     // Bun's executable obeys this variable before our code runs: see docs/executables.md.
-    if (!process.env["CONSUL_AS_ONE_FILE"]) await assertIgnored(folder, "BUN_BE_BUN=1", consulPath);
+    if (!process.env["CONSUL_AS_EXECUTABLE"]) await assertIgnored(folder, "BUN_BE_BUN=1", consulPath);
   });
 });

@@ -15,7 +15,7 @@ const one = (name: string, file: string, source: string, replacement: string, ra
   ...(rare === undefined ? undefined : { rare }),
 });
 
-export const foundingMutations: readonly Mutation[] = [
+export const bootstrapMutations: readonly Mutation[] = [
   one(
     "a promise is not durable",
     "core/agent/bootstrap/record.ts",

@@ -1,6 +1,6 @@
 /** Only long runs search for planted errors. This test keeps their lists in step with the code. */
 import { assert, it } from "../support/harness.ts";
-import { foundingMutations } from "./bootstrap-mutants.ts";
+import { bootstrapMutations } from "./bootstrap-mutants.ts";
 import { gossipMutations } from "./gossip-mutants.ts";
 import {
   agentMutations,
@@ -15,5 +15,5 @@ import {
 const lists = [mutations, diskMutations, logMutations, driverMutations, agentMutations, identityMutations];
 
 it("the text that each planted error replaces is in its file exactly once", () => {
-  for (const mutation of [...lists, foundingMutations, gossipMutations].flat()) assert.doesNotThrow(() => mutated(mutation));
+  for (const mutation of [...lists, bootstrapMutations, gossipMutations].flat()) assert.doesNotThrow(() => mutated(mutation));
 });

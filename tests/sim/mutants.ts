@@ -150,10 +150,15 @@ export const mutations: readonly Mutation[] = [
   one(
     "serve reads before the barrier",
     "core/agent/leader/leader.ts",
-    "await group.write(this.#barrier());",
-    "group.write(this.#barrier()).catch(() => undefined);",
+    "await raft.write(this.#barrier());",
+    "raft.write(this.#barrier()).catch(() => undefined);",
   ),
-  one("repeat the change at the cursor", "core/catalog/tables/change-queue.ts", "as number) <= position", "as number) < position"),
+  one(
+    "repeat the change at the cursor",
+    "core/catalog/tables/change-queue.ts",
+    "as number) <= position",
+    "as number) < position",
+  ),
   one("forget changes without a reset", "core/catalog/tables/change-queue.ts", "if (index <= this.horizon) return;", "return;"),
   one(
     "resume within a command that is half forgotten",
@@ -161,12 +166,7 @@ export const mutations: readonly Mutation[] = [
     "after.position === undefined ? after.index : after.index - 1",
     "after.index",
   ),
-  one(
-    "resume after half a state",
-    "core/catalog/query/changes.ts",
-    'id: "state", index, time',
-    "id: String(index), index, time",
-  ),
+  one("resume after half a state", "core/catalog/query/changes.ts", 'id: "state", index, time', "id: String(index), index, time"),
   one("tell changes kind by kind", "core/catalog/query/changes.ts", "isBefore(other.item[0], first.item[0])", "false"),
   one("tell the changes of a failed transaction", "core/catalog/tables/tables.ts", "void this.effects.pop()", "{}"),
   one("leave the changes out of a snapshot", "core/catalog/snapshot/snapshot.ts", "changeRows(log?.changes() ?? [])", "[]"),
@@ -456,8 +456,8 @@ export const agentMutations: readonly Mutation[] = [
   one(
     "a lease read does not wait for what is committed",
     "core/agent/server/read-barrier.ts",
-    "return group.leaseValid() && hasApplied(group);",
-    "return group.leaseValid();",
+    "return raft.leaseValid() && hasApplied(raft);",
+    "return raft.leaseValid();",
   ),
   one(
     "a follower reads without asking its leader",
@@ -468,7 +468,7 @@ export const agentMutations: readonly Mutation[] = [
   one(
     "a follower does not wait for the index it was told",
     "core/agent/server/read-barrier.ts",
-    "await group.whenApplied(checkedInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);",
+    "await raft.whenApplied(checkedInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);",
     "checkedInteger(index);",
   ),
   one("a server that is behind resets its readers", "core/api/changes.ts", "answer = await ask(certain, { after: start });", ""),

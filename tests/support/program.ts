@@ -18,8 +18,8 @@ export * from "./system.ts";
 
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 
-/** The clone's command or, with CONSUL_AS_ONE_FILE=1, the runtime's single executable. */
-export const consulPath = process.env["CONSUL_AS_ONE_FILE"]
+/** The clone's command or, with CONSUL_AS_EXECUTABLE=1, the runtime's single executable. */
+export const consulPath = process.env["CONSUL_AS_EXECUTABLE"]
   ? copiedAlone(execFileSync(join(root, "scripts/executable"), [runtime], { encoding: "utf8" }).trim())
   : join(root, "scripts/consul");
 

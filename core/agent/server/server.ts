@@ -1,66 +1,30 @@
-/**
- * A server agent: the catalog, the group that replicates it, and the duties of its leader.
- *
- *   commands ──► store.ts ──► raft-node.ts (Raft) ──► fsm.ts (the catalog) ──► query-cache.ts ──► readers
- *                                │                      └──► core/agent/leader, while this server leads
- *                                └──► core/peers: the other servers
- *
- * `partsOf` builds the parts, each from the parts before it. Later events (a member, a leader, a
- * configuration) arrive as calls, and `start` connects them.
- */
-import { pauseAwareClock } from "../../ports/clock.ts";
-import { fromBindAddress } from "../client/source-address.ts";
-import { type AclApi, withoutAcls } from "../../api/acl.ts";
+import type { AclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { Member } from "../../api/cluster.ts";
 import type { Role, RoleOptions } from "../role.ts";
 import type { StoreApi } from "../../api/store.ts";
-import { Archives, ArchiveFiles } from "../../archive/archive.ts";
-import { RoutedArchives } from "../../archive/remote.ts";
-import { Catalog } from "../../catalog/catalog.ts";
-import { fetchGrants } from "../../endpoints/acl-resolve.ts";
-import { rpcEndpoints } from "../../endpoints/endpoints.ts";
 import { formatIp, parseSocketIp } from "../../go/ip.ts";
 import type { ServerStatus } from "../../peers/handshake.ts";
 import type { Location } from "../../peers/locator.ts";
-import { Peers } from "../../peers/peers.ts";
-import { type Address, formatAddress, type Logger, parseAddress, uuid } from "../../ports/mod.ts";
+import { type Address, formatAddress, type Logger, parseAddress } from "../../ports/mod.ts";
 import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
-import { Bootstrap } from "../bootstrap/bootstrap.ts";
-import { payloadNamed } from "../events/payload.ts";
-import { roleAcl } from "../acl/acl.ts";
-import { serverResolver } from "../acl/secondary-resolver.ts";
-import { AclStore } from "../acl/store.ts";
-import { Autopilot } from "../leader/autopilot.ts";
-import { HealthWatch } from "../leader/health.ts";
-import { Identities } from "../leader/identities.ts";
-import { Leader } from "../leader/leader.ts";
-import { Sessions } from "../leader/sessions.ts";
-import { KeyringOperations } from "../members/keyring.ts";
-import { Members } from "../members/members.ts";
+import type { KeyringOperations } from "../members/keyring.ts";
 import { serverOf } from "../members/servers.ts";
-import { AutopilotOperations } from "./autopilot.ts";
-import { Cluster } from "./cluster.ts";
-import { Datacenters } from "./datacenters.ts";
+import type { AutopilotOperations } from "./autopilot.ts";
+import type { Cluster } from "./cluster.ts";
 import { serverGauges } from "./gauges.ts";
-import { RaftNode } from "./raft/raft-node.ts";
-import { PeerCalls, raftStatsOf } from "./peer-calls.ts";
 import { leaveFault } from "./leave.ts";
 import type { ListenerOptions } from "./listener.ts";
-import { MemoryBudget } from "./memory-budget.ts";
 import { answerPeer } from "./peer-answers.ts";
-import { PeerRequests } from "./peer-requests.ts";
-import { StateMachine } from "./raft/fsm.ts";
 import { serverStats } from "./stats.ts";
-import { ServerStore, queryCacheOf } from "./store.ts";
-import { StoreMetrics } from "./raft/store-metrics.ts";
 import type { ServerContext } from "../../plugin/rpc.ts";
-import { leaderRoutines, queryPrerequisites, rpcMethods } from "../../plugin/server.ts";
+import { queryPrerequisites, rpcMethods } from "../../plugin/server.ts";
 import type { RpcServer } from "../../rpc/server.ts";
 import { ServerRpc } from "./rpc.ts";
+import { assembleServer, type ServerComponents } from "./assemble.ts";
 
 type CreateListener = (options: ListenerOptions) => RpcServer;
 
@@ -77,7 +41,7 @@ export class Server implements Role {
 
   readonly #options: RoleOptions;
   readonly #logger: Logger;
-  readonly #parts: Parts;
+  readonly #components: ServerComponents;
   readonly #emitGauges: () => void;
   readonly #createListener: CreateListener | undefined;
   #listener: RpcServer | undefined;
@@ -89,19 +53,20 @@ export class Server implements Role {
   /** Without `createListener`, the server is alone. */
   constructor(options: RoleOptions, createListener: CreateListener | undefined) {
     this.#createListener = createListener;
-    const given = givenBy(options);
-    const own = partsOf(given);
-    const parts = { ...own, ...surfacesOf(given, own) };
+    const logger = options.logger.child("server");
+    const components = assembleServer(options, logger);
+    const { acl, aclStore, catalog, store, raft, members, datacenters, calls, sessions, queryCache } = components;
+    const { config, nodeId } = options;
+    const { clock, metrics } = options.runtime;
+    const { datacenter } = config;
     this.#options = options;
-    this.#logger = given.logger;
-    this.#parts = parts;
-    this.#emitGauges = serverGauges({ ...given, ...own });
-    this.acl = parts.acl;
-    this.store = parts.aclStore ?? parts.store;
-    this.cluster = parts.cluster;
-    const { acl, catalog, store, raft, members, datacenters, calls } = parts;
-    const { datacenter } = options.config;
-    this.rpc = new ServerRpc({ datacenter, acl, store: this.store, members, datacenters }, parts.endpoints.handlers);
+    this.#logger = logger;
+    this.#components = components;
+    this.#emitGauges = serverGauges({ clock, metrics, nodeId, config, raft, sessions, queryCache, catalog, members });
+    this.acl = acl;
+    this.store = aclStore ?? store;
+    this.cluster = components.cluster;
+    this.rpc = new ServerRpc({ datacenter, acl, store: this.store, members, datacenters }, components.endpoints.handlers);
     this.server = {
       catalog,
       store,
@@ -113,18 +78,18 @@ export class Server implements Role {
       callLeader: (call, token) => calls.atLeader(call, token),
       callServer: (id, call, timeout, token) => calls.at(id, call, timeout, token),
     };
-    this.autopilot = parts.autopilotOperations;
-    this.keyring = parts.keyring;
-    this.snapshots = parts.snapshots;
+    this.autopilot = components.autopilotOperations;
+    this.keyring = components.keyring;
+    this.snapshots = components.snapshots;
   }
 
   async start(): Promise<void> {
-    const { bootstrap, peers, raft, members, datacenters } = this.#parts;
+    const { bootstrap, peers, raft, members, datacenters } = this.#components;
     this.#addExtensions();
     await bootstrap.load();
     peers.start({
       onMessage: (from, message) => raft.receive(from, message),
-      onRequest: (from, request) => answerPeer(this.#parts, from, request),
+      onRequest: (from, request) => answerPeer(this.#components, from, request),
       onGone: (peer) => {
         raft.peerGone(peer);
         members.doubt(peer);
@@ -155,19 +120,31 @@ export class Server implements Role {
   }
 
   #addExtensions(): void {
-    const { extensions } = this.#options;
-    const { store, acl, resolver, peers, datacenters, snapshots } = this.#parts;
+    const { extensions, runtime, tls, config, currentConfig } = this.#options;
+    const { store, acl, resolver, peers, datacenters, snapshots } = this.#components;
     store.dependOn(extensions(queryPrerequisites));
     const methods = extensions(rpcMethods);
     for (const method of methods) this.rpc.register(method);
     const unverifiedMethods = methods.filter((method) => method.allowsUnverifiedCallers).map(({ name }) => name);
     const { handlers } = this.rpc;
-    const parts = { acl, resolver, peers, datacenters, snapshots };
-    this.#listener = this.#createListener?.({ ...this.#options, ...parts, logger: this.#logger, handlers, unverifiedMethods });
+    this.#listener = this.#createListener?.({
+      runtime,
+      tls,
+      config,
+      currentConfig,
+      logger: this.#logger,
+      acl,
+      resolver,
+      peers,
+      datacenters,
+      snapshots,
+      handlers,
+      unverifiedMethods,
+    });
   }
 
   async fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
-    const { members, datacenters } = this.#parts;
+    const { members, datacenters } = this.#components;
     const { datacenter = "" } = where;
     if (datacenter === "" || datacenter === this.#options.config.datacenter) await members.fireEvent(name, payload);
     else await datacenters.store(datacenter).fireEvent(name, payload, where);
@@ -175,7 +152,7 @@ export class Server implements Role {
 
   /** Resolves when the catalog accepts writes, and the leader's first duties are done. */
   async ready(): Promise<void> {
-    await this.#parts.store.write({ kind: "barrier" });
+    await this.#components.store.write({ kind: "barrier" });
     await this.#established;
   }
 
@@ -184,7 +161,7 @@ export class Server implements Role {
    */
   leaveFault(): string | undefined {
     const { nodeId, config } = this.#options;
-    const { raft, members, peers } = this.#parts;
+    const { raft, members, peers } = this.#components;
     if (config.dataDir === undefined) return undefined;
     return leaveFault({
       self: nodeId,
@@ -196,7 +173,7 @@ export class Server implements Role {
   }
 
   async leave(): Promise<void> {
-    const { raft, members, peers } = this.#parts;
+    const { raft, members, peers } = this.#components;
     this.#logger.log("info", "server starting leave");
     // The leader believes gossip about a leave only if this server says the same.
     this.#isLeaving = true;
@@ -206,21 +183,21 @@ export class Server implements Role {
   }
 
   reconfigure(): Promise<void> {
-    return this.#parts.leader.reconfigure();
+    return this.#components.leader.reconfigure();
   }
 
   quiesce(): void {
-    const { bootstrap, leader, endpoints, queryCache, datacenters } = this.#parts;
+    const { bootstrap, leader, endpoints, queryCache, datacenters } = this.#components;
     bootstrap.stop();
     leader.resign();
     endpoints.stop();
-    this.#parts.store.stop();
+    this.#components.store.stop();
     queryCache.stop();
     void datacenters.stop(); // awaited by stop()
   }
 
   async stop(): Promise<void> {
-    const { datacenters, raft, calls, peers, members } = this.#parts;
+    const { datacenters, raft, calls, peers, members } = this.#components;
     await datacenters.stop();
     await raft.stop();
     peers.stop();
@@ -228,22 +205,23 @@ export class Server implements Role {
   }
 
   admitRegistration(bytes: number): void {
-    this.#parts.budget.admitRegistration(bytes);
+    this.#components.budget.admitRegistration(bytes);
   }
 
   emitMetrics(): void {
     this.#emitGauges();
-    this.#parts.budget.emitMetrics();
-    this.#parts.members.emitMetrics();
+    this.#components.budget.emitMetrics();
+    this.#components.members.emitMetrics();
   }
 
   stats(): Readonly<Record<string, StringMap>> {
-    return serverStats({ ...this.#parts, config: this.#options.currentConfig() });
+    const { raft, cluster, members, leader } = this.#components;
+    return serverStats({ config: this.#options.currentConfig(), raft, cluster, members, leader });
   }
 
   /** Keeps a connection to each server that gossip, the group's configuration or a founding names. */
   #connectServers(): void {
-    const { raft, bootstrap, members, peers } = this.#parts;
+    const { raft, bootstrap, members, peers } = this.#components;
     const all = new Map<NodeId, Location & { readonly claimed: Address[] }>();
     const known = raft.servers();
     for (const { id, address, voter } of known.length > 0 ? known : bootstrap.enrolledWith) {
@@ -256,7 +234,7 @@ export class Server implements Role {
   }
 
   #report(): ServerStatus {
-    const { raft, members } = this.#parts;
+    const { raft, members } = this.#components;
     const name = this.#options.config.nodeName;
     const { host, port } = members.serverAddress();
     // Others compare it with the address in gossip, which is in its canonical form.
@@ -267,7 +245,7 @@ export class Server implements Role {
   }
 
   #onMember(member: Member, reaped: boolean): void {
-    const { bootstrap, leader } = this.#parts;
+    const { bootstrap, leader } = this.#components;
     this.#options.onMember(member);
     // Only for servers: each look goes through all members, and thousands may join at once.
     if (serverOf(member, this.#options.config.datacenter) !== undefined) {
@@ -278,21 +256,21 @@ export class Server implements Role {
   }
 
   #onLeading(leading: boolean): void {
-    const { leader, archives, members } = this.#parts;
+    const { leader, archives, members } = this.#components;
     this.#logger.log("info", leading ? "cluster leadership acquired" : "cluster leadership lost");
     if (!leading) {
       leader.resign();
       return;
     }
     this.#established = leader.establish(() => {
-      this.#parts.store.onLeader();
+      this.#components.store.onLeader();
       archives.onLeading();
       this.#options.onLeaderChanged(formatAddress(members.serverAddress()));
     });
   }
 
   #onLeader(leader: NodeId | undefined): void {
-    this.#parts.store.onLeader();
+    this.#components.store.onLeader();
     // This server's own leadership is reported later, when it is established.
     if (leader !== this.#options.nodeId) this.#options.onLeaderChanged(this.cluster.leader() || undefined);
     if (leader === undefined || this.#hadLeader) return;
@@ -305,104 +283,4 @@ export class Server implements Role {
     logger.log("error", "the log cannot be written any more; shutting down", { error: messageOf(error) });
     onEnd(1);
   }
-}
-
-type Parts = ReturnType<typeof partsOf> & ReturnType<typeof surfacesOf>;
-
-/** The options that many parts need. Each part takes some of them. */
-function givenBy(options: RoleOptions) {
-  const { runtime, config } = options;
-  const sockets = options.createPool !== undefined;
-  const { clock, crypto, metrics, alarms } = runtime;
-  const logger = options.logger.child("server");
-  const plain = sockets && runtime.streams !== undefined ? fromBindAddress(runtime.streams, config.bindAddr) : undefined;
-  const streamsTo = (datacenter: string) => plain && options.tls.secured(plain, { datacenter });
-  const streams = streamsTo(config.datacenter);
-  return { ...options, sockets, clock, crypto, metrics, alarms, streams, streamsTo, logger, agentLogger: options.logger };
-}
-
-/** Builds the server's parts. Each one gets parts that stand above it. */
-function partsOf(given: ReturnType<typeof givenBy>) {
-  const { storage, config, clock, crypto, metrics, logger } = given;
-  const { random } = given.runtime;
-
-  const members = new Members(given);
-  const datacenters = new Datacenters({ ...given, random: random.fork("datacenters"), members });
-  const peers = new Peers({
-    ...given,
-    clock: pauseAwareClock(clock),
-    random: random.fork("raft-transport"),
-    logger: logger.child("raft"),
-    datacenter: config.datacenter,
-    life: uuid(crypto),
-  });
-  const requests = new PeerRequests(peers);
-
-  const catalog = new Catalog();
-  const storeMetrics = new StoreMetrics(metrics);
-  const state = new StateMachine({ catalog, clock, metrics: storeMetrics });
-  const { raft, budget } = raftNodeOf(given, peers, state);
-  const identities = new Identities({ ...given, catalog, raft, members, peers });
-  raft.protect(identities);
-  const calls = new PeerCalls({ ...given, peers, raft });
-  const bootstrap = new Bootstrap({ ...given, random: random.fork("bootstrap"), files: storage.files, members, raft, requests });
-
-  const queryCache = queryCacheOf({ config, catalog, clock, random, raft, metrics: storeMetrics });
-  const sessions = new Sessions({ ...given, clock: pauseAwareClock(clock), catalog, raft });
-  const reading = { catalog, queryCache, metrics: storeMetrics };
-  const store = new ServerStore({ ...given, ...reading, raft, budget, sessions, requests, datacenters });
-  const { primaryDatacenter: primary } = config.acl;
-  const fetch = (secret: string) =>
-    fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
-  const resolver = config.acl.isEnabled ? serverResolver({ ...given, catalog, store, fetch }) : undefined;
-  const acl = resolver === undefined ? withoutAcls : roleAcl(resolver, given.denials);
-  const aclStore = resolver && new AclStore({ ...given, catalog, store, resolver, acl });
-
-  const caring = { ...given, logger: logger.child("autopilot"), catalog, raft, members, identities, peers, requests, calls };
-  const autopilot = new Autopilot(caring);
-  const health = new HealthWatch(caring);
-  const currentConfig = () => ({ ...given.currentConfig(), retention: budget.limited(given.currentConfig().retention) });
-  const routines = () => given.extensions(leaderRoutines);
-  const leader = new Leader({ ...caring, logger, currentConfig, routines, sessions, autopilot, health });
-  state.onApplied((command, result) => leader.onApplied(command, result));
-
-  const core = { members, datacenters, peers, catalog, raft, calls, bootstrap, resolver, acl, aclStore };
-  return { ...core, budget, identities, queryCache, sessions, store, autopilot, health, leader };
-}
-
-/** The budget limits the group's log, and leaves that log out of its figures. */
-function raftNodeOf(given: ReturnType<typeof givenBy>, peers: Peers, state: StateMachine) {
-  const budget = new MemoryBudget({
-    ...given,
-    memory: given.runtime.memory,
-    catalog: state.catalog,
-    logBytes: () => raft.logBytes,
-  });
-  const raft: RaftNode = new RaftNode({ ...given, peers, state, logBytesMax: budget.logBytesMax });
-  return { raft, budget };
-}
-
-/** Builds what others use: plugins, operators, and callers on the server port. */
-function surfacesOf(given: ReturnType<typeof givenBy>, parts: ReturnType<typeof partsOf>) {
-  const { config, currentConfig, runtime, onFullSyncNeeded } = given;
-  const { members, datacenters, raft } = parts;
-  const cluster = new Cluster({ ...given, ...parts });
-  const autopilotOperations = new AutopilotOperations({ ...given, ...parts });
-  const keyring = new KeyringOperations({ ...parts, config });
-  const archives = new Archives({ ...given, ...parts, raft, onRestored: onFullSyncNeeded });
-  const { compression } = runtime;
-  const snapshots = compression && new RoutedArchives({ config, here: new ArchiveFiles(archives, compression), datacenters });
-  const endpoints = rpcEndpoints({
-    ...given,
-    config: currentConfig,
-    acl: parts.acl,
-    store: parts.aclStore ?? parts.store,
-    aclStore: parts.aclStore && { permit: parts.aclStore.permit.bind(parts.aclStore), store: parts.store },
-    cluster,
-    autopilot: autopilotOperations,
-    keyring,
-    raftStats: () => raftStatsOf(raft),
-    fireEvent: (name, payload) => members.fireEvent(name, payloadNamed(name, payload)),
-  });
-  return { cluster, autopilotOperations, keyring, archives, snapshots, endpoints };
 }

@@ -5,7 +5,7 @@ import { resolveServiceConfig } from "../../connect/service-config.ts";
 import { filterBudget } from "../../types/budget.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { filtered } from "../../types/steps.ts";
-import { entryFinder } from "../query/discovery-chain.ts";
+import { entryFinder } from "./entry-checks.ts";
 import { checkEntries, type EntryChange } from "./entry-checks.ts";
 import { markLinks } from "./gateways.ts";
 import { selectorsOf } from "../filter/entry-fields.ts";

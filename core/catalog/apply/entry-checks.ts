@@ -1,23 +1,23 @@
 /** Checks that config entries still fit together after one of them has changed. */
-import type { ConfigEntry } from "../../connect/config-entries.ts";
-import type { DiscoveryChain } from "../../connect/discovery-chain.ts";
+import type { ConfigEntry, EntryKind } from "../../connect/config-entries.ts";
+import type { DiscoveryChain, FindEntry } from "../../connect/discovery-chain.ts";
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
 import { statedLinks, wildcard } from "../../connect/gateways.ts";
 import { goQuote } from "../../go/text.ts";
 import { AgentError } from "../../types/errors.ts";
 import { sameData } from "../../types/same.ts";
 import { entryCheckStepsMax } from "../../types/work-limits.ts";
-import { entryFinder } from "../query/discovery-chain.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
 
 export interface EntryChange {
   readonly before: ConfigEntry | undefined;
   readonly after: ConfigEntry | undefined;
 }
 
-/** Call this when the table has the change already. Throws `Refusal`. */
+/** Call this when the table has the change already. Throws `CommandRejected`. */
 export function checkEntries(tables: Tables, { before, after }: EntryChange): void {
   const check = new EntryCheck(tables);
   const kind = (after ?? before)?.Kind;
@@ -108,4 +108,14 @@ class EntryCheck {
         "the change affects too many discovery chains to be checked at once; change the services one by one",
       );
   }
+}
+
+/** Names match in exact case, as in ACL rules: access to "DB" must not show or route "db". */
+export function entryFinder(tables: Tables, resultFilter?: ResultFilter): FindEntry {
+  return <Kind extends EntryKind>(kind: Kind, name: string) => {
+    const row = tables.configEntries.get(foldedKey(kind, name));
+    if (row?.entry.Name !== name) return undefined;
+    resultFilter?.shapedBy(row);
+    return row.entry as ConfigEntry<Kind>;
+  };
 }

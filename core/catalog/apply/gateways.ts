@@ -9,7 +9,7 @@ import type { LogIndex } from "../../types/ids.ts";
 import { filtered, rowsBetweenPauses, sorted, type Steps } from "../../types/steps.ts";
 import { shortLinksMax } from "../../types/work-limits.ts";
 import { atLeastOne } from "../model/at-least-one.ts";
-import { entryFinder } from "../query/discovery-chain.ts";
+import { entryFinder } from "./entry-checks.ts";
 import type { Selecting, Topic } from "../model/queries.ts";
 import type { ServiceRecord } from "../model/records.ts";
 import type { ConfigEntryRecord, GatewayLinkRecord } from "../model/connect-records.ts";

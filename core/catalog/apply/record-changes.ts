@@ -6,7 +6,8 @@ import { forgottenPerEntryMax, historyPrefixesMax, historyPrefixLengthMax } from
 import type { Effect } from "../model/changes.ts";
 import type { BarrierCommand } from "../model/commands.ts";
 import { RemovalLog } from "../tables/removal-log.ts";
-import { deletion, type HistoryRule, isEnabledBy, longestFirst, versionsMaxOf } from "../tables/kv-history.ts";
+import { deletion, isEnabledBy, longestFirst, versionsMaxOf } from "../tables/kv-history.ts";
+import type { HistoryRule } from "../model/changes.ts";
 import type { KvRecord } from "../model/records.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { Rows } from "../model/rows.ts";

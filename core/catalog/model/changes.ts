@@ -161,3 +161,9 @@ export const defaultRetention: Retention = {
   versionsBytesMax: 16 * 1024 * 1024,
   prefixes: [],
 };
+
+/** Switches the history on or off for a prefix. The longest matching prefix counts. */
+export interface HistoryRule {
+  readonly prefix: string;
+  readonly isEnabled: boolean;
+}

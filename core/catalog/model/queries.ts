@@ -9,7 +9,7 @@ import type { Steps } from "../../types/steps.ts";
 import type { AclAnswers, AclQuery } from "./acl-records.ts";
 import type { Change, ChangeSelection, Cursor, Horizon } from "./changes.ts";
 import type { TxnOp, TxnResult } from "./commands.ts";
-import type { HistoryRule } from "../tables/kv-history.ts";
+import type { HistoryRule } from "./changes.ts";
 import type {
   CheckedInstance,
   CheckRecord,

@@ -13,6 +13,7 @@ import type { LogIndex } from "../../types/ids.ts";
 import type { Retention } from "../model/changes.ts";
 import { RetainedKeys } from "./retained-keys.ts";
 import type { KvRecord, LeaderTime } from "../model/records.ts";
+import type { HistoryRule } from "../model/changes.ts";
 
 /**
  * A version counts for this much besides its key and value. That is more than its memory, because
@@ -27,12 +28,6 @@ export function deletion(key: string, index: LogIndex, time: LeaderTime): KvReco
 
 export function isDeletion(version: KvRecord): boolean {
   return version.createIndex === 0;
-}
-
-/** Switches the history on or off for a prefix. The longest matching prefix counts. */
-export interface HistoryRule {
-  readonly prefix: string;
-  readonly isEnabled: boolean;
 }
 
 /** `rules` has the longest prefix first. Undefined if none matches. */

@@ -7,7 +7,14 @@ import { errorList, goQuote } from "../../go/text.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
-import { type ExpandedAddress, type Expander, expandAddresses, expandHost, expandIp, expandWithin } from "../addresses/addresses.ts";
+import {
+  type ExpandedAddress,
+  type Expander,
+  expandAddresses,
+  expandHost,
+  expandIp,
+  expandWithin,
+} from "../addresses/addresses.ts";
 import type { Settings } from "./decode.ts";
 import { configKeys } from "./keys.ts";
 

@@ -4,7 +4,15 @@ import type { IntentionRecord } from "../../catalog/model/connect-records.ts";
 import type { Fields } from "../../codec/fields.ts";
 import { decodePermissions } from "../../connect/intention-permissions.ts";
 import type { IntentionDraft } from "../../connect/intention-rules.ts";
-import { type Ends, endFields, endOf, type Intention, type IntentionEnd, precedenceOf, readEnds } from "../../connect/intentions.ts";
+import {
+  type Ends,
+  endFields,
+  endOf,
+  type Intention,
+  type IntentionEnd,
+  precedenceOf,
+  readEnds,
+} from "../../connect/intentions.ts";
 import { emptyBytes, fromBase64, toBase64 } from "../../types/bytes.ts";
 import { decodeJson, encodeJsonObject, encodeMap, encodeTime, indexField, type Struct, timeField } from "./values.ts";
 

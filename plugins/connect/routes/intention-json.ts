@@ -61,7 +61,7 @@ const intentionBody = custom(
   ),
 );
 
-/** Rejects with {@link Refusal}. */
+/** Rejects with {@link HttpError}. */
 export async function readDraft(request: HttpRequest): Promise<IntentionDraft> {
   const bytes = await request.body(bodyBytesMax);
   try {

@@ -33,7 +33,7 @@ async function keyring({ agent }: ApiContext, request: HttpRequest): Promise<Htt
   return request.method === "GET" ? jsonReply(jsonArray(answers, answerJson), isPretty(request, agent)) : emptyReply();
 }
 
-/** Throws {@link Refusal}. */
+/** Throws {@link HttpError}. */
 async function readRequest(request: HttpRequest): Promise<KeyringRequest> {
   const operation = operationOf(request.method);
   const given = operation === "list" ? {} : await bodyOf(request);

@@ -1,5 +1,5 @@
 /** /v1/operator/kv-history: the prefixes for which the servers keep earlier versions of keys. */
-import type { HistoryRule } from "../../../core/catalog/tables/kv-history.ts";
+import type { HistoryRule } from "../../../core/catalog/model/changes.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { AgentError } from "../../../core/types/errors.ts";

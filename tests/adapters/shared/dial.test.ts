@@ -10,7 +10,7 @@ type Behaviour = Millis | "refuses" | "silent";
 /** Dials "far" with these addresses. Returns what happened, each event with its time. */
 async function dialled(
   addresses: Readonly<Record<string, Behaviour>>,
-  options: { readonly timeout: Millis; readonly patience?: Millis },
+  options: { readonly timeout: Millis; readonly waitMax?: Millis },
 ): Promise<string[]> {
   const clock = new VirtualClock();
   const events: string[] = [];

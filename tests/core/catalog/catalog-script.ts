@@ -15,7 +15,14 @@
  */
 import type { OrderedMap } from "../../../core/structures/ordered-map.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import type { Command, CommandResult, RegisterCommand, TxnKvVerb, TxnOp, TxnResult } from "../../../core/catalog/model/commands.ts";
+import type {
+  Command,
+  CommandResult,
+  RegisterCommand,
+  TxnKvVerb,
+  TxnOp,
+  TxnResult,
+} from "../../../core/catalog/model/commands.ts";
 import type { Evaluation, Query, Selection } from "../../../core/catalog/model/queries.ts";
 import type {
   CheckRecord,

@@ -36,7 +36,7 @@ import type { Bytes } from "../../../types/bytes.ts";
 import { AgentError } from "../../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
 import type { Identities } from "../../leader/identities.ts";
-import { refusalForOlder } from "../version-check.ts";
+import { refusalForOlder } from "./version-check.ts";
 import { recover, refuseForeignLog } from "./recovery.ts";
 import { ElectionLog } from "./election-log.ts";
 import { encodeCommand, type StateMachine } from "./fsm.ts";

@@ -66,7 +66,7 @@ export class Rig {
       budget: { admit: (command: Command) => command },
       clock,
       catalog,
-      shared: this.shared,
+      queryCache: this.shared,
       currentConfig: () => config,
       metrics: new StoreMetrics(noMetrics),
       group: {

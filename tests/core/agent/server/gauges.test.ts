@@ -12,7 +12,7 @@ describe("the gauges of a server", () => {
         sample: (name: string) => ({ observe: (value: number) => samples.push([name, value]) }),
       },
       nodeId: "leader",
-      group: { isLeader: () => true, servers: () => servers, progressOf: () => ({ lastContact: 29_960 }) },
+      raft: { isLeader: () => true, servers: () => servers, progressOf: () => ({ lastContact: 29_960 }) },
       sessions: {},
       queryCache: { counts: {} },
       config: {},

@@ -1,8 +1,8 @@
 /** Keeps commands out of the log that would stop a server of an earlier release. */
-import type { Command, CommandResult } from "../../catalog/model/commands.ts";
-import type { Peers } from "../../peers/peers.ts";
-import type { RaftServer } from "../../raft/messages.ts";
-import { dataFormat } from "../../version.ts";
+import type { Command, CommandResult } from "../../../catalog/model/commands.ts";
+import type { Peers } from "../../../peers/peers.ts";
+import type { RaftServer } from "../../../raft/messages.ts";
+import { dataFormat } from "../../../version.ts";
 
 /** The commands of format 1, but for `restoreBegin`, because an archive may hold later records. */
 const knownToAll: ReadonlySet<Command["kind"]> = new Set([

@@ -1,0 +1,178 @@
+/** Builds the components of a server, each from those before it. server.ts starts and connects them. */
+import { pauseAwareClock } from "../../ports/clock.ts";
+import { fromBindAddress } from "../client/source-address.ts";
+import { withoutAcls } from "../../api/acl.ts";
+import type { RoleOptions } from "../role.ts";
+import { Archives, ArchiveFiles } from "../../archive/archive.ts";
+import { RoutedArchives } from "../../archive/remote.ts";
+import { Catalog } from "../../catalog/catalog.ts";
+import { fetchGrants } from "../../endpoints/acl-resolve.ts";
+import { rpcEndpoints } from "../../endpoints/endpoints.ts";
+import { Peers } from "../../peers/peers.ts";
+import { type Logger, uuid } from "../../ports/mod.ts";
+import { Bootstrap } from "../bootstrap/bootstrap.ts";
+import { payloadNamed } from "../events/payload.ts";
+import { roleAcl } from "../acl/acl.ts";
+import { serverResolver } from "../acl/secondary-resolver.ts";
+import { AclStore } from "../acl/store.ts";
+import { Autopilot } from "../leader/autopilot.ts";
+import { HealthWatch } from "../leader/health.ts";
+import { Identities } from "../leader/identities.ts";
+import { Leader } from "../leader/leader.ts";
+import { Sessions } from "../leader/sessions.ts";
+import { KeyringOperations } from "../members/keyring.ts";
+import { Members } from "../members/members.ts";
+import { AutopilotOperations } from "./autopilot.ts";
+import { Cluster } from "./cluster.ts";
+import { Datacenters } from "./datacenters.ts";
+import { RaftNode } from "./raft/raft-node.ts";
+import { PeerCalls, raftStatsOf } from "./peer-calls.ts";
+import { MemoryBudget } from "./memory-budget.ts";
+import { PeerRequests } from "./peer-requests.ts";
+import { StateMachine } from "./raft/fsm.ts";
+import { ServerStore, queryCacheOf } from "./store.ts";
+import { StoreMetrics } from "./raft/store-metrics.ts";
+import { leaderRoutines } from "../../plugin/server.ts";
+
+export type ServerComponents = Consensus & Stores & Leadership & ReturnType<typeof createApis>;
+type Consensus = ReturnType<typeof createConsensus>;
+type Stores = ReturnType<typeof createStores>;
+type Leadership = ReturnType<typeof createLeadership>;
+
+export function assembleServer(options: RoleOptions, logger: Logger): ServerComponents {
+  const consensus = createConsensus(options, logger);
+  const stores = createStores(options, logger, consensus);
+  const leadership = createLeadership(options, logger, consensus, stores);
+  return { ...consensus, ...stores, ...leadership, ...createApis(options, logger, consensus, stores, leadership) };
+}
+
+/** Gossip, the connections to other servers, Raft and its state machine. */
+function createConsensus(options: RoleOptions, logger: Logger) {
+  const { runtime, storage, tls, config, currentConfig, nodeId, createPool, onCall } = options;
+  const { clock, crypto, metrics, random, memory } = runtime;
+  const { datacenter } = config;
+  const sockets = createPool !== undefined;
+  const plain = sockets && runtime.streams !== undefined ? fromBindAddress(runtime.streams, config.bindAddr) : undefined;
+  const streamsTo = (datacenter: string) => plain && tls.secured(plain, { datacenter });
+  const streams = streamsTo(datacenter);
+
+  const members = new Members({ runtime, storage, config, nodeId, createPool, onCall, logger, agentLogger: options.logger });
+  const datacenters = new Datacenters({ clock, random: random.fork("datacenters"), logger, currentConfig, members, streamsTo });
+  const peers = new Peers({
+    clock: pauseAwareClock(clock),
+    random: random.fork("raft-transport"),
+    logger: logger.child("raft"),
+    streams,
+    nodeId,
+    datacenter,
+    life: uuid(crypto),
+  });
+  const requests = new PeerRequests(peers);
+
+  const catalog = new Catalog();
+  const storeMetrics = new StoreMetrics(metrics);
+  const state = new StateMachine({ catalog, clock, metrics: storeMetrics });
+  // The budget limits the Raft log, and leaves that log out of its figures.
+  const budget = new MemoryBudget({ memory, clock, logger, metrics, catalog, logBytes: () => raft.logBytes });
+  const { logBytesMax } = budget;
+  const raft: RaftNode = new RaftNode({ runtime, storage, config, nodeId, sockets, logger, peers, state, logBytesMax });
+  const identities = new Identities({ clock, nodeId, config, catalog, raft, members, peers });
+  raft.protect(identities);
+  const calls = new PeerCalls({ clock, streams, nodeId, config, peers, raft });
+  const bootstrap = new Bootstrap({
+    clock,
+    random: random.fork("bootstrap"),
+    logger,
+    files: storage.files,
+    nodeId,
+    config,
+    members,
+    raft,
+    requests,
+  });
+  return { members, datacenters, peers, requests, catalog, storeMetrics, state, budget, raft, identities, calls, bootstrap };
+}
+
+/** Reads and writes of the catalog: `store` without ACLs, and `aclStore` in front of it with them. */
+function createStores({ runtime, config, currentConfig, denials }: RoleOptions, logger: Logger, consensus: Consensus) {
+  const { clock, crypto, metrics, random, alarms } = runtime;
+  const { catalog, raft, budget, requests, datacenters, storeMetrics } = consensus;
+  const queryCache = queryCacheOf({ config, catalog, clock, random, raft, metrics: storeMetrics });
+  const sessions = new Sessions({ clock: pauseAwareClock(clock), logger, metrics, alarms, catalog, raft });
+  const store = new ServerStore({
+    clock,
+    currentConfig,
+    catalog,
+    queryCache,
+    datacenters,
+    metrics: storeMetrics,
+    raft,
+    budget,
+    sessions,
+    requests,
+  });
+  const { primaryDatacenter: primary } = config.acl;
+  const fetch = (secret: string) =>
+    fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
+  const resolver = config.acl.isEnabled ? serverResolver({ clock, crypto, config, catalog, store, fetch }) : undefined;
+  const acl = resolver === undefined ? withoutAcls : roleAcl(resolver, denials);
+  const aclStore = resolver && new AclStore({ clock, crypto, config, catalog, store, resolver, acl });
+  return { queryCache, sessions, store, resolver, acl, aclStore };
+}
+
+/** The work that only the leader does. */
+function createLeadership(options: RoleOptions, logger: Logger, consensus: Consensus, { sessions }: Stores) {
+  const { config, currentConfig, nodeId } = options;
+  const { clock, metrics, alarms } = options.runtime;
+  const { catalog, state, raft, budget, members, identities, peers, requests, calls } = consensus;
+  const shared = { clock, logger: logger.child("autopilot"), nodeId, config, currentConfig, catalog, raft, identities };
+  const autopilot = new Autopilot({ ...shared, members, peers, requests });
+  const health = new HealthWatch({ ...shared, metrics, calls });
+  const leader = new Leader({
+    clock,
+    logger,
+    metrics,
+    alarms,
+    config,
+    currentConfig: () => ({ ...currentConfig(), retention: budget.limited(currentConfig().retention) }),
+    catalog,
+    raft,
+    members,
+    identities,
+    sessions,
+    autopilot,
+    health,
+    routines: () => options.extensions(leaderRoutines),
+  });
+  state.onApplied((command, result) => leader.onApplied(command, result));
+  return { autopilot, health, leader };
+}
+
+/** The interfaces for plugins, for operators, and for callers on the server port. */
+function createApis(options: RoleOptions, logger: Logger, consensus: Consensus, stores: Stores, leadership: Leadership) {
+  const { config, currentConfig, nodeId, onFullSyncNeeded } = options;
+  const { clock, crypto, compression } = options.runtime;
+  const { catalog, raft, members, identities, datacenters, calls } = consensus;
+  const { store, acl, aclStore } = stores;
+  const { autopilot, health } = leadership;
+  const cluster = new Cluster({ nodeId, members, identities, datacenters, raft, store, autopilot, health, calls });
+  const autopilotOperations = new AutopilotOperations({ config, catalog, store, health, raft, calls, datacenters });
+  const keyring = new KeyringOperations({ acl, config, members, datacenters });
+  const archives = new Archives({ clock, crypto, logger, catalog, store, raft, onRestored: onFullSyncNeeded });
+  const snapshots = compression && new RoutedArchives({ config, here: new ArchiveFiles(archives, compression), datacenters });
+  const endpoints = rpcEndpoints({
+    clock,
+    crypto,
+    logger,
+    config: currentConfig,
+    acl,
+    store: aclStore ?? store,
+    aclStore: aclStore && { permit: aclStore.permit.bind(aclStore), store },
+    cluster,
+    autopilot: autopilotOperations,
+    keyring,
+    raftStats: () => raftStatsOf(raft),
+    fireEvent: (name, payload) => members.fireEvent(name, payloadNamed(name, payload)),
+  });
+  return { cluster, autopilotOperations, keyring, archives, snapshots, endpoints };
+}

@@ -1,0 +1,73 @@
+// The layers of the program, from bottom to top. ARCHITECTURE.md shows them, and a gate compares.
+//
+// Each layer is a list of rows, and each row a list of parts. A part is a folder without its
+// subfolders, a single file, or a plugin with all its subfolders. It may import only from itself and
+// from earlier rows, so there are no cycles between parts. A new folder needs an entry here.
+
+/** These plugins can be deleted, and use only the public interface. */
+const optional = ["acl", "connect", "prepared-queries", "join-codes", "repair", "exec", "telemetry"];
+
+const layers = {
+  base: [
+    ["core/types", "core/version.ts", "core/globals.d.ts"],
+    ["core/ports", "core/go", "core/structures", "core/codec", "core/machine.ts"],
+    ["core/time"],
+    ["core/dns", "core/hcl", "core/connect"],
+    ["core/connect/mesh"],
+  ],
+  protocols: [
+    ["core/raft", "core/swim", "core/rpc"],
+    ["core/serf", "core/peers"],
+  ],
+  state: [
+    ["core/catalog/model"],
+    ["core/catalog/filter"],
+    ["core/catalog/tables"],
+    ["core/catalog/apply"],
+    ["core/catalog/query"],
+    ["core/catalog/snapshot"],
+    ["core/catalog"],
+    ["core/acl", "core/definitions"],
+    ["core/config/addresses"],
+    ["core/config/schema"],
+    ["core/config"],
+    ["core/tls"],
+  ],
+  interfaces: [
+    ["core/api"],
+    ["core/endpoints/wire"],
+    ["core/endpoints/dispatch"],
+    ["core/endpoints"],
+    ["core/plugin", "core/archive"],
+  ],
+  agent: [
+    ["core/agent/acl", "core/agent/checks"],
+    ["core/agent/cache", "core/agent/events", "core/agent/members"],
+    ["core/agent/role.ts", "core/agent/local", "core/agent/leader", "core/agent/bootstrap"],
+    ["core/agent/client", "core/agent/server/raft"],
+    ["core/agent/server"],
+    ["core/agent"],
+  ],
+  plugins: [
+    ["plugins/dns", "plugins/http"],
+    ["plugins/watches", "plugins/ui", "plugins/auto-join"],
+    ["plugins/cli", ...optional.map((name) => `plugins/${name}`)],
+  ],
+  adapters: [
+    ["adapters/client", "adapters/shared"],
+    ["adapters/node-api/http-connection", "adapters/sim/checkers"],
+    ["adapters/node-api"],
+    ["adapters/sim"],
+    ["adapters/sim/gossip"],
+    ["adapters/sim/group"],
+    ["adapters/compose/loading"],
+    ["adapters/compose"],
+    ["adapters/compose/cluster"],
+    ["adapters/node", "adapters/node/launcher", "adapters/bun", "adapters/deno", "adapters/web"],
+    ["adapters/playground/shell", "adapters/mesh"],
+    ["adapters/playground/page"],
+    ["adapters/edge", "adapters/playground"],
+  ],
+};
+
+module.exports = { layers, optional };
