@@ -1,8 +1,8 @@
 // The layers of the program, from bottom to top. ARCHITECTURE.md shows them, and a gate compares.
 //
 // Each layer is a list of rows, and each row a list of parts. A part is a folder without its
-// subfolders, a single file, or a plugin with all its subfolders. It may import only from itself and
-// from earlier rows, so there are no cycles between parts. A new folder needs an entry here.
+// subfolders, a single file, or a plugin with all its subfolders. It may import only from itself
+// and from earlier rows, so there are no cycles between parts. A new folder needs an entry here.
 
 /** These plugins can be deleted, and use only the public interface. */
 const optional = ["acl", "connect", "prepared-queries", "join-codes", "repair", "exec", "telemetry"];

@@ -12,7 +12,8 @@
  * container another process may have the same id. So the file also has the time at which the
  * process started, where the system tells it (Linux). Ids from another PID namespace mean nothing
  * here. That is the case for another container, and for this one before it was restarted. Then the
- * beacon decides (liveness-socket.ts). It also decides where Deno's permissions hide other processes.
+ * beacon decides (liveness-socket.ts). It also decides where Deno's permissions hide other
+ * processes.
  *
  * If a directory is shared over a network, a living process on another machine cannot be
  * recognised.

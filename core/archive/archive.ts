@@ -6,8 +6,9 @@
  *
  * A restore goes through the Raft log like any write. So it is durable, has the same result on
  * every server, and is ordered with the writes of clients. The catalog replaces its tables when it
- * applies the last entry (core/catalog/snapshot/restore.ts). Each chunk is sent only after the previous
- * one was acknowledged, so that the log holds only a small part of a large state at a time.
+ * applies the last entry (core/catalog/snapshot/restore.ts). Each chunk is sent only after the
+ * previous one was acknowledged, so that the log holds only a small part of a large state at a
+ * time.
  */
 import type { RestoreOptions, SavedSnapshot, SnapshotApi } from "../api/archive.ts";
 import type { ReadMeta, StoreApi } from "../api/store.ts";

@@ -28,8 +28,8 @@ import type { StringMap } from "../../types/json.ts";
 /** Options of all reads of nodes, services and checks. */
 export interface Selection {
   /**
-   * A filter expression in Consul's language (core/catalog/filter/filter.ts); "" for none. The evaluation
-   * throws `rejected` for an invalid one.
+   * A filter expression in Consul's language (core/catalog/filter/filter.ts); "" for none. The
+   * evaluation throws `rejected` for an invalid one.
    */
   readonly filter?: string;
   /**

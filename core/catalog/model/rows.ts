@@ -18,5 +18,7 @@ export interface Rows {
 /** A lookup in {@link Rows}, and the names that it found. Null if it found no row. */
 export type Precondition = readonly [lookUp: keyof Rows, node: string, id: string, names: string | null];
 
-/** "own" is the short form for the usual registration: `replacesOnlyOwn` (preconditions.ts) holds. */
+/**
+ * "own" is the short form for the usual registration: `replacesOnlyOwn` (preconditions.ts) holds.
+ */
 export type Preconditions = readonly Precondition[] | "own";
