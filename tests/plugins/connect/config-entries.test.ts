@@ -69,7 +69,7 @@ describe("config_entries.bootstrap", () => {
       config: { datacenter: "dc1", acl: { primaryDatacenter: "dc1" } },
       currentConfig: () => ({ bootstrapEntries }),
       store: { read: async (query: QueryOf<"configEntry">) => catalog.evaluate<"configEntry">(query) },
-      group: { write },
+      raft: { write },
       logger: { log: (_level: string, _message: string, { name }: { name: string }) => logged.push(name) },
     } as never).reconfigure?.();
     const { answer } = catalog.evaluate<"configEntries">({ kind: "configEntries", entryKind: "" });

@@ -69,7 +69,7 @@ export class Rig {
       queryCache: this.shared,
       currentConfig: () => config,
       metrics: new StoreMetrics(noMetrics),
-      group: {
+      raft: {
         ...leading,
         appliedIndex: 0,
         commitIndex: 0,

@@ -157,7 +157,7 @@ describe("a leader's renewal of a session", () => {
     const store = new ServerStore({
       budget: { admit: (command: Command) => command },
       clock,
-      group: group as unknown as ServerStoreOptions["raft"],
+      raft: group as unknown as ServerStoreOptions["raft"],
       sessions: { renew: (id: string) => renewed.push(id) > 0 },
       currentConfig,
       metrics: new StoreMetrics(),
@@ -205,7 +205,7 @@ describe("a write that reaches the leader through another server", () => {
       clock,
       catalog: new Catalog(),
       metrics: new StoreMetrics(),
-      group: {
+      raft: {
         isLeader: () => true,
         write: async (_command: Command, data: Uint8Array) => {
           proposed.push(decode(data));
