@@ -1,0 +1,215 @@
+/**
+ * This release beside an earlier one, which the test builds from the repository's history: its data
+ * directory, its servers and its client agents.
+ */
+import { execFileSync, spawnSync } from "node:child_process";
+import { X509Certificate } from "node:crypto";
+import { symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { after, before } from "node:test";
+import { Group, type Server } from "../support/group.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist } from "../support/patience.ts";
+import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
+
+/** The last commit in which ACLs, Connect, prepared queries and join codes were not plugins. */
+const oldCommit = "37b7298983e86b4959ff99b6cee26ed025115bfc";
+
+/** The reason to skip these tests, or false. */
+function missingHistory(): string | false {
+  if (spawnSync("git", ["cat-file", "-e", `${oldCommit}^{tree}`], { cwd: root }).status === 0) return false;
+  const reason = `the old release is built from commit ${oldCommit}, which is missing here. Use a full clone, or git fetch --unshallow`;
+  console.log(`SKIPPED: ${reason}`);
+  return reason;
+}
+
+/** Returns the path of the command. It runs on Node, with the libraries of this release. */
+function buildOldRelease(): string {
+  const cwd = temporaryFolder();
+  const [archive, paths] = [
+    join(cwd, "sources.tar"),
+    ["core", "adapters", "plugins", "scripts", "package.json", "tsconfig.json"],
+  ];
+  execFileSync("git", ["archive", `--output=${archive}`, oldCommit, ...paths], { cwd: root });
+  execFileSync("tar", ["-xf", archive], { cwd });
+  symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"));
+  execFileSync(process.execPath, ["scripts/build.mjs"], { cwd });
+  return join(cwd, "dist/consul.cjs");
+}
+
+const skip = missingHistory();
+const oldConsul = skip ? "" : buildOldRelease();
+
+const master = "a0000000-0000-4000-8000-000000000000";
+const acl = `acl { enabled = true default_policy = "allow" tokens { master = "${master}" } }`;
+const hcl = `primary_datacenter = "dc1" connect { enabled = true } ${acl}`;
+const ready = /Consul agent running!/;
+
+/** Status 500 does not count, because an agent answers so until it has found the leader. */
+function send(agent: RunningAgent, request: string, body?: unknown, token = master) {
+  const [method, path] = request.split(" ") as [string, string];
+  return insist(
+    () => agent.request(method, path, body === undefined ? undefined : JSON.stringify(body), { "X-Consul-Token": token }),
+    ({ status }) => status !== 500,
+    ({ body }) => `${request}: ${body}\n${agent.output.slice(-4000)}`,
+  );
+}
+
+async function call(agent: RunningAgent, request: string, body?: unknown) {
+  const answer = await send(agent, request, body);
+  assert.equal(answer.status, 200, `${request}: ${answer.body}`);
+  return answer.body === "" ? undefined : JSON.parse(answer.body);
+}
+
+interface Records {
+  readonly name: string;
+  readonly session: string;
+  readonly token: string;
+  readonly joinCode: { readonly ID: string; readonly Code: string };
+}
+
+/** Writes one record of each kind through this agent. All of them have this name. */
+async function write(agent: RunningAgent, name: string): Promise<Records> {
+  await call(agent, "PUT /v1/catalog/register", { Node: name, Address: "10.0.0.1", Service: { Service: name, Port: 80 } });
+  const session = (await call(agent, "PUT /v1/session/create", { Name: name, Node: name, NodeChecks: [] })).ID;
+  assert.equal(await call(agent, `PUT /v1/kv/${name}?acquire=${session}`, name), true);
+  await call(agent, "PUT /v1/acl/policy", { Name: name, Rules: `key "${name}" { policy = "read" }` });
+  const token = (await call(agent, "PUT /v1/acl/token", { Policies: [{ Name: name }] })).SecretID;
+  await call(agent, "POST /v1/query", { Name: name, Service: { Service: name } });
+  await call(agent, "PUT /v1/config", { Kind: "service-defaults", Name: name, Protocol: "tcp" });
+  await call(agent, "POST /v1/connect/intentions", { SourceName: "web", DestinationName: name, Action: "deny" });
+  return { name, session, token, joinCode: await call(agent, "PUT /v1/operator/invites") };
+}
+
+/** Checks that the records have their effects at this agent. */
+async function check(agent: RunningAgent, { name, session, token, joinCode }: Records): Promise<void> {
+  const [entry] = await call(agent, `GET /v1/kv/${name}`);
+  assert.deepEqual([JSON.parse(atob(entry.Value)), entry.Session], [name, session]);
+  assert.equal((await call(agent, `GET /v1/session/info/${session}`))[0].Name, name);
+  assert.equal((await send(agent, `GET /v1/kv/${name}`, undefined, token)).status, 200);
+  assert.equal((await send(agent, `PUT /v1/kv/${name}`, "refused", token)).status, 403);
+  assert.equal((await call(agent, `GET /v1/query/${name}/execute`)).Nodes[0].Service.Port, 80);
+  assert.equal((await call(agent, `GET /v1/config/service-defaults/${name}`)).Protocol, "tcp");
+  assert.equal((await call(agent, `GET /v1/connect/intentions/check?source=web&destination=${name}`)).Allowed, false);
+  assert.ok((await call(agent, "GET /v1/operator/invites")).some(({ ID }: { ID: string }) => ID === joinCode.ID));
+  const leaf = new X509Certificate((await call(agent, `GET /v1/agent/connect/ca/leaf/${name}`)).CertPEM);
+  const { Roots } = await call(agent, "GET /v1/connect/ca/roots");
+  assert.equal(Roots.length, 1);
+  assert.ok(leaf.verify(new X509Certificate(Roots[0].RootCert).publicKey));
+}
+
+describe("a server of the old release", { skip }, () => {
+  const tables = [
+    ...["kv/?recurse", "session/list", "catalog/services", "catalog/service/in-snapshot", "catalog/service/in-log"],
+    ...["agent/services", "acl/policies", "acl/tokens", "query", "config/service-defaults", "connect/intentions"],
+    ...["connect/ca/roots", "connect/ca/configuration", "operator/invites"],
+  ];
+  async function readTables(agent: RunningAgent): Promise<unknown> {
+    const rows = await Promise.all(tables.map((path) => call(agent, `GET /v1/${path}`)));
+    // This field of a join code changes with the clock.
+    return JSON.parse(JSON.stringify(rows), (key, value) => (key === "SecondsLeft" ? undefined : value));
+  }
+
+  /** With only one server, the client cannot choose one of its own release. */
+  async function serveClient(command: string, name: string, { joinCode }: Records): Promise<void> {
+    const args = [`-node=client-${name}`, `-data-dir=${temporaryFolder()}`, `-join-code=${joinCode.Code}`];
+    const client = await RunningAgent.start({ command, args, ready });
+    await check(client, await write(client, name));
+    await client.stop();
+  }
+
+  it("leaves a data directory with which this release continues, and each serves the other's client", async () => {
+    const args = ["-server", "-bootstrap", "-bind=127.0.0.1", "-node=server", `-data-dir=${temporaryFolder()}`, `-hcl=${hcl}`];
+    const snapshotSoon = '-hcl=raft_snapshot_threshold = 1 raft_snapshot_interval = "100ms"';
+    let server = await RunningAgent.start({ command: oldConsul, args: [...args, snapshotSoon] });
+    const { ports } = server;
+    const inSnapshot = await write(server, "in-snapshot");
+    const raftStats = async () => (await call(server, "GET /v1/agent/self")).Stats.raft;
+    const written = Number((await raftStats()).applied_index);
+    // A server takes the next snapshot only after further writes.
+    await insist(
+      () => call(server, "PUT /v1/kv/filler").then(raftStats),
+      (stats) => Number(stats.last_snapshot_index) >= written,
+    );
+    await server.stop();
+
+    server = await RunningAgent.start({ command: oldConsul, args, ports });
+    const inLog = await write(server, "in-log");
+    await call(server, "PUT /v1/agent/service/register", { Name: "local", Port: 81 });
+    await serveClient(consulPath, "of-new-client", await write(server, "for-new-client"));
+    const expected = await readTables(server);
+    await server.stop();
+
+    server = await RunningAgent.start({ args, ports });
+    assert.deepEqual(await readTables(server), expected);
+    for (const records of [inSnapshot, inLog]) await check(server, records);
+    await serveClient(oldConsul, "of-old-client", inSnapshot);
+    await server.stop();
+  });
+});
+
+describe("servers and clients of both releases", { skip }, () => {
+  let group: Group;
+  let clients: RunningAgent[] = [];
+  const written: Records[] = [];
+  const server = (at: number) => group.servers[at] as Server;
+
+  async function makeLeader(wanted: Server): Promise<void> {
+    const { NodeID } = (await call(wanted.agent, "GET /v1/agent/self")).Config;
+    await insist(
+      async () => {
+        if ((await group.leader()) !== wanted) await send(wanted.agent, `POST /v1/operator/raft/transfer-leader?id=${NodeID}`);
+        return (await group.leader()).name;
+      },
+      (name) => name === wanted.name,
+    );
+  }
+
+  /** Each agent writes. Then each agent must see everything that has been written so far. */
+  async function writeAndCheckEverywhere(): Promise<void> {
+    const agents = [...group.running.map(({ agent }) => agent), ...clients];
+    for (const agent of agents) written.push(await write(agent, `r${written.length}`));
+    // A server resolves tokens from its own copy of the data.
+    await group.fresh();
+    await Promise.all(agents.flatMap((agent) => written.map((records) => check(agent, records))));
+  }
+
+  before(async () => {
+    group = await Group.start({ hcl, raftMultiplier: 2, commands: [oldConsul, consulPath, consulPath] });
+    const args = ["-bind=127.0.0.1", `-retry-join=127.0.0.1:${server(0).ports.serfLan}`, `-hcl=${hcl}`];
+    const start = (command: string, at: number) =>
+      RunningAgent.start({ command, args: [...args, `-node=c${at}`, `-data-dir=${temporaryFolder()}`], ready });
+    clients = await Promise.all([oldConsul, consulPath].map(start));
+  });
+  after(() => Promise.all([group?.stop(), ...clients.map((client) => client.stop())]));
+
+  it("bootstrap one cluster, in which an old leader takes the writes of all", async () => {
+    const { Servers } = await call(server(0).agent, "GET /v1/operator/raft/configuration");
+    assert.equal(Servers.filter(({ Voter }: { Voter: boolean }) => Voter).length, 3);
+    await makeLeader(server(0));
+    await writeAndCheckEverywhere();
+  });
+
+  it("fail over from the old leader to a new one, which takes the writes of all", async () => {
+    await makeLeader(server(0));
+    await group.kill(server(0));
+    const leader = await group.leader();
+    await group.restart(server(0));
+    await makeLeader(leader);
+    await writeAndCheckEverywhere();
+    await group.sameEverywhere();
+  });
+
+  it("fail over from a new leader to an old one, after a server has gone back to the old release", async () => {
+    await makeLeader(server(2));
+    await group.kill(server(1));
+    group.servers[1] = { ...server(1), command: oldConsul };
+    await group.restart(server(1));
+    await makeLeader(server(2));
+    await group.kill(server(2));
+    await group.leader();
+    await group.restart(server(2));
+    await writeAndCheckEverywhere();
+    assert.equal((await group.sameEverywhere()).size, written.length);
+  });
+});
