@@ -45,6 +45,9 @@ export const gates = {
     "no unused export, file or dependency": async () =>
       run([await runtimePath("node"), "node_modules/knip/bin/knip.js", "--no-progress"]),
   },
+  size: {
+    "the edge bundle is small, and has no gossip": async () => (await import("./edge-size.mjs")).oversizedEdge(),
+  },
   deno: {
     async "Deno reads the sources"() {
       const entries = Object.values(JSON.parse(read("deno.json").text).exports);
