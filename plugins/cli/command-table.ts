@@ -48,10 +48,19 @@ function verbsOf<Verb extends string>(module: () => Promise<{ readonly commands:
 
 const advice = verbsOf(() => import("./commands/acl-advice.ts"));
 const authMethod = verbsOf(() => import("./commands/acl-auth-method.ts"));
+const autopilot = verbsOf(() => import("./commands/operator-autopilot.ts"));
 const bindingRule = verbsOf(() => import("./commands/acl-binding-rule.ts"));
+const catalog = verbsOf(() => import("./commands/catalog.ts"));
+const checks = verbsOf(() => import("./commands/checks.ts"));
 const config = verbsOf(() => import("./commands/config.ts"));
+const connectCa = verbsOf(() => import("./commands/connect-ca.ts"));
+const intention = verbsOf(() => import("./commands/intention.ts"));
 const policy = verbsOf(() => import("./commands/acl-policy.ts"));
+const raft = verbsOf(() => import("./commands/operator-raft.ts"));
+const rendezvousToken = verbsOf(() => import("./commands/rendezvous-token.ts"));
 const role = verbsOf(() => import("./commands/acl-role.ts"));
+const services = verbsOf(() => import("./commands/services.ts"));
+const snapshot = verbsOf(() => import("./commands/snapshot.ts"));
 const templatedPolicy = verbsOf(() => import("./commands/acl-templated-policy.ts"));
 const token = verbsOf(() => import("./commands/acl-token.ts"));
 
@@ -99,13 +108,13 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["acl translate-rules", "Translate rules from before Consul 1.4", () => load(import("./commands/acl-translate-rules.ts"))],
   ["agent", "Run an agent, server or client", () => load(import("./commands/agent.ts"))],
   ["catalog", "Nodes, services and datacenters the servers know", "group"],
-  ["catalog datacenters", "List datacenters", () => load(import("./commands/catalog-datacenters.ts"))],
-  ["catalog nodes", "List nodes", () => load(import("./commands/catalog-nodes.ts"))],
-  ["catalog services", "List services", () => load(import("./commands/catalog-services.ts"))],
+  ["catalog datacenters", "List datacenters", catalog("datacenters")],
+  ["catalog nodes", "List nodes", catalog("nodes")],
+  ["catalog services", "List services", catalog("services")],
   ["checks", "Health checks: since when, how often, run now", "group"],
-  ["checks list", "List checks, and since when they have had their status", () => load(import("./commands/checks-list.ts"))],
-  ["checks read", "Show how the runs of a check went", () => load(import("./commands/checks-read.ts"))],
-  ["checks run", "Run a check now", () => load(import("./commands/checks-run.ts"))],
+  ["checks list", "List checks, and since when they have had their status", checks("list")],
+  ["checks read", "Show how the runs of a check went", checks("read")],
+  ["checks run", "Run a check now", checks("run")],
   ["config", "Central configuration entries", "group"],
   ["config delete", "Delete a configuration entry", config("delete")],
   ["config list", "List configuration entries of a kind", config("list")],
@@ -113,8 +122,8 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["config write", "Create or change a configuration entry", config("write")],
   ["connect", "Service mesh", "group"],
   ["connect ca", "The mesh's certificate authority", "group"],
-  ["connect ca get-config", "Show the CA's configuration", () => load(import("./commands/connect-ca-get-config.ts"))],
-  ["connect ca set-config", "Change the CA's configuration", () => load(import("./commands/connect-ca-set-config.ts"))],
+  ["connect ca get-config", "Show the CA's configuration", connectCa("getConfig")],
+  ["connect ca set-config", "Change the CA's configuration", connectCa("setConfig")],
   ["connect envoy", "Run Envoy as a sidecar", "needs-envoy"],
   ["connect envoy pipe-bootstrap", "Internal to connect envoy", "needs-envoy"],
   ["connect expose", "Open a service to the outside through a gateway", () => load(import("./commands/connect-expose.ts"))],
@@ -128,12 +137,12 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["help", "Explain a command", "help"],
   ["info", "Show the agent's counters", () => load(import("./commands/info.ts"))],
   ["intention", "Which services may talk to which", "group"],
-  ["intention check", "Ask whether a connection is allowed", () => load(import("./commands/intention-check.ts"))],
-  ["intention create", "Allow or deny connections", () => load(import("./commands/intention-create.ts"))],
-  ["intention delete", "Delete an intention", () => load(import("./commands/intention-delete.ts"))],
-  ["intention get", "Show an intention", () => load(import("./commands/intention-get.ts"))],
-  ["intention list", "List all intentions", () => load(import("./commands/intention-list.ts"))],
-  ["intention match", "List the intentions about a service", () => load(import("./commands/intention-match.ts"))],
+  ["intention check", "Ask whether a connection is allowed", intention("check")],
+  ["intention create", "Allow or deny connections", intention("create")],
+  ["intention delete", "Delete an intention", intention("delete")],
+  ["intention get", "Show an intention", intention("get")],
+  ["intention list", "List all intentions", intention("list")],
+  ["intention match", "List the intentions about a service", intention("match")],
   ["invite", "Print a code with which a new agent joins", () => load(import("./commands/invite.ts"))],
   ["join", "Make the agent join a cluster", () => load(import("./commands/join.ts"))],
   ["keygen", "Make a gossip encryption key", () => load(import("./commands/keygen.ts"))],
@@ -156,21 +165,13 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["monitor", "Follow the agent's log", () => load(import("./commands/monitor.ts"))],
   ["operator", "Raft and autopilot", "group"],
   ["operator autopilot", "Automatic management of the servers", "group"],
-  [
-    "operator autopilot get-config",
-    "Show the autopilot's configuration",
-    () => load(import("./commands/operator-autopilot-get-config.ts")),
-  ],
-  [
-    "operator autopilot set-config",
-    "Change the autopilot's configuration",
-    () => load(import("./commands/operator-autopilot-set-config.ts")),
-  ],
-  ["operator autopilot state", "Show the health of the servers", () => load(import("./commands/operator-autopilot-state.ts"))],
+  ["operator autopilot get-config", "Show the autopilot's configuration", autopilot("getConfig")],
+  ["operator autopilot set-config", "Change the autopilot's configuration", autopilot("setConfig")],
+  ["operator autopilot state", "Show the health of the servers", autopilot("state")],
   ["operator raft", "The Raft peer configuration", "group"],
-  ["operator raft list-peers", "List who votes", () => load(import("./commands/operator-raft-list-peers.ts"))],
-  ["operator raft remove-peer", "Remove a Raft peer", () => load(import("./commands/operator-raft-remove-peer.ts"))],
-  ["operator raft transfer-leader", "Transfer the leadership", () => load(import("./commands/operator-raft-transfer-leader.ts"))],
+  ["operator raft list-peers", "List who votes", raft("listPeers")],
+  ["operator raft remove-peer", "Remove a Raft peer", raft("removePeer")],
+  ["operator raft transfer-leader", "Transfer the leadership", raft("transferLeader")],
   ["operator usage", "Usage counts", "group"],
   ["operator usage instances", "Count services and instances", () => load(import("./commands/operator-usage-instances.ts"))],
   ["plugin", "Plugins of your own", "group"],
@@ -179,17 +180,17 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["rendezvous", "Host a rendezvous server for agents", () => load(import("./commands/rendezvous.ts"))],
   ["rendezvous invite", "Print a code with which a new agent joins", () => load(import("./commands/rendezvous-invite.ts"))],
   ["rendezvous token", "Tokens of the rendezvous server", "group"],
-  ["rendezvous token create", "Create a token", () => load(import("./commands/rendezvous-token-create.ts"))],
-  ["rendezvous token list", "List tokens", () => load(import("./commands/rendezvous-token-list.ts"))],
-  ["rendezvous token revoke", "Revoke a token", () => load(import("./commands/rendezvous-token-revoke.ts"))],
+  ["rendezvous token create", "Create a token", rendezvousToken("create")],
+  ["rendezvous token list", "List tokens", rendezvousToken("list")],
+  ["rendezvous token revoke", "Revoke a token", rendezvousToken("revoke")],
   ["rtt", "Estimate the round-trip time between nodes", () => load(import("./commands/rtt.ts"))],
   ["services", "Services of the local agent", "group"],
-  ["services deregister", "Remove a service", () => load(import("./commands/services-deregister.ts"))],
-  ["services register", "Add a service", () => load(import("./commands/services-register.ts"))],
+  ["services deregister", "Remove a service", services("deregister")],
+  ["services register", "Add a service", services("register")],
   ["snapshot", "Backups of the servers' state", "group"],
-  ["snapshot inspect", "Describe a snapshot file", () => load(import("./commands/snapshot-inspect.ts"))],
-  ["snapshot restore", "Replace the servers' state", () => load(import("./commands/snapshot-restore.ts"))],
-  ["snapshot save", "Write the servers' state to a file", () => load(import("./commands/snapshot-save.ts"))],
+  ["snapshot inspect", "Describe a snapshot file", snapshot("inspect")],
+  ["snapshot restore", "Replace the servers' state", snapshot("restore")],
+  ["snapshot save", "Write the servers' state to a file", snapshot("save")],
   ["tls", "Certificates for agents", "group"],
   ["tls ca", "Certificate authorities", "group"],
   ["tls ca create", "Make a certificate authority", () => load(import("./commands/tls-ca-create.ts"))],

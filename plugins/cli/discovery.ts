@@ -3,13 +3,10 @@ import { pluginOfFlag } from "../../core/config/plugins.ts";
 import { goQuote } from "../../core/go/text.ts";
 import { type Call, CommandError, orFail } from "./command.ts";
 import type { CliDiscovery } from "./context.ts";
+import { listFlag } from "./flags.ts";
 
 export const pluginFlags = {
-  plugin: {
-    kind: "list",
-    placeholder: "file",
-    help: "A plugin with a provider: a JavaScript or TypeScript file, or an installed package.",
-  },
+  plugin: listFlag("A plugin with a provider: a JavaScript or TypeScript file, or an installed package.", "file"),
 } as const;
 
 export function openDiscovery({ context, flags }: Pick<Call<typeof pluginFlags>, "context" | "flags">): Promise<CliDiscovery> {

@@ -1,21 +1,15 @@
-/** The flags of `event` and `exec` that choose agents by regular expressions. */
+/** Fires the events of `event` and `exec`, whose flags choose agents by regular expressions. */
 import { compileRegex } from "../../core/go/regexp.ts";
 import { CommandError } from "./command.ts";
+import { textFlag } from "./flags.ts";
+import type { Bytes } from "../../core/types/bytes.ts";
+import { type Api, readBody } from "./api/api.ts";
+import { field } from "./api/fields.ts";
 
 export const filterFlags = {
-  node: { kind: "string", initial: "", placeholder: "regexp", help: "Only agents whose node name matches." },
-  service: {
-    kind: "string",
-    initial: "",
-    placeholder: "regexp",
-    help: "Only agents that registered a service whose ID matches.",
-  },
-  tag: {
-    kind: "string",
-    initial: "",
-    placeholder: "regexp",
-    help: "With -service: only where that service has a tag that matches.",
-  },
+  node: textFlag("Only agents whose node name matches.", "regexp"),
+  service: textFlag("Only agents that registered a service whose ID matches.", "regexp"),
+  tag: textFlag("With -service: only where that service has a tag that matches.", "regexp"),
 } as const;
 
 interface Filters {
@@ -38,6 +32,11 @@ function compile(kind: string, source: string): void {
 }
 
 /** The filters as parameters of /v1/event/fire. */
-export function filterQuery({ node, service, tag }: Filters): Readonly<Record<string, string>> {
+function filterQuery({ node, service, tag }: Filters): Readonly<Record<string, string>> {
   return { ...(node !== "" && { node }), ...(service !== "" && { service }), ...(tag !== "" && { tag }) };
+}
+
+/** Fires an event and returns its ID. Rejects with `ApiError`. */
+export async function fireEvent(api: Api, name: string, payload: Bytes, filters: Filters): Promise<string> {
+  return field(readBody(await api.put(`/v1/event/fire/${name}`, filterQuery(filters), payload)), "ID");
 }

@@ -4,9 +4,10 @@
  */
 import { type ExactJson, isObject } from "../../core/types/json.ts";
 import { table } from "./table.ts";
+import { fieldsOf, listOf } from "./api/fields.ts";
 
 export function evidenceTable(answer: ExactJson): string {
-  const found = isObject(answer) ? answer : {};
+  const found = fieldsOf(answer);
   const accusations = listOf(found["Accusations"]).map((one) => [
     textOf(one["Time"]),
     textOf(one["Node"]),
@@ -41,10 +42,6 @@ function outcomeOf(one: { readonly [key: string]: ExactJson | undefined }): stri
   const at = one["Settled"] === null || one["Settled"] === undefined ? "" : ` at ${textOf(one["Settled"])}`;
   const back = one["Returned"] === null || one["Returned"] === undefined ? "" : `, back at ${textOf(one["Returned"])}`;
   return `${textOf(one["Outcome"])}${by}${at}${back}`;
-}
-
-function listOf(value: ExactJson | undefined): readonly { readonly [key: string]: ExactJson }[] {
-  return Array.isArray(value) ? value.filter(isObject) : [];
 }
 
 function textOf(value: ExactJson | undefined): string {

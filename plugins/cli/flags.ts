@@ -65,6 +65,10 @@ export type Flag = BoolFlag | StringFlag | IntFlag | UintFlag | DurationFlag | L
 /** Definitions by name, without the dash. */
 export type Flags = Readonly<Record<string, Flag>>;
 
+export const textFlag = (help: string, placeholder = "text") => ({ kind: "string", initial: "", placeholder, help }) as const;
+export const listFlag = (help: string, placeholder: string) => ({ kind: "list", placeholder, help }) as const;
+export const switchFlag = (help: string) => ({ kind: "bool", initial: false, help }) as const;
+
 type ValueOf<F extends Flag> = F extends BoolFlag
   ? boolean
   : F extends StringFlag

@@ -10,12 +10,13 @@ import {
 } from "../../core/catalog/model/join-code-records.ts";
 import { type Call, CommandError, complain, orFail, say } from "./command.ts";
 import { table } from "./table.ts";
+import { switchFlag, textFlag } from "./flags.ts";
 
 export const inviteFlags = {
   ttl: { kind: "duration", initial: defaultTerms.ttl, help: "How long the code can be used, up to 720h." },
   uses: { kind: "int", initial: defaultTerms.usesMax, help: "How many agents the code admits, up to 1000." },
-  list: { kind: "bool", initial: false, help: "List the codes by ID, with the agents that used them." },
-  revoke: { kind: "string", initial: "", placeholder: "ID", help: "Revoke a code. Agents that have joined stay." },
+  list: switchFlag("List the codes by ID, with the agents that used them."),
+  revoke: textFlag("Revoke a code. Agents that have joined stay.", "ID"),
 } as const;
 
 /** An issuer, as a command reaches it. */

@@ -9,10 +9,8 @@
  *   kinds.ts     the five kinds, with their layouts
  *   print.ts     the pieces of these layouts, and JSON
  */
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
-
-/** A record as the HTTP API shows it. */
-export type Fields = { readonly [name: string]: ExactJson };
+import type { Fields } from "../api/fields.ts";
+import { switchFlag, textFlag } from "../flags.ts";
 
 export interface Kind {
   /** The word in commands and in the API's paths: "auth-method". */
@@ -32,17 +30,5 @@ export interface Kind {
 /** "auth method". */
 export const nounOf = ({ word }: Kind): string => word.replace("-", " ");
 
-export const fieldsOf = (value: ExactJson | undefined): Fields => (isObject(value) ? value : {});
-
-/** Go writes an empty list as null, or leaves it out. */
-export const listOf = (value: ExactJson | undefined): readonly Fields[] => (Array.isArray(value) ? value.map(fieldsOf) : []);
-
-/** "" for a missing value. The items of a list are joined by commas. */
-export const textOf = (value: ExactJson | undefined): string => (Array.isArray(value) ? value.join(", ") : String(value ?? ""));
-
-export const textFlag = (help: string, placeholder = "string") => ({ kind: "string", initial: "", placeholder, help }) as const;
-export const listFlag = (help: string, placeholder: string) => ({ kind: "list", placeholder, help }) as const;
-export const switchFlag = (help: string) => ({ kind: "bool", initial: false, help }) as const;
-
-export const descriptionFlag = { description: textFlag("A note for people.") };
+export const descriptionFlag = { description: textFlag("A note for people.", "string") };
 export const noMergeFlag = { "no-merge": switchFlag("Empty every field that no flag gives, instead of keeping it.") };

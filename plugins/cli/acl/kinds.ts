@@ -2,8 +2,9 @@
 import { anonymous, readOnlyPolicyId } from "../../../core/acl/acl.ts";
 import { indentJson, jsonValue } from "../../../core/go/json-write.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
-import { type Fields, fieldsOf, type Kind, textOf } from "./acl.ts";
+import type { Kind } from "./acl.ts";
 import { block, labelled, metaOf, picked, sourceLines } from "./print.ts";
+import { type Fields, fieldsOf, textOf } from "../api/fields.ts";
 
 /** The columns at which values begin. */
 const widths = { usual: 14, authMethod: 15, token: 18 };

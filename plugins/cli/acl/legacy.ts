@@ -4,9 +4,9 @@ import { messageOf } from "../../../core/types/errors.ts";
 import { finish } from "../../../core/types/steps.ts";
 import type { Api } from "../api/api.ts";
 import { CommandError, orFail } from "../command.ts";
-import { listOf, textOf } from "./acl.ts";
 import { tokens } from "./kinds.ts";
 import { completeId, readRecord } from "./records.ts";
+import { listOf, textOf } from "../api/fields.ts";
 
 /** The token's own rules. `id` is its secret, or its accessor or the beginning of that. */
 export async function legacyRulesOf(api: Api, id: string, isSecret: boolean): Promise<string> {

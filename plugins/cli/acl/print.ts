@@ -3,7 +3,8 @@ import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
 import { fromBase64, toHex } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { type Call, CommandError, say } from "../command.ts";
-import { type Fields, fieldsOf, listOf, switchFlag, textOf } from "./acl.ts";
+import { switchFlag } from "../flags.ts";
+import { type Fields, fieldsOf, listOf, textOf } from "../api/fields.ts";
 
 export const printFlags = {
   format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "The form of the output." },

@@ -5,7 +5,8 @@ import type { QueryParameters } from "../../../core/go/url.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { type Api, readBody } from "../api/api.ts";
 import { CommandError, orFail } from "../command.ts";
-import { type Fields, fieldsOf, type Kind, listOf, nounOf, textOf } from "./acl.ts";
+import { type Kind, nounOf } from "./acl.ts";
+import { type Fields, fieldsOf, listOf, textOf } from "../api/fields.ts";
 
 const uuidLength = 36;
 

@@ -1,12 +1,13 @@
 /** The flags that give permissions to a token or a role, and the lists that they stand for. */
 import { goQuote } from "../../../core/go/text.ts";
 import { CommandError } from "../command.ts";
-import type { FlagValues } from "../flags.ts";
-import { type Fields, fieldsOf, type Kind, listFlag, listOf } from "./acl.ts";
+import { type FlagValues, listFlag } from "../flags.ts";
+import type { Kind } from "./acl.ts";
 import { policies, roles } from "./kinds.ts";
 import { completeId } from "./records.ts";
 import { templatedPoliciesOf, templateFlags } from "./templates.ts";
 import type { AclCall } from "./verbs.ts";
+import { type Fields, fieldsOf, listOf } from "../api/fields.ts";
 
 export const sourceFlags = {
   "policy-name": listFlag("A policy, by its name.", "name"),

@@ -3,8 +3,8 @@ import { text } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { CommandError, orFail } from "../command.ts";
 import type { CliContext } from "../context.ts";
-import type { FlagValues } from "../flags.ts";
-import { type Fields, fieldsOf, listFlag, listOf, textFlag } from "./acl.ts";
+import { type FlagValues, listFlag, textFlag } from "../flags.ts";
+import { type Fields, fieldsOf, listOf } from "../api/fields.ts";
 
 export const templateFlags = {
   "templated-policy": textFlag(

@@ -3,10 +3,11 @@ import { goQuote } from "../../../core/go/text.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { type Call, CommandError, type LoadedCommand, orFail, refuseArguments, say } from "../command.ts";
-import type { Flags, FlagValues } from "../flags.ts";
-import { type Fields, type Kind, nounOf, textFlag, textOf } from "./acl.ts";
+import { type Flags, type FlagValues, textFlag } from "../flags.ts";
+import { type Kind, nounOf } from "./acl.ts";
 import { printer, printFlags } from "./print.ts";
 import { findId, listRecords, readRecord, send } from "./records.ts";
+import { type Fields, textOf } from "../api/fields.ts";
 
 /** A call with its way to the agent, and to the terminal. */
 export type AclCall<Own extends Flags> = Call<Own> & { readonly api: Api; readonly print: ReturnType<typeof printer> };

@@ -1,9 +1,10 @@
 /** Intentions by ID, which every version of Consul understands. */
 import { type Ends, type IntentionEnd, parseEnd, readEnds, sameEnds } from "../../../core/connect/intentions.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
 import { CommandError, orFail } from "../command.ts";
 import type { Api } from "./api.ts";
+import { fieldsOf } from "./fields.ts";
 
 export const intentionsPath = "/v1/connect/intentions";
 
@@ -16,7 +17,7 @@ export interface ApiIntention extends Ends {
 
 /** Keys may be in any case, as in the files that Consul's command reads. */
 export function intentionFrom(json: ExactJson): ApiIntention {
-  const fields = isObject(json) ? json : {};
+  const fields = fieldsOf(json);
   const folded = new Map(Object.entries(fields).map(([key, value]) => [key.toLowerCase(), value]));
   const text = (name: string) => String(folded.get(name.toLowerCase()) ?? "");
   const count = [folded.get("permissions") ?? []].flat().length;

@@ -3,8 +3,9 @@ import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import { type Bytes, fromBase64, text } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { type Api, ApiError, readBody, unexpected } from "./api.ts";
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
+import { type Fields, listOf } from "./fields.ts";
 
 export interface KvPair {
   readonly key: string;
@@ -21,9 +22,7 @@ export interface KvPair {
 /** Returns the pairs, or an empty list if there are none. Rejects with {@link ApiError}. */
 export async function readPairs(api: Api, key: string, query: QueryParameters): Promise<readonly KvPair[]> {
   const response = await readKv(api, key, query);
-  if (response === undefined) return [];
-  const body = readBody(response);
-  return Array.isArray(body) ? body.map(pairOf) : [];
+  return response === undefined ? [] : listOf(readBody(response)).map(pairOf);
 }
 
 export interface Watched {
@@ -38,8 +37,7 @@ export async function watchPairs(api: Api, key: string, query: QueryParameters, 
   const index = response.headers["x-consul-index"] ?? "0";
   if (response.status === 404) return { pairs: [], index };
   if (response.status !== 200) throw unexpected(response);
-  const body = readBody(response);
-  return { pairs: Array.isArray(body) ? body.map(pairOf) : [], index };
+  return { pairs: listOf(readBody(response)).map(pairOf), index };
 }
 
 /**
@@ -76,8 +74,7 @@ export async function deletePairs(api: Api, key: string, query: QueryParameters)
   return text(response.body).includes("true");
 }
 
-export function pairOf(json: ExactJson): KvPair {
-  const fields = isObject(json) ? json : {};
+export function pairOf(fields: Fields): KvPair {
   const encoded = typeof fields["Value"] === "string" ? fromBase64(fields["Value"]) : { bytes: new Uint8Array(0) };
   if (!("bytes" in encoded)) throw new ApiError(`illegal base64 data at input byte ${encoded.badAt}`);
   return {

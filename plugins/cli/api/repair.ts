@@ -1,10 +1,10 @@
 /** The flag -node of commands that can be carried out by another agent, and their requests. */
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { CommandError, orFail } from "../command.ts";
 import { ApiError } from "./api.ts";
+import { textFlag } from "../flags.ts";
 
 export const nodeFlag = {
-  node: { kind: "string", initial: "", placeholder: "name", help: "Ask the agent of this node, instead of the local one." },
+  node: textFlag("Ask the agent of this node, instead of the local one.", "name"),
 } as const;
 
 /** `path` is below /v1/agent/. `node` is "" for the agent that receives the request. */
@@ -22,9 +22,4 @@ export function orExplain<Result>(what: string, work: Promise<Result>): Promise<
     throw new CommandError(`${what}: this agent does not know the request. Name an agent of Proconsul with -http-addr.`);
   });
   return orFail(what, explained);
-}
-
-/** A field of an answer as text. "" if it is missing or null. */
-export function field(answer: ExactJson | undefined, name: string): string {
-  return answer !== undefined && isObject(answer) ? String(answer[name] ?? "") : "";
 }

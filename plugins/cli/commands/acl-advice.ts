@@ -1,11 +1,12 @@
 /** `consul acl explain` and `consul acl suggest`, which Consul does not have. */
-import { type Fields, fieldsOf, listOf, textFlag, textOf } from "../acl/acl.ts";
 import { tokens } from "../acl/kinds.ts";
 import { block, labelled, printer, printFlags } from "../acl/print.ts";
 import { completeId } from "../acl/records.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, refuseArguments } from "../command.ts";
+import { textFlag } from "../flags.ts";
+import { type Fields, fieldsOf, listOf, textOf } from "../api/fields.ts";
 
 const flags = {
   "accessor-id": textFlag('Ask about another token: its ID, a unique prefix, or "anonymous". Needs acl:read.', "id"),

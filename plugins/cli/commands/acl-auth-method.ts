@@ -3,11 +3,13 @@ import { formatDuration } from "../../../core/go/duration.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { isObject, withoutEmpty } from "../../../core/types/json.ts";
-import { descriptionFlag, type Fields, fieldsOf, noMergeFlag, textFlag } from "../acl/acl.ts";
+import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
 import { authMethods } from "../acl/kinds.ts";
 import { type AclCall, type Chooser, creating, deleting, demandFlags, listing, merged, reading, updating } from "../acl/verbs.ts";
 import { CommandError, orFail } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
+import { textFlag } from "../flags.ts";
+import { type Fields, fieldsOf } from "../api/fields.ts";
 
 const nameFlag = { name: textFlag("The name of the auth method.", "name") };
 
@@ -23,13 +25,16 @@ const chooser: Chooser<typeof nameFlag> = {
 const methodFlags = {
   ...nameFlag,
   ...descriptionFlag,
-  "display-name": textFlag("A name for people."),
+  "display-name": textFlag("A name for people.", "string"),
   "max-token-ttl": { kind: "duration", initial: 0, help: "Its tokens end after this time. Default: never." },
   "token-locality": textFlag("Its tokens are valid in this datacenter (the default), or in all.", "local|global"),
-  config: textFlag("The settings of its type, in JSON: the text itself, @file, or - for standard input."),
+  config: textFlag("The settings of its type, in JSON: the text itself, @file, or - for standard input.", "string"),
   "kubernetes-host": textFlag("The address of the Kubernetes API.", "url"),
-  "kubernetes-ca-cert": textFlag("The CA certificate of that API: PEM, or @file."),
-  "kubernetes-service-account-jwt": textFlag("The JWT of a service account that may review tokens: the text, or @file."),
+  "kubernetes-ca-cert": textFlag("The CA certificate of that API: PEM, or @file.", "string"),
+  "kubernetes-service-account-jwt": textFlag(
+    "The JWT of a service account that may review tokens: the text, or @file.",
+    "string",
+  ),
 } as const;
 
 /** -config replaces the settings in `kept`, and the flags for Kubernetes change single ones. */

@@ -1,11 +1,12 @@
 /** `consul acl binding-rule`: the permissions that a login gets. */
-import { descriptionFlag, type Fields, noMergeFlag, textFlag } from "../acl/acl.ts";
+import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
 import { bindingRules } from "../acl/kinds.ts";
 import { completeId } from "../acl/records.ts";
 import { variablesOf } from "../acl/templates.ts";
 import { type Chooser, creating, deleting, demandFlags, listing, merged, reading, updating } from "../acl/verbs.ts";
 import { CommandError } from "../command.ts";
-import type { FlagValues } from "../flags.ts";
+import { type FlagValues, textFlag } from "../flags.ts";
+import type { Fields } from "../api/fields.ts";
 
 const idFlag = { id: textFlag("The ID of the binding rule, or the beginning of it.", "id") };
 const methodFlag = { method: textFlag("The name of the auth method.", "name") };

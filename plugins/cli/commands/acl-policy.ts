@@ -1,18 +1,20 @@
 /** `consul acl policy`: named sets of rules. */
 import { text } from "../../../core/types/bytes.ts";
-import { descriptionFlag, type Fields, listFlag, noMergeFlag, switchFlag, textFlag } from "../acl/acl.ts";
+import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
 import { policies } from "../acl/kinds.ts";
 import { legacyRulesOf, translated } from "../acl/legacy.ts";
 import { type AclCall, byIdOrName, creating, deleting, demandFlags, listing, merged, reading, updating } from "../acl/verbs.ts";
 import { CommandError } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
+import { listFlag, switchFlag, textFlag } from "../flags.ts";
+import type { Fields } from "../api/fields.ts";
 
 const chooser = byIdOrName(policies);
 
 const flags = {
   name: chooser.flags.name,
   ...descriptionFlag,
-  rules: textFlag("The rules in HCL or JSON: the text itself, @file, or - for standard input."),
+  rules: textFlag("The rules in HCL or JSON: the text itself, @file, or - for standard input.", "string"),
   "valid-datacenter": listFlag("A datacenter in which the policy counts. Default: all.", "name"),
 };
 

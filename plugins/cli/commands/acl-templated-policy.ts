@@ -1,12 +1,13 @@
 /** `consul acl templated-policy`: built-in policies that take a name. */
 import { goQuote } from "../../../core/go/text.ts";
-import { type Fields, fieldsOf, textFlag, textOf } from "../acl/acl.ts";
 import { policies } from "../acl/kinds.ts";
 import { block, labelled } from "../acl/print.ts";
 import { send } from "../acl/records.ts";
 import { templatedPoliciesOf, templateFlags } from "../acl/templates.ts";
 import { aclCommand, demandFlags } from "../acl/verbs.ts";
 import { CommandError, orFail } from "../command.ts";
+import { textFlag } from "../flags.ts";
+import { type Fields, fieldsOf, textOf } from "../api/fields.ts";
 
 const name = textFlag("The name of the templated policy.", "name");
 const labelWidth = 17;

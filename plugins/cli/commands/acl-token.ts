@@ -1,7 +1,7 @@
 /** `consul acl token`, with the flags of Consul 1.8 and those of 1.15 and later. */
 import { formatDuration } from "../../../core/go/duration.ts";
 import { withoutEmpty } from "../../../core/types/json.ts";
-import { descriptionFlag, type Fields, listFlag, listOf, switchFlag, textFlag, textOf } from "../acl/acl.ts";
+import { descriptionFlag } from "../acl/acl.ts";
 import { roles, tokens } from "../acl/kinds.ts";
 import { block } from "../acl/print.ts";
 import { completeId, readRecord, send } from "../acl/records.ts";
@@ -9,6 +9,8 @@ import { roleFlags, sourceFlags, sourcesOf, updatedSources } from "../acl/source
 import { templateUpdateFlags } from "../acl/templates.ts";
 import { type AclCall, aclCommand, type Chooser, creating, deleting, listing, updating } from "../acl/verbs.ts";
 import { CommandError, orFail } from "../command.ts";
+import { listFlag, switchFlag, textFlag } from "../flags.ts";
+import { type Fields, listOf, textOf } from "../api/fields.ts";
 
 const idFlags = {
   "accessor-id": textFlag('The AccessorID of the token, the beginning of it, or "anonymous".', "id"),

@@ -1,11 +1,11 @@
 /** `consul acl translate-rules`: rules from before Consul 1.4 in today's syntax. */
 import { text } from "../../../core/types/bytes.ts";
-import { switchFlag } from "../acl/acl.ts";
 import { legacyRulesOf, translated } from "../acl/legacy.ts";
 import { openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, say } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
+import { switchFlag } from "../flags.ts";
 
 export const command = defineCommand({
   usage: "consul acl translate-rules [options] TRANSLATE",

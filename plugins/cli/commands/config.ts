@@ -10,12 +10,12 @@ import { allSharedFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, say } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { readDataArgument } from "../data-argument.ts";
-import type { FlagValues } from "../flags.ts";
+import { type FlagValues, switchFlag, textFlag } from "../flags.ts";
 
-const kind = { kind: "string", initial: "", help: "The kind of entry, such as service-defaults." } as const;
-const name = { kind: "string", initial: "", help: "The name of the entry." } as const;
+const kind = textFlag("The kind of entry, such as service-defaults.");
+const name = textFlag("The name of the entry.");
 const casFlags = {
-  cas: { kind: "bool", initial: false, help: "Act only if the entry's index still is -modify-index." },
+  cas: switchFlag("Act only if the entry's index still is -modify-index."),
   "modify-index": {
     kind: "uint",
     initial: 0n,
@@ -67,7 +67,7 @@ const list = defineCommand({
     { purpose: "List the services that have defaults", line: "consul config list -kind service-defaults" },
     { purpose: "List those that speak HTTP", line: "consul config list -kind service-defaults -filter 'Protocol == http'" },
   ],
-  flags: { kind, filter: { kind: "string", initial: "", help: "An expression that the entries must match." }, ...allSharedFlags },
+  flags: { kind, filter: textFlag("An expression that the entries must match."), ...allSharedFlags },
   async run(call) {
     const { filter } = call.flags;
     const kind = required(call.flags, "kind");
@@ -86,7 +86,7 @@ const remove = defineCommand({
   flags: {
     kind,
     name,
-    filename: { kind: "string", initial: "", help: "A file with the entry, instead of -kind and -name." },
+    filename: textFlag("A file with the entry, instead of -kind and -name."),
     ...casFlags,
     ...allSharedFlags,
   },

@@ -1,6 +1,6 @@
 /** `consul connect expose`: adds a service to an ingress gateway, and lets the gateway call it. */
 import type { ConfigEntry, Listener } from "../../../core/connect/config-entries.ts";
-import { type Ends, endFields, type IntentionEnd, parseEnd } from "../../../core/connect/intentions.ts";
+import { endFields, type Ends, type IntentionEnd, parseEnd } from "../../../core/connect/intentions.ts";
 import { jsonInOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
@@ -8,10 +8,11 @@ import { type Api, ApiError, openOperatorApi, readBody } from "../api/api.ts";
 import { findIntention, intentionsPath } from "../api/intentions.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { textFlag } from "../flags.ts";
 
 const flags = {
-  "ingress-gateway": { kind: "string", initial: "", help: "The name of the gateway. Required." },
-  service: { kind: "string", initial: "", help: "The name of the service. Required." },
+  "ingress-gateway": textFlag("The name of the gateway. Required."),
+  service: textFlag("The name of the service. Required."),
   port: { kind: "int", initial: 0, help: "The port at which the gateway listens for the service. Required." },
   protocol: { kind: "string", initial: "tcp", help: "The protocol of the service: tcp, http, http2 or grpc." },
   host: { kind: "list", help: "A host name whose requests go to the service. May be given several times." },

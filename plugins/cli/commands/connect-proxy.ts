@@ -13,20 +13,20 @@ import { type Plan, planOfFlags, planOfRegistration, type Registered } from "../
 import { MeshProxy } from "../proxy/proxy.ts";
 import { stayRegistered } from "../proxy/registration.ts";
 import type { ProxyOptions } from "../proxy/relay.ts";
+import { listFlag, switchFlag, textFlag } from "../flags.ts";
 
-const text = { kind: "string", initial: "" } as const;
 const flags = {
-  "sidecar-for": { ...text, placeholder: "id", env: "CONNECT_SIDECAR_FOR", help: "Run the registered sidecar of this service." },
-  "proxy-id": { ...text, placeholder: "id", env: "CONNECT_PROXY_ID", help: "Run the proxy that is registered with this ID." },
-  service: { ...text, placeholder: "name", help: "Act as this service, and take the configuration from flags." },
-  upstream: { kind: "list", placeholder: "name:[host:]port", help: "Offer a service here. NAME.query is a prepared query." },
-  listen: { ...text, placeholder: "address", help: "Accept connections from the mesh here. Needs -service-addr." },
-  "service-addr": { ...text, placeholder: "address", help: "Address of the local program that gets those connections." },
-  register: { kind: "bool", initial: false, help: "Register the proxy while it runs. Needs -service and -listen." },
-  "register-id": { ...text, placeholder: "suffix", help: "End of the registered ID, to tell several proxies apart." },
+  "sidecar-for": { ...textFlag("Run the registered sidecar of this service.", "id"), env: "CONNECT_SIDECAR_FOR" },
+  "proxy-id": { ...textFlag("Run the proxy that is registered with this ID.", "id"), env: "CONNECT_PROXY_ID" },
+  service: textFlag("Act as this service, and take the configuration from flags.", "name"),
+  upstream: listFlag("Offer a service here. NAME.query is a prepared query.", "name:[host:]port"),
+  listen: textFlag("Accept connections from the mesh here. Needs -service-addr.", "address"),
+  "service-addr": textFlag("Address of the local program that gets those connections.", "address"),
+  register: switchFlag("Register the proxy while it runs. Needs -service and -listen."),
+  "register-id": textFlag("End of the registered ID, to tell several proxies apart.", "suffix"),
   "log-level": { kind: "string", initial: "INFO", placeholder: "level", help: "TRACE, DEBUG, INFO, WARN or ERROR." },
-  "log-json": { kind: "bool", initial: false, help: "Write the log as JSON." },
-  "pprof-addr": { ...text, placeholder: "address", help: "Has no effect, because only Go has pprof." },
+  "log-json": switchFlag("Write the log as JSON."),
+  "pprof-addr": textFlag("Has no effect, because only Go has pprof.", "address"),
   ...clientAndServerFlags,
 } as const;
 

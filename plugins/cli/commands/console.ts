@@ -6,13 +6,8 @@ import type { Address } from "../../../core/ports/net.ts";
 import { Api } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { type ClientSettings, clientSettings } from "../client-settings.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, say } from "../command.ts";
 import { consoleHandlers } from "../console-proxy.ts";
-
-const flags = {
-  port: { kind: "int", initial: 8585, help: "Port of 127.0.0.1 on which the web UI is served. 0 picks a free one." },
-  ...clientFlags,
-} as const;
 
 export const command = defineCommand({
   usage: "consul console [options]",
@@ -23,44 +18,45 @@ real Consul, and needs no change.
 With a token or other credentials, the page acts with them. Its address then holds a secret, which keeps other users of this
 machine out.`,
   examples: [{ purpose: "Look at a cluster", line: "consul console -http-addr=https://consul.example.com" }],
-  flags,
-  run,
+  flags: {
+    port: { kind: "int", initial: 8585, help: "Port of 127.0.0.1 on which the web UI is served. 0 picks a free one." },
+    ...clientFlags,
+  },
+  async run(call) {
+    const { context, given, flags, args } = call;
+    const { port } = flags;
+    if (args.length > 0) throw new CommandError(`The command takes no arguments. Did you mean -http-addr=${args[0]}?`);
+    if (port < 0 || port > portMax) throw new CommandError(`-port must be between 0 and ${portMax}, not ${port}.`);
+    if (context.httpServer === undefined) throw new CommandError("This runtime cannot serve HTTP.");
+    const settings = await clientSettings(context, given, flags);
+    const api = new Api(context, settings);
+    // Any answer will do, because the web UI is needed most when the cluster is ill.
+    await orFail("Error connecting to Consul agent", api.send({ method: "GET", path: "/v1/agent/self" }));
+
+    const prefix = holdsCredentials(settings) ? `/${toHex(context.crypto.randomBytes(secretBytes))}` : "";
+    const listener = await context.httpServer
+      .serve({
+        at: { host: "127.0.0.1", port },
+        ...consoleHandlers({ api, prefix }),
+        limits,
+      })
+      .catch((error) => {
+        throw new CommandError(`Error serving the web UI: ${messageOf(error)}. Choose another port with -port.`);
+      });
+    const stop = new CancelSource();
+    await new Promise<void>((resolve) => {
+      for (const signal of ["SIGINT", "SIGTERM"] as const) context.host.onSignal(signal, resolve, stop);
+      say(context, `The web UI of ${settings.address} is at http://127.0.0.1:${(listener.local as Address).port}${prefix}/ui/`);
+    });
+    stop.abort();
+    await listener.close(0);
+    return 0;
+  },
 });
 
 const portMax = 65_535;
 const secretBytes = 16;
 const limits = { headerBytesMax: 1024 * 1024, connectionsPerClientMax: () => 200 };
-
-async function run(call: Call<typeof flags>): Promise<number> {
-  const { context, given, flags, args } = call;
-  const { port } = flags;
-  if (args.length > 0) throw new CommandError(`The command takes no arguments. Did you mean -http-addr=${args[0]}?`);
-  if (port < 0 || port > portMax) throw new CommandError(`-port must be between 0 and ${portMax}, not ${port}.`);
-  if (context.httpServer === undefined) throw new CommandError("This runtime cannot serve HTTP.");
-  const settings = await clientSettings(context, given, flags);
-  const api = new Api(context, settings);
-  // Any answer will do, because the web UI is needed most when the cluster is ill.
-  await orFail("Error connecting to Consul agent", api.send({ method: "GET", path: "/v1/agent/self" }));
-
-  const prefix = holdsCredentials(settings) ? `/${toHex(context.crypto.randomBytes(secretBytes))}` : "";
-  const listener = await context.httpServer
-    .serve({
-      at: { host: "127.0.0.1", port },
-      ...consoleHandlers({ api, prefix }),
-      limits,
-    })
-    .catch((error) => {
-      throw new CommandError(`Error serving the web UI: ${messageOf(error)}. Choose another port with -port.`);
-    });
-  const stop = new CancelSource();
-  await new Promise<void>((resolve) => {
-    for (const signal of ["SIGINT", "SIGTERM"] as const) context.host.onSignal(signal, resolve, stop);
-    say(context, `The web UI of ${settings.address} is at http://127.0.0.1:${(listener.local as Address).port}${prefix}/ui/`);
-  });
-  stop.abort();
-  await listener.close(0);
-  return 0;
-}
 
 /** The permission to open a Unix socket is a credential, too. */
 function holdsCredentials({ token, authorization, tls, socketPath }: ClientSettings): boolean {

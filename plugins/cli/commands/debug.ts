@@ -9,13 +9,14 @@ import { clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
 import { allTargets, gather } from "../debug/debug.ts";
 import { type DebugFile, writeArchive, writeFolder } from "../debug/output.ts";
+import { listFlag, textFlag } from "../flags.ts";
 
 const flags = {
   archive: { kind: "bool", initial: true, help: "Write one .tar.gz. With false, write a directory." },
-  capture: { kind: "list", placeholder: "target", help: `Record only this: ${allTargets.join(", ")}. May be repeated.` },
+  capture: listFlag(`Record only this: ${allTargets.join(", ")}. May be repeated.`, "target"),
   duration: { kind: "duration", initial: 120_000, help: "How long to record. At least one -interval." },
   interval: { kind: "duration", initial: 30_000, help: "The time that each log and profile covers." },
-  output: { kind: "string", initial: "", placeholder: "path", help: "The path, without .tar.gz. Default: consul-debug-SECONDS." },
+  output: textFlag("The path, without .tar.gz. Default: consul-debug-SECONDS.", "path"),
   ...clientFlags,
 } as const;
 

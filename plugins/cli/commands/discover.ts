@@ -1,14 +1,10 @@
 /** `consul discover`: prints the addresses that a provider finds, or its help. */
 import { isDiscovery } from "../../../core/config/discovery-text.ts";
 import type { DiscoveryKey, DiscoveryProvider } from "../../auto-join/extension.ts";
-import { type Call, defineCommand, orFail, say } from "../command.ts";
+import { defineCommand, orFail, say } from "../command.ts";
 import { entryOf, openDiscovery, pluginFlags } from "../discovery.ts";
 import { table } from "../table.ts";
-
-const flags = {
-  wan: { kind: "bool", initial: false, help: "Ask as for retry_join_wan." },
-  ...pluginFlags,
-} as const;
+import { switchFlag } from "../flags.ts";
 
 export const command = defineCommand({
   usage: 'consul discover [options] [NAME | "provider=NAME key=value ..."]',
@@ -19,26 +15,27 @@ nobody. With the name of a provider alone, prints its keys. Without an argument,
     { purpose: "See the keys of a provider", line: "consul discover aws" },
     { purpose: "Try an entry", line: 'consul discover "provider=aws tag_key=role tag_value=consul"' },
   ],
-  flags,
+  flags: {
+    wan: switchFlag("Ask as for retry_join_wan."),
+    ...pluginFlags,
+  },
   flagsAnywhere: true,
-  run,
+  async run(call) {
+    const { context, flags, args } = call;
+    const discovery = await openDiscovery(call);
+    const entry = entryOf(args);
+    if (entry === "") {
+      const providers = await Promise.all(discovery.names.map(discovery.provider));
+      say(
+        context,
+        table([["Provider", "Finds"], ...providers.map(({ name, help = "" }) => [name, help.trim().split("\n")[0] ?? ""])]),
+      );
+    } else if (isDiscovery(entry))
+      say(context, (await orFail("Error discovering addresses", discovery.find(entry, flags.wan ? "wan" : "lan"))).join("\n"));
+    else say(context, helpOf(await orFail(entry, discovery.provider(entry))));
+    return 0;
+  },
 });
-
-async function run(call: Call<typeof flags>): Promise<number> {
-  const { context, flags, args } = call;
-  const discovery = await openDiscovery(call);
-  const entry = entryOf(args);
-  if (entry === "") {
-    const providers = await Promise.all(discovery.names.map(discovery.provider));
-    say(
-      context,
-      table([["Provider", "Finds"], ...providers.map(({ name, help = "" }) => [name, help.trim().split("\n")[0] ?? ""])]),
-    );
-  } else if (isDiscovery(entry))
-    say(context, (await orFail("Error discovering addresses", discovery.find(entry, flags.wan ? "wan" : "lan"))).join("\n"));
-  else say(context, helpOf(await orFail(entry, discovery.provider(entry))));
-  return 0;
-}
 
 function helpOf({ name, help = "", keys = {} }: DiscoveryProvider): string {
   const lines = Object.entries(keys).map(([key, declared]) => `  ${key}\n      ${described(declared)}`);

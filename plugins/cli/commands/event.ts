@@ -4,15 +4,9 @@
 import { utf8 } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
-import { fireEvent } from "../api/event.ts";
-import { checkFilters, filterFlags } from "../event-filters.ts";
-
-const flags = {
-  name: { kind: "string", initial: "", help: "What happened. Whoever watches events chooses by it." },
-  ...filterFlags,
-  ...clientFlags,
-} as const;
+import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { checkFilters, filterFlags, fireEvent } from "../event-filters.ts";
+import { textFlag } from "../flags.ts";
 
 export const command = defineCommand({
   usage: "consul event [options] [payload]",
@@ -26,20 +20,22 @@ by a key of the KV store.`,
     { purpose: "Tell everyone of a release", line: "consul event -name=deploy 1.2.3" },
     { purpose: "Tell only agents with a web service in production", line: "consul event -name=deploy -service=^web -tag=^prod$" },
   ],
-  flags,
-  run,
+  flags: {
+    name: textFlag("What happened. Whoever watches events chooses by it."),
+    ...filterFlags,
+    ...clientFlags,
+  },
+  async run(call) {
+    const { context, flags, args } = call;
+    if (flags.name === "") throw new CommandError(`Event name must be specified${hint}`);
+    checkFilters(flags);
+    if (args.length > 1) throw new CommandError(`Too many command line arguments.${hint}`);
+    const api = await openApi(call);
+    await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));
+    const id = await orFail("Error firing event", fireEvent(api, flags.name, utf8(args[0] ?? ""), flags));
+    say(context, `Event ID: ${id}`);
+    return 0;
+  },
 });
 
 const hint = '\n\nRun "consul event -h" for its options and examples.';
-
-async function run(call: Call<typeof flags>): Promise<number> {
-  const { context, flags, args } = call;
-  if (flags.name === "") throw new CommandError(`Event name must be specified${hint}`);
-  checkFilters(flags);
-  if (args.length > 1) throw new CommandError(`Too many command line arguments.${hint}`);
-  const api = await openApi(call);
-  await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));
-  const id = await orFail("Error firing event", fireEvent(api, flags.name, utf8(args[0] ?? ""), flags));
-  say(context, `Event ID: ${id}`);
-  return 0;
-}

@@ -11,18 +11,19 @@ import { joinKeyPath } from "../../../core/types/key-path.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, complain, defineCommand, orFail, say, withoutLeadingSlash } from "../command.ts";
-import { fireEvent } from "../api/event.ts";
-import { checkFilters, filterFlags } from "../event-filters.ts";
+import { checkFilters, filterFlags, fireEvent } from "../event-filters.ts";
 import { type ExecResult, execResults } from "../api/exec-results.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { deletePairs, writePair } from "../api/kv.ts";
 import { createLockSession, type LockSession } from "../lock/session.ts";
+import { switchFlag } from "../flags.ts";
+import { fieldsOf } from "../api/fields.ts";
 
 const flags = {
   ...filterFlags,
   prefix: { kind: "string", initial: "_rexec", help: "Prefix of the KV store for the job and its results." },
   shell: { kind: "bool", initial: true, help: "Run the command by a shell ($SHELL, or /bin/sh) on each node." },
-  verbose: { kind: "bool", initial: false, help: "Tell each step." },
+  verbose: switchFlag("Tell each step."),
   wait: {
     kind: "duration",
     initial: 2000,
@@ -108,7 +109,7 @@ async function jobOf({ context, flags, args }: ExecCall): Promise<string> {
  */
 async function createSession(call: ExecCall, api: Api, self: ExactJson): Promise<LockSession> {
   const { context, flags } = call;
-  const config = isObject(self) && isObject(self["Config"]) ? self["Config"] : {};
+  const config = fieldsOf(fieldsOf(self)["Config"]);
   const [here, agent] = [String(config["Datacenter"] ?? ""), String(config["NodeName"] ?? "")];
   const own = flags.datacenter === "" || flags.datacenter === here;
   if (own) return createLockSession(api, context.clock, { name: "Remote Exec", behavior: "delete" });

@@ -2,10 +2,9 @@
 import type { ListedJoinCode } from "../../../core/catalog/model/join-code-records.ts";
 import { openApi, readBody } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { type Call, defineCommand, refuseArguments } from "../command.ts";
-import { type JoinCodeIssuer, inviteFlags, runInvite } from "../join-codes.ts";
+import { defineCommand, refuseArguments } from "../command.ts";
+import { inviteFlags, type JoinCodeIssuer, runInvite } from "../join-codes.ts";
 
-const flags = { ...inviteFlags, ...clientFlags } as const;
 const path = "/v1/operator/invites";
 
 export const command = defineCommand({
@@ -22,18 +21,18 @@ shown only once.`,
     { purpose: "Admit twenty agents within ten minutes", line: "consul invite -uses=20 -ttl=10m" },
     { purpose: "See who has used the codes", line: "consul invite -list" },
   ],
-  flags,
-  run,
+  flags: { ...inviteFlags, ...clientFlags },
+  async run(call) {
+    refuseArguments(call.args);
+    const api = await openApi(call);
+    return runInvite(call, {
+      create: async ({ ttl, usesMax }) =>
+        readBody(await api.put(path, { ttl: `${ttl}ms`, uses: String(usesMax) })) as Awaited<
+          ReturnType<JoinCodeIssuer["create"]>
+        >,
+      list: async () => (await api.getJson(path)) as readonly ListedJoinCode[],
+      revoke: (id) => api.delete(`${path}/${id}`),
+      remedies: { loopback: "For them, start it with -bind=ITS_ADDRESS.", unencrypted: "Start the agents with -encrypt." },
+    });
+  },
 });
-
-async function run(call: Call<typeof flags>): Promise<number> {
-  refuseArguments(call.args);
-  const api = await openApi(call);
-  return runInvite(call, {
-    create: async ({ ttl, usesMax }) =>
-      readBody(await api.put(path, { ttl: `${ttl}ms`, uses: String(usesMax) })) as Awaited<ReturnType<JoinCodeIssuer["create"]>>,
-    list: async () => (await api.getJson(path)) as readonly ListedJoinCode[],
-    revoke: (id) => api.delete(`${path}/${id}`),
-    remedies: { loopback: "For them, start it with -bind=ITS_ADDRESS.", unencrypted: "Start the agents with -encrypt." },
-  });
-}

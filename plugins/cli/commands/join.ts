@@ -4,11 +4,12 @@ import { refuseCodesAmong } from "../../../core/acl/join-code.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { type Call, complain, CommandError, defineCommand, say } from "../command.ts";
+import { type Call, CommandError, complain, defineCommand, say } from "../command.ts";
 import { entryOf, namesProvider, openDiscovery, pluginFlags } from "../discovery.ts";
+import { switchFlag } from "../flags.ts";
 
 const flags = {
-  wan: { kind: "bool", initial: false, help: "Join the pool of servers of all datacenters. Servers only." },
+  wan: switchFlag("Join the pool of servers of all datacenters. Servers only."),
   ...pluginFlags,
   ...clientFlags,
 } as const;

@@ -8,30 +8,17 @@ import { type Api, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, complain, defineCommand, say } from "../command.ts";
 import { commandHelp } from "../command-help.ts";
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
+import { switchFlag, textFlag } from "../flags.ts";
+import { type Fields, fieldsOf, listOf } from "../api/fields.ts";
 
 const flags = {
-  install: { kind: "string", initial: "", placeholder: "key", help: "Install a key on all members. It decrypts from then on." },
-  use: {
-    kind: "string",
-    initial: "",
-    placeholder: "key",
-    help: "Encrypt with this key from now on. It must have been installed on all members before.",
-  },
-  remove: {
-    kind: "string",
-    initial: "",
-    placeholder: "key",
-    help: "Remove a key from all members. The one that encrypts cannot be removed.",
-  },
-  list: { kind: "bool", initial: false, help: "List all keys, and how many members hold each." },
-  "list-primary": { kind: "bool", initial: false, help: "List the keys that encrypt, and how many members use each." },
-  "local-only": {
-    kind: "bool",
-    initial: false,
-    help: "Ask only this datacenter's LAN pool. For -list alone: keys are changed everywhere or nowhere.",
-  },
+  install: textFlag("Install a key on all members. It decrypts from then on.", "key"),
+  use: textFlag("Encrypt with this key from now on. It must have been installed on all members before.", "key"),
+  remove: textFlag("Remove a key from all members. The one that encrypts cannot be removed.", "key"),
+  list: switchFlag("List all keys, and how many members hold each."),
+  "list-primary": switchFlag("List the keys that encrypt, and how many members use each."),
+  "local-only": switchFlag("Ask only this datacenter's LAN pool. For -list alone: keys are changed everywhere or nowhere."),
   "relay-factor": {
     kind: "int",
     initial: 0,
@@ -113,24 +100,17 @@ function actionsOf(given: Call<typeof flags>["flags"]): readonly Action[] {
 /** Carries out the action and returns the lines to print. */
 async function act(api: Api, action: Action, query: QueryParameters): Promise<readonly string[]> {
   if (!("key" in action)) {
-    const answer = await api.getJson(path, query);
-    const pools = Array.isArray(answer) ? answer : [];
-    return pools.flatMap((pool: ExactJson) =>
-      isObject(pool) ? poolLines(pool, action.kind === "list" ? "Keys" : "PrimaryKeys") : [],
-    );
+    const pools = listOf(await api.getJson(path, query));
+    return pools.flatMap((pool) => poolLines(pool, action.kind === "list" ? "Keys" : "PrimaryKeys"));
   }
   await api.request({ method: methods[action.kind], path, query, body: utf8(JSON.stringify({ Key: action.key })) });
   return [];
 }
 
-function poolLines(pool: { readonly [field: string]: ExactJson }, keys: "Keys" | "PrimaryKeys"): readonly string[] {
+function poolLines(pool: Fields, keys: "Keys" | "PrimaryKeys"): readonly string[] {
   const segment = pool["Segment"] ?? "";
   const name = (pool["WAN"] === true ? "WAN" : `${pool["Datacenter"]} (LAN)`) + (segment === "" ? "" : ` [${segment}]`);
-  const said = entriesOf(pool["Messages"]).map(([member, message]) => `  ===> ${member}: ${message}`);
-  const held = entriesOf(pool[keys]).map(([key, count]) => `  ${key} [${count}/${pool["NumNodes"]}]`);
+  const said = Object.entries(fieldsOf(pool["Messages"])).map(([member, message]) => `  ===> ${member}: ${message}`);
+  const held = Object.entries(fieldsOf(pool[keys])).map(([key, count]) => `  ${key} [${count}/${pool["NumNodes"]}]`);
   return ["", `${name}:`, ...said, ...held];
-}
-
-function entriesOf(map: ExactJson | undefined): readonly (readonly [string, ExactJson])[] {
-  return isObject(map) ? Object.entries(map) : [];
 }

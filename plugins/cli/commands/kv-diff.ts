@@ -1,12 +1,10 @@
 /** `consul kv diff`: compares two versions of a key. */
-import { FILE_HEADERS_ONLY, createTwoFilesPatch } from "diff";
+import { createTwoFilesPatch, FILE_HEADERS_ONLY } from "diff";
 import { equalBytes, strictText } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { findVersion, type KvVersion, readVersions } from "../api/kv-history.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, keyArgument, say } from "../command.ts";
-
-const flags = allSharedFlags;
+import { CommandError, defineCommand, keyArgument, say } from "../command.ts";
 
 export const command = defineCommand({
   usage: "consul kv diff [options] KEY [FROM [TO]]",
@@ -17,25 +15,23 @@ FROM the one before that. "consul kv history" lists the versions.`,
     { purpose: "See the last change", line: "consul kv diff redis/config" },
     { purpose: "Compare two versions", line: "consul kv diff redis/config 418 502" },
   ],
-  flags,
+  flags: allSharedFlags,
   flagsAnywhere: true,
-  run,
+  async run(call) {
+    const { context, args } = call;
+    if (args.length > 3) throw new CommandError(`Too many arguments (expected at most 3, got ${args.length})`);
+    const versions = await readVersions(await openApi(call), keyArgument(args.slice(0, 1)));
+    const [from = versions[1], to = versions[0]] = args.slice(1).map((wanted) => findVersion(versions, wanted));
+    if (from === undefined) throw new CommandError(`Error! ${to.key} has only one version: ${to.modifyIndex}`);
+    if (from.flags !== to.flags) say(context, `Flags: ${from.flags} -> ${to.flags}`);
+    if (from.session !== to.session) say(context, `Session: ${from.session || "-"} -> ${to.session || "-"}`);
+    if (!equalBytes(from.value, to.value) || from.isDeletion !== to.isDeletion) context.host.stdout(difference(from, to));
+    return 0;
+  },
 });
 
 /** The time for a diff grows with the square of the lines that differ. */
 const differingLinesMax = 5000;
-
-async function run(call: Call<typeof flags>): Promise<number> {
-  const { context, args } = call;
-  if (args.length > 3) throw new CommandError(`Too many arguments (expected at most 3, got ${args.length})`);
-  const versions = await readVersions(await openApi(call), keyArgument(args.slice(0, 1)));
-  const [from = versions[1], to = versions[0]] = args.slice(1).map((wanted) => findVersion(versions, wanted));
-  if (from === undefined) throw new CommandError(`Error! ${to.key} has only one version: ${to.modifyIndex}`);
-  if (from.flags !== to.flags) say(context, `Flags: ${from.flags} -> ${to.flags}`);
-  if (from.session !== to.session) say(context, `Session: ${from.session || "-"} -> ${to.session || "-"}`);
-  if (!equalBytes(from.value, to.value) || from.isDeletion !== to.isDeletion) context.host.stdout(difference(from, to));
-  return 0;
-}
 
 function difference(from: KvVersion, to: KvVersion): string {
   const [before, after] = [strictText(from.value), strictText(to.value)];

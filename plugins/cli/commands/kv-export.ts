@@ -2,11 +2,9 @@
 import { toBase64 } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { type Call, defineCommand, keyArgument, orFail, say, withoutLeadingSlash } from "../command.ts";
+import { defineCommand, keyArgument, orFail, say, withoutLeadingSlash } from "../command.ts";
 import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
 import { readPairs } from "../api/kv.ts";
-
-const flags = { ...allSharedFlags } as const;
 
 export const command = defineCommand({
   usage: "consul kv export [options] [PREFIX]",
@@ -17,16 +15,14 @@ PREFIX all of them. Sessions and indexes are not part of it.`,
     { purpose: "Save a tree", line: "consul kv export redis/ > redis.json" },
     { purpose: "Copy everything to another cluster", line: "consul kv export | consul kv import -http-addr=10.0.0.9:8500 -" },
   ],
-  flags,
-  run,
+  flags: allSharedFlags,
+  async run(call) {
+    const { context, args } = call;
+    const prefix = withoutLeadingSlash(keyArgument(args));
+    const api = await openApi(call);
+    const pairs = await orFail("Error querying Consul agent", readPairs(api, prefix, { recurse: "" }));
+    const entries = pairs.map((pair) => ({ key: pair.key, flags: pair.flags, value: toBase64(pair.value) }));
+    say(context, indentJson(jsonInOrder(entries), "\t"));
+    return 0;
+  },
 });
-
-async function run(call: Call<typeof flags>): Promise<number> {
-  const { context, args } = call;
-  const prefix = withoutLeadingSlash(keyArgument(args));
-  const api = await openApi(call);
-  const pairs = await orFail("Error querying Consul agent", readPairs(api, prefix, { recurse: "" }));
-  const entries = pairs.map((pair) => ({ key: pair.key, flags: pair.flags, value: toBase64(pair.value) }));
-  say(context, indentJson(jsonInOrder(entries), "\t"));
-  return 0;
-}

@@ -2,22 +2,10 @@
 import { type Bytes, concat, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import { type Api, ApiError, openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, keyArgument, orFail, say, withoutLeadingSlash } from "../command.ts";
+import { CommandError, defineCommand, keyArgument, orFail, say, withoutLeadingSlash } from "../command.ts";
 import { type KvPair, readKeys, readPairs } from "../api/kv.ts";
 import { record } from "../table.ts";
-
-const flags = {
-  base64: { kind: "bool", initial: false, help: "Print values in base64." },
-  detailed: { kind: "bool", initial: false, help: "Print everything known of each pair: indexes, flags, session." },
-  keys: { kind: "bool", initial: false, help: "Print the names below the prefix, not the values." },
-  recurse: { kind: "bool", initial: false, help: "Print every pair whose key starts with the argument." },
-  separator: {
-    kind: "string",
-    initial: "/",
-    help: 'With -keys: cut names after the first of these beyond the prefix. "" lists all of them.',
-  },
-  ...allSharedFlags,
-} as const;
+import { switchFlag } from "../flags.ts";
 
 export const command = defineCommand({
   usage: "consul kv get [options] [KEY_OR_PREFIX]",
@@ -32,38 +20,47 @@ beyond the prefix are shown once, cut after it.`,
     { purpose: "List a tree", line: "consul kv get -recurse redis" },
     { purpose: "List names, one level", line: "consul kv get -keys redis/" },
   ],
-  flags,
-  run,
+  flags: {
+    base64: switchFlag("Print values in base64."),
+    detailed: switchFlag("Print everything known of each pair: indexes, flags, session."),
+    keys: switchFlag("Print the names below the prefix, not the values."),
+    recurse: switchFlag("Print every pair whose key starts with the argument."),
+    separator: {
+      kind: "string",
+      initial: "/",
+      help: 'With -keys: cut names after the first of these beyond the prefix. "" lists all of them.',
+    },
+    ...allSharedFlags,
+  },
+  async run(call) {
+    const { context, flags, args } = call;
+    const given = keyArgument(args);
+    const key = withoutLeadingSlash(given);
+    if (given === "" && !flags.recurse && !flags.keys) throw new CommandError("Error! Missing KEY argument");
+    const api = await openApi(call);
+
+    if (flags.keys) {
+      for (const name of await orFail("Error querying Consul agent", readKeys(api, key, flags.separator))) say(context, name);
+      return 0;
+    }
+    const reading = flags.recurse ? readPairs(api, key, { recurse: "" }) : readOne(api, given);
+    const pairs = await orFail("Error querying Consul agent", reading);
+    const shown = (value: Bytes): Bytes => (flags.base64 ? utf8(toBase64(value)) : value);
+    if (flags.recurse) {
+      pairs.forEach((pair, at) => {
+        // Values may be binary data, so their bytes are written unchanged.
+        if (flags.detailed)
+          context.host.stdout(concat([details(pair, shown(pair.value)), utf8(at < pairs.length - 1 ? "\n\n" : "\n")]));
+        else context.host.stdout(concat([utf8(`${pair.key}:`), shown(pair.value), utf8("\n")]));
+      });
+      return 0;
+    }
+    const pair = pairs[0];
+    if (pair === undefined) throw new CommandError(`Error! No key exists at: ${key || given}`);
+    context.host.stdout(concat([flags.detailed ? details(pair, shown(pair.value)) : shown(pair.value), utf8("\n")]));
+    return 0;
+  },
 });
-
-async function run(call: Call<typeof flags>): Promise<number> {
-  const { context, flags, args } = call;
-  const given = keyArgument(args);
-  const key = withoutLeadingSlash(given);
-  if (given === "" && !flags.recurse && !flags.keys) throw new CommandError("Error! Missing KEY argument");
-  const api = await openApi(call);
-
-  if (flags.keys) {
-    for (const name of await orFail("Error querying Consul agent", readKeys(api, key, flags.separator))) say(context, name);
-    return 0;
-  }
-  const reading = flags.recurse ? readPairs(api, key, { recurse: "" }) : readOne(api, given);
-  const pairs = await orFail("Error querying Consul agent", reading);
-  const shown = (value: Bytes): Bytes => (flags.base64 ? utf8(toBase64(value)) : value);
-  if (flags.recurse) {
-    pairs.forEach((pair, at) => {
-      // Values may be binary data, so their bytes are written unchanged.
-      if (flags.detailed)
-        context.host.stdout(concat([details(pair, shown(pair.value)), utf8(at < pairs.length - 1 ? "\n\n" : "\n")]));
-      else context.host.stdout(concat([utf8(`${pair.key}:`), shown(pair.value), utf8("\n")]));
-    });
-    return 0;
-  }
-  const pair = pairs[0];
-  if (pair === undefined) throw new CommandError(`Error! No key exists at: ${key || given}`);
-  context.host.stdout(concat([flags.detailed ? details(pair, shown(pair.value)) : shown(pair.value), utf8("\n")]));
-  return 0;
-}
 
 /**
  * A key may really begin with a slash, and Consul's command drops it. If both keys exist, neither

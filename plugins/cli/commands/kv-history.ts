@@ -7,16 +7,13 @@ import { findVersion, type KvVersion, readVersions } from "../api/kv-history.ts"
 import { allSharedFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, keyArgument, orFail, say } from "../command.ts";
 import { table } from "../table.ts";
+import { switchFlag } from "../flags.ts";
 
 const flags = {
-  all: { kind: "bool", initial: false, help: "With -enable or -disable: all keys, instead of a prefix." },
-  disable: {
-    kind: "bool",
-    initial: false,
-    help: "Switch the history off for the given prefix, and delete its earlier versions.",
-  },
-  enable: { kind: "bool", initial: false, help: "Switch the history on for the given prefix." },
-  prefixes: { kind: "bool", initial: false, help: "List the prefixes for which the history is switched on or off." },
+  all: switchFlag("With -enable or -disable: all keys, instead of a prefix."),
+  disable: switchFlag("Switch the history off for the given prefix, and delete its earlier versions."),
+  enable: switchFlag("Switch the history on for the given prefix."),
+  prefixes: switchFlag("List the prefixes for which the history is switched on or off."),
   format: { kind: "string", initial: "pretty", help: "The form of the output: pretty or json." },
   version: { kind: "uint", initial: 0n, help: "Print the whole value of this version." },
   ...allSharedFlags,

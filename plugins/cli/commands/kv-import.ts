@@ -3,16 +3,12 @@ import { type Bytes, fromBase64, text } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, say } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
-import { type DecodedFields, decode, pointer, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
+import { decode, type DecodedFields, pointer, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
 import { JsonError, parseLiteralJson } from "../../../core/go/json.ts";
 import { writePair } from "../api/kv.ts";
-
-const flags = {
-  prefix: { kind: "string", initial: "", help: "Write the keys below this folder." },
-  ...allSharedFlags,
-} as const;
+import { textFlag } from "../flags.ts";
 
 export const command = defineCommand({
   usage: "consul kv import [options] DATA",
@@ -26,8 +22,32 @@ DATA is the JSON itself, @path for a file's content, or - for standard input.`,
     { purpose: "Restore it in another place", line: "consul kv import -prefix=copy/ @redis.json" },
     { purpose: "Read from another command", line: "cat redis.json | consul kv import -" },
   ],
-  flags,
-  run,
+  flags: {
+    prefix: textFlag("Write the keys below this folder."),
+    ...allSharedFlags,
+  },
+  async run(call) {
+    const { context, args } = call;
+    const argument = args[0];
+    if (argument === undefined) throw new CommandError("Error! Missing DATA argument");
+    if (args.length > 1) throw new CommandError(`Error! Too many arguments (expected 1, got ${args.length})`);
+    if (argument === "") throw new CommandError("Error! Empty DATA argument");
+    const entries = readEntries(await readDataArgument(context, argument));
+
+    const api = await openApi(call);
+    for (const entry of entries) {
+      const key = below(call.flags.prefix, entry.key);
+      const decoded = fromBase64(entry.value);
+      if (!("bytes" in decoded))
+        throw new CommandError(
+          `Error base 64 decoding value for key ${entry.key}: illegal base64 data at input byte ${decoded.badAt}`,
+        );
+      const query = entry.flags === "0" ? {} : { flags: entry.flags };
+      await orFail(`Error! Failed writing data for key ${key}`, writePair(api, key, decoded.bytes, query));
+      say(context, `Imported: ${key}`);
+    }
+    return 0;
+  },
 });
 
 const entriesType = slice(pointer(struct("impexp.Entry", { key: string, flags: uint64, value: string })), "[]*impexp.Entry");
@@ -37,29 +57,6 @@ interface Entry {
   /** Decimal, of all 64 bits. */
   readonly flags: string;
   readonly value: string;
-}
-
-async function run(call: Call<typeof flags>): Promise<number> {
-  const { context, args } = call;
-  const argument = args[0];
-  if (argument === undefined) throw new CommandError("Error! Missing DATA argument");
-  if (args.length > 1) throw new CommandError(`Error! Too many arguments (expected 1, got ${args.length})`);
-  if (argument === "") throw new CommandError("Error! Empty DATA argument");
-  const entries = readEntries(await readDataArgument(context, argument));
-
-  const api = await openApi(call);
-  for (const entry of entries) {
-    const key = below(call.flags.prefix, entry.key);
-    const decoded = fromBase64(entry.value);
-    if (!("bytes" in decoded))
-      throw new CommandError(
-        `Error base 64 decoding value for key ${entry.key}: illegal base64 data at input byte ${decoded.badAt}`,
-      );
-    const query = entry.flags === "0" ? {} : { flags: entry.flags };
-    await orFail(`Error! Failed writing data for key ${key}`, writePair(api, key, decoded.bytes, query));
-    say(context, `Imported: ${key}`);
-  }
-  return 0;
 }
 
 /** The prefix may end with the slash that separates it. The key stays whole: "/b" is not "b". */

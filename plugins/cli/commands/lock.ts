@@ -17,25 +17,22 @@ import type { Lockable } from "../lock/contest.ts";
 import { Lock } from "../lock/lock.ts";
 import { createLockSession, type LockSession } from "../lock/session.ts";
 import { Semaphore } from "../lock/semaphore.ts";
+import { switchFlag, textFlag } from "../flags.ts";
 
 const flags = {
-  "child-exit-code": {
-    kind: "bool",
-    initial: false,
-    help: "Exit with 2 when the child failed; otherwise that is not looked at.",
-  },
+  "child-exit-code": switchFlag("Exit with 2 when the child failed; otherwise that is not looked at."),
   "monitor-retry": {
     kind: "int",
     initial: 3,
     help: "How often, a second apart, an agent that fails is asked again whether the lock is still held. 0: the first failure loses it.",
   },
   n: { kind: "int", initial: 1, help: "How many may hold it at a time. More than 1 makes it a semaphore." },
-  name: { kind: "string", initial: "", help: "Name of the session. Default: made from the child and the prefix." },
-  "pass-stdin": { kind: "bool", initial: false, help: "Give the child our standard input." },
+  name: textFlag("Name of the session. Default: made from the child and the prefix."),
+  "pass-stdin": switchFlag("Give the child our standard input."),
   shell: { kind: "bool", initial: true, help: "Run the child by a shell ($SHELL, or /bin/sh), so that it may be a pipeline." },
   timeout: { kind: "duration", initial: 0, help: "Give up when it is not held after so long. Default: wait forever." },
   try: { kind: "duration", initial: 0, help: "The old name of -timeout, which wins." },
-  verbose: { kind: "bool", initial: false, help: "Tell each step." },
+  verbose: switchFlag("Tell each step."),
   ...clientAndServerFlags,
 } as const;
 

@@ -1,6 +1,5 @@
 /** `consul login`: exchanges the credentials of another system for a token. */
 import { text, toHex, utf8 } from "../../../core/types/bytes.ts";
-import { textFlag, textOf } from "../acl/acl.ts";
 import { send } from "../acl/records.ts";
 import { demandFlags } from "../acl/verbs.ts";
 import { Api } from "../api/api.ts";
@@ -9,6 +8,8 @@ import { clientSettings } from "../client-settings.ts";
 import { CommandError, defineCommand, orFail, refuseArguments } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { isStream } from "../output-path.ts";
+import { textFlag } from "../flags.ts";
+import { textOf } from "../api/fields.ts";
 
 export const command = defineCommand({
   usage: "consul login [options]",

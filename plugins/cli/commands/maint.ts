@@ -4,25 +4,12 @@
  */
 import { goQuote } from "../../../core/go/text.ts";
 import { type Api, openApi } from "../api/api.ts";
-import { agentPath, field, nodeFlag, orExplain } from "../api/repair.ts";
+import { agentPath, nodeFlag, orExplain } from "../api/repair.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, say } from "../command.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
-
-const flags = {
-  disable: { kind: "bool", initial: false, help: "End maintenance." },
-  enable: { kind: "bool", initial: false, help: "Begin maintenance." },
-  reason: { kind: "string", initial: "", placeholder: "text", help: "With -enable: shown to whoever wonders why." },
-  service: {
-    kind: "string",
-    initial: "",
-    placeholder: "id",
-    help: "This service of the agent, by ID, instead of the whole node.",
-  },
-  ...nodeFlag,
-  ...clientFlags,
-  datacenter: clientAndServerFlags.datacenter,
-} as const;
+import { switchFlag, textFlag } from "../flags.ts";
+import { field, fieldsOf } from "../api/fields.ts";
 
 export const command = defineCommand({
   usage: "consul maint [options]",
@@ -36,38 +23,44 @@ restart of the agent. Without options, lists what is in maintenance here.`,
     { purpose: "See what is in maintenance", line: "consul maint" },
     { purpose: "Put the node back", line: "consul maint -disable" },
   ],
-  flags,
-  run,
-});
+  flags: {
+    disable: switchFlag("End maintenance."),
+    enable: switchFlag("Begin maintenance."),
+    reason: textFlag("With -enable: shown to whoever wonders why.", "text"),
+    service: textFlag("This service of the agent, by ID, instead of the whole node.", "id"),
+    ...nodeFlag,
+    ...clientFlags,
+    datacenter: clientAndServerFlags.datacenter,
+  },
+  async run(call) {
+    const { context, flags } = call;
+    if (flags.enable && flags.disable) throw new CommandError("Only one of -enable or -disable may be provided");
+    if (!flags.enable && flags.reason !== "") throw new CommandError("Reason may only be provided with -enable");
+    if (!flags.enable && !flags.disable && flags.service !== "")
+      throw new CommandError("Service requires either -enable or -disable");
+    if (flags.datacenter !== "" && flags.node === "") throw new CommandError("Datacenter may only be provided with -node");
+    const api = await openApi(call);
 
-async function run(call: Call<typeof flags>): Promise<number> {
-  const { context, flags } = call;
-  if (flags.enable && flags.disable) throw new CommandError("Only one of -enable or -disable may be provided");
-  if (!flags.enable && flags.reason !== "") throw new CommandError("Reason may only be provided with -enable");
-  if (!flags.enable && !flags.disable && flags.service !== "")
-    throw new CommandError("Service requires either -enable or -disable");
-  if (flags.datacenter !== "" && flags.node === "") throw new CommandError("Datacenter may only be provided with -node");
-  const api = await openApi(call);
-
-  if (!flags.enable && !flags.disable) {
-    for (const line of await orFail("Error querying Consul agent", listed(api, flags.node))) say(context, line);
+    if (!flags.enable && !flags.disable) {
+      for (const line of await orFail("Error querying Consul agent", listed(api, flags.node))) say(context, line);
+      return 0;
+    }
+    const doing = flags.enable ? "enabling" : "disabling";
+    const query = { enable: String(flags.enable), ...(flags.enable && { reason: flags.reason }) };
+    const done = flags.enable ? "enabled" : "disabled";
+    if (flags.service !== "") {
+      await orExplain(
+        `Error ${doing} service maintenance`,
+        api.put(agentPath(flags.node, `service/maintenance/${flags.service}`), query),
+      );
+      say(context, `Service maintenance is now ${done} for ${goQuote(flags.service)}`);
+    } else {
+      await orExplain(`Error ${doing} node maintenance`, api.put(agentPath(flags.node, "maintenance"), query));
+      say(context, `Node maintenance is now ${done}`);
+    }
     return 0;
-  }
-  const doing = flags.enable ? "enabling" : "disabling";
-  const query = { enable: String(flags.enable), ...(flags.enable && { reason: flags.reason }) };
-  const done = flags.enable ? "enabled" : "disabled";
-  if (flags.service !== "") {
-    await orExplain(
-      `Error ${doing} service maintenance`,
-      api.put(agentPath(flags.node, `service/maintenance/${flags.service}`), query),
-    );
-    say(context, `Service maintenance is now ${done} for ${goQuote(flags.service)}`);
-  } else {
-    await orExplain(`Error ${doing} node maintenance`, api.put(agentPath(flags.node, "maintenance"), query));
-    say(context, `Node maintenance is now ${done}`);
-  }
-  return 0;
-}
+  },
+});
 
 /** The local agent speaks for itself, and the catalog for the others. */
 async function listed(api: Api, node: string): Promise<readonly string[]> {
@@ -77,10 +70,7 @@ async function listed(api: Api, node: string): Promise<readonly string[]> {
   }
   const self = await api.getJson("/v1/agent/self");
   const checks = await api.getJson("/v1/agent/checks");
-  return inMaintenance(
-    field(isObject(self) ? self["Config"] : undefined, "NodeName"),
-    isObject(checks) ? Object.entries(checks) : [],
-  );
+  return inMaintenance(field(isObject(self) ? self["Config"] : undefined, "NodeName"), Object.entries(fieldsOf(checks)));
 }
 
 function inMaintenance(node: string, checks: (readonly [id: string, check: ExactJson])[]): readonly string[] {

@@ -8,22 +8,17 @@ import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { compileRegex } from "../../../core/go/regexp.ts";
 import { table } from "../table.ts";
 import { evidenceTable } from "../evidence-table.ts";
+import { switchFlag, textFlag } from "../flags.ts";
+import { fieldsOf } from "../api/fields.ts";
 
 const flags = {
-  detailed: { kind: "bool", initial: false, help: "Print all tags of each member instead of the columns made from them." },
-  evidence: {
-    kind: "bool",
-    initial: false,
-    help: "Who accused which member of having failed, on what grounds, and what came of it, as this agent heard it. Not in Consul.",
-  },
-  filter: {
-    kind: "string",
-    initial: "",
-    placeholder: "expression",
-    help: "Only members that match, for example 'Tags.role == \"consul\"'.",
-  },
+  detailed: switchFlag("Print all tags of each member instead of the columns made from them."),
+  evidence: switchFlag(
+    "Who accused which member of having failed, on what grounds, and what came of it, as this agent heard it. Not in Consul.",
+  ),
+  filter: textFlag("Only members that match, for example 'Tags.role == \"consul\"'.", "expression"),
   format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "A table, or JSON as in the HTTP API." },
-  node: { kind: "string", initial: "", placeholder: "name", help: "Of -evidence: about one member only." },
+  node: textFlag("Of -evidence: about one member only.", "name"),
   segment: {
     kind: "string",
     initial: "_all",
@@ -36,7 +31,7 @@ const flags = {
     placeholder: "regexp",
     help: "Only members whose status matches: alive, leaving, left or failed.",
   },
-  wan: { kind: "bool", initial: false, help: "The pool of servers of all datacenters, asked of a server." },
+  wan: switchFlag("The pool of servers of all datacenters, asked of a server."),
   ...clientFlags,
 } as const;
 
@@ -106,7 +101,7 @@ async function evidence(call: Call<typeof flags>, api: Api): Promise<number> {
 }
 
 function rowOf(json: ExactJson): Row {
-  const member = isObject(json) ? json : {};
+  const member = fieldsOf(json);
   const tags: Record<string, string> = {};
   if (isObject(member["Tags"])) for (const [key, value] of Object.entries(member["Tags"])) tags[key] = String(value);
   if ((tags["segment"] ?? "") === "") tags["segment"] = tags["role"] === "consul" ? "<all>" : "<default>";

@@ -1,23 +1,43 @@
 /** `consul operator usage instances`: counts services and their instances. */
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
 import { openOperatorApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, orFail, refuseArguments, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, refuseArguments, say } from "../command.ts";
 import { record } from "../table.ts";
-
-const flags = {
-  "all-datacenters": { kind: "bool", initial: false, help: "Count in all known datacenters." },
-  billable: { kind: "bool", initial: false, help: "Only count instances outside the mesh, without Consul's own." },
-  connect: { kind: "bool", initial: false, help: "Only count instances of the mesh." },
-  ...clientAndServerFlags,
-} as const;
+import { switchFlag } from "../flags.ts";
+import { fieldsOf } from "../api/fields.ts";
 
 export const command = defineCommand({
   usage: "consul operator usage instances [options]",
   description: "Counts the services of a datacenter and their instances.",
   examples: [{ purpose: "Count everywhere", line: "consul operator usage instances -all-datacenters" }],
-  flags,
-  run,
+  flags: {
+    "all-datacenters": switchFlag("Count in all known datacenters."),
+    billable: switchFlag("Only count instances outside the mesh, without Consul's own."),
+    connect: switchFlag("Only count instances of the mesh."),
+    ...clientAndServerFlags,
+  },
+  async run(call) {
+    const { context, flags } = call;
+    refuseArguments(call.args);
+    if (flags.billable && flags.connect) throw new CommandError("Cannot specify both -billable and -connect flags");
+    const everywhere = flags["all-datacenters"];
+    const api = await openOperatorApi(call);
+    const query = everywhere ? { global: "" } : {};
+    const answer = await orFail("Error fetching usage information", api.getJson("/v1/operator/usage", query));
+    const usages = usagesOf(answer);
+    if (!flags.connect) {
+      say(context, `Billable Service Instances Total: ${sum(usages.map(({ billable }) => billable))}`);
+      for (const { datacenter, billable } of usages) say(context, `${datacenter} Billable Service Instances: ${billable}`);
+      say(context, "\nBillable Services");
+      say(context, `${billableTable(usages, everywhere)}\n`);
+    }
+    if (!flags.billable) {
+      say(context, "Connect Services");
+      say(context, meshTable(usages, everywhere));
+    }
+    return 0;
+  },
 });
 
 /** The counts of one datacenter. */
@@ -28,33 +48,11 @@ interface Usage {
   readonly mesh: readonly (readonly [kind: string, instances: number])[];
 }
 
-async function run(call: Call<typeof flags>): Promise<number> {
-  const { context, flags } = call;
-  refuseArguments(call.args);
-  if (flags.billable && flags.connect) throw new CommandError("Cannot specify both -billable and -connect flags");
-  const everywhere = flags["all-datacenters"];
-  const api = await openOperatorApi(call);
-  const query = everywhere ? { global: "" } : {};
-  const answer = await orFail("Error fetching usage information", api.getJson("/v1/operator/usage", query));
-  const usages = usagesOf(answer);
-  if (!flags.connect) {
-    say(context, `Billable Service Instances Total: ${sum(usages.map(({ billable }) => billable))}`);
-    for (const { datacenter, billable } of usages) say(context, `${datacenter} Billable Service Instances: ${billable}`);
-    say(context, "\nBillable Services");
-    say(context, `${billableTable(usages, everywhere)}\n`);
-  }
-  if (!flags.billable) {
-    say(context, "Connect Services");
-    say(context, meshTable(usages, everywhere));
-  }
-  return 0;
-}
-
 function usagesOf(answer: ExactJson): readonly Usage[] {
-  const all = isObject(answer) && isObject(answer["Usage"]) ? Object.entries(answer["Usage"]) : [];
+  const all = Object.entries(fieldsOf(fieldsOf(answer)["Usage"]));
   return all.map(([datacenter, given]) => {
-    const usage = isObject(given) ? given : {};
-    const mesh = isObject(usage["ConnectServiceInstances"]) ? Object.entries(usage["ConnectServiceInstances"]) : [];
+    const usage = fieldsOf(given);
+    const mesh = Object.entries(fieldsOf(usage["ConnectServiceInstances"]));
     return {
       datacenter,
       services: Number(usage["Services"] ?? 0),

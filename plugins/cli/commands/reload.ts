@@ -1,9 +1,7 @@
 /** `consul reload`: makes the agent read its configuration again. */
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { type Call, defineCommand, orFail, say } from "../command.ts";
-
-const flags = { ...clientFlags } as const;
+import { defineCommand, orFail, say } from "../command.ts";
 
 export const command = defineCommand({
   usage: "consul reload [options]",
@@ -11,13 +9,11 @@ export const command = defineCommand({
 Makes the agent read its configuration files again, as the signal SIGHUP does: services, checks, log level and everything
 else that may change while it runs. Errors are in the agent's log.`,
   examples: [{ purpose: "Apply a changed service definition", line: "consul reload" }],
-  flags,
-  run,
+  flags: clientFlags,
+  async run(call) {
+    const api = await openApi(call);
+    await orFail("Error reloading", api.put("/v1/agent/reload"));
+    say(call.context, "Configuration reload triggered");
+    return 0;
+  },
 });
-
-async function run(call: Call<typeof flags>): Promise<number> {
-  const api = await openApi(call);
-  await orFail("Error reloading", api.put("/v1/agent/reload"));
-  say(call.context, "Configuration reload triggered");
-  return 0;
-}

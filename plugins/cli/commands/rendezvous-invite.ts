@@ -6,24 +6,15 @@ import { createCode, sealDeposit } from "../../../core/acl/join-code-exchange.ts
 import type { JoinCodeTerms, ListedJoinCode } from "../../../core/catalog/model/join-code-records.ts";
 import { fromBase64, text } from "../../../core/types/bytes.ts";
 import { type Call, CommandError, defineCommand, refuseArguments } from "../command.ts";
-import { type JoinCodeIssuer, inviteFlags, runInvite } from "../join-codes.ts";
+import { inviteFlags, type JoinCodeIssuer, runInvite } from "../join-codes.ts";
 import { adminFlags, askAsAdmin } from "../rendezvous/admin.ts";
 import { adminFile, dataDirectoryOf } from "../rendezvous/rendezvous.ts";
+import { textFlag } from "../flags.ts";
 
 const flags = {
   datacenter: { kind: "string", initial: "dc1", help: "The datacenter that the agents join." },
-  encrypt: {
-    kind: "string",
-    initial: "",
-    placeholder: "key",
-    help: "The cluster's gossip key. The rendezvous server cannot read it.",
-  },
-  url: {
-    kind: "string",
-    initial: "",
-    placeholder: "url",
-    help: "The rendezvous server as the agents reach it. Default: -endpoint, or the address of the running host.",
-  },
+  encrypt: textFlag("The cluster's gossip key. The rendezvous server cannot read it.", "key"),
+  url: textFlag("The rendezvous server as the agents reach it. Default: -endpoint, or the address of the running host.", "url"),
   ...inviteFlags,
   ...adminFlags,
 } as const;

@@ -1,6 +1,6 @@
 /** `consul rendezvous`: hosts the rendezvous server at which agents find each other. */
 import { expandIp } from "../../../core/config/addresses/addresses.ts";
-import { inNetworks, parseUnmappedIp, parseNetwork } from "../../../core/go/ip.ts";
+import { inNetworks, parseNetwork, parseUnmappedIp } from "../../../core/go/ip.ts";
 import { type Address, formatAddress, type HttpListener, type HttpServeOptions } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
@@ -8,14 +8,15 @@ import type { Millis } from "../../../core/types/ids.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
 import { adminFile, adminTokenVariable, dataDirectoryFlag, dataDirectoryOf, withRendezvous } from "../rendezvous/rendezvous.ts";
+import { listFlag, textFlag } from "../flags.ts";
 
 const flags = {
   "data-dir": dataDirectoryFlag,
   bind: { kind: "string", initial: "0.0.0.0", placeholder: "address", help: "IP address to listen on, or an address template." },
   port: { kind: "int", initial: 7223, help: "Port to listen on. 0 picks a free one." },
-  "cert-file": { kind: "string", initial: "", placeholder: "path", help: "Certificate chain in PEM, to serve HTTPS." },
-  "key-file": { kind: "string", initial: "", placeholder: "path", help: "The certificate's private key in PEM." },
-  "trusted-proxy": { kind: "list", placeholder: "cidr", help: "Network of a proxy whose X-Forwarded-For names the client." },
+  "cert-file": textFlag("Certificate chain in PEM, to serve HTTPS.", "path"),
+  "key-file": textFlag("The certificate's private key in PEM.", "path"),
+  "trusted-proxy": listFlag("Network of a proxy whose X-Forwarded-For names the client.", "cidr"),
   lease: { kind: "duration", initial: 90_000, help: "How long an agent stays listed after its last sign of life." },
 } as const;
 

@@ -3,17 +3,10 @@ import { distance } from "../../../core/catalog/apply/coordinates.ts";
 import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, say } from "../command.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
-
-const flags = {
-  wan: {
-    kind: "bool",
-    initial: false,
-    help: "Compare servers of any two datacenters. Names are then node.datacenter.",
-  },
-  ...clientFlags,
-} as const;
+import { switchFlag } from "../flags.ts";
+import { fieldsOf, listOf } from "../api/fields.ts";
 
 export const command = defineCommand({
   usage: "consul rtt [options] node1 [node2]",
@@ -24,30 +17,31 @@ from the gossip they exchange anyway. Without node2, the node of the agent that 
     { purpose: "Between two machines", line: "consul rtt web-1 db-1" },
     { purpose: "Between servers of two datacenters", line: "consul rtt -wan server-1.dc1 server-1.dc2" },
   ],
-  flags,
-  run,
+  flags: {
+    wan: switchFlag("Compare servers of any two datacenters. Names are then node.datacenter."),
+    ...clientFlags,
+  },
+  async run(call) {
+    const { context, args, flags } = call;
+    const [first, given, ...rest] = args;
+    if (first === undefined || rest.length > 0)
+      throw new CommandError('One or two node names must be specified\n\nRun "consul rtt -h" for its options and examples.');
+    const api = await openApi(call);
+    const second = given ?? (await orFail("Unable to look up agent info", ownName(api, flags.wan)));
+    const [from, to] = await (flags.wan ? wanCoordinates : lanCoordinates)(api, first, second);
+    for (const [coordinate, name] of [
+      [from, first],
+      [to, second],
+    ] as const)
+      if (coordinate === undefined) throw new CommandError(`Could not find a coordinate for node ${JSON.stringify(name)}`);
+    const seconds = distance(from, to);
+    if (!Number.isFinite(seconds)) throw new CommandError("The coordinates of the two nodes cannot be compared");
+    // Truncated to whole nanoseconds, because Go's durations are.
+    const millis = (Math.trunc(seconds * 1e9) / 1e6).toFixed(3);
+    say(context, `Estimated ${first} <-> ${second} rtt: ${millis} ms (using ${flags.wan ? "WAN" : "LAN"} coordinates)`);
+    return 0;
+  },
 });
-
-async function run(call: Call<typeof flags>): Promise<number> {
-  const { context, args, flags } = call;
-  const [first, given, ...rest] = args;
-  if (first === undefined || rest.length > 0)
-    throw new CommandError('One or two node names must be specified\n\nRun "consul rtt -h" for its options and examples.');
-  const api = await openApi(call);
-  const second = given ?? (await orFail("Unable to look up agent info", ownName(api, flags.wan)));
-  const [from, to] = await (flags.wan ? wanCoordinates : lanCoordinates)(api, first, second);
-  for (const [coordinate, name] of [
-    [from, first],
-    [to, second],
-  ] as const)
-    if (coordinate === undefined) throw new CommandError(`Could not find a coordinate for node ${JSON.stringify(name)}`);
-  const seconds = distance(from, to);
-  if (!Number.isFinite(seconds)) throw new CommandError("The coordinates of the two nodes cannot be compared");
-  // Truncated to whole nanoseconds, because Go's durations are.
-  const millis = (Math.trunc(seconds * 1e9) / 1e6).toFixed(3);
-  say(context, `Estimated ${first} <-> ${second} rtt: ${millis} ms (using ${flags.wan ? "WAN" : "LAN"} coordinates)`);
-  return 0;
-}
 
 type Pair = readonly [from: Coordinate | undefined, to: Coordinate | undefined];
 
@@ -93,12 +87,8 @@ async function wanCoordinates(api: Api, first: string, second: string): Promise<
   return area === undefined ? [undefined, undefined] : [from.get(area), to.get(area)];
 }
 
-function listOf(json: ExactJson | undefined): readonly { readonly [key: string]: ExactJson }[] {
-  return Array.isArray(json) ? (json as readonly ExactJson[]).filter(isObject) : [];
-}
-
 function coordinateOf(entry: { readonly [key: string]: ExactJson }): Coordinate {
-  const coord = isObject(entry["Coord"]) ? entry["Coord"] : {};
+  const coord = fieldsOf(entry["Coord"]);
   const vec = Array.isArray(coord["Vec"]) ? (coord["Vec"] as readonly ExactJson[]).map(Number) : [];
   const number = (name: string): number => Number(coord[name] ?? 0);
   return { vec, error: number("Error"), adjustment: number("Adjustment"), height: number("Height") };

@@ -9,18 +9,8 @@ import {
   takenFile,
   validityOf,
 } from "../certificate-files.ts";
-import { type Call, CommandError, defineCommand } from "../command.ts";
-
-const flags = {
-  days: { kind: "int", initial: authorityDays, help: "Number of days that the CA is valid." },
-  domain: certificateFlags.domain,
-  "name-constraint": {
-    kind: "bool",
-    initial: false,
-    help: "Let the CA vouch only for names in -domain, and for localhost. Names cannot be added later.",
-  },
-  "additional-name-constraint": { kind: "list", placeholder: "name", help: "One more domain for -name-constraint." },
-} as const;
+import { CommandError, defineCommand } from "../command.ts";
+import { listFlag, switchFlag } from "../flags.ts";
 
 export const command = defineCommand({
   usage: "consul tls ca create [options]",
@@ -28,23 +18,26 @@ export const command = defineCommand({
 Writes DOMAIN-agent-ca.pem and DOMAIN-agent-ca-key.pem into the working directory. Every agent needs the first file. No agent
 needs the key: keep it in a safe place. Existing files are never replaced.`,
   examples: [{ purpose: "Make a CA", line: "consul tls ca create" }],
-  flags,
-  run,
+  flags: {
+    days: { kind: "int", initial: authorityDays, help: "Number of days that the CA is valid." },
+    domain: certificateFlags.domain,
+    "name-constraint": switchFlag("Let the CA vouch only for names in -domain, and for localhost. Names cannot be added later."),
+    "additional-name-constraint": listFlag("One more domain for -name-constraint.", "name"),
+  },
+  async run(call) {
+    const { context, flags } = call;
+    const { domain, "additional-name-constraint": additional } = flags;
+    demandDnsNames({ domain: [domain], "additional-name-constraint": additional });
+    const stem = `${domain}-agent-ca`;
+    const taken = await takenFile(context, stem);
+    if (taken !== undefined) throw new CommandError(`${taken} already exists.`);
+    const permittedDomains = flags["name-constraint"] ? [...additional, domain, "localhost"] : [];
+    const ports = { certificates: certificatesOf(context), crypto: context.crypto };
+    await saveCredential(
+      context,
+      stem,
+      await createAgentAuthority(ports, { ...validityOf(context, flags.days), permittedDomains }),
+    );
+    return 0;
+  },
 });
-
-async function run(call: Call<typeof flags>): Promise<number> {
-  const { context, flags } = call;
-  const { domain, "additional-name-constraint": additional } = flags;
-  demandDnsNames({ domain: [domain], "additional-name-constraint": additional });
-  const stem = `${domain}-agent-ca`;
-  const taken = await takenFile(context, stem);
-  if (taken !== undefined) throw new CommandError(`${taken} already exists.`);
-  const permittedDomains = flags["name-constraint"] ? [...additional, domain, "localhost"] : [];
-  const ports = { certificates: certificatesOf(context), crypto: context.crypto };
-  await saveCredential(
-    context,
-    stem,
-    await createAgentAuthority(ports, { ...validityOf(context, flags.days), permittedDomains }),
-  );
-  return 0;
-}

@@ -3,20 +3,9 @@ import { issueForRole } from "../../../core/connect/manual.ts";
 import { parseIp } from "../../../core/go/ip.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { certificateFlags, certificatesOf, demandDnsNames, saveCredential, takenFile, validityOf } from "../certificate-files.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, say } from "../command.ts";
 import type { CliContext } from "../context.ts";
-
-const flags = {
-  ...certificateFlags,
-  server: { kind: "bool", initial: false, help: "Make a certificate for a server." },
-  client: { kind: "bool", initial: false, help: "Make a certificate for a client agent." },
-  cli: { kind: "bool", initial: false, help: "Make a certificate for the command line." },
-  node: { kind: "string", initial: "", placeholder: "name", help: "With -server: add the name NODE.server.DC.DOMAIN." },
-  ca: { kind: "string", initial: "#DOMAIN#-agent-ca.pem", placeholder: "path", help: "Certificate of the CA." },
-  key: { kind: "string", initial: "#DOMAIN#-agent-ca-key.pem", placeholder: "path", help: "Private key of the CA." },
-  "additional-dnsname": { kind: "list", placeholder: "name", help: "One more DNS name, beside localhost." },
-  "additional-ipaddress": { kind: "list", placeholder: "address", help: "One more IP address, beside 127.0.0.1." },
-} as const;
+import { listFlag, switchFlag, textFlag } from "../flags.ts";
 
 const numbersMax = 10_000;
 const serverWarning = `==> WARNING: Server Certificates grants authority to become a
@@ -33,48 +22,56 @@ own, with an ECDSA or RSA key.`,
     { purpose: "Make a certificate for a server", line: "consul tls cert create -server -additional-ipaddress 10.0.0.1" },
     { purpose: "Make one for a client in another datacenter", line: "consul tls cert create -client -dc dc2" },
   ],
-  flags,
-  run,
-});
+  flags: {
+    ...certificateFlags,
+    server: switchFlag("Make a certificate for a server."),
+    client: switchFlag("Make a certificate for a client agent."),
+    cli: switchFlag("Make a certificate for the command line."),
+    node: textFlag("With -server: add the name NODE.server.DC.DOMAIN.", "name"),
+    ca: { kind: "string", initial: "#DOMAIN#-agent-ca.pem", placeholder: "path", help: "Certificate of the CA." },
+    key: { kind: "string", initial: "#DOMAIN#-agent-ca-key.pem", placeholder: "path", help: "Private key of the CA." },
+    "additional-dnsname": listFlag("One more DNS name, beside localhost.", "name"),
+    "additional-ipaddress": listFlag("One more IP address, beside 127.0.0.1.", "address"),
+  },
+  async run(call) {
+    const { context, flags } = call;
+    const { dc: datacenter, domain, node } = flags;
+    const [role, second] = (["server", "client", "cli"] as const).filter((name) => flags[name]);
+    if (role === undefined || second !== undefined) throw new CommandError("Please provide either -server, -client, or -cli");
+    if (node !== "" && role !== "server") throw new CommandError("-node requires -server");
+    const dnsNames = filled(flags["additional-dnsname"]);
+    const ipAddresses = filled(flags["additional-ipaddress"]);
+    demandDnsNames({
+      dc: [datacenter],
+      domain: [domain],
+      node: node === "*" ? [] : filled([node]),
+      "additional-dnsname": dnsNames,
+    });
+    for (const address of ipAddresses)
+      if (parseIp(address) === undefined) throw new CommandError(`-additional-ipaddress: "${address}" is not an IP address`);
+    const posing = role === "client" ? dnsNames.find((name) => coversServers(name, domain)) : undefined;
+    if (posing !== undefined)
+      throw new CommandError(
+        `-additional-dnsname: with "${posing}" a client could pose as a server. Leave it out, or use -server.`,
+      );
+    if (node !== "") dnsNames.push(`${node}.server.${datacenter}.${domain}`);
+    const fields = { role, datacenter, domain, dnsNames, ipAddresses, ...validityOf(context, flags.days) };
 
-async function run(call: Call<typeof flags>): Promise<number> {
-  const { context, flags } = call;
-  const { dc: datacenter, domain, node } = flags;
-  const [role, second] = (["server", "client", "cli"] as const).filter((name) => flags[name]);
-  if (role === undefined || second !== undefined) throw new CommandError("Please provide either -server, -client, or -cli");
-  if (node !== "" && role !== "server") throw new CommandError("-node requires -server");
-  const dnsNames = filled(flags["additional-dnsname"]);
-  const ipAddresses = filled(flags["additional-ipaddress"]);
-  demandDnsNames({
-    dc: [datacenter],
-    domain: [domain],
-    node: node === "*" ? [] : filled([node]),
-    "additional-dnsname": dnsNames,
-  });
-  for (const address of ipAddresses)
-    if (parseIp(address) === undefined) throw new CommandError(`-additional-ipaddress: "${address}" is not an IP address`);
-  const posing = role === "client" ? dnsNames.find((name) => coversServers(name, domain)) : undefined;
-  if (posing !== undefined)
-    throw new CommandError(
-      `-additional-dnsname: with "${posing}" a client could pose as a server. Leave it out, or use -server.`,
+    const stem = await freeStem(context, `${datacenter}-${role}-${domain}`);
+    const caFile = flags.ca.replace("#DOMAIN#", domain);
+    const keyFile = flags.key.replace("#DOMAIN#", domain);
+    const cert = text(await orFail("Error reading CA", context.host.readFile(caFile)));
+    const key = text(await orFail("Error reading CA key", context.host.readFile(keyFile)));
+    if (role === "server") say(context, serverWarning);
+    say(context, `==> Using ${caFile} and ${keyFile}`);
+    await saveCredential(
+      context,
+      stem,
+      await orFail("Error using the CA", issueForRole(certificatesOf(context), { cert, key }, fields)),
     );
-  if (node !== "") dnsNames.push(`${node}.server.${datacenter}.${domain}`);
-  const fields = { role, datacenter, domain, dnsNames, ipAddresses, ...validityOf(context, flags.days) };
-
-  const stem = await freeStem(context, `${datacenter}-${role}-${domain}`);
-  const caFile = flags.ca.replace("#DOMAIN#", domain);
-  const keyFile = flags.key.replace("#DOMAIN#", domain);
-  const cert = text(await orFail("Error reading CA", context.host.readFile(caFile)));
-  const key = text(await orFail("Error reading CA key", context.host.readFile(keyFile)));
-  if (role === "server") say(context, serverWarning);
-  say(context, `==> Using ${caFile} and ${keyFile}`);
-  await saveCredential(
-    context,
-    stem,
-    await orFail("Error using the CA", issueForRole(certificatesOf(context), { cert, key }, fields)),
-  );
-  return 0;
-}
+    return 0;
+  },
+});
 
 /** Whether a certificate for `name` is valid for the servers of some datacenter. */
 function coversServers(name: string, domain: string): boolean {

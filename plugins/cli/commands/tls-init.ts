@@ -16,6 +16,7 @@ import {
 } from "../certificate-files.ts";
 import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
 import { newGossipKey } from "./keygen.ts";
+import { switchFlag } from "../flags.ts";
 
 const flags = {
   ...certificateFlags,
@@ -26,7 +27,7 @@ const flags = {
     placeholder: "path",
     help: "Folder that will hold the files on each machine.",
   },
-  "no-acl": { kind: "bool", initial: false, help: "Leave ACLs off. Every account on every machine may then do everything." },
+  "no-acl": switchFlag("Leave ACLs off. Every account on every machine may then do everything."),
 } as const;
 const tokenFile = "management.token";
 const usage = "consul tls init [options] [NAME=]ADDRESS...";

@@ -3,10 +3,11 @@ import type { Millis } from "../../../core/types/ids.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import { type Call, CommandError, defineCommand, say } from "../command.ts";
+import { textFlag } from "../flags.ts";
 
 const flags = {
   host: { kind: "string", initial: "", env: "CONSUL_HTTP_ADDR", help: "The agent's address or name." },
-  ports: { kind: "string", initial: "", placeholder: "port,...", help: "Default: all ports that Consul uses." },
+  ports: textFlag("Default: all ports that Consul uses.", "port,..."),
 } as const;
 
 export const command = defineCommand({

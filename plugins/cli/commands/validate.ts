@@ -1,17 +1,7 @@
 /** `consul validate`: checks configuration files as an agent would, without starting one. */
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
-import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
-
-const flags = {
-  "config-format": {
-    kind: "string",
-    initial: "",
-    placeholder: "hcl|json",
-    help: "Read every file in this format, whatever its name ends in.",
-  },
-  "load-plugins": { kind: "bool", initial: false, help: "Import the plugins, which runs their code, and check their blocks." },
-  quiet: { kind: "bool", initial: false, help: "Say nothing when the configuration is valid." },
-} as const;
+import { CommandError, complain, defineCommand, orFail, say } from "../command.ts";
+import { switchFlag, textFlag } from "../flags.ts";
 
 export const command = defineCommand({
   usage: "consul validate [options] FILE_OR_DIRECTORY...",
@@ -25,26 +15,28 @@ Plugins and their blocks are checked only with -load-plugins, because that runs 
     { purpose: "Check a directory before a reload", line: "consul validate /etc/consul.d" },
     { purpose: "The same in a script", line: "consul validate -quiet /etc/consul.d && consul reload" },
   ],
-  flags,
-  run,
+  flags: {
+    "config-format": textFlag("Read every file in this format, whatever its name ends in.", "hcl|json"),
+    "load-plugins": switchFlag("Import the plugins, which runs their code, and check their blocks."),
+    quiet: switchFlag("Say nothing when the configuration is valid."),
+  },
+  async run(call) {
+    const { context, flags, args } = call;
+    if (args.length === 0) throw new CommandError("Must specify at least one config file or directory");
+    const format = flags["config-format"];
+    // The missing quote at the end is in Consul's own message, too.
+    if (!["", "hcl", "json"].includes(format)) throw new CommandError("-config-format must be either 'hcl' or 'json");
+    const { warnings, plugins } = await orFail(
+      "Config validation failed",
+      loadConfig({ ...emptySources, files: args, format, validateOnly: true }, context.host),
+    );
+    if (flags["load-plugins"] && plugins.length > 0 && context.checkPlugins !== undefined)
+      await orFail("Config validation failed", context.checkPlugins(plugins));
+    if (flags.quiet) return 0;
+    for (const warning of warnings) complain(context, warning);
+    if (!flags["load-plugins"] && plugins.length > 0)
+      complain(context, "The plugins were not checked. -load-plugins does that, and runs their code.");
+    say(context, "Configuration is valid!");
+    return 0;
+  },
 });
-
-async function run(call: Call<typeof flags>): Promise<number> {
-  const { context, flags, args } = call;
-  if (args.length === 0) throw new CommandError("Must specify at least one config file or directory");
-  const format = flags["config-format"];
-  // The missing quote at the end is in Consul's own message, too.
-  if (!["", "hcl", "json"].includes(format)) throw new CommandError("-config-format must be either 'hcl' or 'json");
-  const { warnings, plugins } = await orFail(
-    "Config validation failed",
-    loadConfig({ ...emptySources, files: args, format, validateOnly: true }, context.host),
-  );
-  if (flags["load-plugins"] && plugins.length > 0 && context.checkPlugins !== undefined)
-    await orFail("Config validation failed", context.checkPlugins(plugins));
-  if (flags.quiet) return 0;
-  for (const warning of warnings) complain(context, warning);
-  if (!flags["load-plugins"] && plugins.length > 0)
-    complain(context, "The plugins were not checked. -load-plugins does that, and runs their code.");
-  say(context, "Configuration is valid!");
-  return 0;
-}

@@ -3,12 +3,8 @@
  * compatible with.
  */
 import { consulVersion, proconsulVersion } from "../../../core/version.ts";
-import { type Call, CommandError, defineCommand, say } from "../command.ts";
+import { CommandError, defineCommand, say } from "../command.ts";
 import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
-
-const flags = {
-  format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "How to print it." },
-} as const;
 
 export const command = defineCommand({
   usage: "consul version [options]",
@@ -19,28 +15,28 @@ release.`,
     { purpose: "Ask what this is", line: "consul version" },
     { purpose: "The same for a program", line: "consul version -format=json" },
   ],
-  flags,
-  run,
+  flags: {
+    format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "How to print it." },
+  },
+  run(call) {
+    const { context } = call;
+    const { format } = call.flags;
+    if (format === "pretty") {
+      say(context, `Consul v${consulVersion}`);
+      say(context, `Proconsul v${proconsulVersion}`);
+      const { Default, Min, Max } = protocol;
+      say(
+        context,
+        `Protocol ${Default} spoken by default, understands ${Min} to ${Max} (agent will automatically use protocol >${Default} when speaking to compatible agents)`,
+      );
+      say(context, "");
+    } else if (format === "json") {
+      const version = { Version: consulVersion, Revision: "", Prerelease: "", RPC: protocol, Proconsul: proconsulVersion };
+      say(context, indentJson(jsonInOrder(version), "   "));
+    } else throw new CommandError(`Unknown format: ${format}`);
+    return Promise.resolve(0);
+  },
 });
 
 /** The versions of Consul's RPC protocol. They did not change for a long time before 1.8. */
 const protocol = { Default: 2, Min: 2, Max: 3 };
-
-function run(call: Call<typeof flags>): Promise<number> {
-  const { context } = call;
-  const { format } = call.flags;
-  if (format === "pretty") {
-    say(context, `Consul v${consulVersion}`);
-    say(context, `Proconsul v${proconsulVersion}`);
-    const { Default, Min, Max } = protocol;
-    say(
-      context,
-      `Protocol ${Default} spoken by default, understands ${Min} to ${Max} (agent will automatically use protocol >${Default} when speaking to compatible agents)`,
-    );
-    say(context, "");
-  } else if (format === "json") {
-    const version = { Version: consulVersion, Revision: "", Prerelease: "", RPC: protocol, Proconsul: proconsulVersion };
-    say(context, indentJson(jsonInOrder(version), "   "));
-  } else throw new CommandError(`Unknown format: ${format}`);
-  return Promise.resolve(0);
-}

@@ -12,39 +12,31 @@ import type { CommandResult } from "../../../core/ports/process-runner.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf, unreachable } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { followState, type WatchUpdate, WatchParameters, type WatchQuery, watchQuery } from "../../watches/extension.ts";
+import { followState, WatchParameters, type WatchQuery, watchQuery, type WatchUpdate } from "../../watches/extension.ts";
 import { type Api, noAgentAdvice, openApi } from "../api/api.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
+import { textFlag } from "../flags.ts";
+import { childArgv } from "../child.ts";
 
 const flags = {
-  after: {
-    kind: "string",
-    initial: "",
-    help: 'With -type=changes: begin after this ID or index, or "now", or with the "state". Default: with the oldest change.',
-  },
-  filter: { kind: "string", initial: "", help: "With -type=services, nodes, service or checks: an expression to filter by." },
-  key: { kind: "string", initial: "", help: "With -type=key: the key." },
+  after: textFlag(
+    'With -type=changes: begin after this ID or index, or "now", or with the "state". Default: with the oldest change.',
+  ),
+  filter: textFlag("With -type=services, nodes, service or checks: an expression to filter by."),
+  key: textFlag("With -type=key: the key."),
   kind: { kind: "list", help: "With -type=changes: only key, service, check, output, node, member, session or leader." },
-  name: { kind: "string", initial: "", help: "With -type=event: only events of this name." },
-  node: { kind: "string", initial: "", help: "With -type=changes: the node." },
-  passingonly: {
-    kind: "string",
-    initial: "",
-    help: "With -type=service: true for only instances whose checks all pass. Consul wants the word, too.",
-  },
-  prefix: { kind: "string", initial: "", help: "With -type=keyprefix or changes: the prefix." },
-  service: { kind: "string", initial: "", help: "With -type=service, checks or changes: the service." },
+  name: textFlag("With -type=event: only events of this name."),
+  node: textFlag("With -type=changes: the node."),
+  passingonly: textFlag("With -type=service: true for only instances whose checks all pass. Consul wants the word, too."),
+  prefix: textFlag("With -type=keyprefix or changes: the prefix."),
+  service: textFlag("With -type=service, checks or changes: the service."),
   shell: { kind: "bool", initial: true, help: "Run the child by a shell ($SHELL, or /bin/sh), so that it may be a pipeline." },
-  state: { kind: "string", initial: "", help: "With -type=checks: only those in this state: passing, warning or critical." },
+  state: textFlag("With -type=checks: only those in this state: passing, warning or critical."),
   tag: { kind: "list", help: "With -type=service: only instances with this tag. May be given several times." },
-  type: {
-    kind: "string",
-    initial: "",
-    help: "What to watch: key, keyprefix, services, nodes, service, checks, event or changes.",
-  },
+  type: textFlag("What to watch: key, keyprefix, services, nodes, service, checks, event or changes."),
   ...clientAndServerFlags,
 } as const;
 
@@ -85,7 +77,7 @@ async function run(call: WatchCall): Promise<number> {
   const { context } = call;
   const watch = watchOf(call);
   const [program, ...rest] = call.args;
-  const argv = program === undefined ? undefined : childArgv(call, [program, ...rest]);
+  const argv = program === undefined ? undefined : childArgv(call.context, call.flags.shell, [program, ...rest]);
   const api = await openApi(call);
   // This finds a wrong address at once, instead of retrying forever.
   await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));
@@ -167,11 +159,6 @@ function changes(context: CliContext, api: Api, watch: WatchQuery, type: string,
       complain(context, `${at} [ERROR] watch.watch: Watch errored: ${words}`);
     },
   });
-}
-
-function childArgv({ context, flags }: WatchCall, words: readonly [string, ...string[]]): readonly [string, ...string[]] {
-  if (!flags.shell) return words;
-  return [context.host.env["SHELL"] || "/bin/sh", "-c", words.join(" ")];
 }
 
 /**

@@ -9,11 +9,12 @@ import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { joinKeyPath } from "../../../core/types/key-path.ts";
-import { type Lockable, type ContestOptions, type Held, nextWait, untilLost } from "./contest.ts";
+import { type ContestOptions, type Held, type Lockable, nextWait, untilLost } from "./contest.ts";
 import { isObject } from "../../../core/types/json.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
 import { deletePairs, type KvPair, readPairs, watchPairs, writePair } from "../api/kv.ts";
 import { explain } from "./lock.ts";
+import { fieldsOf } from "../api/fields.ts";
 
 /** The flags that mark a key as part of a semaphore. */
 const semaphoreFlag = 0xe0f69a2baa414de0n;
@@ -119,7 +120,7 @@ export class Semaphore implements Lockable {
     if (pair === undefined || pair.value.length === 0) return { limit: this.#limit, holders: new Set() };
     try {
       const decoded = parseExactJson(text(pair.value));
-      const fields = isObject(decoded) ? decoded : {};
+      const fields = fieldsOf(decoded);
       const holders = isObject(fields["Holders"]) ? Object.keys(fields["Holders"]) : [];
       return { limit: Number(fields["Limit"] ?? 0), holders: new Set(holders) };
     } catch (error) {

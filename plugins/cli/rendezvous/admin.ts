@@ -17,17 +17,15 @@ import type { JsonObject, StringMap } from "../../../core/types/json.ts";
 import { callRendezvous, type Rendezvous, type RendezvousCall } from "../../auto-join/rendezvous/extension.ts";
 import { CommandError } from "../command.ts";
 import type { CliContext } from "../context.ts";
-import type { FlagValues } from "../flags.ts";
+import { type FlagValues, textFlag } from "../flags.ts";
 import { adminFile, adminTokenVariable, dataDirectoryFlag, dataDirectoryOf, withRendezvous } from "./rendezvous.ts";
 
 export const adminFlags = {
   "data-dir": dataDirectoryFlag,
-  endpoint: {
-    kind: "string",
-    initial: "",
-    placeholder: "url",
-    help: `A rendezvous server on another machine, instead of -data-dir. Needs its admin token in ${adminTokenVariable}.`,
-  },
+  endpoint: textFlag(
+    `A rendezvous server on another machine, instead of -data-dir. Needs its admin token in ${adminTokenVariable}.`,
+    "url",
+  ),
 } as const;
 
 type AdminRequest = Pick<RendezvousCall, "method" | "path" | "body" | "responseBytesMax">;

@@ -9,7 +9,7 @@ import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { readArchive, writeArchive } from "../../../core/archive/format.ts";
 import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
-import { verifySnapshot } from "../../../plugins/cli/snapshot-file.ts";
+import { verifySnapshot } from "../../../plugins/cli/commands/snapshot.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { type AgentUnderTest, createAgentUnderTest, settle } from "./agent-under-test.ts";
 import { ask, askDirectly, headerOf } from "./support.ts";

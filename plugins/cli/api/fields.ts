@@ -1,0 +1,16 @@
+/** Reads the JSON of answers. A missing value, or one of another type, counts as empty. */
+import { type ExactJson, isObject } from "../../../core/types/json.ts";
+
+/** A record as the HTTP API shows it. */
+export type Fields = { readonly [name: string]: ExactJson };
+
+export const fieldsOf = (value: ExactJson | undefined): Fields => (isObject(value) ? value : {});
+
+/** Go writes an empty list as null, or leaves it out. */
+export const listOf = (value: ExactJson | undefined): readonly Fields[] => (Array.isArray(value) ? value.map(fieldsOf) : []);
+
+/** "" for a missing value. The items of a list are joined by commas. */
+export const textOf = (value: ExactJson | undefined): string => (Array.isArray(value) ? value.join(", ") : String(value ?? ""));
+
+/** A field of an answer as text. "" if it is missing or null. */
+export const field = (answer: ExactJson | undefined, name: string): string => String(fieldsOf(answer)[name] ?? "");

@@ -1,0 +1,86 @@
+/** `consul checks`: lists health checks, shows how their runs went, and runs them. */
+import { type ExactJson, isObject } from "../../../core/types/json.ts";
+import { openApi, readBody } from "../api/api.ts";
+import { agentPath, nodeFlag, orExplain } from "../api/repair.ts";
+import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
+import { type Call, CommandError, complain, defineCommand, refuseArguments, say } from "../command.ts";
+import { record, table } from "../table.ts";
+import { switchFlag, textFlag } from "../flags.ts";
+import { ownRequest } from "../../../core/api/repair.ts";
+import { field } from "../api/fields.ts";
+
+const list = defineCommand({
+  usage: "consul checks list [options]",
+  description: "Lists health checks, the worst first, and says since when each has had its status.",
+  examples: [
+    { purpose: "See what is wrong, and since when", line: "consul checks list -failing" },
+    { purpose: "See all that decides the health of a service", line: "consul checks list -service=web" },
+  ],
+  flags: {
+    failing: switchFlag("Leave out the checks that pass."),
+    node: textFlag("Only the checks on this node.", "name"),
+    service: textFlag("Only the checks of this service and of its nodes.", "name"),
+    ...clientAndServerFlags,
+  },
+  async run(call) {
+    const { context, flags, args } = call;
+    refuseArguments(args);
+    const api = await openApi(call);
+    const found = await orExplain(
+      "Error listing checks",
+      api.getJson("/v1/health/since", { node: flags.node, service: flags.service }),
+    );
+    const rank = (check: ExactJson): number => ["warning", "passing"].indexOf(field(check, "Status"));
+    const rows = (Array.isArray(found) ? (found as readonly ExactJson[]) : [])
+      .filter((check) => !flags.failing || field(check, "Status") !== "passing")
+      .sort((left, right) => rank(left) - rank(right))
+      .map((check) => ["Node", "CheckID", "ServiceID", "Status", "Since"].map((name) => field(check, name) || "-"));
+    if (rows.length === 0) complain(context, "No checks match the given query.");
+    else say(context, table([["Node", "Check", "Service", "Status", "Since"], ...rows]));
+    if (Array.isArray(found) && found.length === 0) api.explainEmptyList("node:read");
+    return 0;
+  },
+});
+
+const checkFlags = { ...nodeFlag, ...clientFlags, datacenter: clientAndServerFlags.datacenter } as const;
+
+const read = defineCommand({
+  usage: "consul checks read [options] ID",
+  description: "Shows since when a check has had its status, how many times in a row it has failed, and when it runs next.",
+  examples: [{ purpose: "Look at a check of another node", line: "consul checks read -node=api-03 service:web" }],
+  flags: checkFlags,
+  async run(call) {
+    await reportCheck(call, "check/runs");
+    return 0;
+  },
+});
+
+const run = defineCommand({
+  usage: "consul checks run [options] ID",
+  description: `
+Runs a check without waiting for its interval, and shows the result. The run counts like any other. The exit code is 0 if
+the check passes afterwards, 2 if it does not, and 1 if it could not be run.`,
+  examples: [{ purpose: "See whether a repair has helped", line: "consul checks run -node=api-03 service:web" }],
+  flags: checkFlags,
+  run: async (call) => ((await reportCheck(call, "check/run")) === "passing" ? 0 : 2),
+});
+
+export const commands = { list, read, run };
+
+/** Asks about the check that the argument names, prints the answer, and returns its status. */
+async function reportCheck(call: Call<typeof checkFlags>, kind: "check/runs" | "check/run"): Promise<string> {
+  const [id] = call.args;
+  if (id === undefined || call.args.length > 1)
+    throw new CommandError("Name one check by its ID. `consul checks list` shows the IDs.");
+  const api = await openApi(call);
+  const asked = api.request({ method: ownRequest({ kind, id }).method, path: agentPath(call.flags.node, `${kind}/${id}`) });
+  const runs = await orExplain(`Error ${kind === "check/run" ? "running" : "reading"} the check`, asked.then(readBody));
+  const definition = isObject(runs) ? runs["Definition"] : undefined;
+  const rows = [
+    ...["CheckID", "Status", "Since", "FailuresInARow", "LastRun", "NextRun"].map((name) => [name, field(runs, name)]),
+    ...["Type", "Method", "Target", "Interval", "Timeout", "TTL"].map((name) => [name, field(definition, name)]),
+    ["Output", field(runs, "Output").trimEnd()],
+  ];
+  say(call.context, record(rows.filter(([, value]) => value !== "")));
+  return field(runs, "Status");
+}

@@ -1,0 +1,60 @@
+/** `consul connect ca`: shows and changes the configuration of the certificate authority. */
+import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
+import { isObject } from "../../../core/types/json.ts";
+import { openOperatorApi } from "../api/api.ts";
+import { clientAndServerFlags } from "../client-flags.ts";
+import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { parseExactJson } from "../../../core/go/json.ts";
+import { type Bytes, text, utf8 } from "../../../core/types/bytes.ts";
+import { switchFlag, textFlag } from "../flags.ts";
+import { fieldsOf } from "../api/fields.ts";
+
+const getConfig = defineCommand({
+  usage: "consul connect ca get-config [options]",
+  description: `
+Shows the configuration of the mesh's certificate authority as JSON. It holds a private key only if you gave one.`,
+  examples: [{ purpose: "See how long certificates live", line: "consul connect ca get-config" }],
+  flags: clientAndServerFlags,
+  async run(call) {
+    const api = await openOperatorApi(call);
+    const answer = await orFail("Error querying CA configuration", api.getJson("/v1/connect/ca/configuration"));
+    // The output is the input of set-config, and one forced rotation must not force the next.
+    const shown = Object.entries(fieldsOf(answer)).filter(([key]) => key !== "ForceWithoutCrossSigning");
+    say(call.context, indentJson(jsonInOrder(Object.fromEntries(shown)), "\t"));
+    return 0;
+  },
+});
+
+const setConfig = defineCommand({
+  usage: "consul connect ca set-config [options]",
+  description: `
+Replaces the configuration of the mesh's certificate authority. A change of PrivateKey or RootCert rotates the root.`,
+  examples: [{ purpose: "Apply an edited configuration", line: "consul connect ca set-config -config-file ca.json" }],
+  flags: {
+    "config-file": textFlag("The JSON file with Provider and Config, as get-config prints it."),
+    "force-without-cross-signing": switchFlag(
+      "Rotate even if the old root does not sign the new one. Connections may fail until all proxies have both.",
+    ),
+    ...clientAndServerFlags,
+  },
+  async run(call) {
+    const api = await openOperatorApi(call);
+    const path = call.flags["config-file"];
+    if (path === "") throw new CommandError("The -config-file flag is required");
+    const file = await orFail("Error reading config file", call.context.host.readFile(path));
+    const body = await orFail("Error parsing config file", bodyOf(file, call.flags["force-without-cross-signing"]));
+    await orFail("Error setting CA configuration", api.put("/v1/connect/ca/configuration", {}, body));
+    say(call.context, "Configuration updated!");
+    return 0;
+  },
+});
+
+/** Leaves unknown fields out, as Consul's command does. */
+async function bodyOf(file: Bytes, isForced: boolean): Promise<Bytes> {
+  const given = parseExactJson(text(file));
+  if (!isObject(given)) throw new Error("expected a JSON object");
+  const known = Object.entries(given).filter(([key]) => /^(Provider|Config|State|ForceWithoutCrossSigning)$/i.test(key));
+  return utf8(jsonInOrder({ ...Object.fromEntries(known), ...(isForced && { ForceWithoutCrossSigning: true }) }));
+}
+
+export const commands = { getConfig, setConfig };

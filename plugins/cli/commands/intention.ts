@@ -1,0 +1,207 @@
+/** `consul intention`: which services may connect to which. */
+import { messageOf } from "../../../core/types/errors.ts";
+import { isObject } from "../../../core/types/json.ts";
+import { openApi } from "../api/api.ts";
+import {
+  type ApiIntention,
+  endText,
+  findIntention,
+  intentionFrom,
+  intentionLine,
+  intentionsFrom,
+  intentionsPath,
+  pathFromArguments,
+  withEnds,
+} from "../api/intentions.ts";
+import { clientAndServerFlags } from "../client-flags.ts";
+import { type Call, CommandError, defineCommand, orFail, refuseArguments, say } from "../command.ts";
+import { endFields, parseEnd, precedenceOf, type Side } from "../../../core/connect/intentions.ts";
+import { parseJson } from "../../../core/go/json.ts";
+import { jsonInOrder } from "../../../core/go/json-write.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { text, utf8 } from "../../../core/types/bytes.ts";
+import { readDataArgument } from "../data-argument.ts";
+import { switchFlag } from "../flags.ts";
+import type { EpochMillis } from "../../../core/types/ids.ts";
+import { type TimeZone, utc } from "../../../core/types/time-zone.ts";
+import { table } from "../table.ts";
+import { fieldsOf } from "../api/fields.ts";
+
+const check = defineCommand({
+  usage: "consul intention check [options] SRC DST",
+  description: `
+Tells whether the service SRC may connect to the service DST. The exit code is 0 if it may, 1 if it may not, and 2 if there
+is no answer.`,
+  examples: [{ purpose: "Ask whether web may connect to db", line: "consul intention check web db" }],
+  flags: clientAndServerFlags,
+  async run(call) {
+    const [source = "", destination = ""] = call.args;
+    try {
+      if (call.args.length !== 2) throw new CommandError("Error: command requires exactly two arguments: src and dst");
+      const api = await openApi(call);
+      const answer = await orFail(
+        "Error checking the connection",
+        api.getJson(`${intentionsPath}/check`, { source, destination }),
+      );
+      const isAllowed = isObject(answer) && answer["Allowed"] === true;
+      say(call.context, isAllowed ? "Allowed" : "Denied");
+      return isAllowed ? 0 : 1;
+    } catch (error) {
+      throw new CommandError(messageOf(error), 2);
+    }
+  },
+});
+
+const flags = {
+  allow: switchFlag("Allow the connections. This is the default."),
+  deny: switchFlag("Deny the connections."),
+  file: switchFlag('The arguments are JSON files with one intention each; "-" is standard input.'),
+  meta: { kind: "map", placeholder: "key=value", help: "Metadata. May be given several times." },
+  replace: switchFlag("Replace an intention between the same services, with all its fields."),
+  ...clientAndServerFlags,
+} as const;
+
+const create = defineCommand({
+  usage: "consul intention create [options] SRC DST | -file FILE...",
+  description: `
+Allows or denies new connections from the service SRC to the service DST. Either may be "*". The intention with the most
+exact names decides.`,
+  examples: [
+    { purpose: "Let web connect to db", line: "consul intention create web db" },
+    { purpose: "Keep all others out", line: "consul intention create -deny '*' db" },
+  ],
+  flags,
+  run,
+});
+
+type CreateCall = Call<typeof flags>;
+
+async function run(call: CreateCall): Promise<number> {
+  const { context, flags } = call;
+  if (flags.allow && flags.deny) throw new CommandError("Only one of -allow or -deny may be specified.");
+  const intentions = flags.file ? await orFail("Error", fromFiles(call)) : [fromArguments(call)];
+  const api = await openApi(call);
+  for (const intention of intentions) {
+    const body = utf8(jsonInOrder(intention.fields));
+    const [line, ends] = [intentionLine(intention), withEnds([intention.source, intention.destination].map(endText))];
+    const old =
+      flags.replace && (await orFail(`Error looking up intention for replacement ${ends}`, findIntention(api, intention)));
+    if (old) await orFail(`Error replacing intention ${ends}`, api.put(`${intentionsPath}/${old.id}`, {}, body));
+    else {
+      await orFail(`Error creating intention ${goQuote(line)}`, api.post(intentionsPath, {}, body));
+      say(context, `Created: ${line}`);
+    }
+  }
+  return 0;
+}
+
+function fromArguments({ flags, args }: CreateCall): ApiIntention {
+  if (args.length !== 2) throw new CommandError("Error: Must specify two arguments: source and destination");
+  const end = (side: Side, given = "") => {
+    const parsed = parseEnd(given);
+    if (parsed === undefined) throw new CommandError(`Error: Invalid intention ${side}: target can contain at most one '/'`);
+    return parsed;
+  };
+  const ends = endFields({ source: end("source", args[0]), destination: end("destination", args[1]) });
+  return intentionFrom({ ...ends, Action: flags.deny ? "deny" : "allow", Meta: flags.meta });
+}
+
+async function fromFiles({ context, args }: CreateCall): Promise<readonly ApiIntention[]> {
+  const intentions: ApiIntention[] = [];
+  for (const path of args) {
+    const content = await (path === "-" ? readDataArgument(context, path) : context.host.readFile(path));
+    intentions.push(intentionFrom(parseJson(text(content), { extent: "first" })));
+  }
+  return intentions;
+}
+
+const remove = defineCommand({
+  usage: "consul intention delete [options] SRC DST | ID",
+  description: "Deletes an intention. A less exact one decides from then on, or else the default.",
+  examples: [{ purpose: "Delete the intention from web to db", line: "consul intention delete web db" }],
+  flags: clientAndServerFlags,
+  async run(call) {
+    const api = await openApi(call);
+    // Consul says "reading" here, too.
+    await orFail("Error reading the intention", api.delete(await pathFromArguments(api, call.args)));
+    say(call.context, "Intention deleted.");
+    return 0;
+  },
+});
+
+const get = defineCommand({
+  usage: "consul intention get [options] SRC DST | ID",
+  description: "Shows the intention that has exactly these names, or this ID.",
+  examples: [{ purpose: "Show the intention from web to db", line: "consul intention get web db" }],
+  flags: clientAndServerFlags,
+  async run(call) {
+    const api = await openApi(call);
+    const found = await orFail("Error reading the intention", api.getJson(await pathFromArguments(api, call.args)));
+    const { source, destination, action, id, fields } = intentionFrom(found);
+    const { Description, Meta, CreatedAt } = fields;
+    const rows = [
+      ["Source:", endText(source)],
+      ["Destination:", endText(destination)],
+      ["Action:", action],
+      ["ID:", id],
+      ...(Description ? [["Description:", String(Description)]] : []),
+      ...Object.entries(fieldsOf(Meta)).map(([key, value]) => [`Meta[${key}]:`, String(value)]),
+      ["Created At:", rfc850(Date.parse(String(CreatedAt)), call.context.clock.zone ?? utc)],
+    ];
+    say(call.context, table(rows));
+    return 0;
+  },
+});
+
+const weekdays = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
+
+/** "Friday, 20-Nov-26 11:39:19 UTC" */
+function rfc850(moment: EpochMillis, zone: TimeZone): string {
+  const { seconds, name } = zone.at(moment);
+  const local = new Date(moment + seconds * 1000);
+  const [, day, month, year = "", time] = local.toUTCString().split(" ");
+  return `${weekdays[local.getUTCDay()]}, ${day}-${month}-${year.slice(2)} ${time} ${name}`;
+}
+
+const list = defineCommand({
+  usage: "consul intention list [options]",
+  description: "Lists the intentions in order of precedence. The exit code is 2 if there are none.",
+  examples: [{ purpose: "List all intentions", line: "consul intention list" }],
+  flags: clientAndServerFlags,
+  async run(call) {
+    refuseArguments(call.args);
+    const api = await openApi(call);
+    const all = intentionsFrom(await orFail("Failed to retrieve the intentions list", api.getJson(intentionsPath)));
+    if (all.length === 0) throw new CommandError("There are no intentions.", 2);
+    const rows = all.map((row) => [row.id, endText(row.source), row.action, endText(row.destination), String(precedenceOf(row))]);
+    say(call.context, table([["ID", "Source", "Action", "Destination", "Precedence"], ...rows]));
+    return 0;
+  },
+});
+
+const match = defineCommand({
+  usage: "consul intention match [options] SRC|DST",
+  description: 'Lists the intentions that apply to a service, also through "*", in the order in which they are tried.',
+  examples: [
+    { purpose: "List the rules for connections to db", line: "consul intention match db" },
+    { purpose: "List the rules for connections from web", line: "consul intention match -source web" },
+  ],
+  flags: {
+    destination: switchFlag("The service is the destination. This is the default."),
+    source: switchFlag("The service is the source."),
+    ...clientAndServerFlags,
+  },
+  async run(call) {
+    const { context, flags, args } = call;
+    const [name = ""] = args;
+    if (args.length !== 1) throw new CommandError("Error: command requires exactly one argument: src or dst");
+    if (flags.source && flags.destination) throw new CommandError("Error: only one of -source or -destination may be specified");
+    const api = await openApi(call);
+    const query = { by: flags.source ? "source" : "destination", name };
+    const found = await orFail("Error matching the connection", api.getJson(`${intentionsPath}/match`, query));
+    for (const intention of intentionsFrom(isObject(found) ? found[name] : undefined)) say(context, intentionLine(intention));
+    return 0;
+  },
+});
+
+export const commands = { check, create, delete: remove, get, list, match };

@@ -1,0 +1,68 @@
+/** `consul rendezvous token`: creates, lists and revokes the tokens of a rendezvous server. */
+import { CommandError, defineCommand, orFail, refuseArguments, say } from "../command.ts";
+import { adminFlags, askAsAdmin } from "../rendezvous/admin.ts";
+import { textFlag } from "../flags.ts";
+import type { TokenView } from "../../auto-join/rendezvous/extension.ts";
+import { table } from "../table.ts";
+
+const create = defineCommand({
+  usage: "consul rendezvous token create [options] INFRASTRUCTURE",
+  description: `
+Prints a new token for -atlas-token. It opens only this infrastructure. The rendezvous server keeps only its hash, so it cannot be
+shown again. The rendezvous server need not be running.`,
+  examples: [{ purpose: "Make a token", line: "consul rendezvous token create me/infrastructure" }],
+  flags: { description: textFlag("A note for the list of tokens."), ...adminFlags },
+  flagsAnywhere: true,
+  async run(call) {
+    const [infrastructure, ...more] = call.args;
+    if (infrastructure === undefined || more.length > 0)
+      throw new CommandError("Name one infrastructure, such as me/infrastructure.");
+    const body = { infrastructure, description: call.flags.description };
+    const { token } = await orFail(
+      "Error creating the token",
+      askAsAdmin(call, { method: "POST", path: "/v1/admin/tokens", body }),
+    );
+    say(call.context, String(token));
+    return 0;
+  },
+});
+
+const list = defineCommand({
+  usage: "consul rendezvous token list [options]",
+  description: "Lists the rendezvous server's tokens, the oldest first. A token's ID is its part before the dot.",
+  examples: [{ purpose: "List the tokens", line: "consul rendezvous token list" }],
+  flags: adminFlags,
+  async run(call) {
+    refuseArguments(call.args);
+    const { tokens } = await orFail("Error listing tokens", askAsAdmin(call, { method: "GET", path: "/v1/admin/tokens" }));
+    const rows = (tokens as unknown as readonly TokenView[]).map(rowOf);
+    say(call.context, table([["ID", "Infrastructure", "Created", "Description"], ...rows]));
+    return 0;
+  },
+});
+
+function rowOf({ id, infrastructure, createdAt, description }: TokenView): readonly string[] {
+  return [id, infrastructure, new Date(createdAt).toISOString(), description];
+}
+
+const revoke = defineCommand({
+  usage: "consul rendezvous token revoke [options] ID",
+  description: `
+Revokes the token with this ID; the whole token will do, too. The rendezvous server stops naming the agents that have registered
+with it. They stay members of their cluster.`,
+  examples: [{ purpose: "Revoke a token", line: "consul rendezvous token revoke 3fa94c1e07b2d865" }],
+  flags: adminFlags,
+  flagsAnywhere: true,
+  async run(call) {
+    const id = call.args[0]?.split(".")[0];
+    if (!id || call.args.length > 1) throw new CommandError('Name one ID. "consul rendezvous token list" shows them.');
+    await orFail(
+      "Error revoking the token",
+      askAsAdmin(call, { method: "DELETE", path: `/v1/admin/tokens/${encodeURIComponent(id)}` }),
+    );
+    say(call.context, `Revoked the token ${id}`);
+    return 0;
+  },
+});
+
+export const commands = { create, list, revoke };

@@ -1,0 +1,175 @@
+/** `consul services`: registers services with the local agent, and removes them. */
+import { splitHostPort } from "../../../core/go/host-port.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { utf8 } from "../../../core/types/bytes.ts";
+import { openApi, readBody } from "../api/api.ts";
+import { allSharedFlags } from "../client-flags.ts";
+import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import type { ServiceDefinition } from "../../../core/definitions/definitions.ts";
+import { loadServices } from "../../../core/config/load.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import type { CliContext } from "../context.ts";
+import { registrationBody } from "../service-registration.ts";
+import { atoi } from "../../../core/go/numbers.ts";
+import { listFlag, textFlag } from "../flags.ts";
+import { agentPath, nodeFlag, orExplain } from "../api/repair.ts";
+import { field } from "../api/fields.ts";
+
+const flags = {
+  address: textFlag("Where the service is reached. Default: the agent's address."),
+  id: textFlag("Unique on the agent. Default: the name."),
+  kind: textFlag("Set for proxies and gateways: connect-proxy, mesh-gateway, terminating-gateway, ingress-gateway."),
+  meta: { kind: "map", placeholder: "key=value", help: "Metadata. May be given several times." },
+  name: textFlag("The service's name. Needed unless files are given."),
+  port: { kind: "int", initial: 0, help: "Where the service listens." },
+  tag: listFlag("A tag. May be given several times.", "text"),
+  "tagged-address": {
+    kind: "map",
+    placeholder: "tag=host:port",
+    help: "Another address of the service: lan, wan, virtual or any. May be given several times.",
+  },
+  ...allSharedFlags,
+} as const;
+
+const register = defineCommand({
+  usage: "consul services register [options] [FILE...]",
+  description: `
+Registers services with the agent, which keeps them until they are deregistered. Either -name and other options describe
+one, or each FILE holds a \`service\` or \`services\` in the format of the agent's configuration, HCL or JSON.
+
+A service that should survive the agent's data directory belongs in the agent's configuration instead.`,
+  examples: [
+    { purpose: "Register a service by options", line: "consul services register -name=web -port=8080 -tag=v1" },
+    { purpose: "Register what a file describes", line: "consul services register web.hcl" },
+  ],
+  flags,
+  run,
+});
+
+async function run(call: Call<typeof flags>): Promise<number> {
+  const { context, flags, args } = call;
+  const taggedAddresses = Object.fromEntries(
+    Object.entries(flags["tagged-address"]).map(([tag, text]) => [tag, serviceAddress(text)]),
+  );
+  if (args.length === 0 && flags.name === "")
+    throw new CommandError("Service registration requires at least one argument or flags.");
+  if (args.length > 0 && flags.name !== "") throw new CommandError("Service registration requires arguments or -id, not both.");
+  const registrations =
+    args.length > 0
+      ? (await readServiceFiles(context, args)).map((service) => ({ name: service.name, body: registrationBody(service) }))
+      : [{ name: flags.name, body: fromFlags(flags, taggedAddresses) }];
+
+  const api = await openApi(call);
+  for (const { name, body } of registrations) {
+    await orFail(
+      `Error registering service ${goQuote(name)}`,
+      api.put("/v1/agent/service/register", {}, utf8(JSON.stringify(body))),
+    );
+    say(context, `Registered service: ${name}`);
+  }
+  return 0;
+}
+
+function fromFlags(given: Call<typeof flags>["flags"], taggedAddresses: Readonly<Record<string, ExactJson>>): ExactJson {
+  return {
+    Kind: given.kind,
+    ID: given.id,
+    Name: given.name,
+    Tags: given.tag,
+    Address: given.address,
+    Port: given.port,
+    Meta: given.meta,
+    TaggedAddresses: taggedAddresses,
+  };
+}
+
+/**
+ * Parses "host:port", with brackets around an IPv6 address. The error texts are those of Go's
+ * net.SplitHostPort and strconv.Atoi.
+ */
+function serviceAddress(text: string): ExactJson {
+  const refuse = (reason: string): never => {
+    throw new CommandError(`Invalid Tagged Address: ${reason}`);
+  };
+  const split = splitHostPort(text);
+  if ("error" in split) return refuse(split.error);
+  const port = atoi(split.port);
+  return "error" in port ? refuse(port.error) : { Address: split.host, Port: port.value };
+}
+
+const deregister = defineCommand({
+  usage: "consul services deregister [options] [FILE...]",
+  description: `
+Removes services from the agent, and so from the catalog. Either -id names one, or each FILE is one that \`consul services
+register\` was given. A service that is not there is no error. One that the agent's configuration defines comes back with
+the next reload.`,
+  examples: [
+    { purpose: "Remove a service", line: "consul services deregister -id=web" },
+    { purpose: "Remove what a file describes", line: "consul services deregister web.hcl" },
+    { purpose: "Remove a service of another node", line: "consul services deregister -node=api-03 -id=web" },
+  ],
+  flags: {
+    id: textFlag("The service's ID on the agent."),
+    ...nodeFlag,
+    ...allSharedFlags,
+  },
+  async run(call) {
+    const { context, flags, args } = call;
+    if (args.length === 0 && flags.id === "")
+      throw new CommandError("Service deregistration requires at least one argument or -id.");
+    if (args.length > 0 && flags.id !== "") throw new CommandError("Service deregistration requires arguments or -id, not both.");
+    const services = args.length > 0 ? await readServiceFiles(context, args) : [{ id: flags.id, name: "" }];
+
+    const api = await openApi(call);
+    for (const { id, name } of services) {
+      const known = id !== "" ? id : name;
+      // The word "registering" is a mistake in Consul's own command, and is kept.
+      const what =
+        flags.node === "" ? `Error registering service ${goQuote(name)}` : `Error deregistering service ${goQuote(known)}`;
+      const answer = await orExplain(what, api.put(agentPath(flags.node, `service/deregister/${known}`)));
+      say(context, `Deregistered service: ${known}`);
+      if (flags.node !== "" && field(readBody(answer), "At") === "catalog")
+        say(context, "No live agent had it, so only the catalog has changed. An agent that returns with it registers it again.");
+    }
+    return 0;
+  },
+});
+
+export const commands = { register, deregister };
+
+/**
+ * Reads the given files, and all files in the given directories. Skips files with other extensions,
+ * with a warning. Rejects with `CommandError` ("Error: failed to parse …").
+ */
+async function readServiceFiles(context: CliContext, paths: readonly string[]): Promise<readonly ServiceDefinition[]> {
+  const services: ServiceDefinition[] = [];
+  try {
+    for (const path of paths)
+      for (const file of await filesOf(context, path))
+        if (/\.(json|hcl)$/.test(file)) services.push(...(await servicesOf(context, file)));
+        else complain(context, `skipping file ${file}, extension must be .hcl or .json, or config format must be set`);
+  } catch (error) {
+    throw new CommandError(`Error: ${messageOf(error)}`);
+  }
+  return services;
+}
+
+async function servicesOf(context: CliContext, file: string): Promise<readonly ServiceDefinition[]> {
+  const warnings: string[] = [];
+  const services = await loadServices(file, context.host, warnings);
+  for (const warning of warnings) complain(context, `${file}: ${warning}`);
+  return services;
+}
+
+async function filesOf({ host }: CliContext, path: string): Promise<readonly string[]> {
+  const found = await host.stat(path);
+  if (found === undefined) throw new Error(`config: Open failed on ${path}. open ${path}: no such file or directory`);
+  if (found.kind !== "directory") return [path];
+  const files: string[] = [];
+  for (const name of await host.readDirectory(path)) {
+    const file = `${path.replace(/\/+$/, "")}/${name}`;
+    if ((await host.stat(file))?.kind !== "directory") files.push(file);
+  }
+  return files;
+}

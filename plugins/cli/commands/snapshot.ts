@@ -1,0 +1,153 @@
+/** `consul snapshot`: saves, inspects and restores the servers' state. */
+import { archiveBytesMax, type ArchiveMeta, decompressed } from "../../../core/archive/format.ts";
+import { type Bytes, toHex } from "../../../core/types/bytes.ts";
+import { openApi } from "../api/api.ts";
+import { clientAndServerFlags } from "../client-flags.ts";
+import { CommandError, complain, defineCommand, orFail, say } from "../command.ts";
+import type { CliContext } from "../context.ts";
+import { isStream } from "../output-path.ts";
+import { type ByteTransform, inPieces, through } from "../../../core/codec/byte-transform.ts";
+import { checkArchive } from "../../../core/archive/verify.ts";
+import { switchFlag } from "../flags.ts";
+
+/** Only the owner may read the file, because it contains all data. */
+const ownerOnly = 0o600;
+
+const save = defineCommand({
+  usage: "consul snapshot save [options] FILE",
+  description: `
+Writes everything the servers hold at one moment to FILE: keys, nodes, services, checks, sessions. The file is written beside
+it first, read back and verified, and only then takes the name: FILE is never half a snapshot. A pipe or a device is written to.
+A symbolic link is replaced, not followed.
+
+The leader answers, so that nothing acknowledged is missing; with -stale any server does, even without a leader.`,
+  examples: [
+    { purpose: "Make a backup", line: "consul snapshot save backup.snap" },
+    { purpose: "Encrypt it on its way", line: "consul snapshot save /dev/stdout | gpg -c > backup.snap.gpg" },
+    { purpose: "Save what can be saved when there is no leader", line: "consul snapshot save -stale backup.snap" },
+  ],
+  flags: clientAndServerFlags,
+  async run(call) {
+    const { context } = call;
+    const { host } = context;
+    const file = fileArgument(call.args);
+    const api = await openApi(call);
+    const { body, headers } = await orFail(
+      "Error saving snapshot",
+      api.request({ method: "GET", path: "/v1/snapshot", responseBytesMax: archiveBytesMax }),
+    );
+    if (!(await isStream(host, file))) await replaceFile(context, file, body);
+    else {
+      await orFail("Error verifying snapshot", verifySnapshot(context, body));
+      if (file === standardOutput) host.stdout(body);
+      else await orFail("Error writing snapshot", host.writeFile(file, body));
+    }
+    const index = headers["x-consul-index"];
+    if (index === undefined) throw new CommandError("Error saving snapshot: the answer names no index");
+    // Standard output may be the snapshot itself.
+    (file === standardOutput ? complain : say)(context, `Saved and verified snapshot to index ${index}`);
+    return 0;
+  },
+});
+
+const standardOutput = "/dev/stdout";
+
+/** The new file takes the name only when it is complete and verified. */
+async function replaceFile(context: CliContext, file: string, content: Bytes): Promise<void> {
+  const { host, crypto } = context;
+  // Nobody can foresee this name, so it meets no other file, and none can be put in its way.
+  const unverified = `${file}.${toHex(crypto.randomBytes(8))}.unverified`;
+  try {
+    await orFail("Error writing unverified snapshot file", host.createFile(unverified, content, ownerOnly));
+    await orFail(
+      "Error verifying snapshot file",
+      readSnapshotFile(context, unverified).then((saved) => verifySnapshot(context, saved)),
+    );
+    await orFail(`Error renaming ${JSON.stringify(unverified)} to ${JSON.stringify(file)}`, host.renameFile(unverified, file));
+  } catch (error) {
+    await host.removeFile(unverified).catch(() => {});
+    throw error;
+  }
+}
+
+const nameWidth = 13;
+
+const inspect = defineCommand({
+  usage: "consul snapshot inspect [options] FILE",
+  description: `
+Verifies a snapshot file and shows what it is of: the index of the state, the term of the leader that gave it. Needs no
+agent. Snapshots of the original Consul can be inspected as well.`,
+  examples: [{ purpose: "Look at a backup", line: "consul snapshot inspect backup.snap" }],
+  flags: {},
+  async run({ context, args }) {
+    const file = fileArgument(args);
+    const content = await readSnapshotFile(context, file);
+    const meta = await orFail("Error verifying snapshot", verifySnapshot(context, content));
+    const rows: readonly (readonly [string, string | number])[] = [
+      ["ID", meta.id],
+      ["Size", meta.size],
+      ["Index", meta.index],
+      ["Term", meta.term],
+      ["Version", meta.version],
+    ];
+    for (const [name, value] of rows) say(context, `${name.padEnd(nameWidth)}${value}`);
+    say(context, "");
+    return 0;
+  },
+});
+
+const restore = defineCommand({
+  usage: "consul snapshot restore [options] FILE",
+  description: `
+Replaces all keys, nodes, services, checks and sessions of the servers by those in FILE, on every server and for good. What
+was there is lost: save it first. The file is verified as a whole before anything is changed.
+
+Agents bring what they registered back by themselves. Blocking queries return, and what is written from then on gets indexes
+above all in the snapshot.
+
+FILE may come from the original Consul, version 1.8: keys, nodes, services, checks, sessions and locks are taken over.`,
+  examples: [{ purpose: "Go back to a backup", line: "consul snapshot restore backup.snap" }],
+  flags: {
+    partial: switchFlag(
+      "Of a snapshot of the original Consul, restore what is kept here and leave the rest behind: tokens without an accessor, network areas, a CA in Vault or AWS. Without it such a snapshot is refused. For a server of the datacenter itself.",
+    ),
+    ...clientAndServerFlags,
+  },
+  async run(call) {
+    const { context } = call;
+    const file = fileArgument(call.args);
+    const api = await openApi(call);
+    const body = await readSnapshotFile(context, file);
+    await orFail("Error restoring snapshot", api.put("/v1/snapshot", call.flags.partial ? { partial: "" } : {}, body));
+    say(context, "Restored snapshot");
+    return 0;
+  },
+});
+
+export const commands = { save, inspect, restore };
+
+/** Returns the FILE argument, which all `snapshot` commands take. */
+function fileArgument(args: readonly string[]): string {
+  const [file] = args;
+  if (file === undefined) throw new CommandError("Missing FILE argument");
+  if (args.length > 1) throw new CommandError(`Too many arguments (expected 1, got ${args.length})`);
+  return file;
+}
+
+async function readSnapshotFile(context: CliContext, file: string): Promise<Bytes> {
+  const failed = "Error opening snapshot file";
+  const size = (await orFail(failed, context.host.stat(file)))?.size ?? 0;
+  if (size > archiveBytesMax) throw new CommandError(`${failed}: ${file} exceeds ${archiveBytesMax} bytes`);
+  return orFail(failed, context.host.readFile(file));
+}
+
+/**
+ * Verifies a whole snapshot file, and its rows as a restore would. Rejects with Consul's text if it
+ * is corrupt. Accepts files of the original Consul as well.
+ */
+export function verifySnapshot(context: CliContext, file: Bytes): Promise<ArchiveMeta> {
+  return checkArchive(
+    context.crypto,
+    decompressed(file, (content) => through(new DecompressionStream("gzip") as unknown as ByteTransform, inPieces(content))),
+  );
+}
