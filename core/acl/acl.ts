@@ -13,7 +13,7 @@
  * - Errors, logs and metrics name a token by its accessor, never by its secret.
  *
  *   authorizer.ts   permissions and decisions      denial.ts   the errors      secrets.ts   hashing
- *   rules.ts    text to rules                  rule-text.ts   rules to text
+ *   rules.ts    text to rules
  *   grants.ts   the rules of a token           templates.ts   identities and templated policies
  *   compile.ts  rules to an Access             rule-index.ts  the rule for a name      tokens.ts   new tokens
  *   join-code.ts  the text of a join code      join-code-exchange.ts   how it is redeemed

@@ -1,5 +1,4 @@
 /** The built-in templated policies. Service and node identities are the first two of them. */
-import { goQuote } from "../go/text.ts";
 import type { Resource, Rule } from "./authorizer.ts";
 
 export interface Template {
@@ -45,19 +44,3 @@ const byName: Readonly<Record<string, Template>> = {
   },
 };
 export const templates: ReadonlyMap<string, Template> = new Map(Object.entries(byName));
-
-/** True if a service identity, a node identity or a template may have this name. */
-export function isIdentityName(name: string): boolean {
-  return /^[a-z0-9](?:[a-z0-9_-]{0,254}[a-z0-9])?$/.test(name);
-}
-
-/** The reason why a templated policy cannot be used; undefined if it can. */
-export function templateFault({ template, name }: { readonly template: string; readonly name: string }): string | undefined {
-  const found = templates.get(template);
-  if (found === undefined) {
-    return `no such ACL templated policy with Name ${goQuote(template)}; use one of ${[...templates.keys()].join(", ")}`;
-  }
-  if (!found.takesName || isIdentityName(name)) return undefined;
-  const problem = `${goQuote(name)} is an invalid name. Only lowercase alphanumeric characters, '-' and '_' are allowed`;
-  return `validation error for templated policy ${goQuote(template)}: ${name === "" ? "name is required" : problem}`;
-}

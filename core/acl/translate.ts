@@ -1,7 +1,7 @@
 /** Rewrites rules from before Consul 1.4 in today's syntax. */
 import { type Steps, sorted, visitAll } from "../types/steps.ts";
-import { hclQuote } from "./rule-text.ts";
 import { decodeRules } from "./rules.ts";
+import { goQuote } from "../go/text.ts";
 
 /**
  * Returns HCL that grants the same. Blocks keep their order, and comments with a line of their own
@@ -22,4 +22,9 @@ export function* translateRules(text: string): Steps<string> {
   const ordered = yield* sorted(parts, (left, right) => left.line - right.line || left.column - right.column);
   const assignments = [...plain].map(([resource, level]) => level && `${resource} = ${hclQuote(level)}\n\n`);
   return [...ordered.map((part) => part.text), ...assignments].join("").trimEnd();
+}
+
+/** HCL takes everything from "${" on literally, even a closing quote. So that is escaped, too. */
+export function hclQuote(text: string): string {
+  return goQuote(text).replaceAll("${", "\\u0024{");
 }

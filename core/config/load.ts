@@ -24,7 +24,7 @@ import { serviceFromFile } from "./definitions.ts";
 import { errorList } from "../go/text.ts";
 import { type HclObject, parseHcl, sourceCharactersMax } from "../hcl/hcl.ts";
 import { parseLiteralJson } from "../go/json.ts";
-import { any, decode, map } from "../go/json-decode.ts";
+import { any, decodeAs, map } from "../go/json-decode.ts";
 import { renamedKeys } from "./schema/keys.ts";
 import { mergeSettings } from "./schema/merge.ts";
 import { type PluginEntry, pluginOfFlag, readPlugins } from "./plugins.ts";
@@ -291,7 +291,7 @@ function parseSource(source: Source): HclObject {
   if (source.content.length === 0) return {};
   const content = typeof source.content === "string" ? source.content : decodeUtf8(source.content, source.format);
   if (source.format === "hcl") return parseHcl(content);
-  return (decode(map(any), parseLiteralJson(content), { unknownFields: "refuse" }) ?? {}) as HclObject;
+  return (decodeAs(map(any), parseLiteralJson(content), { unknownFields: "refuse" }) ?? {}) as HclObject;
 }
 
 /**

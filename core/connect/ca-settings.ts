@@ -4,7 +4,7 @@ import { goQuote } from "../go/text.ts";
 import type { KeyKind } from "../ports/certificates.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { isDeeperThan, isObject, type Json, type JsonObject, type StringMap } from "../types/json.ts";
+import { isDeeperThan, type Json, type JsonObject, type StringMap } from "../types/json.ts";
 import { freeDepthMax } from "../types/work-limits.ts";
 
 export interface CaConfiguration {
@@ -51,9 +51,6 @@ export function firstCaConfiguration({ caProvider, caConfig }: CaKeys): CaConfig
   return { provider: caProvider || provider, config: { ...config, ...caConfig }, isForced };
 }
 
-/** Consul's clients recognise this text. */
-export const stateIsReadOnly = "CA Provider State is read-only";
-
 const hour: Millis = 3_600_000;
 const year: Millis = 8760 * hour;
 const configLengthMax = 64 * 1024;
@@ -79,12 +76,6 @@ export function configurationFault(configuration: CaConfiguration): string | und
   } catch (error) {
     return messageOf(error);
   }
-}
-
-/** The built-in provider has no state, but it echoes `test_state` for the tests of clients. */
-export function stateOf({ test_state: given }: JsonObject): StringMap | undefined {
-  if (!isObject(given)) return undefined;
-  return Object.fromEntries(Object.entries(given).filter((pair): pair is [string, string] => typeof pair[1] === "string"));
 }
 
 function providerFault(provider: string): string | undefined {

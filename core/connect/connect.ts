@@ -1,14 +1,13 @@
 /**
  * The names and lifetimes in certificates. A cluster has up to two CAs:
  *
- *   manual.ts            the operator's, in files ──────────► servers, clients and the command line
+ *   `consul tls`         the operator's, in files ──────────► servers, clients and the command line
  *   the Connect plugin   the servers' own, in the catalog ──► services, and clients with `auto_encrypt`
  *
- * Only the manual CA ever signs the name of a server. spiffe.ts has the identities in the
+ * Only the operator's CA ever signs the name of a server. spiffe.ts has the identities in the
  * certificates of the servers' own, and ca-settings.ts has its configuration.
  */
 import type { Validity } from "../ports/certificates.ts";
-import { between, type Random } from "../ports/random.ts";
 import type { Millis } from "../types/ids.ts";
 
 const day: Millis = 86_400_000;
@@ -24,14 +23,6 @@ export function validFor({ now, days }: { readonly now: number; readonly days: n
 /** Like {@link validFor}, but `ttl` includes the backdating, as in Consul's leaves. */
 export function lasting(now: number, ttl: Millis): Validity {
   return { notBefore: now - backdating, notAfter: now - backdating + ttl };
-}
-
-/**
- * Draws 60 to 90 % of a certificate's lifetime. Count it from the moment of receipt, because this
- * machine's clock may differ from the signer's.
- */
-export function renewalDelay({ notBefore, notAfter }: Validity, random: Random): Millis {
-  return ((notAfter - notBefore) * between(random, 600, 900)) / 1000;
 }
 
 /** False for wildcards, and for a name that ends with a dot. */

@@ -1,12 +1,11 @@
 /** The config entry `service-intentions`: a view of all intentions that have one destination. */
 import { AgentError } from "../types/errors.ts";
-import { type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
-import { sameData } from "../types/same.ts";
+import type { Json, JsonObject, StringMap } from "../types/json.ts";
 import { intentionsBytesMax, intentionsPerDestinationMax } from "../types/work-limits.ts";
 import { decodeStruct } from "./entry-decode.ts";
 import { serviceIntentionsShape } from "./entry-schema.ts";
 import { checkDraft, type IntentionDraft } from "./intention-rules.ts";
-import { endOf, type Intention, type IntentionEnd, precedenceOf } from "./intentions.ts";
+import { endOf, type IntentionEnd } from "./intentions.ts";
 
 export const intentionsKind = "service-intentions";
 
@@ -48,29 +47,6 @@ export function decodeServiceIntentions(json: Json): DestinationDraft {
 /** Throws `rejected`. */
 export function checkSourceCount(count: number): void {
   if (count > intentionsPerDestinationMax) throw invalid(tooManySources);
-}
-
-/** `intentions` are in order of precedence. The entry has a Meta if all of them have the same. */
-export function serviceIntentionsOf(name: string, intentions: readonly Intention[]): JsonObject {
-  const meta = intentions[0]?.meta ?? {};
-  const isShared = intentions.every((intention) => sameData(intention.meta, meta));
-  const sources = intentions.map((intention) =>
-    withoutEmpty({
-      Name: intention.source.name,
-      Namespace: intention.source.namespace === "default" ? "" : intention.source.namespace,
-      ...ruleFields(intention),
-      Precedence: precedenceOf(intention),
-      Type: "consul",
-      Description: intention.description,
-      LegacyMeta: isShared ? {} : intention.meta,
-    }),
-  );
-  return withoutEmpty({ Kind: intentionsKind, Name: name, Sources: sources, Meta: isShared ? meta : {} });
-}
-
-/** JSON shows either an action or permissions. */
-export function ruleFields({ action, permissions }: Intention): JsonObject {
-  return permissions.length > 0 ? { Permissions: permissions } : { Action: action };
 }
 
 export const tooManySources = `A destination may have at most ${intentionsPerDestinationMax} intentions. Use the source "*"`;

@@ -10,7 +10,7 @@ import type { Millis } from "../types/ids.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 import { parseDuration } from "../go/duration.ts";
 import { checkDefinitionType, serviceDefinitionType } from "./go-structs.ts";
-import { type DecodedFields, decode, type GoType } from "../go/json-decode.ts";
+import { type DecodedFields, decodeAs, type GoType } from "../go/json-decode.ts";
 import { JsonError, type LiteralJson } from "../go/json.ts";
 import { setOwn } from "../go/text.ts";
 
@@ -30,7 +30,7 @@ export function parseCheckRegistration(body: LiteralJson): CheckDefinition {
 
 function decodeFields(type: GoType, body: LiteralJson): DecodedFields {
   try {
-    return (decode(type, body, { unknownFields: "refuse" }) ?? {}) as DecodedFields;
+    return (decodeAs(type, body, { unknownFields: "refuse" }) ?? {}) as DecodedFields;
   } catch (error) {
     if (error instanceof JsonError) throw new AgentError("bad-request", { message: `Request decode failed: ${error.message}` });
     throw error;

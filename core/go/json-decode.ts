@@ -106,7 +106,7 @@ interface Rules {
 }
 
 /** Throws {@link JsonError}. Undefined for `null`. */
-export function decode(type: GoType, node: LiteralJson, rules: Rules): Decoded {
+export function decodeAs(type: GoType, node: LiteralJson, rules: Rules): Decoded {
   return decodeValue(type, node, undefined, rules);
 }
 

@@ -2,11 +2,12 @@
 import {
   anonymous,
   countsIn,
+  hasNames,
+  hclQuote,
   mergeRules,
   permits,
   type Rule,
   rulesOf,
-  rulesText,
   type Source,
   sourcesOf,
   subjectOf,
@@ -189,4 +190,19 @@ function ruleReason(permission: Permission, rule: Rule): string {
   if (isAboutTree(permission)) return `A rule that applies to some or all of these names ${effect}.`;
   if (!permission.name.startsWith(rule.name)) return `The catalog ignores case, and the rule for another spelling ${effect}.`;
   return `The rule ${rule.isPrefix ? "with the longest matching prefix" : "for exactly this name"} ${effect}.`;
+}
+
+/** One line for each merged rule. A rule about intentions joins that of its service. */
+export function rulesText(rules: readonly Rule[]): string {
+  const levels = new Map(rules.map((rule) => [subjectOf(rule), rule.level]));
+  const lineOf = (rule: Rule): string => {
+    const { resource, name, isPrefix, level } = rule;
+    if (!hasNames(resource)) return `${resource} = "${level}"`;
+    const intentions = resource === "service" ? levels.get(subjectOf({ ...rule, resource: "intention" })) : undefined;
+    return `${resource}${isPrefix ? "_prefix" : ""} ${hclQuote(name)} { policy = "${level}"${intentions ? ` intentions = "${intentions}"` : ""} }`;
+  };
+  return rules
+    .filter(({ resource }) => resource !== "intention")
+    .map(lineOf)
+    .join("\n");
 }

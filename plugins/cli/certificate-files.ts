@@ -1,9 +1,15 @@
-/** The parts that the commands of `consul tls` share: checks of their flags, and their files. */
+/**
+ * The parts that the commands of `consul tls` share: checks of their flags, their files, and the
+ * certificates, whose fields are Consul's.
+ */
 import { isDnsName, validFor } from "../../core/connect/connect.ts";
-import type { Certificates, Credential, Validity } from "../../core/ports/certificates.ts";
-import { utf8 } from "../../core/types/bytes.ts";
+import type { Certificates, Credential, Names, Validity } from "../../core/ports/certificates.ts";
+import { toHex, utf8 } from "../../core/types/bytes.ts";
 import { CommandError, orFail, say } from "./command.ts";
 import type { CliContext } from "./context.ts";
+import type { Crypto } from "../../core/ports/crypto.ts";
+
+const serialBytes = 16;
 
 export const authorityDays = 1825;
 export const secretMode = 0o600;
@@ -50,4 +56,49 @@ export async function saveCredential(context: CliContext, stem: string, { cert, 
 export async function save(context: CliContext, file: { path: string; content: string; mode: number }): Promise<void> {
   await orFail(`Error saving ${file.path}`, context.host.createFile(file.path, utf8(file.content), file.mode));
   say(context, `==> Saved ${file.path}`);
+}
+
+/** The names are added to those that the role always has. */
+export interface RoleFields extends Partial<Omit<Names, "uris">>, Validity {
+  readonly role: keyof typeof usages;
+  readonly datacenter: string;
+  readonly domain: string;
+}
+
+/** Tools recognise an agent CA by this subject. The OIDs are the street and the postal code. */
+const subject = [
+  ["C", "US"],
+  ["ST", "CA"],
+  ["L", "San Francisco"],
+  ["2.5.4.9", "101 Second Street"],
+  ["2.5.4.17", "94105"],
+  ["O", "HashiCorp Inc."],
+] as const;
+const usages = { server: ["serverAuth", "clientAuth"], client: ["clientAuth", "serverAuth"], cli: [] } as const;
+
+export function createAgentAuthority(
+  { certificates, crypto }: { readonly certificates: Certificates; readonly crypto: Crypto },
+  fields: Validity & { readonly permittedDomains?: readonly string[] },
+): Promise<Credential> {
+  const serial = toHex(crypto.randomBytes(serialBytes));
+  return certificates.createAuthority({ ...fields, serial, subject, commonName: `Consul Agent CA ${BigInt(`0x${serial}`)}` });
+}
+
+/** Makes a key, and a certificate for `ROLE.DATACENTER.DOMAIN`. */
+export async function issueForRole(certificates: Certificates, authority: Credential, fields: RoleFields): Promise<Credential> {
+  const { role, notBefore, notAfter, dnsNames = [], ipAddresses = [] } = fields;
+  const commonName = `${role}.${fields.datacenter}.${fields.domain}`;
+  const names =
+    role === "cli"
+      ? { dnsNames: [commonName, "localhost"] }
+      : { dnsNames: [...dnsNames, commonName, "localhost"], ipAddresses: [...ipAddresses, "127.0.0.1"] };
+  const { publicKey, privateKey } = await certificates.createKeys();
+  const cert = await certificates.issue(authority, publicKey, {
+    ...names,
+    commonName,
+    notBefore,
+    notAfter,
+    usages: usages[role],
+  });
+  return { cert, key: privateKey };
 }

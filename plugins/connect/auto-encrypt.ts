@@ -8,7 +8,7 @@
  * Gossip names the servers, so every way to join works. Renewals take the way of the first request,
  * which needs no certificate. So a client recovers even after its own has expired.
  */
-import { type Call, type ClientContext, dialPrerequisites, renewalDelay } from "../../core/agent/extension.ts";
+import { type Call, type ClientContext, dialPrerequisites } from "../../core/agent/extension.ts";
 import {
   type Address,
   type AgentConfig,
@@ -30,6 +30,7 @@ import {
 } from "../../core/plugin/mod.ts";
 import { leafNames, unknownTrustDomain } from "./ca/names.ts";
 import { enrolCall, type Enrolment } from "./ca/rpc.ts";
+import { renewalDelay } from "./leaf-holder.ts";
 
 /** How often a client that knows no server looks for one. */
 const glance: Millis = 100;

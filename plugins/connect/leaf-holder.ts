@@ -1,6 +1,14 @@
 /** Holds one certificate, and decides when the next one is due. */
-import { renewalDelay } from "../../core/agent/extension.ts";
-import { AgentError, between, type EpochMillis, messageOf, type Millis, type Runtime } from "../../core/plugin/mod.ts";
+import {
+  AgentError,
+  between,
+  type EpochMillis,
+  messageOf,
+  type Millis,
+  type Random,
+  type Runtime,
+  type Validity,
+} from "../../core/plugin/mod.ts";
 import type { Issued } from "./ca/rpc.ts";
 
 const retryMin: Millis = 5000;
@@ -77,4 +85,12 @@ export class Holder {
       return held;
     }
   }
+}
+
+/**
+ * Draws 60 to 90 % of a certificate's lifetime. Count it from the moment of receipt, because this
+ * machine's clock may differ from the signer's.
+ */
+export function renewalDelay({ notBefore, notAfter }: Validity, random: Random): Millis {
+  return ((notAfter - notBefore) * between(random, 600, 900)) / 1000;
 }

@@ -1,10 +1,15 @@
-/** Checks the token of a request against what its route needs. */
+/**
+ * Checks the token of a request against what its route needs, and the request against
+ * `http_config.block_endpoints` and `http_config.allow_write_http_from`.
+ */
 import type { Permission } from "../../core/acl/authorizer.ts";
 import { anonymous, type Caller } from "../../core/acl/acl.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import { checkPermission } from "../../core/api/local-access.ts";
 import type { HttpRequest, Needs, Route } from "./route.ts";
 import { readToken } from "./query.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
+import { inNetworks, parseUnmappedIp } from "../../core/go/ip.ts";
 
 export const agentRead: Permission = { resource: "agent", action: "read" };
 export const agentWrite: Permission = { resource: "agent", action: "write" };
@@ -79,4 +84,26 @@ export function authorizedStream(
     // With 0, the inner stream is read only when the client reads.
     { highWaterMark: 0 },
   );
+}
+
+/** Returns true if one of the configured prefixes blocks the path. */
+export function isBlocked(config: AgentConfig, path: string): boolean {
+  for (const prefix of config.http.blockEndpoints) if (path.startsWith(prefix)) return true;
+  return false;
+}
+
+/**
+ * Returns true for every read, and for writes from the configured networks. `address` is the IP
+ * address of the client, or "" on a Unix socket.
+ */
+export function mayWrite(config: AgentConfig, method: string, address: string): boolean {
+  const allowed = config.http.allowWriteHttpFrom;
+  if (allowed.length === 0 || isReadMethod(method)) return true;
+  const ip = parseUnmappedIp(address);
+  return ip !== undefined && inNetworks(ip, allowed);
+}
+
+/** True for the methods that change nothing. */
+export function isReadMethod(method: string): boolean {
+  return method === "GET" || method === "HEAD" || method === "OPTIONS";
 }

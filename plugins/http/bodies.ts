@@ -21,7 +21,7 @@ import {
   custom,
   type Decoded,
   type DecodedFields,
-  decode,
+  decodeAs,
   float64,
   type GoType,
   int,
@@ -60,7 +60,7 @@ export async function optionalBody(request: HttpRequest, bytesMax = jsonBodyByte
 
 /** Throws {@link HttpError}. */
 export function decodeBody(body: Bytes, type: GoType, rules: BodyRules): DecodedFields {
-  return decodeOrRefuse(() => (decode(type, readJson(body), rules) ?? {}) as DecodedFields);
+  return decodeOrRefuse(() => (decodeAs(type, readJson(body), rules) ?? {}) as DecodedFields);
 }
 
 /** Runs a decoder, and turns its errors into Consul's 400. */
@@ -265,10 +265,11 @@ export const coordinateUpdate = struct(
   tenancy,
 );
 
-export const text = (value: Decoded): string => (typeof value === "string" ? value : "");
+export const textOf = (value: Decoded): string => (typeof value === "string" ? value : "");
 export const flag = (value: Decoded): boolean => value === true;
 export const number = (value: Decoded): number => (typeof value === "number" || typeof value === "bigint" ? Number(value) : 0);
-export const texts = (value: Decoded): readonly string[] => (Array.isArray(value) ? (value as readonly Decoded[]).map(text) : []);
+export const textsOf = (value: Decoded): readonly string[] =>
+  Array.isArray(value) ? (value as readonly Decoded[]).map(textOf) : [];
 export const fields = (value: Decoded): DecodedFields | undefined =>
   typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array)
     ? (value as DecodedFields)
@@ -283,33 +284,33 @@ export function stringMap(value: Decoded): StringMap | undefined {
   const given = fields(value);
   if (given === undefined) return undefined;
   const out: Record<string, string> = {};
-  for (const [key, item] of Object.entries(given)) setOwn(out, key, text(item));
+  for (const [key, item] of Object.entries(given)) setOwn(out, key, textOf(item));
   return out;
 }
 
 /** Reads a service from the body of /v1/catalog/register or of a transaction. */
 export function serviceFields(given: DecodedFields): ServiceFields {
   const addresses = fields(given["TaggedAddresses"]);
-  const id = text(given["ID"]);
-  const service = text(given["Service"]);
+  const id = textOf(given["ID"]);
+  const service = textOf(given["Service"]);
   const ports = list(given["Ports"]).map((port) => ({
-    name: text(port["Name"]),
+    name: textOf(port["Name"]),
     port: number(port["Port"]),
     isDefault: flag(port["Default"]),
   }));
   return {
-    kind: text(given["Kind"]),
+    kind: textOf(given["Kind"]),
     id: id === "" ? service : id,
     service,
-    tags: texts(given["Tags"]),
-    address: text(given["Address"]),
+    tags: textsOf(given["Tags"]),
+    address: textOf(given["Address"]),
     taggedAddresses: addresses === undefined ? undefined : serviceAddresses(addresses),
     meta: stringMap(given["Meta"]),
     port: number(given["Port"]) || defaultPort(ports),
     ...(ports.length > 0 && { ports }),
     weights: weightsOf(fields(given["Weights"])),
     enableTagOverride: flag(given["EnableTagOverride"]),
-    proxy: proxyObject(fields(given["Proxy"]), text(given["Kind"])),
+    proxy: proxyObject(fields(given["Proxy"]), textOf(given["Kind"])),
     connectNative: flag(fields(given["Connect"])?.["Native"]),
   };
 }
@@ -324,7 +325,7 @@ function weightsOf(given: DecodedFields | undefined): Weights {
 function serviceAddresses(given: DecodedFields): Readonly<Record<string, ServiceAddress>> {
   const out: Record<string, ServiceAddress> = {};
   for (const [name, value] of Object.entries(given))
-    setOwn(out, name, { address: text(fields(value)?.["Address"]), port: number(fields(value)?.["Port"]) });
+    setOwn(out, name, { address: textOf(fields(value)?.["Address"]), port: number(fields(value)?.["Port"]) });
   return out;
 }
 
@@ -337,15 +338,15 @@ function proxyObject(given: DecodedFields | undefined, kind: string): JsonObject
 export function checkFields(given: DecodedFields): CheckFields {
   const definition = (fields(given["Definition"]) ?? {}) as JsonObject;
   return {
-    checkId: text(given["CheckID"]),
-    name: text(given["Name"]),
-    status: text(given["Status"]),
-    notes: text(given["Notes"]),
-    output: text(given["Output"]),
-    serviceId: text(given["ServiceID"]),
-    type: text(given["Type"]),
-    interval: text(given["Interval"]) || undefined,
-    timeout: text(given["Timeout"]) || undefined,
+    checkId: textOf(given["CheckID"]),
+    name: textOf(given["Name"]),
+    status: textOf(given["Status"]),
+    notes: textOf(given["Notes"]),
+    output: textOf(given["Output"]),
+    serviceId: textOf(given["ServiceID"]),
+    type: textOf(given["Type"]),
+    interval: textOf(given["Interval"]) || undefined,
+    timeout: textOf(given["Timeout"]) || undefined,
     exposedPort: number(given["ExposedPort"]) || undefined,
     definition: withoutEmpty(definition),
   };

@@ -10,36 +10,67 @@
  * });
  * ```
  */
+
+// Routes and middleware.
 export * from "./route.ts";
 export { honoRoute, httpMiddleware } from "./hono.ts";
 
-// Reading requests as Consul does.
-export { isBlocked, mayWrite } from "../../core/api/http-access.ts";
-export { acceptsGzip } from "./gzip.ts";
-export { isPretty, readEnable, readParameters, refuseNamespace, writeOptions } from "./query.ts";
+// The caller of a request, and what the configuration allows it.
+export { callerOf, isBlocked, mayWrite } from "./access.ts";
 export { readToken } from "./token.ts";
 
-// Replies. `serveShared` answers blocking queries, and renders once for all who ask the same.
-export { type ApiContext, apiContext, serveShared } from "./context.ts";
-export { blockedReply, jsonBody, jsonReply, HttpError } from "./reply.ts";
-export { runsJson } from "./routes/since.ts";
-export { rendered } from "./shared.ts";
-
-// Bodies and replies in the JSON of Go.
+// The parameters and headers of a request, as Consul reads them.
+export { acceptsGzip } from "./gzip.ts";
 export {
-  any,
-  bool,
-  custom,
-  type DecodedFields,
-  decode,
-  int,
-  map,
-  safeInt,
-  slice,
-  string,
-  struct,
-  uint64,
-} from "../../core/go/json-decode.ts";
+  isPretty,
+  readDatacenter,
+  readEnable,
+  readParameters,
+  type ReadParameters,
+  refuseNamespace,
+  writeOptions,
+} from "./query.ts";
+export { requiredName } from "./routes/selection.ts";
+
+// Request bodies: Go's types, and the values of decoded fields.
+export * from "../../core/go/json-decode.ts";
+export {
+  decodeOrRefuse,
+  fields,
+  flag,
+  jsonBodyBytesMax,
+  list,
+  number,
+  readBody,
+  rejected,
+  stringMap,
+  textOf,
+  textsOf,
+} from "./bodies.ts";
+
+// Reads. `serveShared` answers blocking queries, and renders once for all who ask the same.
+export { cacheControlOf, cacheHeaders } from "./cache.ts";
+export { apiContext, type ApiContext, notBlocking, serveShared } from "./context.ts";
+export {
+  effectiveConsistency,
+  joined,
+  metaHeaders,
+  rendered,
+  type RenderedBody,
+  renderedList,
+  renderedObject,
+  renderers,
+  unknownMeta,
+  withoutIndex,
+} from "./shared.ts";
+export { emptyList } from "./routes/empty-lists.ts";
+export { translation } from "./routes/translate.ts";
+
+// Replies and errors.
+export * from "./reply.ts";
+export { logError } from "./log.ts";
+
+// JSON as Go writes it.
 export {
   jsonArray,
   jsonInOrder,
@@ -50,30 +81,6 @@ export {
   jsonValue,
   listParts,
 } from "../../core/go/json-write.ts";
-export { readBody, rejected } from "./bodies.ts";
-export { emptyReply, errorReply, jsonHeaders, otherMethodReply } from "./reply.ts";
-
-// The parts of a read that a route answers without `serveShared`.
-export { cacheControlOf, cacheHeaders } from "./cache.ts";
-export { logError } from "./log.ts";
-export type { ReadParameters } from "./query.ts";
-export { translation } from "./routes/translate.ts";
+export { runsJson } from "./routes/since.ts";
 export { checkJson, nodeJson, nodeServiceJson } from "./shapes.ts";
-export { effectiveConsistency, joined, metaHeaders, unknownMeta } from "./shared.ts";
-// Request bodies, decoded as Go decodes them.
-export type { Decoded, GoFields, GoType } from "../../core/go/json-decode.ts";
-export { decodeOrRefuse, fields, flag, jsonBodyBytesMax, list, number, text, texts } from "./bodies.ts";
-
-// The caller and the parameters of a request; Go's JSON and the headers of replies.
-export { callerOf } from "./access.ts";
-export { notBlocking } from "./context.ts";
-export { readDatacenter } from "./query.ts";
-export { textReply } from "./reply.ts";
 export { timeJson, zeroTime } from "./times.ts";
-
-// Bodies, headers and long lists.
-export { stringMap } from "./bodies.ts";
-export { booleanReply, textHeaders } from "./reply.ts";
-export { emptyList } from "./routes/empty-lists.ts";
-export { requiredName } from "./routes/selection.ts";
-export { type RenderedBody, renderedList, renderedObject, renderers, withoutIndex } from "./shared.ts";

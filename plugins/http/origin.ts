@@ -9,12 +9,12 @@
  * Host and Origin, so refusing them would protect nothing. docs/origins.md has the whole table.
  */
 import type { AgentConfig } from "../../core/config/config.ts";
-import { isReadMethod } from "../../core/api/http-access.ts";
 import { parseIp } from "../../core/go/ip.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
 import { oneLine } from "../../core/types/one-line.ts";
 import type { HttpReply } from "./route.ts";
 import { textReply } from "./reply.ts";
+import { isReadMethod } from "./access.ts";
 
 type Asked = Pick<DirectRequest, "method" | "header">;
 

@@ -2,7 +2,7 @@
  * The parameters of a watch. Its parser takes them one after the other; error texts are those of
  * Consul 1.8.
  */
-import { goNumber, goValue } from "../../core/go/text.ts";
+import { goQuote } from "../../core/go/text.ts";
 import { AgentError } from "../../core/types/errors.ts";
 
 export type GivenParameters = Readonly<Record<string, unknown>>;
@@ -96,4 +96,20 @@ export function goText(value: unknown): string {
   if (typeof value === "number") return `%!s(${Number.isInteger(value) ? "int" : "float64"}=${goNumber(value)})`;
   if (typeof value === "boolean") return `%!s(bool=${value})`;
   return goValue(value);
+}
+
+/** `map[string]interface {}{"key":"a", "tag":[]interface {}{"x", 3}}`; keys sorted, as Go does. */
+function goValue(value: unknown): string {
+  if (value === null || value === undefined) return "interface {}(nil)";
+  if (typeof value === "string") return goQuote(value);
+  if (typeof value === "number") return goNumber(value);
+  if (Array.isArray(value)) return `[]interface {}{${value.map(goValue).join(", ")}}`;
+  if (typeof value !== "object") return String(value);
+  const entries = Object.entries(value).sort(([left], [right]) => (left < right ? -1 : left > right ? 1 : 0));
+  return `map[string]interface {}{${entries.map(([key, item]) => `${goQuote(key)}:${goValue(item)}`).join(", ")}}`;
+}
+
+/** A number as Go writes it: exponents have a sign and two digits. */
+function goNumber(value: number): string {
+  return String(value).replace(/e([+-])(\d)$/, "e$10$2");
 }

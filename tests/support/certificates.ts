@@ -2,8 +2,8 @@
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { certificates } from "../../adapters/shared/certificates.ts";
 import { validFor } from "../../core/connect/connect.ts";
-import { createAgentAuthority, issueForRole, type RoleFields } from "../../core/connect/manual.ts";
 import type { Credential } from "../../core/ports/certificates.ts";
+import { createAgentAuthority, issueForRole, type RoleFields } from "../../plugins/cli/certificate-files.ts";
 
 export interface TestAuthority {
   /** The CA's certificate, as PEM. */

@@ -15,7 +15,7 @@
  */
 import type { AgentConfig } from "../../config/config.ts";
 import { parseLiteralJson } from "../../go/json.ts";
-import { decode, slice, string } from "../../go/json-decode.ts";
+import { decodeAs, slice, string } from "../../go/json-decode.ts";
 import type { FileStore, Logger } from "../../ports/mod.ts";
 import { Keyring, keysMax } from "../../swim/keyring.ts";
 import { type Bytes, equalBytes, fromBase64, text, utf8 } from "../../types/bytes.ts";
@@ -124,7 +124,7 @@ function readKeys(content: Bytes, path: string): readonly Bytes[] {
   const where = `${path} cannot be read. ${howToMend}`;
   let items: readonly string[];
   try {
-    items = (decode(slice(string), parseLiteralJson(text(content)), { unknownFields: "refuse" }) ?? []) as readonly string[];
+    items = (decodeAs(slice(string), parseLiteralJson(text(content)), { unknownFields: "refuse" }) ?? []) as readonly string[];
   } catch (error) {
     throw refusal(messageOf(error), where);
   }

@@ -29,7 +29,6 @@ import {
   type TokenRecord,
   topics,
   unknownToken,
-  waitOf,
 } from "../../../core/agent/extension.ts";
 import {
   type AclApi,
@@ -51,6 +50,7 @@ import {
   type Runtime,
   text,
   unreachable,
+  waitOf,
 } from "../../../core/plugin/mod.ts";
 import type { Logins } from "../login/login.ts";
 import { builtInPolicies, find, findBySecret, managementToken } from "../records.ts";

@@ -1,12 +1,5 @@
 /** Checks the links and identities of a token or a role. Throws `rejected` with Consul's texts. */
-import {
-  idLookupFault,
-  isIdentityName,
-  type Link,
-  refused,
-  type RuleSources,
-  templateFault,
-} from "../../../core/agent/extension.ts";
+import { idLookupFault, type Link, refused, type RuleSources, templates } from "../../../core/agent/extension.ts";
 import { goQuote } from "../../../core/plugin/mod.ts";
 import { find, findByName, type RecordOptions } from "../records.ts";
 
@@ -78,4 +71,20 @@ function merged(identities: RuleSources["serviceIdentities"]): RuleSources["serv
     const lists = identities.filter((identity) => identity.service === service).map(({ datacenters }) => datacenters);
     return { service, datacenters: lists.some((list) => list.length === 0) ? [] : [...new Set(lists.flat())].sort() };
   });
+}
+
+/** True if a service identity, a node identity or a template may have this name. */
+export function isIdentityName(name: string): boolean {
+  return /^[a-z0-9](?:[a-z0-9_-]{0,254}[a-z0-9])?$/.test(name);
+}
+
+/** The reason why a templated policy cannot be used; undefined if it can. */
+export function templateFault({ template, name }: { readonly template: string; readonly name: string }): string | undefined {
+  const found = templates.get(template);
+  if (found === undefined) {
+    return `no such ACL templated policy with Name ${goQuote(template)}; use one of ${[...templates.keys()].join(", ")}`;
+  }
+  if (!found.takesName || isIdentityName(name)) return undefined;
+  const problem = `${goQuote(name)} is an invalid name. Only lowercase alphanumeric characters, '-' and '_' are allowed`;
+  return `validation error for templated policy ${goQuote(template)}: ${name === "" ? "name is required" : problem}`;
 }

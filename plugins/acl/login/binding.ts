@@ -5,16 +5,15 @@
 import {
   type AclFields,
   compileFilter,
-  isIdentityName,
   type Link,
   type Predicate,
   type RuleSources,
   serverPrefix,
-  templateFault,
 } from "../../../core/agent/extension.ts";
 import { AgentError, filterBudget, filtered, goQuote, messageOf, type Steps } from "../../../core/plugin/mod.ts";
 import { namePatterns } from "../records.ts";
 import { type Facts, refuse, type Validator } from "./validator.ts";
+import { isIdentityName, templateFault } from "../admin/sources.ts";
 
 export type BindingRule = Omit<AclFields<"bindingRules">, "id" | "description">;
 export type StoredRule = BindingRule & { readonly id: string };

@@ -1,6 +1,5 @@
 /** The way of a request to the administration of ACLs, and of its result back. */
-import { waitOf } from "../../../core/agent/extension.ts";
-import type { Blocking, Json, LogIndex } from "../../../core/plugin/mod.ts";
+import { type Blocking, type Json, type LogIndex, waitOf } from "../../../core/plugin/mod.ts";
 import {
   type ApiContext,
   type HttpReply,

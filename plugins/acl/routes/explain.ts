@@ -3,7 +3,7 @@ import { resources } from "../../../core/agent/extension.ts";
 import { failedWith, messageOf, readJson } from "../../../core/plugin/mod.ts";
 import {
   callerOf,
-  decode,
+  decodeAs,
   decodeOrRefuse,
   type HttpRequest,
   isPretty,
@@ -17,7 +17,7 @@ import {
   slice,
   string,
   struct,
-  text,
+  textOf,
 } from "../../http/extension.ts";
 import { noSuchAccessor, permissionOf, permissionsOf } from "../questions.ts";
 import type { AclQuestion } from "../requests.ts";
@@ -61,11 +61,11 @@ async function suggest(context: RouteContext, request: HttpRequest): Promise<obj
 async function authorize(context: RouteContext, request: HttpRequest): Promise<object> {
   const { agent } = context;
   const body = await request.body(jsonBodyBytesMax);
-  const rows = list(decodeOrRefuse(() => decode(questions, readJson(body), { unknownFields: "refuse" })));
+  const rows = list(decodeOrRefuse(() => decodeAs(questions, readJson(body), { unknownFields: "refuse" })));
   const asked = rows.map((row) => ({
-    Resource: text(row["Resource"]),
-    Segment: text(row["Segment"]),
-    Access: text(row["Access"]),
+    Resource: textOf(row["Resource"]),
+    Segment: textOf(row["Segment"]),
+    Access: textOf(row["Access"]),
   }));
   const permissions = orBadRequest(() => permissionsOf(asked));
   const caller = readDatacenter(request, agent) === undefined ? await callerOf(agent, request) : undefined;

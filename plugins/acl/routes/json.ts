@@ -21,7 +21,7 @@ import {
   any,
   bool,
   custom,
-  decode,
+  decodeAs,
   type Decoded,
   fields,
   flag,
@@ -35,8 +35,8 @@ import {
   slice,
   string,
   struct,
-  text,
-  texts,
+  textOf,
+  textsOf,
   timeJson,
   uint64,
   zeroTime,
@@ -73,7 +73,7 @@ export function badRequest(reason: string): HttpError {
 /** Throws 400 with a text that begins with `failure`. */
 export function decodeBody(body: Bytes, type: GoType, failure: string): StructReader {
   try {
-    return jsonReader(decode(type, readJson(body), { unknownFields: "refuse" }));
+    return jsonReader(decodeAs(type, readJson(body), { unknownFields: "refuse" }));
   } catch (error) {
     throw error instanceof JsonError ? badRequest(`${failure}: ${error.message}`) : error;
   }
@@ -82,8 +82,8 @@ export function decodeBody(body: Bytes, type: GoType, failure: string): StructRe
 function jsonReader(value: Decoded): StructReader {
   const given = fields(value) ?? {};
   return {
-    text: (name) => text(given[name]),
-    texts: (name) => texts(given[name]),
+    text: (name) => textOf(given[name]),
+    texts: (name) => textsOf(given[name]),
     flag: (name) => flag(given[name]),
     struct: (name) => jsonReader(given[name]),
     structs: (name) => list(given[name]).map(jsonReader),

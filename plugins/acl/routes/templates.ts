@@ -1,5 +1,5 @@
 /** /v1/acl/templated-policies and /v1/acl/templated-policy/, which Consul has since 1.17. */
-import { rulesText, type Template, templateFault, templates } from "../../../core/agent/extension.ts";
+import { type Template, templates } from "../../../core/agent/extension.ts";
 import {
   type ApiContext,
   type HttpRequest,
@@ -11,8 +11,10 @@ import {
   type Route,
   string,
   struct,
-  text,
+  textOf,
 } from "../../http/extension.ts";
+import { rulesText } from "../explain.ts";
+import { templateFault } from "../admin/sources.ts";
 
 const variables = struct("structs.ACLTemplatedPolicyVariables", { Name: string });
 const nameSchema = { type: "object", properties: { name: { type: "string", minLength: 1 } }, required: ["name"] };
@@ -43,7 +45,7 @@ function described(name: string): object {
 async function preview(request: HttpRequest): Promise<object> {
   const template = request.rest;
   const { takesName, rules } = templateOf(template);
-  const name = takesName ? text((await readBody(request, variables, { unknownFields: "refuse" }))["Name"]) : "";
+  const name = takesName ? textOf((await readBody(request, variables, { unknownFields: "refuse" }))["Name"]) : "";
   const fault = templateFault({ template, name });
   if (fault !== undefined) throw new HttpError(400, fault);
   const Description = `synthetic policy generated from templated policy: ${template}`;

@@ -5,7 +5,7 @@ import { openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, say } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
-import { decode, type DecodedFields, pointer, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
+import { type DecodedFields, decodeAs, pointer, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
 import { JsonError, parseLiteralJson } from "../../../core/go/json.ts";
 import { writePair } from "../api/kv.ts";
 import { textFlag } from "../flags.ts";
@@ -66,7 +66,7 @@ function below(prefix: string, key: string): string {
 
 function readEntries(data: Bytes): readonly Entry[] {
   try {
-    const decoded = decode(entriesType, parseLiteralJson(text(data)), { unknownFields: "ignore" });
+    const decoded = decodeAs(entriesType, parseLiteralJson(text(data)), { unknownFields: "ignore" });
     return ((decoded ?? []) as readonly (DecodedFields | null)[]).map((entry) => {
       if (entry === null) throw new JsonError("json: cannot unmarshal null into Go value of type impexp.Entry");
       const { key = "", flags = 0, value = "" } = entry;

@@ -1,9 +1,9 @@
 /** `consul tls ca create`: makes the CA that signs the certificates of agents. */
-import { createAgentAuthority } from "../../../core/connect/manual.ts";
 import {
   authorityDays,
   certificateFlags,
   certificatesOf,
+  createAgentAuthority,
   demandDnsNames,
   saveCredential,
   takenFile,

@@ -1,8 +1,15 @@
 /** `consul tls cert create`: makes a certificate for a server, a client or the command line. */
-import { issueForRole } from "../../../core/connect/manual.ts";
 import { parseIp } from "../../../core/go/ip.ts";
 import { text } from "../../../core/types/bytes.ts";
-import { certificateFlags, certificatesOf, demandDnsNames, saveCredential, takenFile, validityOf } from "../certificate-files.ts";
+import {
+  certificateFlags,
+  certificatesOf,
+  demandDnsNames,
+  issueForRole,
+  saveCredential,
+  takenFile,
+  validityOf,
+} from "../certificate-files.ts";
 import { CommandError, defineCommand, orFail, say } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { listFlag, switchFlag, textFlag } from "../flags.ts";

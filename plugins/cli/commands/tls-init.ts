@@ -1,14 +1,16 @@
 /** `consul tls init`: makes the files of a cluster with TLS and ACLs, one folder per machine. */
 import { isDnsName } from "../../../core/connect/connect.ts";
-import { createAgentAuthority, issueForRole, type RoleFields } from "../../../core/connect/manual.ts";
 import { parseIp } from "../../../core/go/ip.ts";
 import { uuid } from "../../../core/ports/mod.ts";
 import {
   authorityDays,
   certificateFlags,
   certificatesOf,
+  createAgentAuthority,
   demandDnsNames,
+  issueForRole,
   publicMode,
+  type RoleFields,
   save,
   saveCredential,
   secretMode,

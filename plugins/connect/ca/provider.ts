@@ -11,18 +11,19 @@ import {
   refused,
   rootsOf,
   type ServerContext,
-  stateIsReadOnly,
-  stateOf,
   topics,
 } from "../../../core/agent/extension.ts";
 import {
   type AgentConfig,
   AgentError,
+  isObject,
+  type JsonObject,
   type Logger,
   messageOf,
   type QueryKind,
   type Runtime,
   sameData,
+  type StringMap,
   uuid,
 } from "../../../core/plugin/mod.ts";
 import { founded, reconfigured, type CaDependencies } from "./roots.ts";
@@ -153,4 +154,13 @@ function uninitialised(): AgentError {
     "CA is uninitialized and unable to sign certificates yet: the primary datacenter has not signed for this one. " +
       "The leader's log says why",
   );
+}
+
+/** Consul's clients recognise this text. */
+export const stateIsReadOnly = "CA Provider State is read-only";
+
+/** The built-in provider has no state, but it echoes `test_state` for the tests of clients. */
+function stateOf({ test_state: given }: JsonObject): StringMap | undefined {
+  if (!isObject(given)) return undefined;
+  return Object.fromEntries(Object.entries(given).filter((pair): pair is [string, string] => typeof pair[1] === "string"));
 }

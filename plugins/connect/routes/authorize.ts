@@ -30,7 +30,7 @@ import {
   type Route,
   string,
   struct,
-  text,
+  textOf,
 } from "../../http/extension.ts";
 
 const question = struct(
@@ -50,9 +50,9 @@ async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<H
   const body = await readBody(request, question, { unknownFields: "refuse" }).catch((error) => {
     throw error instanceof HttpError && error.status === 400 ? badRequest(error.message) : error;
   });
-  const target = text(body["Target"]);
+  const target = textOf(body["Target"]);
   if (target === "") throw badRequest("Target service must be specified");
-  const source = sourceOf(text(body["ClientCertURI"]));
+  const source = sourceOf(textOf(body["ClientCertURI"]));
   const destination = endOf(target);
   agent.acl.demand(await callerOf(agent, request), { resource: "service", action: "write", name: target });
   const token = readToken(request);

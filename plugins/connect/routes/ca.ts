@@ -2,7 +2,7 @@
  * /v1/connect/ca/: the roots and the configuration of the servers' certificate authority.
  * /v1/agent/connect/ca/: the roots and the certificates of services, from the agent's memory.
  */
-import { stateIsReadOnly, writeRoots } from "../../../core/agent/extension.ts";
+import { writeRoots } from "../../../core/agent/extension.ts";
 import { type Answers, type JsonObject, messageOf, parseBool, utf8 } from "../../../core/plugin/mod.ts";
 import {
   any,
@@ -33,13 +33,14 @@ import {
   string,
   stringMap,
   struct,
-  text,
+  textOf,
   timeJson,
   uint64,
   writeOptions,
 } from "../../http/extension.ts";
 import type { CaApi } from "../ca/rpc.ts";
 import type { LeafCertificates } from "../leaf-certificates.ts";
+import { stateIsReadOnly } from "../ca/provider.ts";
 
 export function caRoutes(context: ApiContext, ca: CaApi, leaves: Pick<LeafCertificates, "read">): readonly Route[] {
   return [
@@ -108,7 +109,7 @@ async function configure({ agent }: ApiContext, ca: CaApi, request: HttpRequest)
     throw error instanceof HttpError && error.status === 400 ? new HttpError(400, `Bad request: ${error.message}`) : error;
   });
   const wanted = {
-    provider: text(body["Provider"]),
+    provider: textOf(body["Provider"]),
     config: (fields(body["Config"]) ?? {}) as JsonObject,
     state: stringMap(body["State"]),
     isForced: flag(body["ForceWithoutCrossSigning"]) || flag(body["force_without_cross_signing"]),

@@ -2,18 +2,18 @@
 import {
   decodePermissions,
   endFields,
+  type Intention,
   type IntentionDraft,
   type IntentionRecord,
   laterIntention,
   precedenceOf,
   readEnds,
-  ruleFields,
 } from "../../../core/agent/extension.ts";
-import { AgentError, type Json, readJson } from "../../../core/plugin/mod.ts";
+import { AgentError, type Json, type JsonObject, readJson } from "../../../core/plugin/mod.ts";
 import {
   any,
   custom,
-  decode,
+  decodeAs,
   fields,
   type HttpRequest,
   int,
@@ -26,7 +26,7 @@ import {
   string,
   stringMap,
   struct,
-  text,
+  textOf,
   timeJson,
   uint64,
 } from "../../http/extension.ts";
@@ -65,16 +65,16 @@ const intentionBody = custom(
 export async function readDraft(request: HttpRequest): Promise<IntentionDraft> {
   const bytes = await request.body(bodyBytesMax);
   try {
-    const body = fields(decode(intentionBody, readJson(bytes), { unknownFields: "refuse" })) ?? {};
+    const body = fields(decodeAs(intentionBody, readJson(bytes), { unknownFields: "refuse" })) ?? {};
     return {
-      id: text(body["ID"]),
-      ...readEnds((name) => text(body[name])),
-      sourceType: text(body["SourceType"]),
-      action: text(body["Action"]),
+      id: textOf(body["ID"]),
+      ...readEnds((name) => textOf(body[name])),
+      sourceType: textOf(body["SourceType"]),
+      action: textOf(body["Action"]),
       permissions: decodePermissions((body["Permissions"] ?? null) as Json, "user"),
-      description: text(body["Description"]),
+      description: textOf(body["Description"]),
       meta: stringMap(body["Meta"]) ?? {},
-      defaultAddress: text(body["DefaultAddr"]),
+      defaultAddress: textOf(body["DefaultAddr"]),
       defaultPort: number(body["DefaultPort"]),
     };
   } catch (error) {
@@ -102,4 +102,9 @@ export function intentionJson(row: IntentionRecord): string {
     ModifyIndex: row.modifyIndex,
   });
   return `${head.slice(0, -1)},"Meta":${jsonStringMap(row.meta)},${tail.slice(1)}`;
+}
+
+/** JSON shows either an action or permissions. */
+export function ruleFields({ action, permissions }: Intention): JsonObject {
+  return permissions.length > 0 ? { Permissions: permissions } : { Action: action };
 }

@@ -5,15 +5,25 @@ import {
   type DestinationDraft,
   endOf,
   entryIndexes,
+  type Intention,
   type IntentionRecord,
   intentionsKind,
   intentionsReplace,
+  precedenceOf,
   sameEnd,
   selectorsOf,
-  serviceIntentionsOf,
   serviceIntentionsShape,
 } from "../../../core/agent/extension.ts";
-import { collected, compareAsUtf8, filterBudget, type JsonObject, type LogIndex, sorted } from "../../../core/plugin/mod.ts";
+import {
+  collected,
+  compareAsUtf8,
+  filterBudget,
+  type JsonObject,
+  type LogIndex,
+  sameData,
+  sorted,
+  withoutEmpty,
+} from "../../../core/plugin/mod.ts";
 import {
   type ApiContext,
   type HttpReply,
@@ -27,6 +37,7 @@ import {
 } from "../../http/extension.ts";
 import { type EntryView, missingEntry, reading } from "./config.ts";
 import { needsOurServers, writeByNames } from "./intentions.ts";
+import { ruleFields } from "./intention-json.ts";
 
 export function serviceIntentionsView(context: ApiContext): readonly [kind: string, view: EntryView] {
   async function replace(request: HttpRequest, draft: DestinationDraft, index: LogIndex | undefined): Promise<boolean> {
@@ -85,4 +96,22 @@ function* entries(items: Iterable<IntentionRecord | undefined>, filter: string):
 function entryOf(name: string, rows: readonly IntentionRecord[]): JsonObject {
   const { createIndex, modifyIndex } = entryIndexes(rows);
   return { ...serviceIntentionsOf(name, rows), CreateIndex: createIndex, ModifyIndex: modifyIndex };
+}
+
+/** `intentions` are in order of precedence. The entry has a Meta if all of them have the same. */
+function serviceIntentionsOf(name: string, intentions: readonly Intention[]): JsonObject {
+  const meta = intentions[0]?.meta ?? {};
+  const isShared = intentions.every((intention) => sameData(intention.meta, meta));
+  const sources = intentions.map((intention) =>
+    withoutEmpty({
+      Name: intention.source.name,
+      Namespace: intention.source.namespace === "default" ? "" : intention.source.namespace,
+      ...ruleFields(intention),
+      Precedence: precedenceOf(intention),
+      Type: "consul",
+      Description: intention.description,
+      LegacyMeta: isShared ? {} : intention.meta,
+    }),
+  );
+  return withoutEmpty({ Kind: intentionsKind, Name: name, Sources: sources, Meta: isShared ? meta : {} });
 }

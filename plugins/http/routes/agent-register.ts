@@ -16,7 +16,7 @@ import { validateCheckDefinition, validateServiceDefinition } from "../../../cor
 import { tenancy } from "../../../core/definitions/later-fields.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { type LiteralJson, readJson } from "../../../core/go/json.ts";
-import { decodeOrRefuse, jsonBodyBytesMax, readBody, rejected, text } from "../bodies.ts";
+import { decodeOrRefuse, jsonBodyBytesMax, readBody, rejected, textOf } from "../bodies.ts";
 import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
@@ -146,10 +146,10 @@ const checkUpdate = struct("agent.checkUpdate", { Status: string, Output: string
 
 async function updateCheck(context: ApiContext, request: HttpRequest): Promise<void> {
   const body = await readBody(request, checkUpdate, { unknownFields: "refuse" });
-  const status = text(body["Status"]);
+  const status = textOf(body["Status"]);
   if (status !== "passing" && status !== "warning" && status !== "critical")
     throw new HttpError(400, `Invalid check status: '${status}'`);
   refuseNamespace(request);
   await demandCheck(context, request);
-  await context.agent.local.updateTtl(request.rest, status, text(body["Output"]));
+  await context.agent.local.updateTtl(request.rest, status, textOf(body["Output"]));
 }

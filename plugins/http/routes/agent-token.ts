@@ -3,7 +3,7 @@ import type { AgentTokenKind } from "../../../core/config/acl.ts";
 import { string, struct } from "../../../core/go/json-decode.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { agentWrite } from "../access.ts";
-import { readBody, text } from "../bodies.ts";
+import { readBody, textOf } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { Route } from "../extension.ts";
 import { emptyReply, HttpError } from "../reply.ts";
@@ -35,7 +35,7 @@ export function agentTokenRoute({ agent, logger }: ApiContext): Route {
       const body = await readBody(request, agentToken, { unknownFields: "refuse" });
       const kind = kinds.get(request.rest);
       if (kind === undefined) throw new HttpError(404, `Token ${goQuote(request.rest)} is unknown`);
-      await agent.tokens.set(kind, text(body["Token"]));
+      await agent.tokens.set(kind, textOf(body["Token"]));
       logger.log("info", "Updated agent's ACL token", { token: request.rest });
       return emptyReply();
     },

@@ -3,7 +3,7 @@ import type { AutopilotRecord, AutopilotSettings } from "../../../core/catalog/m
 import { formatDuration, parseDuration } from "../../../core/go/duration.ts";
 import type { AutopilotApi, ClusterHealth, ServerHealth } from "../../../core/api/autopilot.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { fields, jsonBodyBytesMax, text } from "../bodies.ts";
+import { fields, jsonBodyBytesMax, textOf } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64, strconvFailure } from "../../../core/go/numbers.ts";
@@ -13,7 +13,7 @@ import {
   custom,
   type Decoded,
   type DecodedFields,
-  decode,
+  decodeAs,
   string,
   struct,
   uint,
@@ -107,7 +107,7 @@ async function configure(context: ApiContext, request: HttpRequest): Promise<Htt
 
 async function readBody(request: HttpRequest): Promise<DecodedFields> {
   try {
-    return fields(decode(configurationType, readJson(await request.body(jsonBodyBytesMax)), { unknownFields: "refuse" })) ?? {};
+    return fields(decodeAs(configurationType, readJson(await request.body(jsonBodyBytesMax)), { unknownFields: "refuse" })) ?? {};
   } catch (error) {
     if (error instanceof JsonError) throw new HttpError(400, `Bad request: Error parsing autopilot config: ${error.message}`);
     throw error;
@@ -122,9 +122,9 @@ function settingsOf(given: DecodedFields): AutopilotSettings {
     maxTrailingLogs: wide(given["MaxTrailingLogs"]),
     minQuorum: wide(given["MinQuorum"]),
     serverStabilizationTime: Number(wide(given["ServerStabilizationTime"])),
-    redundancyZoneTag: text(given["RedundancyZoneTag"]),
+    redundancyZoneTag: textOf(given["RedundancyZoneTag"]),
     disableUpgradeMigration: given["DisableUpgradeMigration"] === true,
-    upgradeVersionTag: text(given["UpgradeVersionTag"]),
+    upgradeVersionTag: textOf(given["UpgradeVersionTag"]),
   };
 }
 

@@ -16,7 +16,7 @@ import {
   rejected,
   serviceFields,
   stringMap,
-  text,
+  textOf,
 } from "../bodies.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import { type ApiContext, serveShared } from "../context.ts";
@@ -201,10 +201,10 @@ async function register(context: ApiContext, request: HttpRequest): Promise<Http
   const result = await agent.store.write(
     {
       kind: "register",
-      node: text(body["Node"]),
-      id: text(body["ID"]),
-      address: text(body["Address"]),
-      datacenter: text(body["Datacenter"]) || agent.config.datacenter,
+      node: textOf(body["Node"]),
+      id: textOf(body["ID"]),
+      address: textOf(body["Address"]),
+      datacenter: textOf(body["Datacenter"]) || agent.config.datacenter,
       taggedAddresses: stringMap(body["TaggedAddresses"]),
       nodeMeta: stringMap(body["NodeMeta"]),
       skipNodeUpdate: flag(body["SkipNodeUpdate"]),
@@ -220,7 +220,7 @@ async function register(context: ApiContext, request: HttpRequest): Promise<Http
 
 function registeredCheck(given: DecodedFields) {
   const check = checkFields(given);
-  const node = text(given["Node"]);
+  const node = textOf(given["Node"]);
   return {
     ...check,
     type: check.type === "" ? catalogCheckType(check.definition) : check.type,
@@ -235,9 +235,9 @@ async function deregister(context: ApiContext, request: HttpRequest): Promise<Ht
   const result = await agent.store.write(
     {
       kind: "deregister",
-      node: text(body["Node"]),
-      serviceId: text(body["ServiceID"]) || undefined,
-      checkId: text(body["CheckID"]) || undefined,
+      node: textOf(body["Node"]),
+      serviceId: textOf(body["ServiceID"]) || undefined,
+      checkId: textOf(body["CheckID"]) || undefined,
       now: agent.store.now(),
     },
     target(context, request, body),
@@ -248,7 +248,7 @@ async function deregister(context: ApiContext, request: HttpRequest): Promise<Ht
 
 /** The datacenter comes only from the body. Consul 1.8 ignores `?dc` here. */
 function target(context: ApiContext, request: HttpRequest, body: DecodedFields): WriteOptions {
-  const datacenter = text(body["Datacenter"]);
+  const datacenter = textOf(body["Datacenter"]);
   const token = readToken(request);
   const here = token === undefined ? { cancel: request.cancel } : { cancel: request.cancel, token };
   return datacenter === "" || datacenter === context.agent.config.datacenter ? here : { ...here, datacenter };

@@ -2,7 +2,7 @@
 import type { CoordinateEntry } from "../../../core/catalog/model/queries.ts";
 import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
-import { coordinateUpdate, fields, number, readBody, rejected, text } from "../bodies.ts";
+import { coordinateUpdate, fields, number, readBody, rejected, textOf } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import type { Decoded } from "../../../core/go/json-decode.ts";
@@ -106,8 +106,8 @@ async function update(context: ApiContext, request: HttpRequest): Promise<HttpRe
   const where = writeOptions(request, agent);
   // Servers of other datacenters check the coordinate themselves.
   if (agent.config.server && where.datacenter === undefined) refuseOdd(coordinate);
-  const segment = text(body["Segment"]);
-  const updates = [{ node: text(body["Node"]), segment, coordinate }];
+  const segment = textOf(body["Segment"]);
+  const updates = [{ node: textOf(body["Node"]), segment, coordinate }];
   const result = await agent.store.write({ kind: "coordinates", updates }, where);
   if (result.kind === "rejected") throw rejected(result.message);
   return emptyReply();

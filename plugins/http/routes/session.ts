@@ -6,7 +6,7 @@ import { sessionFault } from "../../../core/catalog/model/validate-session.ts";
 import type { WriteOptions } from "../../../core/api/store.ts";
 import { uuid } from "../../../core/ports/crypto.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { decodeBody, fields, list, optionalBody, rejected, text, texts } from "../bodies.ts";
+import { decodeBody, fields, list, optionalBody, rejected, textOf, textsOf } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { any, custom, type DecodedFields, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
@@ -116,15 +116,15 @@ async function create(context: ApiContext, request: HttpRequest): Promise<HttpRe
  */
 function newSession(context: ApiContext, body: DecodedFields, here: boolean): NewSession {
   const { config } = context.agent;
-  const node = body["Node"] === undefined ? config.nodeName : text(body["Node"]);
-  const behavior = text(body["Behavior"]);
-  const ttl = text(body["TTL"]);
+  const node = body["Node"] === undefined ? config.nodeName : textOf(body["Node"]);
+  const behavior = textOf(body["Behavior"]);
+  const ttl = textOf(body["TTL"]);
   const fault = sessionFault({ node, behavior, ttl: here ? ttl : "" }, config.sessionTtlMin);
   if (fault !== undefined) throw rejected(fault);
   const serviceChecks = body["ServiceChecks"];
   return {
     id: uuid(context.crypto),
-    name: text(body["Name"]),
+    name: textOf(body["Name"]),
     node,
     lockDelay: "LockDelay" in body ? lockDelayOf(body["LockDelay"]) : lockDelayDefault,
     behavior: behavior === "delete" ? "delete" : "release",
@@ -133,7 +133,7 @@ function newSession(context: ApiContext, body: DecodedFields, here: boolean): Ne
     serviceChecks:
       serviceChecks === undefined || serviceChecks === null
         ? undefined
-        : list(serviceChecks).map((check) => ({ id: text(check["ID"]), namespace: text(check["Namespace"]) })),
+        : list(serviceChecks).map((check) => ({ id: textOf(check["ID"]), namespace: textOf(check["Namespace"]) })),
   };
 }
 
@@ -144,9 +144,9 @@ function newSession(context: ApiContext, body: DecodedFields, here: boolean): Ne
  */
 function sessionChecks(body: DecodedFields): Pick<NewSession, "nodeChecks" | "checks"> {
   const given = body["Checks"];
-  const checks = given === undefined ? undefined : texts(given);
+  const checks = given === undefined ? undefined : textsOf(given);
   if (checks !== undefined && checks.length === 0) return { nodeChecks: [], checks: undefined };
-  const nodeChecks = body["NodeChecks"] === undefined ? ["serfHealth"] : texts(body["NodeChecks"]);
+  const nodeChecks = body["NodeChecks"] === undefined ? ["serfHealth"] : textsOf(body["NodeChecks"]);
   if (checks === undefined || nodeChecks.length === 0) return { nodeChecks, checks: undefined };
   const extra = checks.some((check) => check !== "serfHealth");
   return { nodeChecks, checks: extra ? checks : undefined };

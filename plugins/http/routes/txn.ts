@@ -15,12 +15,21 @@ import {
   rejected,
   serviceFields,
   stringMap,
-  text,
+  textOf,
   txnNode,
 } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { bytes, type Decoded, type DecodedFields, decode, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
+import {
+  bytes,
+  type Decoded,
+  type DecodedFields,
+  decodeAs,
+  slice,
+  string,
+  struct,
+  uint64,
+} from "../../../core/go/json-decode.ts";
 import { JsonError, readJson } from "../../../core/go/json.ts";
 import { indentJson, jsonArray, jsonPieces, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters, writeOptions } from "../query.ts";
@@ -131,7 +140,7 @@ async function readOps(context: ApiContext, request: HttpRequest): Promise<reado
 
 async function decodeOps(request: HttpRequest, bytesMax: number): Promise<readonly DecodedFields[]> {
   try {
-    const decoded = decode(txnOps, readJson(await request.body(bytesMax)), { unknownFields: "refuse" });
+    const decoded = decodeAs(txnOps, readJson(await request.body(bytesMax)), { unknownFields: "refuse" });
     return Array.isArray(decoded) ? (decoded as readonly Decoded[]).map((op) => fields(op) ?? {}) : [];
   } catch (error) {
     if (error instanceof JsonError) throw new HttpError(400, `Failed to parse body: ${error.message}`);
@@ -159,17 +168,17 @@ function txnOp(op: DecodedFields, valueBytesMax: number, datacenter: string): Tx
 
 function kvTxnOp(given: DecodedFields, valueBytesMax: number): TxnOp {
   const value = given["Value"] instanceof Uint8Array ? given["Value"] : emptyBytes;
-  const key = text(given["Key"]);
+  const key = textOf(given["Key"]);
   if (value.length > valueBytesMax)
     throw new HttpError(413, `Value for key ${jsonString(key)} is too large (${value.length} > ${valueBytesMax} bytes)`);
   return {
     on: "kv",
-    verb: text(given["Verb"]) as TxnKvVerb,
+    verb: textOf(given["Verb"]) as TxnKvVerb,
     key,
     value,
     flags: typeof given["Flags"] === "bigint" ? given["Flags"] : number(given["Flags"]),
     index: number(given["Index"]),
-    session: text(given["Session"]),
+    session: textOf(given["Session"]),
   };
 }
 
@@ -177,12 +186,12 @@ function nodeTxnOp(given: DecodedFields, datacenter: string): TxnOp {
   const node = fields(given["Node"]) ?? {};
   return {
     on: "node",
-    verb: text(given["Verb"]) as TxnVerb,
+    verb: textOf(given["Verb"]) as TxnVerb,
     node: {
-      id: text(node["ID"]),
-      node: text(node["Node"]),
-      address: text(node["Address"]),
-      datacenter: text(node["Datacenter"]) || datacenter,
+      id: textOf(node["ID"]),
+      node: textOf(node["Node"]),
+      address: textOf(node["Address"]),
+      datacenter: textOf(node["Datacenter"]) || datacenter,
       taggedAddresses: stringMap(node["TaggedAddresses"]),
       meta: stringMap(node["Meta"]),
       modifyIndex: number(node["ModifyIndex"]),
@@ -197,8 +206,8 @@ function serviceTxnOp(given: DecodedFields): TxnOp {
   const service = fields(given["Service"]) ?? {};
   return {
     on: "service",
-    verb: text(given["Verb"]) as TxnVerb,
-    node: text(given["Node"]),
+    verb: textOf(given["Verb"]) as TxnVerb,
+    node: textOf(given["Node"]),
     service: { ...serviceFields(service), ...leftOut, modifyIndex: number(service["ModifyIndex"]) },
   };
 }
@@ -207,8 +216,8 @@ function checkTxnOp(given: DecodedFields): TxnOp {
   const check = fields(given["Check"]) ?? {};
   return {
     on: "check",
-    verb: text(given["Verb"]) as TxnVerb,
-    node: text(check["Node"]),
+    verb: textOf(given["Verb"]) as TxnVerb,
+    node: textOf(check["Node"]),
     check: { ...checkFields(check), modifyIndex: number(check["ModifyIndex"]) },
   };
 }

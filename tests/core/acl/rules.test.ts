@@ -1,7 +1,6 @@
 /** tests/interop/acl-rules.test.ts compares errors and decisions with those of the real Consul. */
-import { rulesText } from "../../../core/acl/rule-text.ts";
 import { checkNewRules, parseRules } from "../../../core/acl/rules.ts";
-import { templateFault, templates } from "../../../core/acl/templates.ts";
+import { templates } from "../../../core/acl/templates.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { policyCharactersMax } from "../../../core/types/work-limits.ts";
@@ -9,6 +8,8 @@ import { callerWith, grantsWith } from "../../support/acl-grants.ts";
 import { damaged, permissions, policyTexts } from "../../support/acl-rules.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
+import { rulesText } from "../../../plugins/acl/explain.ts";
+import { templateFault } from "../../../plugins/acl/admin/sources.ts";
 
 const accessBy = (...texts: string[]) => callerWith(grantsWith(texts)).authorizer;
 

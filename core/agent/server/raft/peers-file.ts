@@ -11,7 +11,7 @@
  * known.
  */
 import { JsonError, readJson } from "../../../go/json.ts";
-import { bool, type DecodedFields, decode, slice, struct } from "../../../go/json-decode.ts";
+import { bool, type DecodedFields, decodeAs, slice, struct } from "../../../go/json-decode.ts";
 import type { Configuration, RaftServer } from "../../../raft/messages.ts";
 import { configurationFault } from "../../../raft/recovery.ts";
 import type { Bytes } from "../../../types/bytes.ts";
@@ -43,7 +43,7 @@ function readServers(file: Bytes, known: Configuration): readonly RaftServer[] {
     const content = readJson(file);
     if (Array.isArray(content) && content.length > 0 && content.every((item) => typeof item === "string"))
       return content.map((address) => serverAt(address, known));
-    return ((decode(configEntries, content, { unknownFields: "ignore" }) ?? []) as readonly DecodedFields[]).map(serverOf);
+    return ((decodeAs(configEntries, content, { unknownFields: "ignore" }) ?? []) as readonly DecodedFields[]).map(serverOf);
   } catch (error) {
     if (error instanceof JsonError) throw refuse(error.message);
     throw error;
