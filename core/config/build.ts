@@ -353,15 +353,15 @@ function telemetry(values: Values, warnings: string[]): TelemetryConfig {
     disableHostname: values.flag("telemetry.disable_hostname"),
     filterDefault: values.flag("telemetry.filter_default"),
     prefixFilter: rules.filter(isRule),
-    statsdAddress: collector("telemetry.statsd_address", values, warnings),
-    statsiteAddress: collector("telemetry.statsite_address", values, warnings),
-    dogstatsdAddress: collector("telemetry.dogstatsd_addr", values, warnings),
+    statsdAddress: sinkAddress("telemetry.statsd_address", values, warnings),
+    statsiteAddress: sinkAddress("telemetry.statsite_address", values, warnings),
+    dogstatsdAddress: sinkAddress("telemetry.dogstatsd_addr", values, warnings),
     dogstatsdTags: values.list("telemetry.dogstatsd_tags"),
     prometheusRetentionTime: values.millis("telemetry.prometheus_retention_time"),
   };
 }
 
-function collector(key: string, values: Values, warnings: string[]): TelemetryConfig["statsdAddress"] {
+function sinkAddress(key: string, values: Values, warnings: string[]): TelemetryConfig["statsdAddress"] {
   const given = values.filled(key);
   if (given === "") return undefined;
   const [, bracketed, plain, digits] = /^(?:\[([^\]]*)\]|([^:]*)):([0-9]{1,5})$/.exec(given) ?? [];

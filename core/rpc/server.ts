@@ -256,7 +256,7 @@ class Server implements RpcServer {
   }
 
   /** Closes the connection and returns undefined if the handshake fails. */
-  async #secure(stream: ByteStream, rest: ByteStream, surface: "rpc" | "stranger"): Promise<SecureStream | undefined> {
+  async #secure(stream: ByteStream, rest: ByteStream, surface: "rpc" | "unverified"): Promise<SecureStream | undefined> {
     try {
       const handshake = this.#options.acceptor?.secure(rest, surface);
       if (handshake !== undefined) return await handshake;
@@ -270,7 +270,7 @@ class Server implements RpcServer {
   async #serveUnverified(plain: ByteStream, rest: ByteStream): Promise<void> {
     const { clock, handlers, unverifiedMethods = [] } = this.#options;
     const { host } = plain.remote;
-    const stream = await this.#unauthenticatedTime.spend(host, handshakeCost, () => this.#secure(plain, rest, "stranger"));
+    const stream = await this.#unauthenticatedTime.spend(host, handshakeCost, () => this.#secure(plain, rest, "unverified"));
     if (stream === undefined) return;
     const open = new Map<string, RpcHandler>();
     for (const [method, handler] of handlers)

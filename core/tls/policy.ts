@@ -25,8 +25,8 @@ export interface Policy {
   readonly serving: Readonly<Record<TlsSurface, TlsOptions>>;
 }
 
-/** "stranger" is for agents that call the server port before they have a certificate. */
-export type TlsSurface = "rpc" | "stranger" | "https" | "dns";
+/** "unverified" is for agents that call the server port before they have a certificate. */
+export type TlsSurface = "rpc" | "unverified" | "https" | "dns";
 
 export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Policy {
   const { config } = loaded;
@@ -45,7 +45,7 @@ export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Polic
         verifyPeer: config.rpc.verifyIncoming,
         asksPeer: serverRoots.length > 0,
       },
-      stranger: rpc,
+      unverified: rpc,
       https: {
         ...https,
         caPem: [...httpsRoots, ...callerRoots],

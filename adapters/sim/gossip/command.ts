@@ -11,7 +11,7 @@ import { Violation } from "../checkers/violation.ts";
 
 const usage = `usage: simulate --gossip [--seed S] [--small]              the tables of docs/gossip-simulation.md
        simulate --gossip --seeds N [--from SEED]           small pools under all faults, until one breaks a rule
-       simulate --gossip --members N [--layer swim|serf]   one large pool: a newcomer, an event, crashes at once`;
+       simulate --gossip --members N [--layer swim|serf]   one large pool: a new member, an event, crashes at once`;
 
 export interface Surroundings {
   readonly print: (line: string) => void;
@@ -81,14 +81,14 @@ function large(members: number, layer: Layer, seed: string, around: Surroundings
   const { world, invariants } = poolOf({ seed, members, layer, variant: withStallSensor });
   print(`${members} members know one another (${layer}): ${took()}, ${megabytes(memory())} MB`);
 
-  const newcomer = world.add();
+  const joiner = world.add();
   let known = 0;
   world.observe = (_by, what) => {
-    if (what.kind === "joined" && what.about === newcomer.name) known++;
+    if (what.kind === "joined" && what.about === joiner.name) known++;
   };
   const joinedAt = world.now;
-  world.join(newcomer, world.hosts[0] ?? newcomer);
-  const joined = world.pass(newsTimeMax, () => known >= members && newcomer.swim.memberCount > members);
+  world.join(joiner, world.hosts[0] ?? joiner);
+  const joined = world.pass(newsTimeMax, () => known >= members && joiner.swim.memberCount > members);
   print(`a new member is known to ${known} of ${members} after ${((world.now - joinedAt) / 1000).toFixed(1)} s`);
 
   let heard = 0;
@@ -97,7 +97,7 @@ function large(members: number, layer: Layer, seed: string, around: Surroundings
       if (what.kind === "event") heard++;
     };
     const firedAt = world.now;
-    world.fire(newcomer, "news");
+    world.fire(joiner, "news");
     world.pass(newsTimeMax, () => heard > members);
     print(`an event reaches ${heard} of ${members + 1} after ${((world.now - firedAt) / 1000).toFixed(1)} s`);
   }

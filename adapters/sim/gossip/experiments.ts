@@ -74,18 +74,18 @@ export function joining(options: {
   const { world } = poolOf({ ...options, members: options.members - 1 });
   const contact = world.hosts[below(world.random.fork("contact"), world.hosts.length)] as GossipHost;
   let known = 0;
-  const newcomer = world.add();
+  const joiner = world.add();
   const started = world.now;
   let half: Millis | undefined;
   let all: Millis | undefined;
   world.observe = (_by, what) => {
-    if (what.kind !== "joined" || what.about !== newcomer.name) return;
+    if (what.kind !== "joined" || what.about !== joiner.name) return;
     known++;
     if (known === Math.ceil((options.members - 1) / 2)) half = world.now - started;
     if (known === options.members - 1) all = world.now - started;
   };
-  world.join(newcomer, contact);
-  const itself = timeUntil(world, () => newcomer.swim.members.length === options.members);
+  world.join(joiner, contact);
+  const itself = timeUntil(world, () => joiner.swim.members.length === options.members);
   timeUntil(world, () => all !== undefined);
   return { members: options.members, half, all, itself };
 }

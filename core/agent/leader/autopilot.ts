@@ -43,7 +43,7 @@ export interface AutopilotState {
   /** The time since which each learner has been healthy. */
   readonly healthySince: ReadonlyMap<NodeId, Millis>;
   /** Servers that must not be added or demoted now. */
-  readonly unauthenticated?: ReadonlySet<NodeId>;
+  readonly skipped?: ReadonlySet<NodeId>;
 }
 
 export interface AutopilotAction {
@@ -59,7 +59,7 @@ export function nextChange(view: AutopilotState): AutopilotAction | undefined {
   for (const [id, member] of present) {
     const address = formatAddress(member.address);
     const server = known.get(id);
-    if (view.unauthenticated?.has(id) === true) continue;
+    if (view.skipped?.has(id) === true) continue;
     if (member.alive && server === undefined)
       return { change: { kind: "add", server: { id, address, voter: false } }, why: "joined" };
     if (member.alive && server !== undefined && server.address !== address)
@@ -293,18 +293,18 @@ export class Autopilot {
     const { clock, raft, logger } = this.#options;
     this.#noteHealth();
     for (const [id, until] of this.#removed) if (until <= clock.monotonic()) this.#removed.delete(id);
-    const unauthenticated = new Set(this.#removed.keys());
+    const skipped = new Set(this.#removed.keys());
     for (;;) {
       if (!this.#leading) return;
-      const step = nextChange({ ...this.#view(), now: clock.monotonic(), healthySince: this.#healthySince, unauthenticated });
+      const step = nextChange({ ...this.#view(), now: clock.monotonic(), healthySince: this.#healthySince, skipped });
       if (step === undefined) break;
       if (step.why === "joined" && step.change.kind === "add" && !(await this.#isOurs(step.change.server))) {
-        unauthenticated.add(step.change.server.id);
+        skipped.add(step.change.server.id);
         continue;
       }
       // Gossip takes seconds to notice that a voter has failed.
       if (step.change.kind === "demote" && !this.#votersWithout(step.change.id).isQuorum) {
-        unauthenticated.add(step.change.id);
+        skipped.add(step.change.id);
         continue;
       }
       await raft.change(step.change);

@@ -134,9 +134,9 @@ export class Discoveries {
     const { cluster } = this.#options;
     const alive = cluster.members(pool).filter(({ status }) => status === "alive");
     const known = new Set(alive.map(({ address, port }) => formatAddress({ host: address, port })));
-    const unauthenticated = addresses.filter((address) => !known.has(address));
+    const unknown = addresses.filter((address) => !known.has(address));
     // An agent that does not listen yet will join this one by itself.
-    if (unauthenticated.length > 0) await cluster.joinQuietly(this.#someOf(unauthenticated), pool).catch(() => 0);
+    if (unknown.length > 0) await cluster.joinQuietly(this.#someOf(unknown), pool).catch(() => 0);
   }
 
   /** Never rejects. */

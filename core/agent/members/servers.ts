@@ -69,8 +69,8 @@ export function potentialVoters(members: readonly Member[], datacenter: string):
  * refuseInLan}.
  */
 export function refuseInWan(members: readonly Member[]): string | undefined {
-  const stranger = members.find((member) => serverOf(member, member.tags["dc"] ?? "") === undefined);
-  return stranger === undefined ? undefined : `Member '${stranger.name}' is not a server`;
+  const other = members.find((member) => serverOf(member, member.tags["dc"] ?? "") === undefined);
+  return other === undefined ? undefined : `Member '${other.name}' is not a server`;
 }
 
 /** Returns what the configuration demands of a pool's members. */

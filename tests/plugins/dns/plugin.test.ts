@@ -33,6 +33,7 @@ class Bench {
       random: constantRandom(),
       crypto,
       logger: silentLogger,
+      extensions: () => [],
       metrics: noMetrics,
       datagrams: this.datagrams,
       streams: this.streams,
@@ -41,6 +42,7 @@ class Bench {
       runtime,
       agent: this.fake.agent,
       logger: silentLogger,
+      extensions: () => [],
       announce: (_surface: string, address: unknown) => this.announced.push(address),
     };
     this.life = dnsPlugin.setup(context as unknown as PluginContext<undefined>) as Lifecycle;

@@ -64,7 +64,7 @@ describe("the evidence behind failures", () => {
     const agent = await agentThatSays([]);
     const seenBy = async (node: string) => {
       const access = { allows: (_resource: string, _action: string, name: string) => name === node };
-      Object.assign(agent.agent, { acl: { ...withoutAcls, resolve: async () => ({ access }) } });
+      Object.assign(agent.agent, { acl: { ...withoutAcls, resolve: async () => ({ authorizer: access }) } });
       return (await ask(agent, { target: "/v1/agent/evidence" })).text();
     };
     assert.match(await seenBy("node-a"), /"Accusations":\[\]/);

@@ -64,8 +64,8 @@ describe("care for the servers", () => {
     assert.equal(belongs(["b", "x"], "c", servers("a b")), true);
     assert.equal(belongs(["c"], "c", servers("a b")), false);
     assert.equal(belongs(["c"], "c", servers("a c")), false);
-    const strangers = new Set(["c"]);
-    const view = { now: 0, self: "a", datacenter: "dc1", autopilot, healthySince: new Map<string, number>(), strangers };
+    const skipped = new Set(["c"]);
+    const view = { now: 0, self: "a", datacenter: "dc1", autopilot, healthySince: new Map<string, number>(), skipped };
     assert.equal(nextChange({ ...view, servers: servers("a b"), members: members("a b c") }), undefined);
   });
 
