@@ -43,7 +43,7 @@ export function catalogHandlers(served: HandlerContext, cluster: ClusterApi): re
   const byService = readHandler(served, serviceInstances);
   const byAddress = readHandler(served, instancesByAddress);
   return [
-    ...readHandlers(served, nodes, services, serviceNames, nodeServices, nodeServiceList),
+    ...readHandlers(served, serviceNames, nodeServiceList),
     ["Catalog.ServiceNodes", (args, call) => (args.text("ServiceAddress") === "" ? byService : byAddress)(args, call)],
     [
       "Catalog.Register",

@@ -29,7 +29,7 @@ export function configEntryHandlers(served: HandlerContext): readonly NamedHandl
     return result.kind === "took" && result.effect;
   };
   return [
-    ...readHandlers(served, configEntry, configEntries, entriesOfKind, serviceConfig),
+    ...readHandlers(served, entriesOfKind),
     ["ConfigEntry.Apply", async (args, call) => took(decodePut(args), args, call)],
     ["ConfigEntry.Delete", async (args, call) => took(decodeDelete(args), args, call).then(() => ({}))],
     ["ConfigEntry.DeleteCAS", async (args, call) => took(decodeDelete(args), args, call)],

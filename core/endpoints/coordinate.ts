@@ -17,7 +17,7 @@ import {
   writeCall,
 } from "./dispatch/method.ts";
 import { requestDatacenter } from "./wire/query-options.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import { encodeSelection } from "./dispatch/selection.ts";
 import { decodeCoordinate, decodeCoordinateEntry, encodeCoordinate, encodeCoordinateEntry } from "./wire/records.ts";
 import { structList, structs } from "./wire/values.ts";
@@ -35,7 +35,6 @@ export interface CoordinateServer extends HandlerContext {
 export function coordinateHandlers(served: CoordinateServer): readonly NamedHandler[] {
   const { config, cluster, coordinates: batch } = served;
   return [
-    ...readHandlers(served, coordinates, coordinate),
     [
       "Coordinate.Update",
       async (args, call) => {

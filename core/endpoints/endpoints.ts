@@ -10,14 +10,10 @@
  * keyring.ts (Internal.KeyringOperation) and autopilot.ts (Operator.Autopilot…). usage.ts has a
  * method of later versions.
  *
- *   methods.ts      the methods that a client calls for a query or a command
- *   read-method.ts  methods that read, and how a server answers them
- *   method.ts       methods that write, and what all methods have in common
- *   query-options.ts · selection.ts · records.ts · values.ts   structs that methods share
- *   changes.ts      the stream of changes and the history of keys, which Consul lacks
- *   needs.ts        the rights that each method needs
- *   forwarding.ts   passes calls on to other datacenters
- *   unsupported.ts     methods that are refused
+ *   methods.ts   the method for each query and command
+ *   changes.ts   the stream of changes and the history of keys, which Consul lacks
+ *   dispatch/    what all methods have in common: blocking reads, permissions, other datacenters
+ *   wire/        the structs that methods share
  *
  * Handlers throw errors with Consul's text, and the RPC server writes that text into the reply.
  */
@@ -27,12 +23,10 @@ import type { Clock, Logger } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import { autopilotHandlers } from "./autopilot.ts";
 import { catalogHandlers } from "./catalog.ts";
-import { changes, kvHistory, kvHistoryRules, setHistoryHandler } from "./changes.ts";
+import { setHistoryHandler } from "./changes.ts";
 import { configEntryHandlers } from "./config-entry.ts";
 import { type CoordinateServer, coordinateHandlers } from "./coordinate.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
-import { gatewayDump, gatewayServices } from "./gateways.ts";
-import { healthHandlers } from "./health.ts";
 import { intentionHandlers } from "./intention.ts";
 import { type InternalServer, internalHandlers } from "./internal.ts";
 import { keyringHandlers } from "./keyring.ts";
@@ -46,7 +40,7 @@ import { type SessionServer, sessionHandlers } from "./session.ts";
 import { type StatusServer, statusHandlers } from "./status.ts";
 import { txnHandlers } from "./txn.ts";
 import { leftOutHandlers } from "./dispatch/unsupported.ts";
-import { usage } from "./usage.ts";
+import { builtInReads } from "./methods.ts";
 
 export interface RpcEndpointsOptions extends SessionServer, StatusServer, InternalServer, Omit<CoordinateServer, "coordinates"> {
   /** Absent if the methods of autopilot are not served. */
@@ -74,7 +68,6 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
   const built: readonly NamedHandler[] = [
     ...catalogHandlers(options, cluster),
     ...configEntryHandlers(options),
-    ...healthHandlers(options),
     ...kvHandlers(options),
     ...sessionHandlers(options),
     ...txnHandlers(options),
@@ -83,7 +76,6 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...internalHandlers(options),
     ...operatorHandlers(cluster),
     ...preparedQueryHandlers(options),
-    ...readHandlers(options, usage, changes, kvHistory, kvHistoryRules, gatewayServices, gatewayDump),
     setHistoryHandler(options),
     ...statusHandlers(options),
     ...(autopilot === undefined ? [] : autopilotHandlers(autopilot)),
@@ -91,6 +83,8 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
   ];
   const handlers = new Map<string, RpcHandler>([
     ...leftOutHandlers,
+    // The store checks the token of a read. A handler in `built` replaces one of the same name.
+    ...readHandlers(options, ...builtInReads),
     ...built.map(([method, handler]): NamedHandler => [method, checked(options.acl, needsOf(method), handler)]),
   ]);
   return { handlers, stop: () => coordinates.stop() };

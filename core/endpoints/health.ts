@@ -1,8 +1,7 @@
 /** Health.…: checks, and the instances of services with their checks. */
 import { passingInstances } from "../catalog/query/instances.ts";
 import type { CheckSince } from "../catalog/model/records.ts";
-import type { NamedHandler, HandlerContext } from "./dispatch/method.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import {
   decodeFilter,
   decodeSelection,
@@ -11,10 +10,6 @@ import {
   encodeServiceSelection,
 } from "./dispatch/selection.ts";
 import { decodeCheck, decodeCheckedInstance, encodeCheck, encodeCheckedInstance } from "./wire/records.ts";
-
-export function healthHandlers(served: HandlerContext): readonly NamedHandler[] {
-  return readHandlers(served, nodeChecks, serviceChecks, checksInState, checkedInstances, checksSince);
-}
 
 export const nodeChecks: ReadMethod<"nodeChecks"> = {
   method: "Health.NodeChecks",

@@ -113,7 +113,7 @@ export function intentionHandlers(served: HandlerContext & IdAndTimeSource): rea
     async (args, call) =>
       replyOf(await write(served, await commandOf(args), args, call));
   return [
-    ...readHandlers(served, intention, intentions, intentionMatch, check),
+    ...readHandlers(served, check),
     ["Intention.Apply", (args, call) => apply(served, args, call)],
     ["Intention.Upsert", writing((args) => intentionPut(served, "upsert", decodeDraft(args.fields("Intention"))))],
     ["Intention.DeleteBetween", writing((args) => ({ kind: "intentionDeleteBetween", ...decodeEnds(args) }))],

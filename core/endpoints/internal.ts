@@ -8,7 +8,7 @@ import type { Steps } from "../types/steps.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { type Call, type NamedHandler, readCall, type HandlerContext } from "./dispatch/method.ts";
 import { encodeQueryMeta, requestDatacenter } from "./wire/query-options.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeFilter, encodeSelection, encodeSource } from "./dispatch/selection.ts";
 import {
   decodeCheck,
@@ -30,10 +30,8 @@ export interface InternalServer extends HandlerContext {
 
 export function internalHandlers(served: InternalServer): readonly NamedHandler[] {
   const { fireEvent } = served;
-  const reads = readHandlers(served, nodeInfo, nodeDump, serviceDump);
-  if (fireEvent === undefined) return reads;
+  if (fireEvent === undefined) return [];
   return [
-    ...reads,
     [
       "Internal.EventFire",
       async (args) => {

@@ -7,7 +7,7 @@ import { emptyBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
 import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
 import { requestDatacenter } from "./wire/query-options.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeKv, encodeKv } from "./wire/records.ts";
 import { exactText, listOrNil, type Struct, structs } from "./wire/values.ts";
 
@@ -41,7 +41,6 @@ export const kvKeys: ReadMethod<"kvKeys"> = {
 
 export function kvHandlers(served: HandlerContext): readonly NamedHandler[] {
   return [
-    ...readHandlers(served, kvGet, kvList, kvKeys),
     [
       "KVS.Apply",
       async (args, call) => {

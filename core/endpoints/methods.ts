@@ -15,7 +15,7 @@ import { nodeDump, nodeInfo, serviceDump } from "./internal.ts";
 import { kvCall, kvGet, kvKeys, kvList } from "./kvs.ts";
 import type { Call } from "./dispatch/method.ts";
 import { preparedQueryCall, preparedReadMethods } from "./prepared-query.ts";
-import type { ReadMethod } from "./dispatch/read-method.ts";
+import type { AnyReadMethod, ReadMethod } from "./dispatch/read-method.ts";
 import { createSessionCall, destroySessionCall, nodeSessions, session, sessions } from "./session.ts";
 import { txnCall, txnRead } from "./txn.ts";
 import { usage } from "./usage.ts";
@@ -64,6 +64,13 @@ export const readMethods: {
   usage,
   caRoots,
 };
+
+const servedByPlugins: readonly unknown[] = [...Object.values(aclReadMethods), caRoots, discoveryChain];
+
+/** Every server answers these. */
+export const builtInReads: readonly AnyReadMethod[] = Object.values(readMethods).filter(
+  (read) => !servedByPlugins.includes(read),
+);
 
 /** Throws `not-supported` for a query that has no method. */
 export function readMethodOf(kind: Exclude<QueryKind, "byAddress">): ReadMethod {

@@ -8,7 +8,7 @@ import type { Crypto } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import { type Call, type NamedHandler, type HandlerContext, writeCall } from "./dispatch/method.ts";
 import { requestDatacenter } from "./wire/query-options.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeJson, indexField, type Struct, structs } from "./wire/values.ts";
 
 const preparedQuery: ReadMethod<"preparedQuery"> = {
@@ -45,7 +45,7 @@ export function preparedQueryHandlers(served: HandlerContext & { readonly crypto
     const options = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel };
     return changeQuery(served, args.text("Op"), decodeQuery(args.fields("Query")), options);
   };
-  return [...readHandlers(served, preparedQuery, preparedQueries, preparedLookup), ["PreparedQuery.Apply", apply]];
+  return [["PreparedQuery.Apply", apply]];
 }
 
 export function preparedQueryCall(command: ConnectCommandOf<"preparedQueryPut" | "preparedQueryDelete">): Call<CommandResult> {

@@ -15,7 +15,7 @@ import {
   writeCall,
 } from "./dispatch/method.ts";
 import { encodeQueryMeta, requestDatacenter } from "./wire/query-options.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeSession, encodeSession, withoutIndexes } from "./wire/records.ts";
 import { type Struct, structs } from "./wire/values.ts";
 
@@ -60,7 +60,6 @@ export interface SessionServer extends HandlerContext {
 
 export function sessionHandlers(served: SessionServer): readonly NamedHandler[] {
   return [
-    ...readHandlers(served, session, sessions, nodeSessions),
     ["Session.Apply", (args, call) => apply(served, args, call)],
     ["Session.Renew", (args, call) => renew(served, args, call)],
   ];

@@ -8,7 +8,7 @@ import type { KvRecord, LeaderTime } from "../catalog/model/records.ts";
 import { cutMessage, type TxnOutcome, txnOpsMax } from "../catalog/apply/txn.ts";
 import { AgentError, unreachable } from "../types/errors.ts";
 import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
-import { type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { type ReadMethod } from "./dispatch/read-method.ts";
 import {
   decodeCheck,
   decodeKv,
@@ -24,7 +24,6 @@ import { listOrNil, pointer, type Struct, structs } from "./wire/values.ts";
 
 export function txnHandlers(served: HandlerContext): readonly NamedHandler[] {
   return [
-    ...readHandlers(served, txnRead),
     ["Txn.Apply", async (args, call) => encodeTxnResult(await write(served, decodeTxn(args, served.store.now()), args, call))],
   ];
 }

@@ -84,7 +84,7 @@ export function filteredList(items: readonly Encodable[], query: Filtered): Enco
   return query.filter === undefined || query.filter === "" ? listOrNil(items) : items;
 }
 
-type AnyReadMethod = { readonly [Kind in QueryKind]: ReadMethod<Kind> }[QueryKind];
+export type AnyReadMethod = { readonly [Kind in QueryKind]: ReadMethod<Kind> }[QueryKind];
 
 export function readHandlers(served: HandlerContext, ...methods: readonly AnyReadMethod[]): readonly NamedHandler[] {
   return methods.map((method) => [method.method, readHandler(served, method)]);
