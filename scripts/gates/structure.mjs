@@ -1,0 +1,44 @@
+// Rules for the layout of the program, and for the documents that describe it.
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
+import { layers } from "../layers.cjs";
+
+const coreFoldersMax = 24;
+const filesPerFolderMax = 25;
+
+/** `files` are the paths of all source files of the core. */
+export function crowdedFolders(files) {
+  const firstLevel = new Set(files.filter((file) => file.split("/").length > 2).map((file) => file.split("/")[1]));
+  const found = firstLevel.size > coreFoldersMax ? [`core has ${firstLevel.size} folders; at most ${coreFoldersMax}`] : [];
+  for (const folder of new Set(files.map(dirname))) {
+    const count = files.filter((file) => dirname(file) === folder).length;
+    if (count > filesPerFolderMax) found.push(`${folder} has ${count} files; at most ${filesPerFolderMax}`);
+  }
+  return found;
+}
+
+export const plantedDiagram = "```\nbase   core/   types\n```";
+
+/** Compares the first diagram of a document with the layers that the import gate enforces. */
+export function wrongLayers({ file, text }) {
+  const shown = new Map();
+  let layer;
+  for (const line of /```\n(.*?)```/s.exec(text)[1].trim().split("\n")) {
+    const [name, top, ...folders] = line.split(/ +/);
+    layer = name || layer;
+    shown.set(layer, [...(shown.get(layer) ?? []), ...folders.map((folder) => top + folder)]);
+  }
+  const describe = (entries) => entries.map(([name, parts]) => `${name}: ${[...new Set(parts)].sort().join(" ")}`).join("\n");
+  const firstLevel = (rows) => rows.flat().map((part) => part.split("/").slice(0, 2).join("/"));
+  const expected = describe(Object.entries(layers).map(([name, rows]) => [name, firstLevel(rows)]).reverse());
+  return describe([...shown]) === expected ? [] : [`${file}: the diagram of the layers must show\n${expected}`];
+}
+
+export const plantedMissingPath = "// See core/gone/gone.ts.";
+
+/** Finds the paths of source files in comments and documents that do not exist. */
+export function missingPaths({ file, text }) {
+  const prose = file.endsWith(".md") ? text : (text.match(/^\s*(?:\/?\*|\/\/).*$/gm) ?? []).join("\n");
+  const paths = prose.match(/(?<![\w/.~-])(?:core|adapters|plugins|tests)\/[\w/.-]+\.tsx?\b/g) ?? [];
+  return paths.filter((path) => !existsSync(path)).map((path) => `${file}: there is no ${path}`);
+}
