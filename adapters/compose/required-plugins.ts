@@ -18,6 +18,12 @@ const requirements: readonly Requirement[] = [
   { plugin: "connect", key: "config_entries.bootstrap", isSet: (config) => config.bootstrapEntries.length > 0 },
   // Without replication, clients would be told that no intentions and config entries exist.
   { plugin: "connect", key: "primary_datacenter", isSet: (config) => config.server && !isPrimary(config) },
+  { plugin: "exec", key: "disable_remote_exec = false", isSet: (config) => !config.disableRemoteExec },
+  {
+    plugin: "telemetry",
+    key: "the address of a metrics sink",
+    isSet: ({ telemetry }) => Boolean(telemetry.statsdAddress || telemetry.statsiteAddress || telemetry.dogstatsdAddress),
+  },
   { plugin: "watches", key: "watches", isSet: (config) => config.watches.length > 0 },
 ];
 
@@ -29,6 +35,6 @@ export function requirePlugins(config: AgentConfig, plugins: readonly AnyPlugin[
 export function requirePlugin(plugin: string, key: string, plugins: readonly AnyPlugin[]): void {
   if (plugins.some(({ name }) => name === plugin)) return;
   throw new AgentError("config-invalid", {
-    message: `The configuration sets ${key}, which needs the plugin "${plugin}". Add the plugin, or remove the setting`,
+    message: `The configuration sets ${key}, which needs the plugin "${plugin}". Add the plugin, or turn the setting off`,
   });
 }

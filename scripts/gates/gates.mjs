@@ -6,6 +6,7 @@ import { plantedComment, unclearComments } from "./comments.mjs";
 import { longSubjects } from "./commits.mjs";
 import { read, sources } from "./sources.mjs";
 import { foreignText, importsByPath, plantedForeignText, plantedPath } from "./text.mjs";
+import { crowdedFolders, missingPaths, plantedDiagram, plantedMissingPath, wrongLayers } from "./structure.mjs";
 
 export const biome = "node_modules/@biomejs/biome/bin/biome";
 const tsc = "node_modules/@typescript/native-preview/bin/tsgo";
@@ -15,7 +16,7 @@ const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
 const everything = () => [...program(), ...sources(["tests", "scripts", ".ci"])];
 const prose = () => [
   ...sources(["docs"], /\.md$/),
-  ...["README.md", "SECURITY.md", "STYLE.md"].map(read),
+  ...["ARCHITECTURE.md", "README.md", "SECURITY.md", "STYLE.md"].map(read),
   ...everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file)),
 ];
 
@@ -35,6 +36,9 @@ export const gates = {
     "prose fits 100 columns and names its subject": () => search(prose(), unclearComments, plantedComment),
     "nothing outside the project is named": () => search(everything(), foreignText, plantedForeignText),
     "examples import the package by name": () => search(sources(["tests/examples"]), importsByPath, plantedPath),
+    "paths in comments and documents exist": () => search(prose(), missingPaths, plantedMissingPath),
+    "the core has few folders, each with few files": () => crowdedFolders(sources(["core"], /\.ts$/).map(({ file }) => file)),
+    "ARCHITECTURE.md shows the real layers": () => search([read("ARCHITECTURE.md")], wrongLayers, plantedDiagram),
     "short subjects of commits": longSubjects,
   },
   imports: {

@@ -30,7 +30,11 @@ export function wrongLayers({ file, text }) {
   }
   const describe = (entries) => entries.map(([name, parts]) => `${name}: ${[...new Set(parts)].sort().join(" ")}`).join("\n");
   const firstLevel = (rows) => rows.flat().map((part) => part.split("/").slice(0, 2).join("/"));
-  const expected = describe(Object.entries(layers).map(([name, rows]) => [name, firstLevel(rows)]).reverse());
+  const expected = describe(
+    Object.entries(layers)
+      .map(([name, rows]) => [name, firstLevel(rows)])
+      .reverse(),
+  );
   return describe([...shown]) === expected ? [] : [`${file}: the diagram of the layers must show\n${expected}`];
 }
 
