@@ -33,8 +33,8 @@ import { exactJson, refuseUnknownOptions } from "./known-options.ts";
 import { asPlugin } from "./loading/forms.ts";
 import { type NodeHandle, nodeHandle } from "./repair.ts";
 import { type Override, override, tokens } from "./tokens.ts";
-import { twoGroupsWarning } from "./two-groups.ts";
-import { type ExtensionPoint, repairApi } from "../../core/plugin/plugin.ts";
+import { serverOf } from "../../core/agent/members/servers.ts";
+import { type ExtensionPoint, type Plugin, repairApi } from "../../core/plugin/plugin.ts";
 import type { Network } from "../../core/agent/network.ts";
 
 /**
@@ -340,4 +340,27 @@ function defaults(options: CreateAgentOptions, listen: Listen): Record<string, u
   const ports = listen === "configured" ? {} : { ports: { http: 0, dns: 0, server: 0, serf_lan: 0, serf_wan: 0 } };
   const alone = options.joinCode || options.config?.["join_code"] ? {} : { server: true, bind_addr: "127.0.0.1" };
   return { ...alone, ...data, ...ports, client_addr: "127.0.0.1" };
+}
+
+/**
+ * Warns when two embedded servers meet that have each begun a cluster, which never become one.
+ *
+ * The warning goes to standard error if there is no log, because the mistake has no other sign.
+ */
+function twoGroupsWarning(hasLog: boolean): Plugin {
+  return {
+    name: "two-groups",
+    setup({ agent, hooks, logger, runtime }) {
+      hooks.onNotify("memberJoined", (member) => {
+        const { bootstrap, datacenter, nodeName } = agent.config;
+        const other = serverOf(member, datacenter);
+        if (!bootstrap || other?.bootstrap !== true || other.id === agent.nodeId) return;
+        const warning =
+          `The servers "${nodeName}" and ${JSON.stringify(other.name)} have each begun a cluster, and will never share their data. ` +
+          "Create the second with config: { retry_join: [first.joinAddress] }, or use createCluster";
+        if (hasLog) logger.log("warn", warning);
+        else runtime.host?.stderr(`proconsul: ${warning}\n`);
+      });
+    },
+  };
 }

@@ -33,7 +33,6 @@ import { metricsText } from "../shared/metrics-text.ts";
 import { banner } from "./banner.ts";
 import { Composition } from "./container.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
-import { followBySyslog } from "./syslog.ts";
 import { ServiceStates } from "./service-state.ts";
 import { network } from "../../core/agent/network.ts";
 
@@ -297,4 +296,37 @@ async function writePidFile(host: Host, path: string): Promise<void> {
   const content = utf8(`${host.pid}\n`);
   if (await host.isLink(path)) await host.removeFile(path);
   return (await host.stat(path)) === undefined ? host.createFile(path, content, 0o644) : host.writeFile(path, content);
+}
+
+/** Severities of syslog by the level that a line names. Consul 1.8 gives every line 5. */
+const severities: Readonly<Record<string, number>> = { TRACE: 7, DEBUG: 6, INFO: 5, WARN: 4, ERROR: 3 };
+const severityOfOthers = 5;
+
+interface Sinks {
+  addSink(take: (line: string) => void, options: { readonly level: LogLevel; readonly json: boolean }): () => void;
+}
+
+/**
+ * Sends the log to the machine's log daemon as well, if the configuration says so. If the daemon is
+ * away, its lines are lost, and the agent says so once.
+ */
+function followBySyslog(config: AgentConfig, logger: Sinks, host: Pick<Host, "syslog" | "stderr">): (level: LogLevel) => void {
+  if (!config.enableSyslog) return () => {};
+  let hasFailed = false;
+  const take = (line: string): void => {
+    const level = /^\S+ \[(\w+)\]/.exec(line)?.[1] ?? "";
+    try {
+      host.syslog({ priority: config.syslogFacility * 8 + (severities[level] ?? severityOfOthers), message: line });
+      hasFailed = false;
+    } catch (error) {
+      if (!hasFailed) host.stderr(`consul: the log does not reach syslog: ${messageOf(error)}\n`);
+      hasFailed = true;
+    }
+  };
+  const attach = (level: LogLevel) => logger.addSink(take, { level, json: config.logJson });
+  let detach = attach(config.logLevel);
+  return (level) => {
+    detach();
+    detach = attach(level);
+  };
 }

@@ -1,6 +1,6 @@
 import type { PathLike } from "node:fs";
 import type { Clock } from "../../core/ports/clock.ts";
-import type { Host } from "../../core/ports/host.ts";
+import type { Host, ServiceState } from "../../core/ports/host.ts";
 import { type Bytes, concat, text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { BackgroundOutput } from "./background-output.ts";
@@ -8,8 +8,8 @@ import { builtin } from "./builtin.ts";
 import { errnoOf, goText } from "./go-errors.ts";
 import { interfaces } from "./interfaces.ts";
 import { grantedEnvironment, optionalText } from "./permissions.ts";
-import { writeToSyslog } from "./syslog.ts";
-import { notifyServiceManager } from "./service-manager.ts";
+import { localTime, utc } from "../../core/types/time-zone.ts";
+import { monotonicMicros, sendToSocket } from "./unix-datagrams.ts";
 import { openOutlet, type OutletOptions, type OutputDescriptor } from "./outlet.ts";
 import type { Shortages } from "./shortage.ts";
 
@@ -232,4 +232,37 @@ function sortedByBytes(names: string[]): string[] {
 
 function plain(buffer: Uint8Array): Bytes {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
+}
+
+const serviceMessages: Readonly<Record<ServiceState, () => string>> = {
+  ready: () => "READY=1",
+  alive: () => "WATCHDOG=1",
+  stopping: () => "STOPPING=1",
+  reloading: () => `RELOADING=1\nMONOTONIC_USEC=${monotonicMicros()}`,
+};
+
+/**
+ * Tells systemd what this service does, at the socket that the variable NOTIFY_SOCKET names
+ * (sd_notify). systemd listens only to the main process of a unit, so no other program can do it.
+ * Does nothing if no service manager waits for it. Throws if it cannot be told.
+ */
+function notifyServiceManager(state: ServiceState): void {
+  const path = process.env["NOTIFY_SOCKET"] ?? "";
+  if (path !== "") sendToSocket(path, serviceMessages[state]());
+}
+
+const months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+
+/**
+ * Sends one message to the machine's log daemon, in the form that Go's log/syslog uses:
+ * "<134>Nov  2 19:31:40 consul[4242]: agent: message". Throws if none listens.
+ */
+export function writeToSyslog(
+  clock: Pick<Clock, "wall" | "zone">,
+  { priority, message }: { readonly priority: number; readonly message: string },
+  path = "/dev/log",
+): void {
+  const [, month, day, time] = /^\d+-(\d\d)-(\d\d)T([\d:]+)/.exec(localTime(clock.wall(), clock.zone ?? utc)) as RegExpExecArray;
+  const stamp = `${months[Number(month) - 1]} ${String(Number(day)).padStart(2)} ${time}`;
+  sendToSocket(path, `<${priority}>${stamp} consul[${process.pid}]: ${message}\n`);
 }

@@ -17,14 +17,33 @@ import { removeLeftSocket } from "./stale-socket.ts";
 import { type Listener, type OpenListener, openListener } from "./listener.ts";
 import { keepAliveDelay } from "./streams.ts";
 import { HttpsHandshakes } from "./https-handshake.ts";
-import {
-  headTimeout,
-  idleTimeout,
-  lingerTimeout,
-  requestTimeout,
-  sweepInterval,
-  writeTimeout,
-} from "./http-connection/limits.ts";
+
+/**
+ * Most time from the first byte of a request to the end of its head. This limits how long a client
+ * can hold a connection by sending its headers slowly.
+ */
+export const headTimeout: Millis = 10_000;
+
+/** Most time from the first byte of a request to the end of its body. */
+export const requestTimeout: Millis = 300_000;
+
+/**
+ * Most time that a connection is kept without a request. Go has no limit. This one is longer than
+ * any client or proxy keeps a connection.
+ */
+export const idleTimeout: Millis = 3_600_000;
+
+/** Most time that a client may take to read its answer. */
+export const writeTimeout: Millis = 300_000;
+
+/**
+ * Time between the end of our side of a connection and that of the client's. Closing the connection
+ * at once could reset it before the client has read the answer. Go waits 500 ms.
+ */
+const lingerTimeout: Millis = 1_000;
+
+/** How often connections are checked against these limits. */
+export const sweepInterval: Millis = 500;
 
 const net = builtin<typeof import("node:net")>("node:net");
 
@@ -40,7 +59,7 @@ const net = builtin<typeof import("node:net")>("node:net");
  * other ways than proxies do.
  *
  * There are limits for the size of headers (431), for the time that a head, a request, a pause
- * between requests and the reading of an answer may take (http-connection/limits.ts), and for the
+ * between requests and the reading of an answer may take, and for the
  * connections and the memory of one client (http-connection/clients.ts).
  */
 export function createHttpServer(

@@ -12,11 +12,11 @@ import { inspection, peerOf, unverifiedPeer } from "./peer-certificate.ts";
 import { grantedEnvironment } from "./permissions.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { contextFor, openSslName } from "./tls-context.ts";
-import { duplexOver, endWithoutAlert } from "./tls-transport.ts";
 import { checkAgain, needsSecondCheck } from "./tls-second-check.ts";
 
 const tls = builtin<typeof import("node:tls")>("node:tls");
 const net = builtin<typeof import("node:net")>("node:net");
+const nodeStream = builtin<typeof import("node:stream")>("node:stream");
 
 /** The same as Consul's `limits.https_handshake_timeout` and `rpc_handshake_timeout`. */
 const handshakeTimeoutDefault: Millis = 5_000;
@@ -169,4 +169,42 @@ function serverHandshake(dependencies: Duplex, options: TlsOptions): Promise<TLS
     dependencies.once("close", () => reject(new Error("EOF")));
     server.emit("connection", dependencies);
   });
+}
+
+/**
+ * Makes any byte stream usable for TLS, for example one with bytes put back in front. `above`
+ * returns the socket of TLS once the handshake is over.
+ */
+function duplexOver(stream: ByteStream, above: () => TLSSocket | undefined): Duplex {
+  const read = (): void => {
+    const socket = above();
+    // Deno would decrypt and keep all that a peer sends to a paused socket.
+    if (socket?.isPaused()) socket.once("resume", read);
+    else stream.read().then(pass, (error) => duplex.destroy(error as Error));
+  };
+  const pass = (chunk: Uint8Array | undefined): void => {
+    if (chunk !== undefined) duplex.push(chunk);
+    // The last bytes get a turn to complete the handshake.
+    else setImmediate(() => duplex.push(null));
+  };
+  const duplex: Duplex = new (nodeStream().Duplex)({
+    read,
+    write(chunk: Uint8Array, _encoding, done) {
+      if (stream.write(chunk)) done();
+      else stream.drained().then(() => done(), done);
+    },
+    final(done) {
+      stream.closeWrite().then(() => done(), done);
+    },
+    destroy(error, done) {
+      stream.abort(error ?? new AgentError("closed", { message: "use of closed network connection" }));
+      done(error);
+    },
+  });
+  return duplex;
+}
+
+/** Lets `socket.end()` end the transport's writing side, without TLS's closing alert. */
+function endWithoutAlert(socket: TLSSocket, dependencies: Duplex): void {
+  socket._final = (done) => void dependencies.end(done);
 }

@@ -15,12 +15,11 @@
  */
 import { messageOf } from "../../core/types/errors.ts";
 import { type Call, CommandError, complain, type LoadedCommand, say } from "./command.ts";
-import { children, type Entry, entries } from "./command-table.ts";
+import { children, entries, type Entry } from "./command-table.ts";
 import { commandHelp } from "./command-help.ts";
 import type { CliContext } from "./context.ts";
 import { type Flags, parseFlags } from "./flags.ts";
-import { groupHelp, withoutEnvoy, rootHelp, envoyHelp, usageLine } from "./help.ts";
-import { nearest } from "./nearest.ts";
+import { envoyHelp, groupHelp, rootHelp, usageLine, withoutEnvoy } from "./help.ts";
 
 /** Runs the command and resolves with the exit code. All output has been written by then. */
 export async function runCommandLine(context: CliContext): Promise<number> {
@@ -196,4 +195,51 @@ function suggestFlag(context: CliContext, flags: Flags, message: string): void {
   const name = /^flag provided but not defined: -(.*)$/.exec(message)?.[1];
   const like = name === undefined ? undefined : nearest(name, Object.keys(flags));
   if (like !== undefined) complain(context, `Did you mean -${like}?`);
+}
+
+/** A word with more differences than this is not considered a typing mistake. */
+const editsMax = 2;
+
+/**
+ * Finds the candidate that is most similar to a mistyped word, for "Did you mean". Returns
+ * undefined if none is similar enough. The first of several equally similar candidates wins.
+ */
+export function nearest(word: string, candidates: Iterable<string>): string | undefined {
+  let best: string | undefined;
+  let fewest = Math.min(editsMax, Math.floor(word.length / 2)) + 1;
+  for (const candidate of candidates) {
+    const distance = edits(word, candidate, fewest);
+    if (distance < fewest) {
+      fewest = distance;
+      best = candidate;
+    }
+  }
+  return best;
+}
+
+/**
+ * Counts the insertions, deletions, substitutions and swaps of neighbours that turn one word into
+ * the other. Returns `limit` if it takes at least that many.
+ */
+function edits(left: string, right: string, limit: number): number {
+  if (Math.abs(left.length - right.length) >= limit) return limit;
+  let beforeLast: number[] = [];
+  let last = Array.from({ length: right.length + 1 }, (_, at) => at);
+  for (let row = 1; row <= left.length; row++) {
+    const current = [row];
+    for (let column = 1; column <= right.length; column++) {
+      const same = left[row - 1] === right[column - 1];
+      let cost = Math.min(
+        (last[column] as number) + 1,
+        (current[column - 1] as number) + 1,
+        (last[column - 1] as number) + (same ? 0 : 1),
+      );
+      const swapped = row > 1 && column > 1 && left[row - 1] === right[column - 2] && left[row - 2] === right[column - 1];
+      if (swapped) cost = Math.min(cost, (beforeLast[column - 2] as number) + 1);
+      current.push(cost);
+    }
+    beforeLast = last;
+    last = current;
+  }
+  return last[right.length] as number;
 }

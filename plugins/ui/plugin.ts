@@ -3,7 +3,6 @@
  *
  *   extension.ts   the route, for this plugin and for `consul console`
  *   built-in.ts    serves the page that bundle.ts holds
- *   directory.ts   serves `ui_dir` instead
  *   replies.ts     headers of both
  *   page/          the program that runs in the browser; begin with main.tsx
  *
@@ -14,7 +13,8 @@
 import type { Plugin } from "../../core/plugin/plugin.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { httpRoutes } from "../http/extension.ts";
-import { directoryRoute } from "./directory.ts";
+import type { Host } from "../../core/ports/host.ts";
+import { fileReply, type PageRoute, pageRoute, refusal } from "./replies.ts";
 import { consoleRoute } from "./extension.ts";
 
 export const uiPlugin: Plugin = {
@@ -32,3 +32,26 @@ export const uiPlugin: Plugin = {
     }
   },
 };
+
+/** A file is held in memory while it is sent. */
+const fileBytesMax = 32 * 1024 * 1024;
+/** Matches hidden files such as .git, and every spelling of a way out of the directory. */
+const forbidden = /(?:^|\/)\.|[\\\0]/;
+
+/**
+ * Serves `ui_dir`, whose owner sets its security policy with `response_headers`. A path that names
+ * no file gets index.html, as with Consul, so that a page can have routes.
+ */
+function directoryRoute({ path, directory, host }: { path: string; directory: string; host: Host }): PageRoute {
+  return pageRoute(path, async ({ rest }) => {
+    const named = forbidden.test(rest) ? [] : [rest, `${rest}/index.html`];
+    for (const name of [...named, "index.html"]) {
+      const file = `${directory}/${name}`;
+      const found = await host.stat(file).catch(() => undefined);
+      if (found?.kind !== "file") continue;
+      if (found.size > fileBytesMax) return refusal(500, `${name} is too large: ui_dir serves at most ${fileBytesMax} bytes`);
+      return fileReply(name, await host.readFile(file), ["Cache-Control", "no-cache"]);
+    }
+    return refusal(404, "ui_dir holds neither this file nor an index.html");
+  });
+}

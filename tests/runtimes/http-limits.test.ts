@@ -1,14 +1,14 @@
 /** The time limits of the HTTP server. The test controls the clock. */
 import { Admission } from "../../adapters/node-api/admission.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
-import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import {
+  createHttpServer,
   headTimeout,
   idleTimeout,
   requestTimeout,
   sweepInterval,
   writeTimeout,
-} from "../../adapters/node-api/http-connection/limits.ts";
+} from "../../adapters/node-api/http-server.ts";
 import { Shortages } from "../../adapters/node-api/shortage.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
 import type { Address } from "../../core/ports/net.ts";

@@ -3,19 +3,20 @@
  *
  *   syntax.ts  completion.ts        quotes, variables, pipes and redirects · the Tab key
  *   program.ts  files.ts  pipe.ts   the environment of a program
- *   consul.ts  children.ts          plugins/cli, and the handlers of `lock` and `watch`
+ *   consul.ts                       plugins/cli
  *   curl.ts  dig.ts  tools.ts       the other programs
  *
  * The stages of a pipeline run one after the other.
  */
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
-import { childrenOf } from "./children.ts";
+import type { ProcessRunner } from "../../../core/ports/process-runner.ts";
+import { abortWith } from "../../../core/time/cancel-source.ts";
+import { Pipe } from "./pipe.ts";
+import { interrupted, type Process, type Program } from "./program.ts";
 import { consul } from "./consul.ts";
 import { curl } from "./curl.ts";
 import { dig } from "./dig.ts";
-import { Pipe } from "./pipe.ts";
-import { interrupted, type Process, type Program } from "./program.ts";
 import { expand, parse, type Stage } from "./syntax.ts";
 import { assignment, tools } from "./tools.ts";
 
@@ -80,4 +81,39 @@ async function execute([name = "", ...args]: readonly string[], process: Process
     process.stderr(`${name}: ${messageOf(error)}\n`);
     return 1;
   }
+}
+
+let lastPid = 1;
+
+/**
+ * Lets `consul lock` and `consul watch` run the shell's programs as their handlers. `execute` takes
+ * a program's name and its arguments. Started children write to the terminal.
+ */
+function childrenOf(parent: Process, execute: Program): ProcessRunner {
+  return {
+    async run({ argv, env, stdin = emptyBytes, timeout, outputBytesMax }, cancel) {
+      const stop = new AbortController();
+      const unlink = abortWith(cancel, stop);
+      const timer = parent.machine.clock.after(timeout, () => stop.abort());
+      const pipe = new Pipe();
+      const streams = { stdin, stdout: pipe.write, stderr: pipe.write };
+      const code = await execute(argv, { ...parent, ...streams, env: { ...parent.env, ...env }, interrupt: stop.signal });
+      const wasStopped = stop.signal.aborted;
+      timer.cancel();
+      unlink();
+      const all = pipe.read();
+      const written = { output: all.subarray(-outputBytesMax), outputBytesTotal: all.length };
+      return wasStopped ? { kind: "timeout", ...written } : { kind: "exited", code, ...written };
+    },
+    start({ argv, env, stdin }) {
+      const stop = new AbortController();
+      const exit = execute(argv, {
+        ...parent,
+        env: { ...parent.env, ...env },
+        stdin: stdin === "inherit" ? parent.stdin : emptyBytes,
+        interrupt: stop.signal,
+      });
+      return { pid: ++lastPid, signal: () => stop.abort(), ended: exit.then((code) => ({ kind: "exited", code })) };
+    },
+  };
 }

@@ -5,7 +5,7 @@
  *   cloud.ts             reads lists
  *   fields.ts, xml.ts    read answers of any shape
  *   environment.ts      variables, files, programs and metadata services of this machine
- *   oauth.ts             access tokens, for google-credentials.ts and azure-credentials.ts
+ *   oauth.ts             access tokens, for google-credentials.ts and providers/azure.ts
  *   aws-api.ts           signed calls, with aws-credentials.ts, aws-profiles.ts and aws-metadata.ts
  *   kubeconfig.ts        the way to Kubernetes' API server
  */

@@ -6,7 +6,6 @@
  *
  *   mdns.ts       the sockets: one link for each interface and family
  *   announce.ts   answers questions about this agent
- *   browse.ts     asks for the others
  *   instances.ts      puts their records together
  *
  * The joining agent asks and joins. So an agent that has its cluster only answers.

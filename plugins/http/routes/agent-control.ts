@@ -8,15 +8,16 @@ import { agentRead, agentWrite, callerOf, filteredHeaders } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonArray, jsonMap, jsonString, jsonStringMap, jsonValue } from "../../../core/go/json-write.ts";
-import { isReadable, metricsJson } from "./metrics.ts";
+import { isReadable, metricsJson, streamMetrics } from "./metrics.ts";
 import { prometheusText, prometheusType } from "./prometheus.ts";
 import { isPretty } from "../query.ts";
-import { emptyReply, jsonReply, HttpError } from "../reply.ts";
+import { emptyReply, HttpError, jsonReply } from "../reply.ts";
 import { coordinateJson, memberJson } from "../shapes.ts";
 import { agentEvidenceRoutes } from "./agent-evidence.ts";
-import { agentTokenRoute } from "./agent-token.ts";
+import type { AgentTokenKind } from "../../../core/config/acl.ts";
+import { string, struct } from "../../../core/go/json-decode.ts";
+import { readBody, textOf } from "../bodies.ts";
 import { memberFilter } from "./filters.ts";
-import { streamMetrics } from "./metrics-stream.ts";
 import { isMonitored, monitor } from "./agent-monitor.ts";
 import { notSupported } from "./unsupported.ts";
 
@@ -153,4 +154,39 @@ function metrics(context: ApiContext, request: HttpRequest): HttpReply {
   if (prometheus) throw new HttpError(415, "Prometheus is not enabled since its retention time is not positive");
   if (!isReadable(readable)) throw notSupported("/v1/agent/metrics on this runtime");
   return jsonReply(metricsJson(readable), isPretty(request, context.agent));
+}
+
+/** The names of the agent's tokens in all versions of Consul. */
+const tokenKinds: ReadonlyMap<string, AgentTokenKind> = new Map([
+  ["default", "default"],
+  ["acl_token", "default"],
+  ["agent", "agent"],
+  ["acl_agent_token", "agent"],
+  ["agent_recovery", "recovery"],
+  ["agent_master", "recovery"],
+  ["acl_agent_master_token", "recovery"],
+  ["replication", "replication"],
+  ["acl_replication_token", "replication"],
+  ["config_file_service_registration", "registration"],
+  ["dns", "dns"],
+]);
+
+const agentToken = struct("api.AgentToken", { Token: string });
+
+/** Replaces one of the agent's own tokens. */
+function agentTokenRoute({ agent, logger }: ApiContext): Route {
+  return {
+    path: "/v1/agent/token/",
+    methods: ["PUT"],
+    needs: agentWrite,
+    async handle(request) {
+      if (!agent.config.acl.isEnabled) throw new HttpError(401, "ACL support disabled");
+      const body = await readBody(request, agentToken, { unknownFields: "refuse" });
+      const kind = tokenKinds.get(request.rest);
+      if (kind === undefined) throw new HttpError(404, `Token ${goQuote(request.rest)} is unknown`);
+      await agent.tokens.set(kind, textOf(body["Token"]));
+      logger.log("info", "Updated agent's ACL token", { token: request.rest });
+      return emptyReply();
+    },
+  };
 }

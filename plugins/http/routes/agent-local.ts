@@ -11,9 +11,13 @@ import { callerOf, filteredHeaders, seesCheck } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonString, jsonStrings, sortByBytes } from "../../../core/go/json-write.ts";
-import { LocalChanges } from "./local-changes.ts";
+import type { LocalApi } from "../../../core/api/local.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
 import { isPretty, parseWait, refuseNamespace } from "../query.ts";
-import { jsonHeaders, jsonReply, HttpError } from "../reply.ts";
+import { HttpError, jsonHeaders, jsonReply } from "../reply.ts";
 import { agentServiceJson, checkHead, checkKind } from "../shapes.ts";
 import { listBody } from "../shared.ts";
 import { contentHash } from "./content-hash.ts";
@@ -109,4 +113,46 @@ function sorted<Entry>(entries: ReadonlyMap<string, Entry>): [string, Entry][] {
   const ids = [...entries.keys()];
   sortByBytes(ids);
   return ids.map((id) => [id, entries.get(id) as Entry]);
+}
+
+/** The maximum number of waiting requests. Further ones are refused. */
+const localWaitersMax = 10_000;
+
+/** Waits for a change of the agent's own services and checks, for /v1/agent/service/:id?hash=. */
+class LocalChanges {
+  readonly #local: LocalApi;
+  readonly #clock: Clock;
+  #waiters = 0;
+
+  constructor(local: LocalApi, clock: Clock) {
+    this.#local = local;
+    this.#clock = clock;
+  }
+
+  now(): Millis {
+    return this.#clock.monotonic();
+  }
+
+  /**
+   * Resolves after a change since `version`, at the deadline, or when cancelled. Rejects if too
+   * many requests are waiting.
+   */
+  wait(version: number, deadline: Millis, cancel: Cancel): Promise<void> {
+    if (this.#local.version !== version || cancel.aborted) return Promise.resolve();
+    if (this.#waiters >= localWaitersMax)
+      throw new AgentError("rate-limited", { message: "Too many requests wait for a service to change" });
+    this.#waiters++;
+    return new Promise((resolve) => {
+      const done = (): void => {
+        unfollow();
+        timer.cancel();
+        cancel.removeEventListener("abort", done);
+        this.#waiters--;
+        resolve();
+      };
+      const unfollow = this.#local.follow(done);
+      const timer = this.#clock.after(Math.max(0, deadline - this.now()), done);
+      cancel.addEventListener("abort", done);
+    });
+  }
 }

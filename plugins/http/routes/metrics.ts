@@ -2,6 +2,11 @@
 import type { Labels, MetricAggregate, MetricGauge, Metrics, ReadableMetrics } from "../../../core/ports/telemetry.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
 import { jsonArray, jsonString, jsonStringMap, sortByBytes } from "../../../core/go/json-write.ts";
+import { emptyBytes, utf8 } from "../../../core/types/bytes.ts";
+import type { Timer } from "../../../core/ports/clock.ts";
+import type { ApiContext } from "../context.ts";
+import type { HttpReply, HttpRequest } from "../extension.ts";
+import { notSupported } from "./unsupported.ts";
 
 export function isReadable(metrics: Metrics): metrics is ReadableMetrics {
   return typeof (metrics as Partial<ReadableMetrics>).snapshot === "function";
@@ -62,4 +67,45 @@ function shortest(value: number): string {
 /** For example "2006-01-02 15:04:05 +0000 UTC". */
 function timestamp(at: EpochMillis): string {
   return `${new Date(Math.round(at / 1000) * 1000).toISOString().slice(0, 19).replace("T", " ")} +0000 UTC`;
+}
+
+/**
+ * Streams the metrics of each interval as soon as it is over, as one JSON object in each line. A
+ * client that does not read misses intervals, so nothing piles up for it.
+ */
+export function streamMetrics({ clock, metrics }: ApiContext, request: HttpRequest): HttpReply {
+  if (!isReadable(metrics)) throw notSupported(`${request.path} on this runtime`);
+  let timer: Timer | undefined;
+  let ended = request.cancel.aborted;
+  let wake = (): void => {};
+  const end = (): void => {
+    ended = true;
+    timer?.cancel();
+    request.cancel.removeEventListener("abort", end);
+    wake();
+  };
+  request.cancel.addEventListener("abort", end);
+  const stream = new ReadableStream<Uint8Array>(
+    {
+      async pull(controller) {
+        await new Promise<void>((resolve) => {
+          wake = resolve;
+          if (ended) resolve();
+          else timer = clock.after(untilNext(metrics, clock.wall()), resolve);
+        });
+        if (ended) controller.close();
+        else controller.enqueue(utf8(`${metricsJson(metrics)}\n`));
+      },
+      cancel: end,
+    },
+    // With 0, the next interval is awaited only when the client reads.
+    { highWaterMark: 0 },
+  );
+  return { status: 200, headers: ["Content-Type", "application/json"], body: emptyBytes, stream };
+}
+
+/** The time until the interval after the one that was shown last is over. */
+function untilNext(metrics: ReadableMetrics, now: number): number {
+  const { at, intervalMillis } = metrics.snapshot();
+  return Math.min(Math.max(at + 2 * intervalMillis - now, 1), intervalMillis);
 }

@@ -1,5 +1,5 @@
 import { fc } from "../../support/property.ts";
-import { OutputTail } from "../../../adapters/node-api/output-tail.ts";
+import { OutputTail } from "../../../adapters/node-api/processes.ts";
 import { concat } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

@@ -1,4 +1,4 @@
-import { writeToSyslog } from "../../../adapters/node-api/syslog.ts";
+import { writeToSyslog } from "../../../adapters/node-api/host.ts";
 import { assert, it } from "../../support/harness.ts";
 import { NotifySocket } from "../../support/notify-socket.ts";
 import { temporaryFolder } from "../../support/system.ts";

@@ -2,12 +2,11 @@
 import { fc } from "../../support/property.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { entries } from "../../../plugins/cli/command-table.ts";
-import { runCommandLine } from "../../../plugins/cli/command-line.ts";
+import { nearest, runCommandLine } from "../../../plugins/cli/command-line.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
 import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
-import { nearest } from "../../../plugins/cli/nearest.ts";
 import { record, table } from "../../../plugins/cli/table.ts";
 import { encodeQuery, escapeHost, escapePath } from "../../../core/go/url.ts";
 import { FakeHost, ScriptedHttpClient } from "../../support/fake-host.ts";

@@ -1,11 +1,9 @@
-import type { ReadableMetrics } from "../../../core/ports/telemetry.ts";
-import { metricsJson } from "../../../plugins/http/routes/metrics.ts";
+import { noMetrics, type ReadableMetrics } from "../../../core/ports/telemetry.ts";
+import { metricsJson, streamMetrics } from "../../../plugins/http/routes/metrics.ts";
 import { prometheusText } from "../../../plugins/http/routes/prometheus.ts";
 import { RouteMetrics, routeName } from "../../../plugins/http/request-metrics.ts";
-import { noMetrics } from "../../../core/ports/telemetry.ts";
 import { CountedMetrics } from "../../support/counted.ts";
 import type { ApiContext } from "../../../plugins/http/context.ts";
-import { streamMetrics } from "../../../plugins/http/routes/metrics-stream.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 

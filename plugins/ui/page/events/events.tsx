@@ -1,22 +1,22 @@
 /**
  * The page "Events": changes as sentences, newest first. The filters are in the address.
  *
- *   /v1/changes, or observed.ts ──► stories.ts ──► bars.tsx, feed.tsx ──► line.tsx
+ *   /v1/changes, or useObserved ──► stories.ts ──► bars.tsx, feed.tsx ──► line.tsx
  */
-import { useMemo, useState } from "preact/hooks";
+import { useMemo, useRef, useState } from "preact/hooks";
 import { features } from "../base/agent.ts";
 import { useCommands } from "../base/commands.ts";
 import { download } from "../base/download.ts";
 import { datacenter, route, setQuery } from "../base/router.ts";
 import { visible } from "../base/words.ts";
 import { WithCatalog } from "../catalog/detail.tsx";
-import type { Catalog } from "../catalog/model.ts";
-import { useChanges } from "../catalog/past.ts";
+import { type Catalog, keyOn } from "../catalog/model.ts";
+import { changesMax, useChanges } from "../catalog/past.ts";
 import { Button, Choice, CommandButton, Loading, SearchField } from "../parts/parts.ts";
 import { Bars, type Period, periodText } from "./bars.tsx";
 import { Feed } from "./feed.tsx";
-import { useObserved } from "./observed.ts";
-import { type Story, storiesOf, topics } from "./stories.ts";
+import type { Change } from "../catalog/spans.ts";
+import { storiesOf, type Story, topics } from "./stories.ts";
 import { t } from "./words.ts";
 
 export const Page = () => <WithCatalog>{(catalog) => <Events catalog={catalog} />}</WithCatalog>;
@@ -125,4 +125,52 @@ function Nothing({ about, isFiltered }: { about: string; isFiltered: boolean }) 
       )}
     </div>
   );
+}
+
+/** A record counts as changed when its `state` differs. */
+type Records = ReadonlyMap<string, { readonly Kind: Change["Kind"]; readonly record: object; readonly state: string }>;
+
+function recordsOf({ nodes }: Catalog): Records {
+  const records = new Map();
+  for (const {
+    name: Node,
+    record: { Address },
+    instances,
+    checks,
+  } of nodes) {
+    const add = (Kind: Change["Kind"], id: string, record: object, state = JSON.stringify(record)) =>
+      records.set(`${Kind} ${keyOn(Node, id)}`, { Kind, record, state });
+    add("node", "", { Node, Address });
+    for (const { record } of instances) add("service", record.ID, { ...record, Node });
+    for (const check of checks) add("check", check.CheckID, check, check.Status);
+  }
+  return records;
+}
+
+/**
+ * A real Consul remembers no changes, so this compares each catalog with the one before. Returns
+ * the changes since the first catalog, oldest first. Their `Index` counts the comparisons.
+ */
+function useObserved(catalog: Catalog | undefined): readonly Change[] | undefined {
+  const last = useRef<{ records: Records; changes: readonly Change[] } | undefined>(undefined);
+  return useMemo(() => {
+    if (catalog === undefined) return undefined;
+    const records = recordsOf(catalog);
+    const { records: earlier = records, changes = [] } = last.current ?? {};
+    const stamp = { Index: (changes.at(-1)?.Index ?? 0) + 1, Time: new Date().toISOString() };
+    const found = [...new Map([...earlier, ...records])]
+      .filter(([key]) => earlier.get(key)?.state !== records.get(key)?.state)
+      .map(
+        ([key, { Kind }], at) =>
+          ({
+            ID: `${stamp.Index}-${at}`,
+            ...stamp,
+            Kind,
+            Before: earlier.get(key)?.record ?? null,
+            After: records.get(key)?.record ?? null,
+          }) as Change,
+      );
+    last.current = { records, changes: [...changes, ...found].slice(-changesMax) };
+    return last.current.changes;
+  }, [catalog]);
 }

@@ -12,16 +12,18 @@ import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { navigate, route } from "../base/router.ts";
 import { figure } from "../base/words.ts";
-import { CommandButton, Copy, Empty, NoPermission, Pending, Undos } from "../parts/parts.ts";
+import { CommandButton, Copy, Empty, Menu, NoPermission, Pending, Undos } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
-import { pageCommands } from "./actions/actions.ts";
+import { pageCommands, pathCommands } from "./actions/actions.ts";
 import { currentPath, keyHref } from "./address.ts";
 import { draftOf } from "./drafts.ts";
 import { isFolder, parentOf } from "./store/pairs.ts";
-import { Folder } from "./tree/folder.tsx";
+import { useMemo } from "preact/hooks";
+import { PathBar } from "./path-bar.tsx";
+import { t } from "./words.ts";
+import { RowList } from "./tree/row-list.tsx";
 import { Tree } from "./tree/tree.tsx";
 import { Value } from "./value/value.tsx";
-import { t } from "./words.ts";
 import { useNames } from "./worker/names.ts";
 
 const rule = 'key_prefix "" { policy = "read" }';
@@ -74,5 +76,21 @@ function NoKeys() {
       <p class="dim">{t.purpose}</p>
       <Copy text="consul kv put hello world" />
     </Empty>
+  );
+}
+
+function Folder({ path, names }: { path: string; names: unknown }) {
+  const view = useMemo(() => ({ root: path, open: [], search: "" }), [path, names]);
+  const { importing, exporting } = pageCommands(path);
+  const commands = path === "" ? [] : pathCommands(path);
+  useCommands(commands);
+  return (
+    <div class="edit wide folder">
+      <PathBar path={path}>
+        <Menu class="btn icon tiny bare" label={t.more} commands={[importing, exporting, ...commands]} />
+      </PathBar>
+      <Undos />
+      <RowList label={t.content} view={view} caption={(total) => total === 0 && <p class="pad dim">{t.emptyFolder}</p>} />
+    </div>
   );
 }

@@ -1,11 +1,10 @@
 /** A table of any length. It scrolls with the page, and only the rows near the screen exist. */
 import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useMemo, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type Command, useRowCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { remember, route, setQuery } from "../base/router.ts";
-import { type Body, rowHeight, rowsMax, useDrawnRange, useSlots } from "./drawn-rows.ts";
 import { isTouched, useSteady } from "./steady.ts";
 import { t } from "./words.ts";
 
@@ -142,4 +141,52 @@ function useCursor<Row>({ rows, keyOf, commands, selection }: TableProps<Row>, b
   });
   useRowCommands(at < 0 || selection?.value.size ? [] : (commands?.(rows[at] as Row) ?? []));
   return [here, setHere] as const;
+}
+
+type Body = { readonly current: HTMLTableSectionElement | null };
+
+/** A table of up to this many rows is drawn whole. */
+const rowsMax = 56;
+/** Rows beyond each edge of the screen, because the browser scrolls before it tells the page. */
+const rowsAhead = 6;
+/** The drawn rows change in steps of this many, which fit into one frame. */
+const rowsPerStep = 3;
+const phone = matchMedia("(max-width: 720px)");
+const rowHeight = (): number => (phone.matches ? 60 : 38);
+
+/** The range of the `count` rows that is on or near the screen. `end` is exclusive. */
+function useDrawnRange(body: Body, count: number): { first: number; end: number } {
+  const [above, setAbove] = useState(0);
+  const [fitting, setFitting] = useState(rowsOnScreen);
+  useLayoutEffect(() => {
+    const stop = new AbortController();
+    const measure = () => {
+      const hidden = -(body.current?.getBoundingClientRect().top ?? 0) / rowHeight();
+      setAbove(Math.max(0, Math.round(hidden / rowsPerStep) * rowsPerStep));
+      setFitting(rowsOnScreen());
+    };
+    for (const event of ["scroll", "resize"]) addEventListener(event, measure, { signal: stop.signal });
+    measure();
+    return () => stop.abort();
+  }, [body]);
+  if (count <= rowsMax) return { first: 0, end: count };
+  const first = Math.max(0, Math.min(above, count - fitting) - rowsAhead);
+  return { first, end: Math.min(count, first + rowsMax, above + fitting + rowsAhead) };
+}
+
+const rowsOnScreen = (): number => Math.ceil(innerHeight / rowHeight());
+
+/**
+ * Numbers the elements of the rows with these keys, which begin at the row `first`. A row keeps its
+ * element. A new `view` or a leap fills the old elements, which is much faster than making new
+ * ones, unless one has the focus: that must never pass to another row.
+ */
+function useSlots(body: Body, keys: readonly string[], view: string, first: number): ReadonlyMap<string, number> {
+  const last = useRef({ view, first, made: 0, slots: new Map<string, number>() }).current;
+  const allNew = view !== last.view || Math.abs(first - last.first) >= keys.length;
+  const refilled = allNew && !body.current?.contains(document.activeElement) && [...last.slots.values()];
+  last.slots = new Map(keys.map((key, at) => [key, (refilled ? refilled[at] : last.slots.get(key)) ?? last.made++]));
+  last.view = view;
+  last.first = first;
+  return last.slots;
 }

@@ -5,21 +5,22 @@
  *   instances.tsx  check.tsx  instances that open in their row
  *   history.tsx               the changes that led up to a failure
  *   aside.tsx                 DNS names and metadata
- *   register.tsx              the dialog for a new service
  */
 import { useCommands } from "../base/commands.ts";
-import { atHome, route } from "../base/router.ts";
-import { figure } from "../base/words.ts";
-import { Absent, WithCatalog } from "../catalog/detail.tsx";
+import { atHome, href, navigate, route } from "../base/router.ts";
+import { figure, visible } from "../base/words.ts";
+import { Absent, isWebAddress, WithCatalog } from "../catalog/detail.tsx";
 import { NameCell, Pips, Pulse, StateCell, Tags } from "../catalog/health.tsx";
 import { Listing } from "../catalog/listing.tsx";
 import { answers, type Catalog, type Service } from "../catalog/model.ts";
 import { usePast } from "../catalog/past.ts";
 import { t as common } from "../catalog/words.ts";
-import { CommandButton, openDialog } from "../parts/parts.ts";
-import { RegisterDialog } from "./register.tsx";
-import { ServicePage } from "./service.tsx";
+import { Button, closeDialog, CommandButton, Dialog, openDialog } from "../parts/parts.ts";
+import { useState } from "preact/hooks";
+import { self } from "../base/agent.ts";
+import { call } from "../base/api.ts";
 import { t } from "./words.ts";
+import { ServicePage } from "./service.tsx";
 
 export function Page() {
   const [name] = route.value.rest;
@@ -82,5 +83,45 @@ function Services({ catalog }: { catalog: Catalog }) {
         </CommandButton>
       )}
     </Listing>
+  );
+}
+
+const blank = { name: "", address: "", port: "", tags: "", url: "" };
+const portMax = 65_535;
+
+async function register({ name, address, port, tags, url }: typeof blank): Promise<void> {
+  if (!/^\d*$/.test(port) || Number(port) > portMax) throw new Error(t.badPort);
+  if (url !== "" && !isWebAddress(url)) throw new Error(t.badUrl);
+  // The agent would replace a service of the same ID silently.
+  if (Object.hasOwn(await call<object>("GET", "agent/services"), name)) throw new Error(t.taken(name));
+  const Checks = url === "" ? [] : [{ HTTP: url, Interval: "10s" }];
+  await call("PUT", "agent/service/register", {
+    body: { Name: name, Address: address, Port: Number(port), Tags: tags.match(/[^\s,，]+/g), Checks },
+  });
+  closeDialog();
+  navigate(href(["services", name]));
+}
+
+function RegisterDialog() {
+  const [form, setForm] = useState(blank);
+  const labels = { name: t.name, address: common.address, port: t.port, tags: t.tags, url: t.checkUrl };
+  return (
+    <Dialog title={t.registerService} icon="services">
+      <p class="dim">{t.belongsTo(visible(self.value?.Config.NodeName ?? ""))}</p>
+      {Object.entries(labels).map(([field, label]) => (
+        <label key={field}>
+          <span class="small dim">{label}</span>
+          <span class="field">
+            <input autocapitalize="off" onInput={(event) => setForm({ ...form, [field]: event.currentTarget.value.trim() })} />
+          </span>
+        </label>
+      ))}
+      <div class="row">
+        <Button class="main" writes submits off={form.name === "" ? t.needsName : undefined} onClick={() => register(form)}>
+          {t.register}
+        </Button>
+        <Button onClick={closeDialog}>{common.cancel}</Button>
+      </div>
+    </Dialog>
   );
 }

@@ -4,7 +4,6 @@
  *   pairs.ts         keys with their values, and the names of keys
  *   operations.ts    plans writes, and cuts them into transactions
  *   export-file.ts   the format of import and export
- *   put-command.ts   a pair as a line for a shell
  *   bounded.ts       the limit of what the page reads at once
  */
 import { signal } from "@preact/signals";

@@ -2,7 +2,6 @@
  * All keys as a tree, or the results of a search.
  *
  *   row-list.tsx   rows of any number, of which only those on screen exist
- *   folder.tsx     the content of one folder
  */
 import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { useKeys } from "../../base/keyboard.ts";

@@ -8,8 +8,8 @@ import { download } from "../../base/download.ts";
 import { setDraft } from "../drafts.ts";
 import { PathBar } from "../path-bar.tsx";
 import { Source } from "../source.tsx";
-import { bytesOf, type Entry, nameOf, textOf } from "../store/pairs.ts";
-import { putCommand } from "../store/put-command.ts";
+import { bytesOf, type Entry, nameOf, type Pair, textOf } from "../store/pairs.ts";
+import { shellWord } from "../../base/words.ts";
 import type { Version } from "../store/store.ts";
 import { type Marks, marksOf } from "../text/diff.ts";
 import { formatOf } from "../text/text.ts";
@@ -92,4 +92,17 @@ function Binary({ entry, downloading }: { entry: Entry; downloading: Command }) 
       </p>
     </Empty>
   );
+}
+
+/** A line for a POSIX shell that writes this pair. */
+function putCommand(pair: Pair, datacenter: string): string {
+  const text = textOf(pair);
+  // The command reads "@name" as a file and "-" as its input. A terminal obeys control characters.
+  const isPlain = text !== undefined && !/^@|^-$|(?!\n)\p{Cc}/u.test(text);
+  const options = [
+    datacenter && `-datacenter=${datacenter}`,
+    pair.Flags === "0" ? "" : `-flags=${pair.Flags}`,
+    isPlain ? "" : "-base64",
+  ];
+  return `consul kv put ${[...options.filter(Boolean), "--", pair.Key, isPlain ? text : (pair.Value ?? "")].map(shellWord).join(" ")}`;
 }

@@ -2,28 +2,34 @@
  * One key. It is read first, and edited on request.
  *
  *   reader.tsx     the value, or two of its versions
- *   editor.tsx     the value while it is typed
  *   save.ts        the check-and-set
  *   conflict.tsx   the merge, if somebody else was faster
  *   history.tsx    earlier versions, and facts about the key
- *   history-switch.tsx   switches the history on or off
  *   validity.tsx   the result of the syntax check
  */
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { features } from "../../base/agent.ts";
-import { navigate } from "../../base/router.ts";
+import { datacenter, navigate } from "../../base/router.ts";
 import { settings } from "../../base/settings.ts";
-import { Button, Empty, Pending } from "../../parts/parts.ts";
+import { attempt, Button, closeDialog, confirm, Empty, Pending } from "../../parts/parts.ts";
 import { keyHref } from "../address.ts";
-import { draftOf, isUnsaved, setDraft } from "../drafts.ts";
+import { type Draft, draftOf, isUnsaved, setDraft } from "../drafts.ts";
 import { PathBar } from "../path-bar.tsx";
 import { useEntry, useVersions } from "../store/store.ts";
 import { Conflict } from "./conflict.tsx";
-import { Editor } from "./editor.tsx";
-import { ChosenVersions, Facts, History } from "./history.tsx";
-import { HistorySwitch } from "./history-switch.tsx";
-import { Reader } from "./reader.tsx";
+import { useKeys } from "../../base/keyboard.ts";
+import { SourceInput } from "../source.tsx";
+import { formatOf } from "../text/text.ts";
+import { t as page } from "../words.ts";
+import { save } from "./save.ts";
+import { useMistake, Validity } from "./validity.tsx";
 import { t } from "./words.ts";
+import { ChosenVersions, Facts, History } from "./history.tsx";
+import { request } from "../../base/api.ts";
+import { useLive } from "../../base/live.ts";
+import { visible } from "../../base/words.ts";
+import { parentOf } from "../store/pairs.ts";
+import { Reader } from "./reader.tsx";
 
 export function Value({ path }: { path: string }) {
   const live = useEntry(path);
@@ -78,5 +84,76 @@ function Missing({ path }: { path: string }) {
         </p>
       </Empty>
     </>
+  );
+}
+
+function Editor({ path, draft }: { path: string; draft: Draft }) {
+  const format = formatOf({ key: path, text: draft.text });
+  const mistake = useMistake(draft.text, format);
+  const unsaved = isUnsaved(draft);
+  const end = async () => setDraft(path, undefined);
+  const close = () =>
+    unsaved && draft.text ? confirm({ title: t.discardTitle, body: t.discardBody, deed: t.discard, run: end }) : end();
+  useKeys({ "Mod+s": () => attempt({ writes: true, run: () => save(path) }), Escape: close });
+  return (
+    <>
+      <PathBar path={path}>
+        <Button class="tiny bare" onClick={close}>
+          {t.close}
+        </Button>
+        <Button class="tiny main" writes busy={t.saving} onClick={() => save(path)}>
+          {t.save}
+        </Button>
+      </PathBar>
+      <SourceInput
+        label={t.value}
+        text={draft.text}
+        format={format}
+        marks={new Map(mistake && [[mistake.line - 1, "both"]])}
+        onInput={(text) => setDraft(path, { ...draft, text })}
+      />
+      <div class="bar last">
+        <Validity format={format} mistake={mistake} />
+        <span class="small faint" role="status">
+          {unsaved ? page.unsaved : t.saved}
+        </span>
+      </div>
+    </>
+  );
+}
+
+interface Rule {
+  readonly Prefix: string;
+  readonly Enabled: boolean;
+}
+
+const rulesPath = "operator/kv-history";
+
+/** Switches the history of a key's folder. A user who may not read the setting sees nothing. */
+function HistorySwitch({ path }: { path: string }) {
+  const rules = useLive<readonly Rule[]>(rulesPath).data;
+  if (!rules) return null;
+  // The rules are sorted, so the last match is the longest.
+  const rule = rules.findLast(({ Prefix }) => path.startsWith(Prefix));
+  const isOn = rule?.Enabled === true;
+  const folder = parentOf(path) || path;
+  const prefix = rule && rule.Prefix.length > folder.length ? rule.Prefix : folder;
+  const name = `${visible(prefix)}*`;
+  const query = { dc: datacenter.value, prefix };
+  const askToPurge = () =>
+    confirm({
+      icon: "trash",
+      title: t.historyOff(name),
+      body: t.historyPurges,
+      deed: t.purge,
+      run: () => request("DELETE", rulesPath, { query }).then(closeDialog),
+    });
+  return (
+    <div class="pad">
+      {!isOn && <p class="small faint">{t.historyIsOff}</p>}
+      <Button class="tiny wraps" writes onClick={isOn ? askToPurge : () => request("PUT", rulesPath, { query })}>
+        {isOn ? t.historyOff(name) : t.historyOn(name)}
+      </Button>
+    </div>
   );
 }
