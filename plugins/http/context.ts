@@ -16,9 +16,10 @@ import type { PluginContext } from "../../core/plugin/plugin.ts";
 import type { JsonList, JsonParts } from "../../core/go/json-write.ts";
 import { logError } from "./log.ts";
 import { isPretty, type ReadParameters } from "./query.ts";
-import { errorReply } from "./reply.ts";
+import { errorReply, jsonBody } from "./reply.ts";
 import {
   effectiveConsistency,
+  rendered,
   type RenderedBody,
   renderedList,
   renderedObject,
@@ -54,7 +55,11 @@ export function apiContext({ agent, runtime }: Pick<PluginContext<unknown>, "age
   return { agent, clock, compression, crypto, logger, metrics, ...(host && { host }), ...(logFollow && { logFollow }) };
 }
 
-export interface SharedOptions<Kind extends QueryKind> {
+/** A read needs `render`, or `list`, or both. */
+export type SharedOptions<Kind extends QueryKind> = SharedFields<Kind> &
+  (Required<Pick<SharedFields<Kind>, "render">> | Required<Pick<SharedFields<Kind>, "list">>);
+
+interface SharedFields<Kind extends QueryKind> {
   readonly query: QueryOf<Kind>;
   /**
    * Must differ if one route renders the same answer in several ways. For example, /v1/kv/ has a
@@ -63,8 +68,8 @@ export interface SharedOptions<Kind extends QueryKind> {
   readonly layout?: string;
   readonly parameters: ReadParameters;
   /** `consistency` is undefined unless `showConsistency` is set. */
-  readonly render: (answer: Answers[Kind], meta: ReadMeta, pretty: boolean, consistency: string | undefined) => RenderedBody;
-  /** Renders a long list item by item. The result must be the same as that of `render`. */
+  readonly render?: (answer: Answers[Kind], meta: ReadMeta, pretty: boolean, consistency: string | undefined) => RenderedBody;
+  /** Renders a list item by item. With `render`, only a long one, and with the same result. */
   readonly list?: JsonList<ItemOf<Kind>>;
   /** Replaces `list` if the answer is one object with long lists. */
   readonly parts?: (answer: ItemOf<Kind>) => JsonParts;
@@ -152,7 +157,7 @@ function sharedRead<Kind extends QueryKind>(
   // `cancel` and `token` are left out, because this read is kept for later requests.
   const { cancel: _, token: _token, ...where } = options.parameters.options;
   const asked: ReadOptions = { ...where, consistency };
-  const { query, layout = "", list, parts, renderLong } = options;
+  const { query, layout = "", render, list, parts, renderLong } = options;
   const route = request.path.slice(0, request.path.length - request.rest.length);
   const onError = (error: unknown): HttpReply => errorReply(error, options.errorsCarryIndex ? unknownMeta : []);
   return replyRead<Kind>(
@@ -162,10 +167,21 @@ function sharedRead<Kind extends QueryKind>(
       key: readKey(query, asked, ["http", route, layout, shown ?? "", pretty]),
       query,
       options: asked,
-      render: (answer, meta) => options.render(answer, meta, pretty, shown),
+      render: (answer, meta) =>
+        render?.(answer, meta, pretty, shown) ??
+        rendered(200, jsonBody(listJson(answer as readonly ItemOf<Kind>[], list as JsonList<ItemOf<Kind>>), pretty), meta, shown),
       ...(renderLong && { renderLong: (items, meta) => renderLong(items, meta, pretty) }),
       ...(parts && { renderLong: (items, meta) => renderedObject(items, meta, parts, { pretty, consistency: shown }) }),
       ...(list && { renderLong: (items, meta) => renderedList(items, meta, list, { pretty, consistency: shown }) }),
     },
   );
+}
+
+/** Writes a short list at once, which costs less than the steps of a long one. */
+function listJson<Item>(items: readonly Item[], { write, brackets = "[]" }: JsonList<Item>): string {
+  const written = items.map((item) => {
+    const json = write(item);
+    return typeof json === "string" ? json : [...json].join("");
+  });
+  return `${brackets[0]}${written.join(",")}${brackets[1]}`;
 }

@@ -54,6 +54,13 @@ export function readParameters(request: HttpRequest, agent: AgentApi, scope: "di
   };
 }
 
+/** Like {@link readParameters}, for the routes that refuse a namespace. */
+export function readWithoutNamespace(request: HttpRequest, agent: AgentApi, scope?: "discovery"): ReadParameters {
+  const parameters = readParameters(request, agent, scope);
+  refuseNamespace(request);
+  return parameters;
+}
+
 function readConsistency(request: HttpRequest, agent: AgentApi, scope: "discovery" | "other") {
   const { query } = request;
   let stale = query.has("stale");

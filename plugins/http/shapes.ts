@@ -22,7 +22,7 @@ import type {
   Weights,
 } from "../../core/catalog/model/records.ts";
 import type { Coordinate } from "../../core/types/coordinate.ts";
-import type { Json, JsonObject, StringMap } from "../../core/types/json.ts";
+import { isEmpty, type Json, type JsonObject, type StringMap } from "../../core/types/json.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import { unreachable } from "../../core/types/errors.ts";
 import {
@@ -335,10 +335,4 @@ function orderedJson(
     out += `${out === "" ? "" : ","}"${name}":${written}`;
   }
   return `{${out}}`;
-}
-
-function isEmpty(value: Json): boolean {
-  if (value === null || value === "" || value === 0 || value === false) return true;
-  if (typeof value !== "object") return false;
-  return Array.isArray(value) ? value.length === 0 : Object.keys(value).length === 0;
 }

@@ -18,7 +18,6 @@ import {
   type HttpReply,
   type HttpRequest,
   isPretty,
-  jsonArray,
   jsonBody,
   jsonInOrder,
   jsonReply,
@@ -112,7 +111,6 @@ function list(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
     query: { kind: "preparedQueries" },
     showConsistency: true,
     errorsCarryIndex: true,
-    render: (rows, meta, pretty, consistency) => rendered(200, jsonBody(jsonArray(rows, queryJson), pretty), meta, consistency),
     list: { write: queryJson },
   });
 }

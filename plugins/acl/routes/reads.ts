@@ -17,7 +17,6 @@ import {
   type HttpReply,
   type HttpRequest,
   isPretty,
-  jsonArray,
   jsonBody,
   jsonInOrder,
   jsonReply,
@@ -70,8 +69,6 @@ export function readList(context: ApiContext, request: HttpRequest, table: AclTa
     ...shared,
     parameters: parametersOf(context, request, table),
     query: queries[table],
-    render: (records, meta, pretty) =>
-      rendered(200, jsonBody(jsonArray<AclRecords[AclTable]>(records, write), pretty), meta, undefined),
     list: { write },
   });
 }

@@ -1,11 +1,11 @@
 /** /v1/config: writes, reads, lists and deletes config entries. */
 import {
   type ConfigEntryRecord,
+  type ConnectCommand,
   type EntryKind,
   entryShapes,
   isEntryKind,
   parseEntry,
-  type ConnectCommand,
   shapedJson,
   statedKind,
   storedName,
@@ -27,15 +27,14 @@ import {
   type ApiContext,
   booleanReply,
   emptyList,
+  HttpError,
   type HttpReply,
   type HttpRequest,
   isPretty,
-  jsonArray,
   jsonBody,
   jsonBodyBytesMax,
   jsonReply,
   readParameters,
-  HttpError,
   refuseNamespace,
   rejected,
   rendered,
@@ -150,7 +149,6 @@ function list(context: ApiContext, request: HttpRequest, entryKind: EntryKind | 
   return serveShared<"configEntries">(context, request, {
     ...reading(context, request),
     query: { kind: "configEntries", entryKind, filter: request.query.get("filter") },
-    render: (records, meta, pretty) => rendered(200, jsonBody(jsonArray(records, recordJson), pretty), meta, undefined),
     list: { write: recordJson },
   });
 }

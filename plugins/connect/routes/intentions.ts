@@ -30,10 +30,10 @@ import {
 import {
   type ApiContext,
   booleanReply,
+  HttpError,
   type HttpReply,
   type HttpRequest,
   isPretty,
-  jsonArray,
   jsonBody,
   type JsonParts,
   jsonReply,
@@ -41,7 +41,6 @@ import {
   listParts,
   type Method,
   readParameters,
-  HttpError,
   refuseNamespace,
   rejected,
   rendered,
@@ -82,7 +81,6 @@ function list(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
     ...reading(context, request),
     errorsCarryIndex: true,
     query: { kind: "intentions", filter: request.query.get("filter") },
-    render: (rows, meta, pretty) => rendered(200, jsonBody(jsonArray(rows, intentionJson), pretty), meta, undefined),
     list: { write: intentionJson },
   });
 }

@@ -24,20 +24,24 @@ import { cacheControlOf, cacheHeaders } from "../cache.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import type { DecodedFields } from "../../../core/go/json-decode.ts";
 import { jsonArray, type JsonParts, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
-import { isPretty, type ReadParameters, readNodeMeta, readParameters, readToken, refuseNamespace } from "../query.ts";
+import {
+  isPretty,
+  readNodeMeta,
+  type ReadParameters,
+  readParameters,
+  readToken,
+  readWithoutNamespace,
+  refuseNamespace,
+} from "../query.ts";
 import { booleanReply, jsonBody, jsonReply } from "../reply.ts";
 import { nodeJson, nodeListParts, nodeMapParts, serviceNodeJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
 import { translation } from "./translate.ts";
-import { readInstances, readSelection, requiredName } from "./selection.ts";
+import { discoveryRead, readInstances, readSelection, requiredName } from "./selection.ts";
 
 export function catalogRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
-  const discovery = (request: HttpRequest): ReadParameters => {
-    const parameters = readParameters(request, agent, "discovery");
-    refuseNamespace(request);
-    return parameters;
-  };
+  const discovery = (request: HttpRequest): ReadParameters => readWithoutNamespace(request, agent, "discovery");
   return [
     { path: "/v1/catalog/register", methods: ["PUT"], handle: (request) => register(context, request) },
     { path: "/v1/catalog/deregister", methods: ["PUT"], handle: (request) => deregister(context, request) },
@@ -87,11 +91,7 @@ function nodes(context: ApiContext, request: HttpRequest, parameters: ReadParame
   return serveShared<"nodes">(context, request, {
     query: { kind: "nodes", ...selection },
     parameters,
-    showConsistency: true,
-    errorsCarryIndex: true,
-    dependsOnlyOnTarget: true,
-    render: (answer, meta, pretty, consistency) =>
-      rendered(200, jsonBody(jsonArray(answer.map(seen.node), nodeJson), pretty), meta, consistency),
+    ...discoveryRead,
     list: { write: (node) => nodeJson(seen.node(node)) },
   });
 }
@@ -101,13 +101,8 @@ function services(context: ApiContext, request: HttpRequest, parameters: ReadPar
   return serveShared<"services">(context, request, {
     query: { kind: "services", filter: parameters.filter, ...(nodeMeta === undefined ? {} : { nodeMeta }) },
     parameters,
-    showConsistency: true,
-    errorsCarryIndex: true,
-    dependsOnlyOnTarget: true,
+    ...discoveryRead,
     cacheable: true,
-    render(answer, meta, pretty, consistency) {
-      return rendered(200, jsonBody(`{${answer.map(serviceTagsJson).join(",")}}`, pretty), meta, consistency);
-    },
     list: { write: serviceTagsJson, brackets: "{}" },
   });
 }
@@ -127,12 +122,8 @@ function instances(
   return serveShared<"serviceInstances">(context, request, {
     query: { kind: "serviceInstances", ...wanted },
     parameters,
-    showConsistency: true,
-    errorsCarryIndex: true,
-    dependsOnlyOnTarget: true,
+    ...discoveryRead,
     cacheable: true,
-    render: (answer: readonly ServiceInstance[], meta, pretty, consistency) =>
-      rendered(200, jsonBody(jsonArray(answer.map(seen.instance), serviceNodeJson), pretty), meta, consistency),
     list: { write: (instance: ServiceInstance) => serviceNodeJson(seen.instance(instance)) },
   });
 }
@@ -141,9 +132,7 @@ function gatewayServices(context: ApiContext, request: HttpRequest, parameters: 
   return serveShared<"gatewayServices">(context, request, {
     query: { kind: "gatewayServices", gateway: requiredName(request, "Missing gateway name") },
     parameters,
-    showConsistency: true,
-    errorsCarryIndex: true,
-    dependsOnlyOnTarget: true,
+    ...discoveryRead,
     render: (links, meta, pretty, consistency) =>
       rendered(200, jsonBody(links.length === 0 ? "null" : jsonArray(links, linkJson), pretty), meta, consistency),
     list: { write: linkJson },
@@ -165,9 +154,7 @@ function node(context: ApiContext, request: HttpRequest, parameters: ReadParamet
   return serveShared<"nodeServices">(context, request, {
     query: { kind: "nodeServices", node: name, filter },
     parameters,
-    showConsistency: true,
-    errorsCarryIndex: true,
-    dependsOnlyOnTarget: true,
+    ...discoveryRead,
     render(answer, meta, pretty, consistency) {
       const json = answer === undefined ? absent[layout] : [...parts(answer)].join("");
       return rendered(200, jsonBody(json, pretty), meta, consistency);

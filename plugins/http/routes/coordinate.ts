@@ -4,52 +4,28 @@ import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
 import { coordinateUpdate, fields, number, readBody, rejected, textOf } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
-import type { HttpReply, HttpRequest, Route } from "../extension.ts";
+import type { HttpReply, HttpRequest, Method, Route } from "../extension.ts";
 import type { Decoded } from "../../../core/go/json-decode.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters, writeOptions } from "../query.ts";
-import { emptyReply, jsonBody, jsonReply, HttpError } from "../reply.ts";
+import { emptyReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
 import { coordinateEntryJson } from "../shapes.ts";
 import { rendered, renderedList, withoutIndex } from "../shared.ts";
 
 export function coordinateRoutes(context: ApiContext): readonly Route[] {
-  const refuseDisabled = (): void => {
-    if (context.agent.config.disableCoordinates) throw new HttpError(401, "Coordinate support disabled");
-  };
+  const route = (method: Method, path: string, handle: Route["handle"]): Route => ({
+    path,
+    methods: [method],
+    handle(request) {
+      if (context.agent.config.disableCoordinates) throw new HttpError(401, "Coordinate support disabled");
+      return handle(request);
+    },
+  });
   return [
-    {
-      path: "/v1/coordinate/datacenters",
-      needs: "open",
-      methods: ["GET"],
-      handle(request) {
-        refuseDisabled();
-        return datacenters(context, request);
-      },
-    },
-    {
-      path: "/v1/coordinate/nodes",
-      methods: ["GET"],
-      handle(request) {
-        refuseDisabled();
-        return entries(context, request, undefined);
-      },
-    },
-    {
-      path: "/v1/coordinate/node/",
-      methods: ["GET"],
-      handle(request) {
-        refuseDisabled();
-        return entries(context, request, request.rest);
-      },
-    },
-    {
-      path: "/v1/coordinate/update",
-      methods: ["PUT"],
-      handle(request) {
-        refuseDisabled();
-        return update(context, request);
-      },
-    },
+    { ...route("GET", "/v1/coordinate/datacenters", (request) => datacenters(context, request)), needs: "open" },
+    route("GET", "/v1/coordinate/nodes", (request) => entries(context, request, undefined)),
+    route("GET", "/v1/coordinate/node/", (request) => entries(context, request, request.rest)),
+    route("PUT", "/v1/coordinate/update", (request) => update(context, request)),
   ];
 }
 

@@ -7,7 +7,7 @@
  */
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../route.ts";
-import { readParameters, refuseNamespace } from "../query.ts";
+import { readWithoutNamespace } from "../query.ts";
 import { jsonBody } from "../reply.ts";
 import { rendered } from "../shared.ts";
 
@@ -18,8 +18,7 @@ export function emptyListRoutes(context: ApiContext): readonly Route[] {
 }
 
 export function emptyList(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const parameters = readParameters(request, context.agent);
-  refuseNamespace(request);
+  const parameters = readWithoutNamespace(request, context.agent);
   return serveShared<"nodeSessions">(context, request, {
     // No node has an empty name. So this list, too, is empty and never changes.
     query: { kind: "nodeSessions", node: "" },

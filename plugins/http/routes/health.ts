@@ -4,23 +4,18 @@ import type { CheckRecord } from "../../../core/catalog/model/records.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
-import { jsonArray, type JsonList } from "../../../core/go/json-write.ts";
-import { type ReadParameters, readParameters, refuseNamespace } from "../query.ts";
-import { jsonBody, HttpError } from "../reply.ts";
+import type { JsonList } from "../../../core/go/json-write.ts";
+import { type ReadParameters, readWithoutNamespace } from "../query.ts";
+import { HttpError } from "../reply.ts";
 import { checkedInstanceJson, checkJson } from "../shapes.ts";
-import { rendered } from "../shared.ts";
 import { translation } from "./translate.ts";
-import { readInstances, readSelection, requiredName } from "./selection.ts";
+import { discoveryRead, readInstances, readSelection, requiredName } from "./selection.ts";
 
 type Kind = "nodeChecks" | "serviceChecks" | "checksInState";
 
 export function healthRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
-  const begin = (request: HttpRequest): ReadParameters => {
-    const parameters = readParameters(request, agent, "discovery");
-    refuseNamespace(request);
-    return parameters;
-  };
+  const begin = (request: HttpRequest): ReadParameters => readWithoutNamespace(request, agent, "discovery");
   return [
     {
       path: "/v1/health/node/",
@@ -76,11 +71,7 @@ function checks(context: ApiContext, request: HttpRequest, parameters: ReadParam
   return serveShared<Kind>(context, request, {
     query,
     parameters,
-    showConsistency: true,
-    errorsCarryIndex: true,
-    dependsOnlyOnTarget: true,
-    render: (answer, meta, pretty, consistency) =>
-      rendered(200, jsonBody(jsonArray(answer, plainCheck), pretty), meta, consistency),
+    ...discoveryRead,
     list: { write: plainCheck } as JsonList<ItemOf<Kind>>,
   });
 }
@@ -97,12 +88,8 @@ function instances(
   return serveShared<"checkedInstances">(context, request, {
     query: { kind: "checkedInstances", passingOnly, ...wanted },
     parameters,
-    showConsistency: true,
-    errorsCarryIndex: true,
-    dependsOnlyOnTarget: true,
+    ...discoveryRead,
     cacheable: true,
-    render: (answer, meta, pretty, consistency) =>
-      rendered(200, jsonBody(jsonArray(answer.map(seen.instance), checkedInstanceJson), pretty), meta, consistency),
     list: { write: (instance) => checkedInstanceJson(seen.instance(instance)) },
   });
 }

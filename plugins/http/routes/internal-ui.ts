@@ -3,19 +3,19 @@ import type { CheckedInstance } from "../../../core/catalog/model/records.ts";
 import type { GatewayInstance } from "../../../core/catalog/model/connect-records.ts";
 import { defaultIntentionAction } from "../../../core/config/acl.ts";
 import { endOf, type Side } from "../../../core/connect/intentions.ts";
-import { jsonArray, jsonInOrder, type JsonParts } from "../../../core/go/json-write.ts";
+import { jsonInOrder, type JsonParts } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
 import type { Steps } from "../../../core/types/steps.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { type ReadParameters, readParameters, refuseNamespace } from "../query.ts";
-import { jsonBody, HttpError } from "../reply.ts";
+import { type ReadParameters, readWithoutNamespace } from "../query.ts";
+import { HttpError, jsonBody } from "../reply.ts";
 import { nodeInfoJson, nodeInfoParts } from "../shapes.ts";
-import { rendered, renderedList, renderedObject, withoutIndex, type RenderLong, renderers } from "../shared.ts";
+import { rendered, renderedList, renderedObject, renderers, type RenderLong, withoutIndex } from "../shared.ts";
 import { catalogOverview } from "./catalog-overview.ts";
 import { requiredName } from "./selection.ts";
-import { gatewaySummaries, type Summary, summaries, summaryFields } from "./service-summary.ts";
+import { gatewaySummaries, summaries, type Summary, summaryFields } from "./service-summary.ts";
 import { serviceTopology } from "./service-topology.ts";
 
 type Page = (context: ApiContext, request: HttpRequest, parameters: ReadParameters) => Promise<HttpReply>;
@@ -24,11 +24,7 @@ export function internalUiRoutes(context: ApiContext): readonly Route[] {
   const route = (path: string, page: Page): Route => ({
     path,
     methods: ["GET"],
-    handle(request) {
-      const parameters = readParameters(request, context.agent);
-      refuseNamespace(request);
-      return page(context, request, parameters);
-    },
+    handle: (request) => page(context, request, readWithoutNamespace(request, context.agent)),
   });
   return [
     route("/v1/internal/ui/nodes", nodes),
@@ -48,7 +44,6 @@ function nodes(context: ApiContext, request: HttpRequest, parameters: ReadParame
     ...shared,
     query: { kind: "nodeDump", filter },
     parameters,
-    render: (found, meta, pretty) => rendered(200, jsonBody(jsonArray(found, nodeInfoJson), pretty), meta, undefined),
     list: { write: nodeInfoParts },
   });
 }

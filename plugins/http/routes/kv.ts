@@ -10,11 +10,12 @@ import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64 } from "../../../core/go/numbers.ts";
 import { jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
-import { isPretty, readParameters, refuseNamespace, refuseUnprintableName, writeOptions } from "../query.ts";
+import { isPretty, type ReadParameters, readWithoutNamespace, refuseUnprintableName, writeOptions } from "../query.ts";
 import type { QueryValues } from "../query-string.ts";
-import { booleanReply, jsonBody, HttpError } from "../reply.ts";
+import { booleanReply, HttpError, jsonBody } from "../reply.ts";
 import { kvJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
+import { requiredName } from "./selection.ts";
 
 export function kvRoutes(context: ApiContext): readonly Route[] {
   return [
@@ -22,8 +23,7 @@ export function kvRoutes(context: ApiContext): readonly Route[] {
       path: "/v1/kv/",
       methods: ["GET", "PUT", "DELETE"],
       handle(request) {
-        const parameters = readParameters(request, context.agent);
-        refuseNamespace(request);
+        const parameters = readWithoutNamespace(request, context.agent);
         if (request.method === "PUT") return put(context, request);
         if (request.method === "DELETE") return remove(context, request);
         if (request.query.has("history") || request.query.has("version")) return history(context, request, parameters);
@@ -34,25 +34,18 @@ export function kvRoutes(context: ApiContext): readonly Route[] {
   ];
 }
 
-type Parameters = ReturnType<typeof readParameters>;
-
-function requireKey(request: HttpRequest): string {
-  if (request.rest === "") throw new HttpError(400, "Missing key name");
-  return request.rest;
-}
-
+const missingKey = "Missing key name";
+const kvRead = { showConsistency: false, errorsCarryIndex: false, dependsOnlyOnTarget: true } as const;
 const rawHeaders = ["Content-Type", "text/plain", "X-Content-Type-Options", "nosniff", "Content-Security-Policy", "sandbox"];
 
-function get(context: ApiContext, request: HttpRequest, parameters: Parameters): Promise<HttpReply> {
-  const key = requireKey(request);
+function get(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+  const key = requiredName(request, missingKey);
   const raw = request.query.has("raw");
   return serveShared<"kvGet">(context, request, {
     query: { kind: "kvGet", key },
     layout: raw ? "raw" : "",
     parameters,
-    showConsistency: false,
-    errorsCarryIndex: false,
-    dependsOnlyOnTarget: true,
+    ...kvRead,
     render(record, meta, pretty) {
       if (record === undefined) return rendered(404, emptyBytes, meta, undefined, []);
       if (raw) return rendered(200, record.value, meta, undefined, rawHeaders);
@@ -62,19 +55,17 @@ function get(context: ApiContext, request: HttpRequest, parameters: Parameters):
 }
 
 /** All versions of a key that are kept, or the one that `version` names. */
-function history(context: ApiContext, request: HttpRequest, parameters: Parameters): Promise<HttpReply> {
+function history(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const { query } = request;
   refuseConflicts(query, [query.has("version") ? "version" : "history", "keys", "recurse"]);
   const version = query.has("version") ? versionOf(query.get("version")) : undefined;
   const raw = query.has("raw");
   if (raw && version === undefined) throw new HttpError(400, "Only one version can be raw. Name it with ?version=.");
   return serveShared<"kvHistory">(context, request, {
-    query: { kind: "kvHistory", key: requireKey(request), version },
+    query: { kind: "kvHistory", key: requiredName(request, missingKey), version },
     layout: raw ? "raw" : "",
     parameters,
-    showConsistency: false,
-    errorsCarryIndex: false,
-    dependsOnlyOnTarget: true,
+    ...kvRead,
     render(versions, meta, pretty) {
       const [newest] = versions;
       if (newest === undefined || (raw && isDeletion(newest))) return rendered(404, emptyBytes, meta, undefined, []);
@@ -92,13 +83,11 @@ function versionOf(text: string): number {
 
 const kvWithValue = (record: KvRecord): string => kvJson(record);
 
-function list(context: ApiContext, request: HttpRequest, parameters: Parameters): Promise<HttpReply> {
+function list(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   return serveShared<"kvList">(context, request, {
     query: { kind: "kvList", prefix: request.rest },
     parameters,
-    showConsistency: false,
-    errorsCarryIndex: false,
-    dependsOnlyOnTarget: true,
+    ...kvRead,
     render(records, meta, pretty) {
       if (records.length === 0) return rendered(404, emptyBytes, meta, undefined, []);
       return rendered(200, jsonBody(jsonArray(records, kvWithValue), pretty), meta, undefined);
@@ -107,7 +96,7 @@ function list(context: ApiContext, request: HttpRequest, parameters: Parameters)
   });
 }
 
-function keys(context: ApiContext, request: HttpRequest, parameters: Parameters): Promise<HttpReply> {
+function keys(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const { query } = request;
   // Consul once misspelled this parameter, and old clients still send it that way.
   const separator = query.has("separator") ? query.get("separator") : query.get("seperator");
@@ -115,9 +104,7 @@ function keys(context: ApiContext, request: HttpRequest, parameters: Parameters)
   return serveShared<"kvKeys">(context, request, {
     query: { kind: "kvKeys", prefix, separator },
     parameters,
-    showConsistency: false,
-    errorsCarryIndex: false,
-    dependsOnlyOnTarget: true,
+    ...kvRead,
     render(found, meta, pretty) {
       // The root is never answered with 404.
       if (found.length === 0 && prefix !== "") return rendered(404, emptyBytes, meta, undefined, []);
@@ -128,7 +115,7 @@ function keys(context: ApiContext, request: HttpRequest, parameters: Parameters)
 }
 
 async function put(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const key = requireKey(request);
+  const key = requiredName(request, missingKey);
   refuseUnprintableName(request, context.agent.config);
   refuseConflicts(request.query, ["cas", "acquire", "release"]);
   const change = kvChange(request.query);
@@ -177,7 +164,7 @@ function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { query } = request;
   refuseConflicts(query, ["recurse", "cas"]);
   if (query.has("recurse")) return applyKv(context, request, { op: "deleteTree", prefix: request.rest });
-  const key = requireKey(request);
+  const key = requiredName(request, missingKey);
   if (query.has("cas")) return applyKv(context, request, { op: "deleteCas", key, index: Number(uint64(query.get("cas"))) });
   return applyKv(context, request, { op: "delete", key });
 }

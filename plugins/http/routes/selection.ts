@@ -7,6 +7,9 @@ import type { HttpRequest } from "../route.ts";
 import { type ReadParameters, readNear, readNodeMeta } from "../query.ts";
 import { HttpError } from "../reply.ts";
 
+/** How all catalog and health reads are served. */
+export const discoveryRead = { showConsistency: true, errorsCarryIndex: true, dependsOnlyOnTarget: true } as const;
+
 export function readSelection(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Selection {
   const near = readNear(request, context.agent);
   const nodeMeta = readNodeMeta(request);

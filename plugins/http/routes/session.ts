@@ -11,20 +11,16 @@ import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { any, custom, type DecodedFields, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
 import { JsonError } from "../../../core/go/json.ts";
-import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
-import { isPretty, readParameters, refuseNamespace, writeOptions } from "../query.ts";
-import { booleanReply, jsonBody, jsonReply, HttpError } from "../reply.ts";
+import { jsonString } from "../../../core/go/json-write.ts";
+import { isPretty, readWithoutNamespace, refuseNamespace, writeOptions } from "../query.ts";
+import { booleanReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
 import { sessionJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
 import { requiredName } from "./selection.ts";
 
 export function sessionRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
-  const begin = (request: HttpRequest) => {
-    const parameters = readParameters(request, agent);
-    refuseNamespace(request);
-    return parameters;
-  };
+  const begin = (request: HttpRequest) => readWithoutNamespace(request, agent);
   const shared = { showConsistency: false, errorsCarryIndex: true } as const;
   return [
     { path: "/v1/session/create", methods: ["PUT"], handle: (request) => create(context, request) },
@@ -53,7 +49,6 @@ export function sessionRoutes(context: ApiContext): readonly Route[] {
           ...shared,
           parameters: begin(request),
           query: { kind: "sessions" },
-          render: (sessions, meta, pretty) => rendered(200, jsonBody(jsonArray(sessions, sessionJson), pretty), meta, undefined),
           list: { write: sessionJson },
         }),
     },
@@ -67,7 +62,6 @@ export function sessionRoutes(context: ApiContext): readonly Route[] {
           ...shared,
           parameters,
           query: { kind: "nodeSessions", node },
-          render: (sessions, meta, pretty) => rendered(200, jsonBody(jsonArray(sessions, sessionJson), pretty), meta, undefined),
           list: { write: sessionJson },
         });
       },

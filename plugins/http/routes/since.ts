@@ -4,15 +4,14 @@ import { checkPermission } from "../../../core/api/local-access.ts";
 import type { CheckRuns } from "../../../core/api/local.ts";
 import type { CheckSince } from "../../../core/catalog/model/records.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
-import { jsonArray, jsonInOrder, jsonString } from "../../../core/go/json-write.ts";
+import { jsonInOrder, jsonString } from "../../../core/go/json-write.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { EpochMillis, Millis } from "../../../core/types/ids.ts";
 import { callerOf, seesCheck } from "../access.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Method, Route } from "../route.ts";
-import { isPretty, readDatacenter, readParameters, refuseNamespace } from "../query.ts";
-import { jsonBody, jsonReply, HttpError } from "../reply.ts";
-import { rendered } from "../shared.ts";
+import { isPretty, readDatacenter, readWithoutNamespace, refuseNamespace } from "../query.ts";
+import { HttpError, jsonReply } from "../reply.ts";
 import { requiredName } from "./selection.ts";
 
 export function sinceRoutes(context: ApiContext): readonly Route[] {
@@ -47,14 +46,12 @@ export function sinceRoutes(context: ApiContext): readonly Route[] {
 }
 
 function since(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const parameters = readParameters(request, context.agent, "discovery");
-  refuseNamespace(request);
+  const parameters = readWithoutNamespace(request, context.agent, "discovery");
   return serveShared<"checksSince">(context, request, {
     query: { kind: "checksSince", node: request.query.get("node"), service: request.query.get("service") },
     parameters,
     showConsistency: true,
     errorsCarryIndex: true,
-    render: (found, meta, pretty, consistency) => rendered(200, jsonBody(jsonArray(found, sinceJson), pretty), meta, consistency),
     list: { write: sinceJson },
   });
 }
