@@ -56,6 +56,7 @@ export class ServiceView {
   readonly #clock: Clock;
   #settings: Settings | undefined;
   #entries = new Map<EntryKind, MaybePromise<Entries>>();
+  #nameservers: readonly Nameserver[] | undefined;
   readonly #byPort = new Map<string, ServiceView>();
 
   constructor(instances: readonly CheckedInstance[], clock: Clock) {
@@ -82,10 +83,7 @@ export class ServiceView {
    * there are many instances, their entries are made in turns.
    */
   entries(type: number, service: string, datacenter: string, settings: Settings): MaybePromise<Entries> {
-    if (this.#settings !== settings) {
-      this.#settings = settings;
-      this.#entries = new Map();
-    }
+    this.#follow(settings);
     const kind = entryKind(type);
     const known = this.#entries.get(kind);
     if (known !== undefined) return known;
@@ -98,6 +96,37 @@ export class ServiceView {
       return entries;
     });
   }
+
+  /**
+   * The nodes of the instances as name servers, without those whose name or address does not fit.
+   */
+  nameservers(settings: Settings): readonly Nameserver[] {
+    this.#follow(settings);
+    const { datacenter, domain, nodeTtl: ttl } = settings;
+    this.#nameservers ??= this.instances.flatMap(({ node }): Nameserver[] => {
+      const target = `${node.node}.node.${datacenter}.${domain}`.toLowerCase();
+      const ip = parseUnmappedIp(nodeAddress(node, recordTypes.ANY, false));
+      if (!/^[A-Za-z0-9-]+$/.test(node.node) || !nameFits(target) || ip === undefined) return [];
+      return [
+        { server: { kind: "name", type: recordTypes.NS, owner: domain, ttl, target }, address: addressRecord(target, ttl, ip) },
+      ];
+    });
+    return this.#nameservers;
+  }
+
+  /** Records depend on the settings, which a reload replaces. */
+  #follow(settings: Settings): void {
+    if (this.#settings === settings) return;
+    this.#settings = settings;
+    this.#entries = new Map();
+    this.#nameservers = undefined;
+  }
+}
+
+/** An NS record, and the A or AAAA record of its name. */
+export interface Nameserver {
+  readonly server: DnsRecord;
+  readonly address: DnsRecord;
 }
 
 /** The tagged addresses without their ports, so that the service's port counts for all of them. */

@@ -25,6 +25,7 @@ import {
   nodeAddress,
   type Pool,
   type ServiceView,
+  type Nameserver,
 } from "./instances.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { nameFits } from "./message.ts";
@@ -303,15 +304,11 @@ export class Lookup {
     return then(this.#catalog.serviceView(consulService, settings), (view) => {
       const servers: DnsRecord[] = [];
       const glue: DnsRecord[] = [];
-      const nodes = view.instances.map((instance) => instance.node);
-      while (nodes.length > 0 && servers.length < nameserversMax) {
-        const [node] = nodes.splice(below(this.#options.random, nodes.length), 1) as [NodeRecord];
-        if (!/^[A-Za-z0-9-]+$/.test(node.node)) continue;
-        const name = `${node.node}.node.${settings.datacenter}.${settings.domain}`.toLowerCase();
-        const ip = parseUnmappedIp(nodeAddress(node, recordTypes.ANY, false));
-        if (!nameFits(name) || ip === undefined) continue;
-        servers.push({ kind: "name", type: recordTypes.NS, owner: settings.domain, ttl: settings.nodeTtl, target: name });
-        glue.push(addressRecord(name, settings.nodeTtl, ip));
+      const candidates = view.nameservers(settings).slice();
+      while (candidates.length > 0 && servers.length < nameserversMax) {
+        const [{ server, address }] = candidates.splice(below(this.#options.random, candidates.length), 1) as [Nameserver];
+        servers.push(server);
+        glue.push(address);
       }
       if (question.type === recordTypes.NS) return success(servers, { additionals: glue });
       return success([this.#soa(settings)], { authorities: servers, additionals: glue });
