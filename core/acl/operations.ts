@@ -1,8 +1,10 @@
 /**
- * The permissions for everything that a server does outside its store. The agent's API and the
- * server port both demand them.
+ * The permissions that the agent's API and the server port both demand: for everything that a
+ * server does outside its store, and for registering a service.
  */
 import type { Permission } from "./authorizer.ts";
+import type { ServiceFields } from "../catalog/model/records.ts";
+import { connectName } from "../catalog/tables/tables.ts";
 
 const operatorWrite: Permission = { resource: "operator", action: "write" };
 const keyringRead: Permission = { resource: "keyring", action: "read" };
@@ -18,3 +20,14 @@ export const permissionsTo = {
     operation === "list" ? keyringRead : { resource: "keyring", action: "write" },
   ],
 } as const;
+
+/**
+ * The permissions to register a service, with an agent or in the catalog.
+ *
+ * A proxy gets its destination's traffic, so it needs that permission, too (CVE-2021-38698).
+ */
+export function permissionsForService(fields: Pick<ServiceFields, "kind" | "service" | "proxy">): readonly Permission[] {
+  const own: Permission = { resource: "service", action: "write", name: fields.service };
+  if (fields.kind !== "connect-proxy") return [own];
+  return [own, { ...own, name: connectName({ ...fields, connectNative: false }) ?? "" }];
+}

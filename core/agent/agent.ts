@@ -10,7 +10,7 @@
  *                       └──────────────── stop() ────────────┘
  *
  *   local/    what was registered here        checks/    is it healthy        events/   small messages to all
- *   members/  gossip                          server/ or client/  the role    leader/, founding/  parts of a server
+ *   members/  gossip                          server/ or client/  the role    leader/, bootstrap/  parts of a server
  *   cache/  answers kept in memory
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
@@ -26,11 +26,8 @@ import { permissionsTo } from "../acl/operations.ts";
 import { admit } from "../api/admit.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { EventsApi } from "../api/events.ts";
-import type { AutopilotApi } from "../api/autopilot.ts";
 import type { LocalApi } from "../api/local.ts";
-import type { KeyringApi } from "../api/keyring.ts";
-import type { SnapshotApi } from "../api/archive.ts";
-import type { Member } from "../api/cluster.ts";
+import type { Member, RoleCluster } from "../api/cluster.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
 import type { Clock, Logger, LogLevel, MetricTap, Runtime, Storage } from "../ports/mod.ts";
@@ -52,7 +49,6 @@ import { AgentStore } from "./store.ts";
 import { LocalState } from "./local/local.ts";
 import { createPersisted, type Persisted } from "./local/persisted.ts";
 import { Registrations } from "./local/registrations.ts";
-import { authorizedOperations } from "./operations.ts";
 import type { AddressSource, Discovered } from "../api/discovery.ts";
 import { addressSources, type ExtensionPoint, metricSinks } from "../plugin/plugin.ts";
 import { memberCallHandlers } from "../plugin/server.ts";
@@ -61,11 +57,10 @@ import { discoveryStats } from "./members/discovery.ts";
 import { Joins } from "./members/retry-join.ts";
 import { type ChangesOptions, iterateChanges } from "../api/changes.ts";
 import type { Change } from "../catalog/model/changes.ts";
-import type { Role, RoleOptions } from "./role.ts";
-import type { RoleCluster } from "../api/cluster.ts";
+import { authorizedOperations, type Role, type RoleOptions } from "./role.ts";
 import { Server } from "./server/server.ts";
-import { agentStats } from "./stats.ts";
 import { AgentTokens } from "./tokens.ts";
+import { proconsulVersion } from "../version.ts";
 
 export interface AgentDependencies {
   readonly runtime: Runtime;
@@ -111,9 +106,9 @@ export class Agent implements AgentApi {
   readonly tls: AgentTls;
   readonly cluster: RoleCluster;
   readonly events: EventsApi;
-  readonly snapshots?: SnapshotApi;
-  readonly keyring?: KeyringApi;
-  readonly autopilot: AutopilotApi;
+  readonly snapshots: Role["snapshots"];
+  readonly keyring: Role["keyring"];
+  readonly autopilot: Role["autopilot"];
   readonly hooks: Hooks;
 
   readonly #dependencies: AgentDependencies;
@@ -135,15 +130,16 @@ export class Agent implements AgentApi {
   #left = false;
 
   constructor(dependencies: AgentDependencies) {
-    const { runtime, config, nodeId } = dependencies;
-    const { clock, random, metrics, host } = runtime;
+    const { runtime, storage, config, nodeId, plugins } = dependencies;
+    const { clock, crypto, random, metrics, host } = runtime;
     const logger = runtime.logger.child("agent");
-    this.tokens = this.#createTokens(dependencies.storage, logger);
-    const given = { clock, logger, metrics, config, tokens: this.tokens };
+    const tokens = this.#createTokens(storage, logger);
+    const state = new LocalState(clock);
+    this.tokens = tokens;
     this.#dependencies = dependencies;
     this.#config = config;
     this.#logger = logger;
-    this.#localState = new LocalState(clock);
+    this.#localState = state;
     this.#configureMetrics([]);
     this.nodeId = nodeId;
     this.tls = new AgentTls(runtime, config, logger);
@@ -155,43 +151,48 @@ export class Agent implements AgentApi {
     const { cluster } = this.#role;
     const { autopilot, snapshots, keyring } = authorizedOperations(this, this.#role);
     // The servers of a client may have ACLs although the client has not.
-    const tokens = config.acl.isEnabled || !config.server ? this.tokens : undefined;
-    const store = new AgentStore({ store: this.#role.store, clock, limits: () => this.#config.limits, metrics, tokens });
+    const sent = config.acl.isEnabled || !config.server ? tokens : undefined;
+    const store = new AgentStore({ store: this.#role.store, clock, limits: () => this.#config.limits, metrics, tokens: sent });
+    const acl = config.acl.isEnabled ? agentAcl(this.#role.acl, { clock, crypto, config, tokens }) : withoutAcls;
     this.store = store;
-    this.acl = config.acl.isEnabled ? agentAcl(this.#role.acl, { ...runtime, config, tokens: this.tokens }) : withoutAcls;
-    this.cache = new AgentCache({ ...given, random: random.fork("cache"), store, acl: this.acl, config: () => this.#config });
+    this.acl = acl;
+    this.cache = new AgentCache({ clock, random: random.fork("cache"), metrics, store, acl, tokens, config: () => this.#config });
     this.cluster = cluster;
     this.events = events;
     this.autopilot = autopilot;
-    if (snapshots !== undefined) this.snapshots = snapshots;
-    if (keyring !== undefined) this.keyring = keyring;
+    this.snapshots = snapshots;
+    this.keyring = keyring;
 
-    const persisted = config.dataDir === undefined ? undefined : createPersisted({ ...runtime, ...dependencies.storage, logger });
+    const persisted = config.dataDir === undefined ? undefined : createPersisted({ files: storage.files, crypto, clock, logger });
     if (config.enableCentralServiceConfig)
-      this.#central = new CentralConfig({ ...given, state: this.#localState, cache: this.cache, persisted });
+      this.#central = new CentralConfig({ clock, logger, tokens, state, cache: this.cache, persisted });
     this.#registrations = this.#createRegistrations(persisted);
     this.local = this.#registrations;
+    const node = () => this.#nodeInfo();
     this.#antiEntropy = new AntiEntropy({
-      ...given,
-      state: this.#localState,
+      clock,
       random: random.fork("anti-entropy"),
-      node: () => this.#nodeInfo(),
+      logger,
+      tokens,
+      state,
+      node,
       cluster,
       store,
     });
-    this.#coordinateSender = new CoordinateSender({ ...given, random: random.fork("coordinate"), cluster, store });
-    this.#joins = new Joins({
-      ...given,
+    this.#coordinateSender = new CoordinateSender({
+      clock,
+      random: random.fork("coordinate"),
+      logger,
+      config,
+      tokens,
       cluster,
-      random: random.fork("discovery"),
-      open: (entry, pool) => this.#openSource(entry, pool),
-      onExhausted: () => dependencies.onEnd?.(1),
-      onJoined: () => dependencies.onJoined?.(),
+      store,
     });
-    this.#metrics = new AgentMetrics({ ...given, host, version: this.version, look: () => this.#emitMetrics() });
+    this.#joins = this.#createJoins();
+    this.#metrics = new AgentMetrics({ clock, metrics, host, version: this.version, look: () => this.#emitMetrics() });
     const { rpc, server, client } = this.#role;
     const { sections } = config;
-    this.#plugins = new PluginHost({ ...dependencies, logger, agent: this, hooks: this.hooks, sections, rpc, server, client });
+    this.#plugins = new PluginHost({ plugins, runtime, logger, agent: this, hooks: this.hooks, sections, rpc, server, client });
   }
 
   get config(): AgentConfig {
@@ -350,12 +351,21 @@ export class Agent implements AgentApi {
   }
 
   stats(): Readonly<Record<string, StringMap>> {
-    return agentStats({
-      version: this.version,
-      localState: this.#localState,
-      role: { ...this.#role.stats(), ...discoveryStats(this.discovered()), ...this.tls.expiry.stats() },
-      runtime: { os: this.#dependencies.runtime.host?.platform ?? "", version: this.#dependencies.runtime.name },
-    });
+    const { host, name } = this.#dependencies.runtime;
+    const checks = [...this.#localState.checks.values()];
+    return {
+      agent: {
+        check_monitors: String(checks.filter(({ check }) => check.type === "script").length),
+        check_ttls: String(checks.filter(({ check }) => check.type === "ttl").length),
+        checks: String(checks.length),
+        services: String(this.#localState.services.size),
+      },
+      build: { prerelease: "", proconsul: proconsulVersion, revision: "", version: this.version },
+      ...this.#role.stats(),
+      ...discoveryStats(this.discovered()),
+      ...this.tls.expiry.stats(),
+      runtime: { os: host?.platform ?? "", version: name },
+    };
   }
 
   discovered(): readonly Discovered[] {
@@ -401,6 +411,20 @@ export class Agent implements AgentApi {
       this.#central?.refresh();
     };
     return new AgentTokens({ config: () => this.#config.acl, files, logger, onSet });
+  }
+
+  #createJoins(): Joins {
+    const { runtime, config, onEnd, onJoined } = this.#dependencies;
+    return new Joins({
+      clock: runtime.clock,
+      random: runtime.random.fork("discovery"),
+      logger: this.#logger,
+      config,
+      cluster: this.cluster,
+      open: (entry, pool) => this.#openSource(entry, pool),
+      onExhausted: () => onEnd?.(1),
+      onJoined: () => onJoined?.(),
+    });
   }
 
   #createEvents(): Events {

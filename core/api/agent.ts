@@ -50,11 +50,10 @@ export interface AgentApi {
   readonly cluster: ClusterApi;
   readonly events: EventsApi;
   /** Absent if the runtime cannot compress. */
-  readonly snapshots?: SnapshotApi;
+  readonly snapshots?: SnapshotApi | undefined;
   /** Absent on a client agent, because only servers manage the keys. */
-  readonly keyring?: KeyringApi;
-  /** Absent if this agent cannot reach the settings of autopilot. */
-  readonly autopilot?: AutopilotApi;
+  readonly keyring?: KeyringApi | undefined;
+  readonly autopilot: AutopilotApi;
   /**
    * Yields the changes of the catalog, each once and in order, until the agent stops. A reader that
    * falls too far behind gets a `reset`, the state, and `ready` (docs/changes.md). Throws

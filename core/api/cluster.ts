@@ -45,33 +45,31 @@ export interface ClusterApi {
   peers(): readonly string[];
   /**
    * The current Raft configuration. With "stale", any server answers from what it knows, even
-   * without a leader. Absent if this agent cannot reach a Raft group.
+   * without a leader.
    */
-  raftServers?(options: ReadOptions): Promise<readonly RaftPeer[]>;
+  raftServers(options: ReadOptions): Promise<readonly RaftPeer[]>;
   /**
    * Removes a server from the Raft configuration, through the leader. Rejects with `rejected` and
    * Consul's text.
    */
-  removeRaftServer?(id: string, where?: WriteOptions): Promise<void>;
+  removeRaftServer(id: string, where?: WriteOptions): Promise<void>;
   /**
    * Lets another server lead: the one with this ID or, without an ID, the one that has most of the
    * log. Resolves when another server leads. Rejects with `rejected`, or with `timeout` if none
    * took over.
    */
-  transferLeadership?(id: string | undefined, where?: WriteOptions): Promise<void>;
+  transferLeadership(id: string | undefined, where?: WriteOptions): Promise<void>;
   /** All known datacenters, nearest first. This agent's own datacenter has no distance. */
   datacenters(): readonly string[];
   /** Asks a server for the current list. Absent if `datacenters` is always current. */
   currentDatacenters?(): Promise<readonly string[]>;
-  /**
-   * The servers of each datacenter with their coordinates. Absent if this agent has none to show.
-   */
-  datacenterMaps?(): Promise<readonly DatacenterMap[]>;
+  /** The servers of each datacenter with their coordinates. */
+  datacenterMaps(): Promise<readonly DatacenterMap[]>;
   /**
    * Asks another datacenter for its leader and its servers, each as "ip:port". Rejects with
-   * `no-datacenter`. Absent if this agent cannot ask other datacenters.
+   * `no-datacenter`.
    */
-  statusOf?(datacenter: string): Promise<{ readonly leader: string; readonly peers: readonly string[] }>;
+  statusOf(datacenter: string): Promise<{ readonly leader: string; readonly peers: readonly string[] }>;
   isLeader(): boolean;
   /** Returns the number of members that were joined. Rejects with `rejected` and Consul's text. */
   join(addresses: readonly string[], pool: "lan" | "wan"): Promise<number>;

@@ -4,11 +4,11 @@
  */
 import type { Permission } from "../acl/authorizer.ts";
 import type { Caller } from "../acl/acl.ts";
-import { permissionsForService } from "../acl/services.ts";
 import { reservedFor } from "../catalog/model/check-ids.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../definitions/definitions.ts";
 import type { AgentApi } from "./agent.ts";
 import { type Permit, unknownId } from "./local.ts";
+import { permissionsForService } from "../acl/operations.ts";
 
 type Holder = Pick<AgentApi, "local" | "config">;
 type Action = "read" | "write";

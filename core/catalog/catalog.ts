@@ -59,7 +59,8 @@ import { topics, Watches } from "./tables/watch.ts";
 import type { ResultFilter } from "./model/result-filter.ts";
 import { applyConnect } from "./connect-commands.ts";
 import type { Rows } from "./model/rows.ts";
-import { rowsOf } from "./apply/table-rows.ts";
+import { findIntention } from "./apply/intentions.ts";
+import { idKey } from "./model/uuid.ts";
 
 /**
  * The maximum number of snapshots that are read at the same time. Each of them makes writes a
@@ -415,3 +416,20 @@ export class Catalog {
 }
 
 export type { Query };
+
+/**
+ * {@link Rows} over the tables of a catalog.
+ *
+ * A restore replaces the tables, hence the function.
+ */
+function rowsOf(tables: () => Tables): Rows {
+  return {
+    node: (name) => tables().nodes.get(foldedKey(name)),
+    nodeById: (id) => (id === "" ? undefined : findNodeById(tables(), id)),
+    service: (node, id) => tables().services.get(foldedKey(node, id)),
+    check: (node, id) => tables().checks.get(foldedKey(node, id)),
+    preparedQuery: (id) => tables().preparedQueries.get(idKey(id)),
+    configEntry: (kind, name) => tables().configEntries.get(foldedKey(kind, name)),
+    intention: (id) => findIntention(tables(), id),
+  };
+}

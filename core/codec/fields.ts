@@ -3,8 +3,8 @@
  * unknown fields are ignored.
  */
 import type { Bytes } from "../types/bytes.ts";
-import { isUint64 } from "../types/uint64.ts";
 import { Malformed, shortText, type Value, type ValueMap } from "./msgpack.ts";
+import { isUint64 } from "../types/ids.ts";
 
 const nothing: ValueMap = new Map();
 

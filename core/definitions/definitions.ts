@@ -2,7 +2,7 @@
  * A service or a check as a person defines it, in a configuration file or in the body of
  * /v1/agent/service/register or /v1/agent/check/register.
  *
- *   JSON body           ── parse.ts ────────────────────┐
+ *   JSON body           ── plugins/http ────────────────┐
  *   configuration file  ── core/config/definitions.ts ──┴─▶ definition ── validate.ts ──▶ registered by core/agent/local
  *
  * Durations are in milliseconds. Defaults that depend on the agent are not filled in yet.

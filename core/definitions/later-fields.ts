@@ -3,8 +3,8 @@
  * Current clients send many of them without being asked, so each is taken while it is empty. A
  * value that asks for something is refused with the name of the feature.
  *
- * Later fields that are built are fields like any other: in go-structs.ts, and in
- * plugins/http/bodies.ts.
+ * Later fields that are built are fields like any other: in bodies.ts and
+ * registration/go-structs.ts of plugins/http.
  */
 import type { LaterFields } from "../go/json-decode.ts";
 

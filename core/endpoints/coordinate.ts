@@ -48,7 +48,7 @@ export function coordinateHandlers(served: CoordinateServer): readonly NamedHand
         return {};
       },
     ],
-    ["Coordinate.ListDatacenters", async () => encodeDatacenterMaps((await cluster.datacenterMaps?.()) ?? [])],
+    ["Coordinate.ListDatacenters", async () => encodeDatacenterMaps(await cluster.datacenterMaps())],
   ];
 }
 

@@ -31,7 +31,7 @@ import { intentionHandlers } from "./intention.ts";
 import { type InternalServer, internalHandlers } from "./internal.ts";
 import { keyringHandlers } from "./keyring.ts";
 import { kvHandlers } from "./kvs.ts";
-import type { NamedHandler } from "./dispatch/method.ts";
+import { type NamedHandler, refusing } from "./dispatch/method.ts";
 import { checked, needsOf } from "./dispatch/needs.ts";
 import { operatorHandlers } from "./operator.ts";
 import { preparedQueryHandlers } from "./prepared-query.ts";
@@ -39,14 +39,11 @@ import { readHandlers } from "./dispatch/read-method.ts";
 import { type SessionServer, sessionHandlers } from "./session.ts";
 import { type StatusServer, statusHandlers } from "./status.ts";
 import { txnHandlers } from "./txn.ts";
-import { leftOutHandlers } from "./dispatch/unsupported.ts";
 import { builtInReads } from "./methods.ts";
 
 export interface RpcEndpointsOptions extends SessionServer, StatusServer, InternalServer, Omit<CoordinateServer, "coordinates"> {
-  /** Absent if the methods of autopilot are not served. */
-  readonly autopilot?: AutopilotApi;
-  /** If absent, Internal.KeyringOperation is refused. */
-  readonly keyring?: KeyringApi;
+  readonly autopilot: AutopilotApi;
+  readonly keyring: KeyringApi;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -78,8 +75,8 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...preparedQueryHandlers(options),
     setHistoryHandler(options),
     ...statusHandlers(options),
-    ...(autopilot === undefined ? [] : autopilotHandlers(autopilot)),
-    ...(keyring === undefined ? [] : keyringHandlers(keyring)),
+    ...autopilotHandlers(autopilot),
+    ...keyringHandlers(keyring),
   ];
   const handlers = new Map<string, RpcHandler>([
     ...leftOutHandlers,
@@ -89,3 +86,15 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
   ]);
   return { handlers, stop: () => coordinates.stop() };
 }
+
+function leftOut(method: string, instead: string): NamedHandler {
+  return [method, refusing(`${method} is not supported by this server: ${instead}`)];
+}
+
+/** Consul's methods that this server refuses. docs/differences.md gives the reasons. */
+export const leftOutHandlers: readonly NamedHandler[] = [
+  leftOut("AutoConfig.InitialConfiguration", "use auto_encrypt or a join code"),
+  ...["Apply", "Get", "List", "ListMeshGateways"].map((name) =>
+    leftOut(`FederationState.${name}`, "join the datacenters directly, without mesh gateways"),
+  ),
+];

@@ -21,22 +21,17 @@ import {
 import { encodeMap, listOrNil, stringMapField, type Struct, structs } from "./wire/values.ts";
 
 export interface InternalServer extends HandlerContext {
-  /**
-   * Gossips a user event. `name` is without prefix, and `payload` is encoded for agents. If absent,
-   * Internal.EventFire is refused.
-   */
-  readonly fireEvent?: (name: string, payload: Uint8Array) => Promise<void>;
+  /** Gossips a user event. `name` is without prefix, and `payload` is encoded for agents. */
+  readonly fireEvent: (name: string, payload: Uint8Array) => Promise<void>;
 }
 
 export function internalHandlers(served: InternalServer): readonly NamedHandler[] {
-  const { fireEvent } = served;
-  if (fireEvent === undefined) return [];
   return [
     [
       "Internal.EventFire",
       async (args) => {
         requestDatacenter(args);
-        await fireEvent(args.text("Name"), args.bytes("Payload") ?? new Uint8Array(0));
+        await served.fireEvent(args.text("Name"), args.bytes("Payload") ?? new Uint8Array(0));
         return encodeQueryMeta({ index: 0, knownLeader: true, lastContact: 0 });
       },
     ],

@@ -3,7 +3,6 @@
  * group, is in autopilot.ts.
  */
 import type { ClusterApi, RaftPeer } from "../api/cluster.ts";
-import type { ReadOptions } from "../api/store.ts";
 import { Fields } from "../codec/fields.ts";
 import { goQuote } from "../go/text.ts";
 import type { NodeId } from "../types/ids.ts";
@@ -18,7 +17,7 @@ export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
       async (args) => {
         requestDatacenter(args);
         const { consistency, token } = decodeQueryOptions(args);
-        return { Index: 0, Servers: (await peersOf(cluster, { consistency, token })).map(encodePeer) };
+        return { Index: 0, Servers: (await cluster.raftServers({ consistency, token })).map(encodePeer) };
       },
     ],
     [
@@ -41,7 +40,6 @@ export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
       "Operator.TransferLeader",
       async (args) => {
         requestDatacenter(args);
-        if (cluster.transferLeadership === undefined) throw refused("this server has no group to lead");
         await cluster.transferLeadership(args.text("ID") || undefined, { token: args.text("Token") });
         return { Success: true };
       },
@@ -64,14 +62,9 @@ export function removeServerCall(id: NodeId): Call<void> {
   return writeCall("Operator.RaftRemovePeerByID", { Address: "", ID: id }, () => undefined);
 }
 
-async function peersOf(cluster: ClusterApi, options: ReadOptions): Promise<readonly RaftPeer[]> {
-  return (await cluster.raftServers?.(options)) ?? [];
-}
-
 async function remove(cluster: ClusterApi, token: string, wanted: (peer: RaftPeer) => boolean, named: string): Promise<Struct> {
-  const peer = (await peersOf(cluster, { consistency: "default", token })).find(wanted);
-  if (peer === undefined || cluster.removeRaftServer === undefined)
-    throw refused(`${named} was not found in the Raft configuration`);
+  const peer = (await cluster.raftServers({ consistency: "default", token })).find(wanted);
+  if (peer === undefined) throw refused(`${named} was not found in the Raft configuration`);
   await cluster.removeRaftServer(peer.id, { token });
   return {};
 }

@@ -22,25 +22,22 @@ export interface RaftStats {
 
 export interface StatusServer {
   readonly cluster: ClusterApi;
-  /** If absent, Status.RaftStats is refused. */
-  readonly raftStats?: () => RaftStats;
+  readonly raftStats: () => RaftStats;
 }
 
 export function statusHandlers({ cluster, raftStats }: StatusServer): readonly NamedHandler[] {
-  const handlers: NamedHandler[] = [
+  return [
     ["Status.Ping", async () => ({})],
     ["Status.Leader", async () => cluster.leader()],
     ["Status.Peers", async () => [...cluster.peers()]],
-  ];
-  if (raftStats !== undefined)
-    handlers.push([
+    [
       "Status.RaftStats",
       async () => {
         const { lastContact, lastIndex, lastTerm } = raftStats();
         return { LastContact: encodeContact(lastContact), LastIndex: lastIndex, LastTerm: lastTerm };
       },
-    ]);
-  return handlers;
+    ],
+  ];
 }
 
 /** Asks for the leader's "ip:port". The answer is "" if the server knows no leader. */

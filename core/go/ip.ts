@@ -191,3 +191,9 @@ function longestZeros(groups: readonly number[]): { readonly from: number; reado
   }
   return best;
 }
+
+export function splitHostPort(text: string): { readonly host: string; readonly port: string } | { readonly error: string } {
+  const [, bracketed, plain = "", port] = /^(?:\[([^[\]]*)\]|([^:[\]]*)):([^:]*)$/.exec(text) ?? [];
+  if (port !== undefined) return { host: bracketed ?? plain, port };
+  return { error: `address ${text}: ${/^[^:]*$|^\[[^\]]*\]$/.test(text) ? "missing port" : "too many colons"} in address` };
+}

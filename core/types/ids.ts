@@ -34,3 +34,7 @@ export function checkedIds(value: unknown, countMax: number): readonly NodeId[] 
 export function checkedInteger(value: unknown): number | undefined {
   return typeof value === "number" && Number.isSafeInteger(value) && value >= 0 ? value : undefined;
 }
+
+export function isUint64(value: unknown): value is number | bigint {
+  return typeof value === "bigint" ? BigInt.asUintN(64, value) === value : Number.isSafeInteger(value) && (value as number) >= 0;
+}

@@ -19,6 +19,8 @@ import { freePorts } from "../support/free-ports.ts";
 import { eventually, findPeer, startPeer } from "./peers.ts";
 import { realPorts } from "./ports.ts";
 import { createGossipPool } from "../../core/agent/members/pool.ts";
+import { leaderCall, peersCall } from "../../core/endpoints/status.ts";
+import { datacentersCall } from "../../core/endpoints/catalog.ts";
 
 /** A loopback network that belongs to this process. */
 const { network } = await ownGround();
@@ -119,9 +121,9 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
   it("keys: written, listed, locked, waited for", async () => {
     const { store, address, get, stop } = await setUp(`${network}.87.1`);
     try {
-      assert.equal(await store.leader(), address);
-      assert.deepEqual(await store.peers(), [address]);
-      assert.deepEqual(await store.datacenters(), ["dc1"]);
+      assert.equal(await store.call(leaderCall), address);
+      assert.deepEqual(await store.call(peersCall), [address]);
+      assert.deepEqual(await store.call(datacentersCall), ["dc1"]);
       assert.deepEqual(
         await store.write(kv({ op: "set", key: "a/b", value: new Uint8Array([0, 255]), flags: 2n ** 64n - 1n })),
         took,
@@ -293,7 +295,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
       ...ports,
       state,
       node: () => ({ ...registration, address: host, meta: registration.nodeMeta }),
-      cluster,
+      cluster: cluster.api,
       store,
     });
     const tell = () => log.join("\n") + output();
@@ -301,8 +303,8 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
       await assert.rejects(store.read({ kind: "nodes" }, anyhow), { message: "No known Consul servers" });
       const heard = { onMember: () => {}, onUserEvent: () => {}, onLeader: () => {} };
       await cluster.start({ ...heard, onNewLeader: () => sync.syncFull() });
-      assert.equal(await cluster.join([lan], "lan"), 1);
-      await eventually("we know who leads", () => cluster.leader() === address, tell);
+      assert.equal(await cluster.api.join([lan], "lan"), 1);
+      await eventually("we know who leads", () => cluster.api.leader() === address, tell);
       await eventually(
         "it registered us",
         async () => JSON.stringify(await get("/v1/health/node/ours")).includes("Agent alive"),

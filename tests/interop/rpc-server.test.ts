@@ -11,7 +11,7 @@ import { rpcEndpoints } from "../../core/endpoints/endpoints.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import { createRpcServer } from "../../core/rpc/server.ts";
 import { utf8 } from "../../core/types/bytes.ts";
-import { catalogStore, cluster, testConfig } from "../core/endpoints/rpc-pair.ts";
+import { catalogOnly, catalogStore, cluster, testConfig } from "../core/endpoints/rpc-pair.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownGround } from "../support/own-ground.ts";
 import { insist, patience } from "../support/patience.ts";
@@ -62,6 +62,7 @@ async function setUp(net: string): Promise<Setup> {
   const served = catalogStore(ports.clock);
   let serverAddress = "";
   const endpoints = rpcEndpoints({
+    ...catalogOnly,
     acl: withoutAcls,
     ...ports,
     store: served.store,

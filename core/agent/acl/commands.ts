@@ -3,7 +3,6 @@
  * command replaces rows by their IDs. So the names of those rows count beside the given ones.
  */
 import type { Authorizer, Permission } from "../../acl/authorizer.ts";
-import { permissionsForService } from "../../acl/services.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { reservedFor } from "../../catalog/model/check-ids.ts";
 import type { Command, CommandResult, DeregisterCommand, RegisterCommand, TxnOp } from "../../catalog/model/commands.ts";
@@ -16,6 +15,7 @@ import type { Rows } from "../../catalog/model/rows.ts";
 import { foldedKey } from "../../catalog/tables/table.ts";
 import { type EntryKind, servicesNamedBy } from "../../connect/config-entries.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
+import { permissionsForService } from "../../acl/operations.ts";
 
 type CatalogReader = Pick<Catalog, "evaluate">;
 

@@ -13,8 +13,7 @@
  *
  *   resolver.ts, catalog-resolver.ts, callers.ts, secret-map.ts   from a secret to a caller
  *   caller-watches.ts   revocation while a request waits      writes.ts   the checks of commands
- *   acl.ts   the agent's own tokens                           authorized-reads.ts   the hot path
- *   redact.ts   secrets in answers                            gets.ts   hidden rows in transactions
+ *   acl.ts   the agent's own tokens                           gets.ts   hidden rows in transactions
  *   last-removal.ts   the index of a filtered answer
  */
 import type { Caller } from "../../acl/acl.ts";
@@ -37,7 +36,6 @@ import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { AuthorizedReads } from "./authorized-reads.ts";
 import type { FreshCatalog } from "./catalog-resolver.ts";
 import { onlyForServers } from "./commands.ts";
 import { directed, tokenForRemote } from "../../api/remote-datacenter.ts";
@@ -45,6 +43,11 @@ import { mayAsk, seesAll, type RequiredPermissions, requiredPermissions } from "
 import { attemptsMax, type Resolver, rightsKeepChanging, secretOrAnonymous } from "./resolver.ts";
 import { Views, type ViewsOptions } from "./view.ts";
 import { AclWrites, type AclWritesOptions } from "./writes.ts";
+import { BoundedMap } from "../../types/bounded-map.ts";
+
+const authorizedReadsMax = 16_384;
+/** A read with a longer key is checked each time. This also limits the memory. */
+const keyLengthMax = 512;
 
 /** How often a command is decided, if its preconditions change each time before it is applied. */
 const decisionsMax = 16;
@@ -256,4 +259,26 @@ export class AclStore implements StoreApi {
 function withAccessor(error: unknown, { accessor }: Caller, { rows: [resource] }: RequiredPermissions): unknown {
   if (!(error instanceof AgentError) || error.cause !== "hidden" || resource === undefined || resource === "secret") return error;
   return denial(accessor, { resource, action: "read" });
+}
+
+/**
+ * Remembers the shared reads that each view's readers were allowed, and the store's key for each.
+ * That depends only on permissions and query, so the next such read needs neither a check nor a new
+ * key.
+ */
+class AuthorizedReads {
+  /** By the view's prefix and the key of the read. */
+  readonly #storeKeys = new BoundedMap<string, string>(authorizedReadsMax);
+
+  storeKey(view: CatalogView, key: string): string | undefined {
+    return this.#storeKeys.get(view.keyPrefix + key);
+  }
+
+  /** Returns the store's key. A whole answer is shared with all who may see all of it. */
+  add(view: CatalogView, key: string, isWhole: boolean): string {
+    const ofView = view.keyPrefix + key;
+    const storeKey = isWhole ? key : ofView;
+    if (key.length <= keyLengthMax) this.#storeKeys.set(ofView, storeKey);
+    return storeKey;
+  }
 }

@@ -22,7 +22,8 @@ import { hiddenSecret } from "../../acl/secrets.ts";
 import { lastRemoval } from "./last-removal.ts";
 import { isLeftOut, hidden } from "./gets.ts";
 import { requiredPermissions } from "./queries.ts";
-import { redact, type WithSecret } from "./redact.ts";
+import type { AuthMethodRecord, Grants, TokenRecord } from "../../catalog/model/acl-records.ts";
+import { hasExpired } from "./callers.ts";
 
 const viewsMax = 4096;
 /** The answers of all views whose index is remembered. */
@@ -258,4 +259,27 @@ function rightsOf({ authorizer, accessor }: Caller): string {
 
 function hasSecrets(query: Query): boolean {
   return requiredPermissions(query, false).rows.includes("secret");
+}
+
+type WithSecret = TokenRecord | Grants | AuthMethodRecord;
+
+/**
+ * Takes expired tokens out of answers, and secrets unless the reader may write ACLs.
+ *
+ * Undefined for an expired token.
+ */
+function redact(item: WithSecret, authorizer: Authorizer, clock: Pick<Clock, "wall">): WithSecret | undefined {
+  if ("token" in item) {
+    const token = redact(item.token, authorizer, clock) as TokenRecord | undefined;
+    return token && { ...item, token };
+  }
+  if ("secret" in item && hasExpired(item, clock)) return undefined;
+  if (authorizer.allows("acl", "write")) return item;
+  if ("secret" in item) return { ...item, secret: hiddenSecret, secretHash: "" };
+  // The names in a method's configuration are read without regard to case.
+  const config = Object.entries(item.config).map(([name, value]) => [
+    name,
+    /^ServiceAccountJWT$/iu.test(name) ? hiddenSecret : value,
+  ]);
+  return { ...item, config: Object.fromEntries(config) };
 }

@@ -11,14 +11,21 @@ import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
-import { aliasOutcome, type AliasTarget, type AliasView, type LocalView, settled } from "./alias.ts";
+import {
+  aliasOutcome,
+  type AliasTarget,
+  type AliasView,
+  type FollowNode,
+  type LocalView,
+  RemoteAlias,
+  settled,
+} from "./alias.ts";
 import { keepFront, timedOutOutput } from "./output.ts";
 import { intervalMin, outputLimit, planCheck } from "./plan.ts";
 import { runGrpc, runHttp2Ping, runSecureTcp, runUdp } from "./connections.ts";
 import { OnDemandRuns } from "./on-demand.ts";
 import { runDocker } from "./docker.ts";
 import { runOsService } from "./os-service.ts";
-import { type FollowNode, RemoteAlias } from "./remote-alias.ts";
 import { runHttp, type RunLimits, type RunPorts, runScript, runTcp } from "./runs.ts";
 import { PersistedStatuses } from "./persisted-status.ts";
 import {

@@ -1,5 +1,4 @@
 /** One run of a check through a port, with its result in Consul's words. A run never rejects. */
-import { splitHostPort } from "../../go/host-port.ts";
 import { shownUrl } from "../../go/http-url.ts";
 import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { CheckDefinition } from "../../definitions/definitions.ts";
@@ -11,6 +10,7 @@ import { AgentError, messageOf, unreachable } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { keepBack, scriptOutput, timedOutOutput } from "./output.ts";
 import type { CheckOutcome } from "./checks.ts";
+import { splitHostPort } from "../../go/ip.ts";
 
 export interface RunPorts {
   readonly clock: Clock;

@@ -20,17 +20,19 @@ import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { roleAcl } from "../acl/acl.ts";
 import { RemoteResolver } from "../acl/remote-resolver.ts";
 import { ClientCluster } from "./cluster.ts";
-import { fromBindAddress } from "./source-address.ts";
 import { ClientServers } from "./servers.ts";
 import { argsOf } from "../../endpoints/dispatch/method.ts";
 import type { ClientContext, Rpc } from "../../plugin/rpc.ts";
 import { dialPrerequisites } from "../../plugin/server.ts";
 import { callOnce } from "../../rpc/client.ts";
+import { autopilotCall, clusterHealthCall, configureAutopilotCall } from "../../endpoints/autopilot.ts";
+import type { RoleCluster } from "../../api/cluster.ts";
+import { fromBindAddress } from "../../ports/streams.ts";
 
 export class Client implements Role {
   readonly acl: AclApi;
   readonly store: StoreApi;
-  readonly cluster: ClientCluster;
+  readonly cluster: RoleCluster;
   readonly rpc: Rpc;
   readonly server = undefined;
   readonly client: ClientContext;
@@ -46,6 +48,7 @@ export class Client implements Role {
   readonly #logger: Logger;
   readonly #members: Members;
   readonly #servers: ClientServers;
+  readonly #cluster: ClientCluster;
 
   constructor(options: RoleOptions) {
     const { runtime, config, currentConfig } = options;
@@ -88,12 +91,13 @@ export class Client implements Role {
       callMember: (member, request) => members.call(member, request),
     };
     this.autopilot = {
-      configuration: (where) => store.autopilotConfiguration(where),
-      configure: (settings, where) => store.configureAutopilot(settings, where),
-      health: (where) => store.clusterHealth(where),
+      configuration: (where) => store.call(autopilotCall, where),
+      configure: (settings, where) => store.call(configureAutopilotCall(settings, where.index), where),
+      health: (where) => store.call(clusterHealthCall, where),
     };
     this.snapshots = new RemoteArchives({ connect: () => servers.connect(), datacenter: config.datacenter });
-    this.cluster = new ClientCluster({ clock, config, logger, members, servers });
+    this.#cluster = new ClientCluster({ clock, config, logger, members, servers });
+    this.cluster = this.#cluster.api;
   }
 
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
@@ -102,7 +106,7 @@ export class Client implements Role {
 
   async start(): Promise<void> {
     const { onMember, onUserEvent, onLeaderChanged, onFullSyncNeeded } = this.#options;
-    await this.cluster.start({ onMember, onUserEvent, onLeader: onLeaderChanged, onNewLeader: onFullSyncNeeded });
+    await this.#cluster.start({ onMember, onUserEvent, onLeader: onLeaderChanged, onNewLeader: onFullSyncNeeded });
   }
 
   /** Returns undefined, because nothing depends on a client. */
@@ -124,7 +128,7 @@ export class Client implements Role {
   }
 
   async stop(): Promise<void> {
-    await this.cluster.stop();
+    await this.#cluster.stop();
     await this.#servers.stop();
   }
 
@@ -136,7 +140,7 @@ export class Client implements Role {
     return {
       consul: {
         acl: this.#options.config.acl.isEnabled ? "enabled" : "disabled",
-        known_servers: String(this.cluster.serverCount),
+        known_servers: String(this.#cluster.serverCount),
         server: "false",
       },
       ...this.#members.stats(),

@@ -8,17 +8,18 @@
  * Only servers know the leader and the datacenters. The client asks them now and then, and answers
  * with what they said last.
  */
-import type { DatacenterMap, Evidence, Member, RaftPeer } from "../../api/cluster.ts";
-import type { RoleCluster } from "../../api/cluster.ts";
-import type { ReadOptions, WriteOptions } from "../../api/store.ts";
-import type { Coordinate } from "../../types/coordinate.ts";
-import type { AgentConfig, ListenAddress } from "../../config/config.ts";
+import type { Member, RoleCluster } from "../../api/cluster.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
-import type { Millis, NodeId } from "../../types/ids.ts";
-import type { Members } from "../members/members.ts";
+import type { Millis } from "../../types/ids.ts";
+import { gossipApi, type Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import type { ClientServers } from "./servers.ts";
+import { datacentersCall } from "../../endpoints/catalog.ts";
+import { datacenterMapsCall } from "../../endpoints/coordinate.ts";
+import { raftServersCall, removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";
+import { leaderCall, peersCall } from "../../endpoints/status.ts";
 
 export interface ClientClusterOptions {
   readonly clock: Clock;
@@ -48,7 +49,8 @@ const refreshInterval: Millis = 10_000;
 /** All clients together ask this often. In a large cluster, each one asks less often. */
 const refreshesPerSecondMax = 16;
 
-export class ClientCluster implements RoleCluster {
+export class ClientCluster {
+  readonly api: RoleCluster;
   readonly #options: ClientClusterOptions;
   #events: ClientClusterEvents | undefined;
   #serverCount = 0;
@@ -61,6 +63,20 @@ export class ClientCluster implements RoleCluster {
   constructor(options: ClientClusterOptions) {
     this.#options = options;
     this.#datacenters = [options.config.datacenter];
+    const { store } = options.servers;
+    this.api = {
+      ...gossipApi(options.members),
+      leader: () => this.#leader,
+      isLeader: () => false,
+      peers: () => this.#peers,
+      datacenters: () => this.#datacenters,
+      currentDatacenters: () => this.#refreshDatacenters(),
+      datacenterMaps: () => store.call(datacenterMapsCall),
+      statusOf: (datacenter) => store.statusOf(datacenter),
+      raftServers: (where) => store.call(raftServersCall, where),
+      removeRaftServer: (id, where) => store.call(removeServerCall(id), where),
+      transferLeadership: (id, where) => store.call(transferLeaderCall(id), where),
+    };
   }
 
   async start(events: ClientClusterEvents): Promise<void> {
@@ -93,83 +109,9 @@ export class ClientCluster implements RoleCluster {
     });
   }
 
-  members(pool: "lan" | "wan"): readonly Member[] {
-    return this.#options.members.members(pool);
-  }
-
-  evidence(pool: "lan" | "wan", node?: string): Evidence {
-    return this.#options.members.evidence(pool, node);
-  }
-
-  self(): Member {
-    return this.#options.members.self();
-  }
-
-  coordinate(): Coordinate {
-    return this.#options.members.coordinate();
-  }
-
-  address(surface: string): ListenAddress | undefined {
-    return this.#options.members.address(surface);
-  }
-
-  join(addresses: readonly string[], pool: "lan" | "wan"): Promise<number> {
-    return this.#options.members.join(addresses, pool);
-  }
-
-  joinQuietly(addresses: readonly string[], pool: "lan" | "wan"): Promise<number> {
-    return this.#options.members.joinQuietly(addresses, pool);
-  }
-
-  forceLeave(node: string, prune: boolean): Promise<void> {
-    return this.#options.members.forceLeave(node, prune);
-  }
-
-  leader(): string {
-    return this.#leader;
-  }
-
-  isLeader(): boolean {
-    return false;
-  }
-
-  peers(): readonly string[] {
-    return this.#peers;
-  }
-
-  datacenters(): readonly string[] {
-    return this.#datacenters;
-  }
-
   /** The number of servers in this datacenter that are alive according to gossip. */
   get serverCount(): number {
     return this.#serverCount;
-  }
-
-  raftServers(options: ReadOptions): Promise<readonly RaftPeer[]> {
-    return this.#options.servers.store.raftServers(options);
-  }
-
-  removeRaftServer(id: NodeId, where?: WriteOptions): Promise<void> {
-    return this.#options.servers.store.removeRaftServer(id, where);
-  }
-
-  transferLeadership(id: NodeId | undefined, where?: WriteOptions): Promise<void> {
-    return this.#options.servers.store.transferLeadership(id, where);
-  }
-
-  datacenterMaps(): Promise<readonly DatacenterMap[]> {
-    return this.#options.servers.store.datacenterMaps();
-  }
-
-  async currentDatacenters(): Promise<readonly string[]> {
-    this.#datacenters = await this.#options.servers.store.datacenters();
-    return this.#datacenters;
-  }
-
-  async statusOf(datacenter: string): Promise<{ readonly leader: string; readonly peers: readonly string[] }> {
-    const { store } = this.#options.servers;
-    return { leader: await store.leader(datacenter), peers: await store.peers(datacenter) };
   }
 
   async stop(): Promise<void> {
@@ -213,9 +155,9 @@ export class ClientCluster implements RoleCluster {
     const { store } = this.#options.servers;
     if (this.#options.servers.size > 0) {
       try {
-        this.#setLeader(await store.leader());
-        this.#peers = await store.peers();
-        this.#datacenters = await store.datacenters();
+        this.#setLeader(await store.call(leaderCall));
+        this.#peers = await store.call(peersCall);
+        this.#datacenters = await store.call(datacentersCall);
       } catch (error) {
         this.#setLeader("");
         if (!this.#stopped) this.#options.logger.log("debug", "no server says who leads", { error: messageOf(error) });
@@ -225,6 +167,11 @@ export class ClientCluster implements RoleCluster {
       this.#peers = [];
     }
     this.#schedule();
+  }
+
+  async #refreshDatacenters(): Promise<readonly string[]> {
+    this.#datacenters = await this.#options.servers.store.call(datacentersCall);
+    return this.#datacenters;
   }
 
   #setLeader(leader: string): void {

@@ -7,21 +7,15 @@
  * The store keeps no answers, so every answer comes from a server. The servers decide on
  * consistency and datacenters.
  */
-import type { ClusterHealth } from "../../api/autopilot.ts";
-import type { DatacenterMap, RaftPeer } from "../../api/cluster.ts";
 import { readKey } from "../../api/read-key.ts";
 import type { Blocking, ReadMeta, ReadOptions, Shared, SharedRead, StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { Answers, Query, QueryKind, QueryOf, Selection } from "../../catalog/model/queries.ts";
-import type { AutopilotRecord, AutopilotSettings } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { autopilotCall, configureAutopilotCall, clusterHealthCall } from "../../endpoints/autopilot.ts";
-import { datacentersCall, instancesByAddress } from "../../endpoints/catalog.ts";
-import { datacenterMapsCall } from "../../endpoints/coordinate.ts";
+import { instancesByAddress } from "../../endpoints/catalog.ts";
 import { fireEventCall } from "../../endpoints/internal.ts";
 import { argsOf, type Call, type ListCall } from "../../endpoints/dispatch/method.ts";
 import { callsFor, readMethodOf } from "../../endpoints/methods.ts";
-import { raftServersCall, removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";
 import { encodeQueryOptions } from "../../endpoints/wire/query-options.ts";
 import type { ReadMethod } from "../../endpoints/dispatch/read-method.ts";
 import { renewSessionCall } from "../../endpoints/session.ts";
@@ -32,7 +26,7 @@ import { late } from "../../time/late-cancel.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
-import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
+import type { Millis } from "../../types/ids.ts";
 import { ResponseDecoder } from "./answers.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";
@@ -125,56 +119,14 @@ export class ClientStore implements StoreApi {
     return this.call(renewSessionCall(id), options);
   }
 
-  /** Asks a server for the leader's "ip:port". The answer is "" if it knows none. */
-  leader(datacenter?: string): Promise<string> {
-    return this.call(leaderCall, at(datacenter));
-  }
-
-  /** Asks a server for the addresses of all servers. */
-  peers(datacenter?: string): Promise<readonly string[]> {
-    return this.call(peersCall, at(datacenter));
-  }
-
-  /** Asks a server for all datacenters, nearest first. */
-  datacenters(): Promise<readonly string[]> {
-    return this.call(datacentersCall);
-  }
-
-  /** Asks a server for the servers of each datacenter and their coordinates. */
-  datacenterMaps(): Promise<readonly DatacenterMap[]> {
-    return this.call(datacenterMapsCall);
+  /** Asks a server for the leader and all servers of a datacenter, each as "ip:port". */
+  async statusOf(datacenter: string): Promise<{ readonly leader: string; readonly peers: readonly string[] }> {
+    return { leader: await this.call(leaderCall, { datacenter }), peers: await this.call(peersCall, { datacenter }) };
   }
 
   /** Asks a server to gossip a user event. */
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
     return this.call(fireEventCall(name, payload), { ...where, consistency: "stale" });
-  }
-
-  /** Asks a server for the current Raft configuration. */
-  raftServers(options: ReadOptions): Promise<readonly RaftPeer[]> {
-    return this.call(raftServersCall, options);
-  }
-
-  autopilotConfiguration(options: ReadOptions): Promise<AutopilotRecord> {
-    return this.call(autopilotCall, options);
-  }
-
-  configureAutopilot(settings: AutopilotSettings, options: WriteOptions & { readonly index?: LogIndex }): Promise<boolean> {
-    return this.call(configureAutopilotCall(settings, options.index), options);
-  }
-
-  clusterHealth(options: WriteOptions): Promise<ClusterHealth> {
-    return this.call(clusterHealthCall, options);
-  }
-
-  /** Asks for another server to lead. */
-  transferLeadership(id: NodeId | undefined, where?: WriteOptions): Promise<void> {
-    return this.call(transferLeaderCall(id), where);
-  }
-
-  /** Asks for a server to be removed from the Raft configuration. */
-  removeRaftServer(id: NodeId, where?: WriteOptions): Promise<void> {
-    return this.call(removeServerCall(id), where);
   }
 
   /**
@@ -278,8 +230,4 @@ function forItsToken(request: SharedRead<QueryKind, object>): SharedRead<QueryKi
 
 function withCancel(options: ReadOptions, cancel: Cancel | undefined): ReadOptions {
   return cancel === undefined ? options : { ...options, cancel };
-}
-
-function at(datacenter: string | undefined): Pick<ReadOptions, "datacenter"> {
-  return datacenter === undefined ? {} : { datacenter };
 }

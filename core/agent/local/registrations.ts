@@ -25,11 +25,10 @@ import { AgentError, messageOf } from "../../types/errors.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import type { CentralConfig } from "./central-config.ts";
-import { checkFields, checksOf, requireAllowed, serviceFields } from "./definition.ts";
+import { checkFields, checksOf, type PortHolders, requireAllowed, serviceFields, sidecarPort } from "./definition.ts";
 import type { LocalState } from "./local.ts";
 import type { Persisted, TtlState } from "./persisted.ts";
 import { shownDefinition, withBareUrls } from "./shown-definition.ts";
-import { type PortHolders, sidecarPort } from "./sidecar.ts";
 import { keepFront } from "../checks/output.ts";
 
 /** The web UI polls the runs of a check through gossip datagrams, so the answer has to be small. */

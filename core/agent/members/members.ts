@@ -14,7 +14,7 @@
  *
  * An agent without sockets is its only member, and receives its own user events.
  */
-import { type Evidence, type Member, noEvidence } from "../../api/cluster.ts";
+import { type Evidence, type Member, noEvidence, type RoleCluster } from "../../api/cluster.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import type { AgentConfig, ListenAddress } from "../../config/config.ts";
 import { errorList } from "../../go/text.ts";
@@ -343,4 +343,20 @@ export class Members {
     const { logger, config } = this.#options;
     logger.log("info", what, { server: `${name} (Addr: tcp/${formatAddress(address)}) (DC: ${config.datacenter})` });
   }
+}
+
+type FromGossip = "members" | "evidence" | "self" | "coordinate" | "address" | "join" | "joinQuietly" | "forceLeave";
+
+/** The part of the cluster's API that is the same on servers and clients. */
+export function gossipApi(members: Members): Pick<RoleCluster, FromGossip> {
+  return {
+    members: (pool) => members.members(pool),
+    evidence: (pool, node) => members.evidence(pool, node),
+    self: () => members.self(),
+    coordinate: () => members.coordinate(),
+    address: (surface) => members.address(surface),
+    join: (addresses, pool) => members.join(addresses, pool),
+    joinQuietly: (addresses, pool) => members.joinQuietly(addresses, pool),
+    forceLeave: (node, prune) => members.forceLeave(node, prune),
+  };
 }

@@ -1,6 +1,5 @@
 /** Builds the components of a server, each from those before it. server.ts starts and connects them. */
 import { pauseAwareClock } from "../../ports/clock.ts";
-import { fromBindAddress } from "../client/source-address.ts";
 import { withoutAcls } from "../../api/acl.ts";
 import type { RoleOptions } from "../role.ts";
 import { Archives, ArchiveFiles } from "../../archive/archive.ts";
@@ -23,7 +22,7 @@ import { Sessions } from "../leader/sessions.ts";
 import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
 import { AutopilotOperations } from "./autopilot.ts";
-import { Cluster } from "./cluster.ts";
+import { serverCluster } from "./cluster.ts";
 import { Datacenters } from "./datacenters.ts";
 import { RaftNode } from "./raft/raft-node.ts";
 import { PeerCalls, raftStatsOf } from "./peer-calls.ts";
@@ -33,6 +32,7 @@ import { StateMachine } from "./raft/fsm.ts";
 import { ServerStore, queryCacheOf } from "./store.ts";
 import { StoreMetrics } from "./raft/store-metrics.ts";
 import { leaderRoutines } from "../../plugin/server.ts";
+import { fromBindAddress } from "../../ports/streams.ts";
 
 export type ServerComponents = Consensus & Stores & Leadership & ReturnType<typeof createApis>;
 type Consensus = ReturnType<typeof createConsensus>;
@@ -155,7 +155,7 @@ function createApis(options: RoleOptions, logger: Logger, consensus: Consensus, 
   const { catalog, raft, members, identities, datacenters, calls } = consensus;
   const { store, acl, aclStore } = stores;
   const { autopilot, health } = leadership;
-  const cluster = new Cluster({ nodeId, members, identities, datacenters, raft, store, autopilot, health, calls });
+  const cluster = serverCluster({ nodeId, members, identities, datacenters, raft, store, autopilot, health, calls });
   const autopilotOperations = new AutopilotOperations({ config, catalog, store, health, raft, calls, datacenters });
   const keyring = new KeyringOperations({ acl, config, members, datacenters });
   const archives = new Archives({ clock, crypto, logger, catalog, store, raft, onRestored: onFullSyncNeeded });

@@ -13,7 +13,7 @@ import type { ReadOptions, WriteOptions } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { AutopilotRecord, AutopilotSettings } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { clusterHealthCall } from "../../endpoints/autopilot.ts";
+import { autopilotCall, clusterHealthCall, configureAutopilotCall } from "../../endpoints/autopilot.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { ClientStore } from "../client/store.ts";
@@ -43,7 +43,7 @@ export class AutopilotOperations implements AutopilotApi {
   async configuration(options: ReadOptions): Promise<AutopilotRecord> {
     const { catalog, store } = this.#options;
     const remote = this.#remote(options.datacenter);
-    if (remote !== undefined) return remote.autopilotConfiguration(options);
+    if (remote !== undefined) return remote.call(autopilotCall, options);
     await store.fresh(options.consistency);
     const record = catalog.autopilot;
     if (record === undefined) throw new AgentError("rejected", { message: "autopilot config not initialized yet" });
@@ -52,7 +52,7 @@ export class AutopilotOperations implements AutopilotApi {
 
   async configure(settings: AutopilotSettings, options: WriteOptions & { readonly index?: LogIndex }): Promise<boolean> {
     const remote = this.#remote(options.datacenter);
-    if (remote !== undefined) return remote.configureAutopilot(settings, options);
+    if (remote !== undefined) return remote.call(configureAutopilotCall(settings, options.index), options);
     const result = await this.#options.store.write({ kind: "autopilot", settings, index: options.index });
     if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
     return result.kind === "took" && result.effect;
@@ -61,7 +61,7 @@ export class AutopilotOperations implements AutopilotApi {
   async health(options: WriteOptions = {}): Promise<ClusterHealth> {
     const { store, health, raft, calls } = this.#options;
     const remote = this.#remote(options.datacenter);
-    if (remote !== undefined) return remote.clusterHealth(options);
+    if (remote !== undefined) return remote.call(clusterHealthCall, options);
     if (raft.isLeader()) return health.current;
     // Waits for a leader, like every other request.
     await store.fresh("default");

@@ -9,15 +9,19 @@
  *
  * Without a leader, a request fails with `No cluster leader` after that time, as in Consul 1.8. A
  * write is only sent again if it was certainly not carried out.
+ *
+ * If a leader hangs or is cut off, its answers never come, and all readers here would wait for
+ * them. When it no longer leads, idempotent requests fail with `no-leader` at once, and go to its
+ * successor. The outcome of a write stays unknown, because the old leader may still answer. When
+ * another server has led for `rpc_hold_timeout`, the write fails, too.
  */
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Timer } from "../../ports/mod.ts";
 import { late } from "../../time/late-cancel.ts";
 import { type Cancel, clientGone } from "../../types/cancel.ts";
-import { AgentError } from "../../types/errors.ts";
+import { AgentError, leadershipLost } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
-import { PendingForwards } from "./leader-questions.ts";
 
 /** How many requests may wait for a leader. Further ones are refused at once. */
 const heldMax = 10_000;
@@ -51,15 +55,24 @@ interface Held {
   readonly refuse: () => void;
 }
 
+/** A request that was sent to a leader and has no answer yet. */
+interface Pending {
+  readonly leader: NodeId;
+  readonly repeatable: boolean;
+  readonly fail: (error: unknown) => void;
+  /** Runs while another server leads. */
+  timer: Timer | undefined;
+}
+
 export class LeaderForwarder {
   readonly #options: LeaderForwarderOptions;
-  readonly #questions: PendingForwards;
+  /** The transport limits how many there are. */
+  readonly #pending = new Set<Pending>();
   readonly #held = new Set<Held>();
   #stopped = false;
 
   constructor(options: LeaderForwarderOptions) {
     this.#options = options;
-    this.#questions = new PendingForwards(options);
   }
 
   /** Runs the request. In the result, `here` is true if this server was the leader. */
@@ -88,15 +101,36 @@ export class LeaderForwarder {
     }
   }
 
-  /** Like {@link PendingForwards.ask}. */
+  /** Asks with `send`, which must settle some day. `repeatable` means that it is idempotent. */
   ask<Answer>(leader: NodeId, repeatable: boolean, send: () => Promise<Answer>): Promise<Answer> {
-    return this.#questions.ask(leader, repeatable, send);
+    if (this.#options.raft.leader() !== leader) return Promise.reject(noLeader());
+    return new Promise((resolve, reject) => {
+      const fail = (error: unknown): void => {
+        this.#close(pending);
+        reject(error);
+      };
+      const pending: Pending = { leader, repeatable, fail, timer: undefined };
+      this.#pending.add(pending);
+      send().then((answer) => {
+        this.#close(pending);
+        resolve(answer);
+      }, fail);
+    });
   }
 
   /** Called when another server leads, or none. */
   onLeader(): void {
-    this.#questions.onLeader();
-    if (this.#options.raft.leader() === undefined) return;
+    const { clock, currentConfig, raft } = this.#options;
+    const leader = raft.leader();
+    for (const pending of [...this.#pending]) {
+      if (pending.leader === leader) continue;
+      if (pending.repeatable) pending.fail(noLeader());
+      else if (leader !== undefined)
+        pending.timer ??= clock.after(currentConfig().rpcHoldTimeout, () =>
+          pending.fail(new AgentError("leadership-lost", { message: leadershipLost })),
+        );
+    }
+    if (leader === undefined) return;
     for (const held of [...this.#held]) held.release();
   }
 
@@ -104,6 +138,11 @@ export class LeaderForwarder {
   stop(): void {
     this.#stopped = true;
     for (const held of [...this.#held]) held.refuse();
+  }
+
+  #close(pending: Pending): void {
+    pending.timer?.cancel();
+    this.#pending.delete(pending);
   }
 
   /**

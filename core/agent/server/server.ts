@@ -1,6 +1,6 @@
 import type { AclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
-import type { Member } from "../../api/cluster.ts";
+import type { Member, RoleCluster } from "../../api/cluster.ts";
 import type { Role, RoleOptions } from "../role.ts";
 import type { StoreApi } from "../../api/store.ts";
 import { formatIp, parseSocketIp } from "../../go/ip.ts";
@@ -8,30 +8,31 @@ import type { ServerStatus } from "../../peers/handshake.ts";
 import type { Location } from "../../peers/locator.ts";
 import { type Address, formatAddress, type Logger, parseAddress } from "../../ports/mod.ts";
 import { type Bytes, emptyBytes } from "../../types/bytes.ts";
-import { messageOf } from "../../types/errors.ts";
+import { AgentError, messageOf, unreachable } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { KeyringOperations } from "../members/keyring.ts";
 import { serverOf } from "../members/servers.ts";
 import type { AutopilotOperations } from "./autopilot.ts";
-import type { Cluster } from "./cluster.ts";
 import { serverGauges } from "./gauges.ts";
 import { leaveFault } from "./leave.ts";
 import type { ListenerOptions } from "./listener.ts";
-import { answerPeer } from "./peer-answers.ts";
 import { serverStats } from "./stats.ts";
 import type { ServerContext } from "../../plugin/rpc.ts";
 import { queryPrerequisites, rpcMethods } from "../../plugin/server.ts";
 import type { RpcServer } from "../../rpc/server.ts";
 import { ServerRpc } from "./rpc.ts";
 import { assembleServer, type ServerComponents } from "./assemble.ts";
+import { encode } from "../../codec/cbor.ts";
+import { noLeader } from "./forward.ts";
+import { decodeRequest } from "./peer-requests.ts";
 
 type CreateListener = (options: ListenerOptions) => RpcServer;
 
 export class Server implements Role {
   readonly acl: AclApi;
   readonly store: StoreApi;
-  readonly cluster: Cluster;
+  readonly cluster: RoleCluster;
   readonly rpc: ServerRpc;
   readonly server: ServerContext;
   readonly client = undefined;
@@ -89,7 +90,7 @@ export class Server implements Role {
     await bootstrap.load();
     peers.start({
       onMessage: (from, message) => raft.receive(from, message),
-      onRequest: (from, request) => answerPeer(this.#components, from, request),
+      onRequest: (from, request) => this.#answerPeer(from, request),
       onGone: (peer) => {
         raft.peerGone(peer);
         members.doubt(peer);
@@ -231,6 +232,29 @@ export class Server implements Role {
     for (const { id, address, reachable } of members.servers())
       if (reachable && all.get(id)?.claimed.push(address) === undefined) all.set(id, { claimed: [address] });
     peers.connectTo(all);
+  }
+
+  /** Answers another server of the group (peer-requests.ts). If this rejects, it gets the error. */
+  async #answerPeer(from: NodeId, body: Bytes): Promise<Bytes> {
+    const { raft, store, bootstrap } = this.#components;
+    const request = decodeRequest(body);
+    if (request === undefined) throw new AgentError("bad-request", { message: "no request that this server knows" });
+    // The listener starts before the stores are read. Until then, this server does not know what
+    // it has.
+    if (!raft.started) throw noLeader();
+    switch (request.kind) {
+      case "write":
+      case "writePiece":
+      case "readIndex":
+      case "renewSession":
+        return encode(await store.serve(request, from));
+      case "belonging":
+        return encode(raft.hasData ? raft.servers().map(({ id }) => id) : await bootstrap.claim(request.servers));
+      case "founding":
+        return encode(await bootstrap.answer(from, request.message));
+      default:
+        return unreachable(request);
+    }
   }
 
   #report(): ServerStatus {

@@ -4,14 +4,14 @@ import type { RaftStatus } from "../../raft/status.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { Leader } from "../leader/leader.ts";
 import type { Members } from "../members/members.ts";
-import type { Cluster } from "./cluster.ts";
 import { capitalised } from "./raft/election-log.ts";
 import { describeServers, type RaftNode } from "./raft/raft-node.ts";
+import type { ClusterApi } from "../../api/cluster.ts";
 
 export interface ServerStatsOptions {
   readonly config: AgentConfig;
   readonly raft: Pick<RaftNode, "status">;
-  readonly cluster: Pick<Cluster, "datacenters" | "leader">;
+  readonly cluster: Pick<ClusterApi, "datacenters" | "leader">;
   readonly members: Pick<Members, "stats">;
   readonly leader: Pick<Leader, "leading">;
 }

@@ -131,7 +131,7 @@ export class ServerStore implements StoreApi {
     { consistency, cancel }: ReadOptions,
     view: CatalogView | undefined,
   ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
-    await this.#readBarrier.reach(consistency, { cancel, at: "soon" });
+    await this.fresh(consistency, cancel);
     const source: Pick<CatalogView, "isLong" | "evaluate"> = view ?? this.#options.catalog;
     if (source.isLong(query)) return this.#readLong<Kind>(query, consistency, cancel, view);
     const { index, answer, isFiltered } = source.evaluate<Kind>(query);
@@ -181,7 +181,7 @@ export class ServerStore implements StoreApi {
     consistency: Consistency,
     catalog: Pick<CatalogView, "isLong" | "evaluate"> = this.#options.catalog,
   ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
-    if (!this.#readBarrier.mayAnswerNow(consistency)) return undefined;
+    if (!this.isFresh(consistency)) return undefined;
     for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(query.kind)) return undefined;
     // Only the rendering of a node's services takes long.
     if (query.kind !== "nodeServices" && catalog.isLong(query)) return undefined;
@@ -205,7 +205,7 @@ export class ServerStore implements StoreApi {
   }
 
   sharedNow<Rendered extends object>(key: string, consistency: Consistency): Shared<Rendered> | undefined {
-    return this.#readBarrier.mayAnswerNow(consistency) ? this.#options.queryCache.now<Rendered>(key) : undefined;
+    return this.isFresh(consistency) ? this.#options.queryCache.now<Rendered>(key) : undefined;
   }
 
   /**

@@ -7,9 +7,8 @@
 import type { LogIndex } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
 import type { AclAnswers, AclQuery } from "./acl-records.ts";
-import type { Change, ChangeSelection, Cursor, Horizon } from "./changes.ts";
+import type { Change, ChangeSelection, Cursor, HistoryRule, Horizon } from "./changes.ts";
 import type { TxnOp, TxnResult } from "./commands.ts";
-import type { HistoryRule } from "./changes.ts";
 import type {
   CheckedInstance,
   CheckRecord,
@@ -214,4 +213,9 @@ export interface LongEvaluation {
   /** See {@link Evaluation}. Known after the last item. */
   isFiltered?(): boolean;
   release(): void;
+}
+
+/** The index as it is reported to clients. 0 would tell a client not to block. */
+export function atLeastOne(index: LogIndex): LogIndex {
+  return index === 0 ? 1 : index;
 }

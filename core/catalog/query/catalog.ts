@@ -2,9 +2,8 @@
 import { filterBudget } from "../../types/budget.ts";
 import { compareAsUtf8 } from "../../types/bytes.ts";
 import { filtered, rowsBetweenPauses, sorted, type Steps } from "../../types/steps.ts";
-import { atLeastOne } from "../model/at-least-one.ts";
 import { checkFields, instanceFields, nodeFields, serviceFields } from "../filter/filter-fields.ts";
-import type { Answers, QueryOf, Selecting, Topic } from "../model/queries.ts";
+import { type Answers, atLeastOne, type QueryOf, type Selecting, type Topic } from "../model/queries.ts";
 import type { CheckRecord, NodeRecord } from "../model/records.ts";
 import { hasMeta, select, type Selectable } from "./select.ts";
 import { compileFilter } from "../filter/filter.ts";

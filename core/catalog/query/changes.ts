@@ -12,7 +12,6 @@ import { emptyBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { rowsBetweenPauses } from "../../types/steps.ts";
 import { changesPageBytes, shortBytesMax } from "../../types/work-limits.ts";
-import { atLeastOne } from "../model/at-least-one.ts";
 import type { FrozenChanges, LoggedChange } from "../tables/change-queue.ts";
 import {
   type Change,
@@ -26,7 +25,15 @@ import {
 import { isEnabledBy, versionsMaxOf } from "../tables/kv-history.ts";
 import type { FrozenKv } from "../tables/kv-table.ts";
 import { serfHealth } from "../model/check-ids.ts";
-import type { Answers, Evaluation, ItemOf, LongEvaluation, QueryOf, Topic } from "../model/queries.ts";
+import {
+  type Answers,
+  atLeastOne,
+  type Evaluation,
+  type ItemOf,
+  type LongEvaluation,
+  type QueryOf,
+  type Topic,
+} from "../model/queries.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 import type { ResultFilter } from "../model/result-filter.ts";

@@ -9,10 +9,9 @@
  */
 import { type Budget, filterBudget } from "../../types/budget.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { atLeastOne } from "../model/at-least-one.ts";
 import { compileFilter } from "../filter/filter.ts";
 import { checkedInstanceFields, type FieldTable, nodeInfoFields } from "../filter/filter-fields.ts";
-import type { Answers, Evaluation, QueryOf, Topic } from "../model/queries.ts";
+import { type Answers, atLeastOne, type Evaluation, type QueryOf, type Topic } from "../model/queries.ts";
 import type { CheckedInstance, CheckRecord, NodeInfo, NodeRecord } from "../model/records.ts";
 import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";

@@ -2,12 +2,19 @@
 import type { LogIndex } from "../../types/ids.ts";
 import { rowsBetweenPauses, type Steps } from "../../types/steps.ts";
 import { shortRowsMax } from "../../types/work-limits.ts";
-import { atLeastOne } from "../model/at-least-one.ts";
 import { nearTopics } from "./catalog.ts";
 import { checkedInstanceFields, instanceFields } from "../filter/filter-fields.ts";
 import { type Gateways, gatewayServices, gatewaysOf } from "../apply/gateways.ts";
 import type { GatewayInstance, GatewayLinkRecord } from "../model/connect-records.ts";
-import type { Answers, Evaluation, QueryOf, Selecting, ServiceSelection, Topic } from "../model/queries.ts";
+import {
+  type Answers,
+  atLeastOne,
+  type Evaluation,
+  type QueryOf,
+  type Selecting,
+  type ServiceSelection,
+  type Topic,
+} from "../model/queries.ts";
 import type { CheckedInstance, NodeRecord, ServiceInstance, ServiceRecord } from "../model/records.ts";
 import { hasTags, select } from "./select.ts";
 import { foldedKey } from "../tables/table.ts";

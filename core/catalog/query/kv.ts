@@ -3,9 +3,8 @@
  * shows one state while commands are applied.
  */
 import type { LogIndex } from "../../types/ids.ts";
-import { atLeastOne } from "../model/at-least-one.ts";
 import type { FrozenKv } from "../tables/kv-table.ts";
-import type { Evaluation, LongEvaluation, QueryOf, Topic } from "../model/queries.ts";
+import { atLeastOne, type Evaluation, type LongEvaluation, type QueryOf, type Topic } from "../model/queries.ts";
 import type { KvRecord } from "../model/records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import type { Tables } from "../tables/tables.ts";

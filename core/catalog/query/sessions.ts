@@ -1,7 +1,6 @@
 /** The queries about sessions and network coordinates. */
-import { atLeastOne } from "../model/at-least-one.ts";
 import { findSession } from "../apply/kv.ts";
-import type { Answers, Evaluation, QueryOf, Topic } from "../model/queries.ts";
+import { type Answers, atLeastOne, type Evaluation, type QueryOf, type Topic } from "../model/queries.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";

@@ -4,11 +4,10 @@
  */
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { atLeastOne } from "../model/at-least-one.ts";
 import type { TxnOp, TxnResult } from "../model/commands.ts";
 import type { FrozenKv } from "../tables/kv-table.ts";
 import { readTreesMax, shortBytesMax, shortRowsMax } from "../../types/work-limits.ts";
-import type { Answers, Evaluation, LongEvaluation, Topic } from "../model/queries.ts";
+import { type Answers, atLeastOne, type Evaluation, type LongEvaluation, type Topic } from "../model/queries.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { Tables } from "../tables/tables.ts";
 import { isReadOnly, isTreeRead, runOp, runTxn, TreeReadBudget, type TxnOutcome } from "../apply/txn.ts";

@@ -1,6 +1,5 @@
 /** How many nodes, services and instances there are, for operators. */
-import { atLeastOne } from "../model/at-least-one.ts";
-import type { Answers, Evaluation, Topic } from "../model/queries.ts";
+import { type Answers, atLeastOne, type Evaluation, type Topic } from "../model/queries.ts";
 import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";

@@ -2,8 +2,7 @@
 import type { LogIndex } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
 import { finish } from "../../types/steps.ts";
-import { atLeastOne } from "../model/at-least-one.ts";
-import type { Evaluation, Selecting, Topic } from "../model/queries.ts";
+import { atLeastOne, type Evaluation, type Selecting, type Topic } from "../model/queries.ts";
 import type { Indexed } from "../model/records.ts";
 import type { Tables } from "./tables.ts";
 

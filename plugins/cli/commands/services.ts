@@ -1,5 +1,4 @@
 /** `consul services`: registers services with the local agent, and removes them. */
-import { splitHostPort } from "../../../core/go/host-port.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { openApi, readBody } from "../api/api.ts";
@@ -15,6 +14,7 @@ import { atoi } from "../../../core/go/numbers.ts";
 import { listFlag, textFlag } from "../flags.ts";
 import { agentPath, nodeFlag, orExplain } from "../api/repair.ts";
 import { field } from "../api/fields.ts";
+import { splitHostPort } from "../../../core/go/ip.ts";
 
 const flags = {
   address: textFlag("Where the service is reached. Default: the agent's address."),

@@ -1,5 +1,4 @@
 /** The listeners of a proxy, from its flags or its registration. Bad input is a `CommandError`. */
-import { splitHostPort } from "../../../core/go/host-port.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { timeoutDefault } from "../../../core/connect/mesh/mesh.ts";
 import type { Destination } from "../../../core/connect/mesh/targets.ts";
@@ -7,6 +6,7 @@ import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
 import { CommandError } from "../command.ts";
+import { splitHostPort } from "../../../core/go/ip.ts";
 
 const localTimeoutDefault: Millis = 1_000;
 const portMax = 65_535;

@@ -9,7 +9,7 @@ import {
   permitFor,
   servicePermission,
 } from "../../../core/api/local-access.ts";
-import { parseCheckRegistration, parseServiceRegistration } from "../../../core/definitions/parse.ts";
+import { parseCheckRegistration, parseServiceRegistration } from "../registration/parse.ts";
 import { sidecarOf } from "../../../core/definitions/sidecar.ts";
 import type { ServiceDefinition } from "../../../core/definitions/definitions.ts";
 import { validateCheckDefinition, validateServiceDefinition } from "../../../core/definitions/validate.ts";

@@ -1,7 +1,7 @@
 /** /v1/operator/autopilot/: the settings of autopilot, and the health of the servers. */
 import type { AutopilotRecord, AutopilotSettings } from "../../../core/catalog/model/records.ts";
 import { formatDuration, parseDuration } from "../../../core/go/duration.ts";
-import type { AutopilotApi, ClusterHealth, ServerHealth } from "../../../core/api/autopilot.ts";
+import type { ClusterHealth, ServerHealth } from "../../../core/api/autopilot.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { fields, jsonBodyBytesMax, textOf } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
@@ -26,7 +26,6 @@ import type { StringMap } from "../../../core/types/json.ts";
 import { isPretty, readParameters, writeOptions } from "../query.ts";
 import { booleanReply, jsonBody, jsonReply, HttpError, textReply } from "../reply.ts";
 import { timeJson } from "../times.ts";
-import { notSupported } from "./unsupported.ts";
 
 export function autopilotRoutes(context: ApiContext): readonly Route[] {
   return [
@@ -40,14 +39,9 @@ export function autopilotRoutes(context: ApiContext): readonly Route[] {
   ];
 }
 
-function autopilotOf({ agent }: ApiContext, request: HttpRequest): AutopilotApi {
-  if (agent.autopilot === undefined) throw notSupported(request.path);
-  return agent.autopilot;
-}
-
 async function configuration(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { options } = readParameters(request, context.agent);
-  const record = await autopilotOf(context, request).configuration(options);
+  const record = await context.agent.autopilot.configuration(options);
   return jsonReply(configurationJson(record), isPretty(request, context.agent));
 }
 
@@ -97,12 +91,12 @@ async function configure(context: ApiContext, request: HttpRequest): Promise<Htt
   const { query } = request;
   const pretty = isPretty(request, agent);
   if (!query.has("cas")) {
-    await autopilotOf(context, request).configure(settings, where);
+    await context.agent.autopilot.configure(settings, where);
     return booleanReply(true, pretty);
   }
   const index = parseUint64(query.get("cas"), 10);
   if ("error" in index) throw new HttpError(400, `Bad request: Error parsing cas value: ${index.error}`);
-  return booleanReply(await autopilotOf(context, request).configure(settings, { ...where, index: Number(index.value) }), pretty);
+  return booleanReply(await context.agent.autopilot.configure(settings, { ...where, index: Number(index.value) }), pretty);
 }
 
 async function readBody(request: HttpRequest): Promise<DecodedFields> {
@@ -135,7 +129,7 @@ function settingsOf(given: DecodedFields): AutopilotSettings {
 async function health(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { options } = readParameters(request, context.agent);
   const pretty = isPretty(request, context.agent);
-  const found = await autopilotOf(context, request).health(options);
+  const found = await context.agent.autopilot.health(options);
   const json = healthJson(found);
   if (found.healthy) return jsonReply(json, pretty);
   return { ...textReply(429, "-"), body: jsonBody(json, pretty) };
@@ -159,7 +153,7 @@ function serverJson(server: ServerHealth): string {
 async function state(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { agent } = context;
   const { options } = readParameters(request, agent);
-  const found = await autopilotOf(context, request).health(options);
+  const found = await context.agent.autopilot.health(options);
   const nodes = await agent.store.read<"nodes">({ kind: "nodes" }, options);
   const metaOf = new Map(nodes.answer.map(({ id, meta }) => [id, meta]));
   const servers = [...(found.servers ?? [])].sort((left, right) => compareAsUtf8(left.id, right.id));

@@ -32,7 +32,7 @@ export function coordinateRoutes(context: ApiContext): readonly Route[] {
 /** Lists the servers of each datacenter in the WAN pool, with their coordinates. */
 async function datacenters(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { agent } = context;
-  const maps = (await agent.cluster.datacenterMaps?.()) ?? [];
+  const maps = await agent.cluster.datacenterMaps();
   const json = jsonArray(maps, ({ datacenter, areaId, coordinates }) => {
     const entries = jsonArray(coordinates, ({ node, coordinate }) => coordinateEntryJson({ node, segment: "", coordinate }));
     return `{"Datacenter":${jsonString(datacenter)},"AreaID":${jsonString(areaId)},"Coordinates":${entries}}`;

@@ -1,17 +1,13 @@
 /** /v1/operator/raft/: lists the servers of the Raft group, removes one, and lets another lead. */
 import { permissionsTo } from "../../../core/acl/operations.ts";
 import { admit, demandAll } from "../../../core/api/admit.ts";
-import type { Member, RaftPeer } from "../../../core/api/cluster.ts";
-import type { ReadOptions } from "../../../core/api/store.ts";
-import { formatAddress } from "../../../core/ports/net.ts";
-import { AgentError, noPathToDatacenter } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/types/errors.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters } from "../query.ts";
 import { emptyReply, jsonReply, HttpError } from "../reply.ts";
-import { notSupported } from "./unsupported.ts";
 
 export function operatorRoutes(context: ApiContext): readonly Route[] {
   return [
@@ -27,7 +23,7 @@ async function raftConfiguration(context: ApiContext, request: HttpRequest): Pro
   const options = await admit(agent, readParameters(request, agent).options, permissionsTo.inspect);
   const versions = new Map(agent.cluster.members("lan").map(({ tags }) => [tags["id"], tags["raft_vsn"]]));
   const servers = jsonArray(
-    await peersOf(context, options),
+    await agent.cluster.raftServers(options),
     ({ id, node, address, leader, voter, lastIndex }) =>
       `{"ID":${jsonString(id)},"Node":${jsonString(node)},"Address":${jsonString(address)},"Leader":${leader},` +
       `"ProtocolVersion":${jsonString(versions.get(id) ?? "3")},"Voter":${voter}${lastIndex === undefined ? "" : `,"LastIndex":${lastIndex}`}}`,
@@ -48,10 +44,10 @@ async function removePeer({ agent }: ApiContext, request: HttpRequest): Promise<
     );
   if (byId && byAddress) throw new HttpError(400, "Bad request: Must specify only one of ?id or ?address");
   const where = await admit(agent, readParameters(request, agent).options, permissionsTo.operate);
-  const peer = (await peersOf({ agent }, { ...where, consistency: "default" })).find((server) =>
+  const peer = (await agent.cluster.raftServers({ ...where, consistency: "default" })).find((server) =>
     byId ? server.id === query.get("id") : server.address === query.get("address"),
   );
-  if (peer === undefined || agent.cluster.removeRaftServer === undefined) {
+  if (peer === undefined) {
     // No server is asked to remove anything, so none would check the token.
     await demandAll(agent.acl, where.token, permissionsTo.operate);
     const asked = byId ? `id ${goQuote(query.get("id"))}` : `address ${goQuote(query.get("address"))}`;
@@ -65,31 +61,6 @@ async function removePeer({ agent }: ApiContext, request: HttpRequest): Promise<
 
 async function transferLeader({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const where = await admit(agent, readParameters(request, agent).options, permissionsTo.operate);
-  if (agent.cluster.transferLeadership === undefined) throw notSupported(request.path);
   await agent.cluster.transferLeadership(request.query.get("id") || undefined, where);
   return jsonReply('{"Success":true}', isPretty(request, agent));
-}
-
-/**
- * Takes the servers from the Raft configuration, or from the members if this agent cannot read
- * that.
- */
-async function peersOf({ agent }: Pick<ApiContext, "agent">, options: ReadOptions): Promise<readonly RaftPeer[]> {
-  const { cluster } = agent;
-  if (cluster.raftServers !== undefined) return cluster.raftServers(options);
-  if (options.datacenter !== undefined) throw noPathToDatacenter();
-  const members = new Map(cluster.members("lan").flatMap((member) => addressOf(member)));
-  return cluster.peers().map((address) => ({
-    id: members.get(address)?.tags["id"] ?? "",
-    node: members.get(address)?.name ?? "(unknown)",
-    address,
-    voter: true,
-    leader: address === cluster.leader(),
-  }));
-}
-
-/** Returns the RPC address of a server with its member, according to its tags. */
-function addressOf(member: Member): readonly (readonly [string, Member])[] {
-  if (member.tags["role"] !== "consul") return [];
-  return [[formatAddress({ host: member.address, port: Number(member.tags["port"]) }), member]];
 }

@@ -3,7 +3,6 @@ import type { ApiContext } from "../context.ts";
 import type { HttpRequest, Route } from "../extension.ts";
 import { jsonString, jsonStrings } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters } from "../query.ts";
-import { noPathToDatacenter } from "../../../core/types/errors.ts";
 import { jsonReply } from "../reply.ts";
 
 export function statusRoutes(context: ApiContext): readonly Route[] {
@@ -13,9 +12,8 @@ export function statusRoutes(context: ApiContext): readonly Route[] {
     const { datacenter } = readParameters(request, agent).options;
     // A client agent asks a server each time, as Consul's does, because its own knowledge may be
     // old.
-    if (datacenter === undefined && !config.server && cluster.statusOf !== undefined) return cluster.statusOf(config.datacenter);
+    if (datacenter === undefined && !config.server) return cluster.statusOf(config.datacenter);
     if (datacenter === undefined) return { leader: cluster.leader(), peers: cluster.peers() };
-    if (cluster.statusOf === undefined) throw noPathToDatacenter();
     return cluster.statusOf(datacenter);
   };
   return [

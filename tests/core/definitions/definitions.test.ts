@@ -1,7 +1,7 @@
 import { fc } from "../../support/property.ts";
 import { checkDefinition } from "../../../core/definitions/defaults.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../../core/definitions/definitions.ts";
-import { parseCheckRegistration, parseServiceRegistration } from "../../../core/definitions/parse.ts";
+import { parseCheckRegistration, parseServiceRegistration } from "../../../plugins/http/registration/parse.ts";
 import { validateCheckDefinition, validateServiceDefinition } from "../../../core/definitions/validate.ts";
 import { type LiteralJson, parseLiteralJson } from "../../../core/go/json.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";

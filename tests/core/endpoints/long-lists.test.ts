@@ -19,7 +19,16 @@ import { registration, serviceFields } from "../../support/registration.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 import { fillCatalog } from "../catalog/long-catalog.ts";
 import { platformCrypto } from "../swim/support.ts";
-import { catalogStore, clientOf, cluster, recordingLogger, servedCatalog, startServer, testConfig } from "./rpc-pair.ts";
+import {
+  catalogOnly,
+  catalogStore,
+  clientOf,
+  cluster,
+  recordingLogger,
+  servedCatalog,
+  startServer,
+  testConfig,
+} from "./rpc-pair.ts";
 import { withoutAcls } from "../../../core/api/acl.ts";
 
 const meta = { index: 7, knownLeader: true, lastContact: 0 };
@@ -39,6 +48,7 @@ async function sharedReadOf(
   const config = await testConfig();
   const logger = recordingLogger([]);
   const { handlers } = rpcEndpoints({
+    ...catalogOnly,
     acl: withoutAcls,
     store,
     cluster: cluster(),

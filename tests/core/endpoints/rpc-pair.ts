@@ -94,12 +94,25 @@ export function catalogStore(clock: Clock): CatalogStore {
   return Object.assign(served, { catalog, store, apply, shared });
 }
 
+const notServed = (): never => {
+  throw new AgentError("rejected", { message: "this test serves only a catalog" });
+};
+
+/** The parts of a server beside its catalog, for tests that call none of them. */
+export const catalogOnly = {
+  autopilot: { configuration: notServed, configure: notServed, health: notServed },
+  keyring: { run: notServed },
+  raftStats: notServed,
+  fireEvent: notServed,
+};
+
 /** Creates a catalog, and the handlers that answer from it. */
 export async function servedCatalog(crypto: Crypto = platformCrypto): Promise<ServedCatalog> {
   const world = new VirtualWorld();
   const config = await testConfig();
   const served = catalogStore(world.clock);
   const { handlers } = rpcEndpoints({
+    ...catalogOnly,
     acl: withoutAcls,
     store: served.store,
     cluster: cluster(),
@@ -202,6 +215,10 @@ export function cluster(): ClusterApi {
     peers: () => ["127.0.0.1:8300"],
     raftServers: async () => [{ id: member.tags.id, node: "s1", address: "127.0.0.1:8300", voter: true, leader: true }],
     datacenters: () => ["dc1"],
+    datacenterMaps: async () => [],
+    statusOf: notServed,
+    removeRaftServer: notServed,
+    transferLeadership: notServed,
     isLeader: () => true,
     join: async () => 0,
     forceLeave: async () => {},

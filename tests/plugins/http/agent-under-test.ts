@@ -24,7 +24,7 @@ import type { Blocking, ReadOptions, SharedRead, StoreApi } from "../../../core/
 import type { Member } from "../../../core/api/cluster.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
 import type { LogFollow, Logger, LogLevel, Metrics } from "../../../core/ports/telemetry.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError, noPathToDatacenter } from "../../../core/types/errors.ts";
 import type { HttpApp } from "../../../plugins/http/app.ts";
 import { aclRoutes } from "../../../plugins/acl/routes/routes.ts";
 import { createApp } from "../../../plugins/http/plugin.ts";
@@ -106,6 +106,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     cache: new AgentCache({ store, clock, random, tokens, acl: withoutAcls, metrics: silentMetrics, config: () => config }),
     local,
     cluster: createCluster(),
+    autopilot: { configuration: notServed, configure: notServed, health: notServed },
     acl: withoutAcls,
     tokens,
     addresses: () => [],
@@ -296,6 +297,10 @@ function founding(config: AgentConfig): readonly Command[] {
   ];
 }
 
+function notServed(): never {
+  throw new AgentError("not-supported", { message: "This agent has no autopilot" });
+}
+
 function createCluster(): AgentApi["cluster"] {
   const tags = {
     acls: "0",
@@ -328,7 +333,15 @@ function createCluster(): AgentApi["cluster"] {
     coordinate: () => ({ vec: [0, 0, 0, 0, 0, 0, 0, 0], error: 1.5, adjustment: 0, height: 0.00001 }),
     leader: () => "127.0.0.1:18701",
     peers: () => ["127.0.0.1:18701"],
+    async raftServers({ datacenter }) {
+      if (datacenter !== undefined) throw noPathToDatacenter();
+      return [{ id: nodeId, node: "node-a", address: "127.0.0.1:18701", voter: true, leader: true }];
+    },
+    removeRaftServer: async () => {},
+    transferLeadership: async () => {},
     datacenters: () => ["dc1"],
+    datacenterMaps: async () => [],
+    statusOf: () => Promise.reject(noPathToDatacenter()),
     isLeader: () => true,
     join: async (addresses) => addresses.length,
     async forceLeave(name) {

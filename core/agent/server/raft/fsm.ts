@@ -20,8 +20,7 @@ import type { SnapshotContent } from "../../../raft/snapshot-transfer.ts";
 import { Turns } from "../../../time/turns.ts";
 import type { Bytes } from "../../../types/bytes.ts";
 import { AgentError } from "../../../types/errors.ts";
-import type { LogIndex } from "../../../types/ids.ts";
-import { isUint64 } from "../../../types/uint64.ts";
+import { isUint64, type LogIndex } from "../../../types/ids.ts";
 import type { StoreMetrics } from "./store-metrics.ts";
 
 /** How much of a snapshot is written or read in one turn. It takes some milliseconds. */

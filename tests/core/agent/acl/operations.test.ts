@@ -4,7 +4,6 @@ import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
 import { encodeUserEvent } from "../../../../core/agent/events/payload.ts";
 import { fetchSnapshot, pushSnapshot } from "../../../../core/archive/stream.ts";
 import { needsOf } from "../../../../core/endpoints/dispatch/needs.ts";
-import { leftOutHandlers } from "../../../../core/endpoints/dispatch/unsupported.ts";
 import { rpcMethods } from "../../../../core/plugin/server.ts";
 import { type Address, formatAddress } from "../../../../core/ports/net.ts";
 import { RpcClient } from "../../../../core/rpc/client.ts";
@@ -15,6 +14,7 @@ import { createAgent, createCluster } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { patience } from "../../../support/patience.ts";
 import { servedCatalog } from "../../endpoints/rpc-pair.ts";
+import { leftOutHandlers } from "../../../../core/endpoints/endpoints.ts";
 
 const encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 const denied = { code: "permission-denied" };

@@ -1,6 +1,5 @@
 /** Checks through their ports: the calls to each port, and the results in Consul's words. */
 import { ChecksDriver } from "../../../../core/agent/checks/driver.ts";
-import type { FollowNode } from "../../../../core/agent/checks/remote-alias.ts";
 import type { CheckFields } from "../../../../core/catalog/model/records.ts";
 import type { CheckDefinition } from "../../../../core/definitions/definitions.ts";
 import type { LocalCheck, LocalService } from "../../../../core/api/local.ts";
@@ -12,6 +11,7 @@ import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { noCheck } from "./script.ts";
+import type { FollowNode } from "../../../../core/agent/checks/alias.ts";
 
 class Bench {
   readonly clock = new VirtualClock();

@@ -5,6 +5,8 @@ import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { withoutSince } from "../../../support/without-since.ts";
 import { clientOf, type ServedCatalog, servedCatalog, startServer } from "../../endpoints/rpc-pair.ts";
+import { leaderCall, peersCall } from "../../../../core/endpoints/status.ts";
+import { datacentersCall } from "../../../../core/endpoints/catalog.ts";
 
 const host = "127.0.0.1";
 
@@ -337,9 +339,9 @@ describe("a client agent's store", () => {
 
   it("knows of leader, peers and datacenters what the server knows", async () => {
     const { store, settle } = await pair();
-    assert.equal(await settle(store.leader()), "127.0.0.1:8300");
-    assert.deepEqual(await settle(store.peers()), ["127.0.0.1:8300"]);
-    assert.deepEqual(await settle(store.datacenters()), ["dc1"]);
+    assert.equal(await settle(store.call(leaderCall)), "127.0.0.1:8300");
+    assert.deepEqual(await settle(store.call(peersCall)), ["127.0.0.1:8300"]);
+    assert.deepEqual(await settle(store.call(datacentersCall)), ["dc1"]);
   });
 });
 
@@ -403,7 +405,7 @@ describe("blocking queries of a client agent", () => {
     assert.ok(settled.every((outcome) => outcome.status === "rejected" && outcome.reason.code === "cancelled"));
     await served.world.pass(100);
     served.set("a/b", "nobody waits");
-    assert.equal(await settle(store.leader()), "127.0.0.1:8300");
+    assert.equal(await settle(store.call(leaderCall)), "127.0.0.1:8300");
   });
 
   it("stopping tells who waits", async () => {

@@ -3,7 +3,7 @@
  * type names that its error texts show. The snake_case spelling of a field is a field of its own;
  * parse.ts decides which of the two wins.
  */
-import { laterCheck, laterProxy, laterService, laterUpstream } from "./later-fields.ts";
+import { laterCheck, laterProxy, laterService, laterUpstream } from "../../../core/definitions/later-fields.ts";
 import {
   any,
   bool,
@@ -17,7 +17,7 @@ import {
   strict,
   string,
   struct,
-} from "../go/json-decode.ts";
+} from "../../../core/go/json-decode.ts";
 
 const checkTwins =
   'struct { Interval interface {}; Timeout interface {}; TTL interface {}; DeregisterCriticalServiceAfter interface {}; Args []string "json:\\"args\\""; ' +

@@ -3,16 +3,16 @@
  * Accepts what Consul 1.8 accepts: the fields of its Go structs, most of them in CamelCase and in
  * snake_case (go-structs.ts). core/config/definitions.ts does the same for configuration files.
  */
-import type { ServiceAddress, ServicePort } from "../catalog/model/records.ts";
-import type { JsonObject } from "../types/json.ts";
-import { AgentError } from "../types/errors.ts";
-import type { Millis } from "../types/ids.ts";
-import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
-import { parseDuration } from "../go/duration.ts";
+import type { ServiceAddress, ServicePort } from "../../../core/catalog/model/records.ts";
+import type { JsonObject } from "../../../core/types/json.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../../core/definitions/definitions.ts";
+import { parseDuration } from "../../../core/go/duration.ts";
 import { checkDefinitionType, serviceDefinitionType } from "./go-structs.ts";
-import { type DecodedFields, decodeAs, type GoType } from "../go/json-decode.ts";
-import { JsonError, type LiteralJson } from "../go/json.ts";
-import { setOwn } from "../go/text.ts";
+import { type DecodedFields, decodeAs, type GoType } from "../../../core/go/json-decode.ts";
+import { JsonError, type LiteralJson } from "../../../core/go/json.ts";
+import { setOwn } from "../../../core/go/text.ts";
 
 /**
  * Parses a service that an API client sent. Throws `AgentError("bad-request")` with "Request decode
